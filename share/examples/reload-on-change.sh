@@ -1,8 +1,7 @@
 #!/bin/sh
 # Keeps a file equal to the value of a key, and runs a program at each change:
 # reload-on-change.sh web/config /etc/web.conf systemctl reload web
-# Every user who can write the key can change the file. If the queens listen on loopback, these are all users of their
-# machine.
+# Whoever can write the key can change the file: if the queens listen on loopback, every user of their machine.
 # In a unit of systemd, set Restart=always: it ends after 10 s without any queen.
 key=${1:?KEY}; shift
 exec hive watch --key "$key" --list -- sh -c '
