@@ -3,17 +3,13 @@
 #include "queen/queen.h"
 
 #include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/queue.h>
 
 #include "hive/clock.h"
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "hive/tls.h"
 #include "queen/bootstrap.h"
 #include "queen/disk_thread.h"
 #include "queen/peers.h"
@@ -107,16 +103,6 @@ struct installation {
     uint64_t file_bytes;
 };
 
-/* Times are by the clock of the state. */
-struct task_problems {
-    int64_t time_ms;
-    /* When the oldest pending task began to wait. */
-    int64_t waiting_since_ms;
-    /* Programs that fail again and again, and the name or id of the first one. */
-    size_t unstable;
-    char label[HIVE_NAME_BYTES];
-};
-
 struct queen {
     struct queen_config config; /* without the lists */
     raft_id id;
@@ -168,10 +154,6 @@ struct queen {
     size_t expiring;
     int64_t expire_at_ms;
 
-    /* What was found when the tasks were last checked, and when to check again (monotonic). */
-    struct task_problems task_problems;
-    int64_t check_tasks_ms;
-
     /* The number of the member that gets the next offer; see queen_offer_leadership. */
     size_t offered;
 
@@ -185,19 +167,8 @@ struct queen {
     bool is_disk_full;
     /* Monotonic: when the leadership may be offered again, and the pause before that. */
     int64_t offer_at_ms, offer_pause_ms;
-    /* Monotonic; -1: there is a leader. */
-    int64_t leaderless_since_ms;
-    /* Monotonic: when this queen stopped leading; -1: it has not led. */
-    int64_t led_ms;
-    raft_term durable_term;
-    /* Oldest first, with monotonic times. */
-    struct queen_transition transitions[HIVE_TRANSITIONS];
-    size_t transition_count;
 
-    /* The last logged states, to log only changes. */
-    char logged_problem[HIVE_ERROR_BYTES];
-    enum raft_membership_status logged_standing;
-    bool is_loss_logged; /* raft_lacks_acknowledged */
+    struct status_tracker status;
     /* The replica had applied entries by the last turn. */
     bool has_data;
     /* replica_changes at that time. */
@@ -720,40 +691,13 @@ static void installed(void *context, const struct raft_snapshot *snapshot, struc
     observe_replacement(queen);
 }
 
-static void add_transition(struct queen *queen, const struct raft_transition *transition)
-{
-    size_t count = queen->transition_count;
-    if (count && queen->transitions[count - 1].transition.role == RAFT_LEADER)
-        queen->led_ms = hive_clock_monotonic_ms();
-    if (queen->transition_count == HIVE_TRANSITIONS) {
-        queen->transition_count--;
-        memmove(&queen->transitions[0], &queen->transitions[1],
-                queen->transition_count * sizeof queen->transitions[0]);
-    }
-    queen->transitions[queen->transition_count++] =
-        (struct queen_transition){.time_ms = hive_clock_monotonic_ms(), .transition = *transition};
-}
-
-/* A queen that reaches the others, but not the leader, tries to be elected several times a second. */
-static bool is_tried_again(const struct queen *queen, const struct raft_transition *change)
-{
-    if (queen->leaderless_since_ms < 0 || queen->transition_count < 2 ||
-        raft_leader(replica_raft(queen->replica)))
-        return false;
-    const struct raft_transition *before = &queen->transitions[queen->transition_count - 2].transition;
-    return before->role == change->role && before->term == change->term && before->reason == change->reason;
-}
-
 static void transition(void *context, const struct raft_transition *change)
 {
     struct queen *queen = context;
-    HIVE_LOG(is_tried_again(queen, change) ? HIVE_LOG_DEBUG : HIVE_LOG_INFO, "raft state changed",
-             LOG_S("state", hive_raft_state_names[change->role]), LOG_N("term", change->term),
-             LOG_S("reason", change->reason));
+    status_add_transition(&queen->status, change);
     if (queen->observer)
         queen->observer->role_changed(queen->observer_context);
     trace_role(queen->trace, replica_raft(queen->replica), change);
-    add_transition(queen, change);
 }
 
 static void configuration(void *context, const struct raft_configuration *members)
@@ -958,8 +902,6 @@ static void take_backups(struct queen *queen, int64_t now_ms)
                        "this queen is no member of a group, or has stopped: see /healthz");
 }
 
-static void log_changes(struct queen *queen);
-
 /* If the disk is nearly full, another queen should lead, as long as one has room. */
 static void check_space(struct queen *queen, int64_t now_ms)
 {
@@ -984,7 +926,7 @@ static void follow_replica(struct queen *queen)
     trace_progress(queen->trace, replica_raft(queen->replica), replica_applied(queen->replica));
     watch_hub_advance(queen->watch_hub, replica_applied(queen->replica));
     peers_set_leader(queen->peers, raft_leader(replica_raft(queen->replica)));
-    log_changes(queen);
+    status_follow_replica(&queen->status);
 }
 
 /* Clients that were answered together send their next requests together. So a batch of them begins only after
@@ -1122,7 +1064,7 @@ int queen_start(const struct queen_config *config, struct queen **started, struc
     queen->store = recovered.store;
     queen->replica = recovered.replica;
     queen->clock_offset_ms = hive_clock_offset_ms();
-    queen->unsynced_since_ms = queen->leaderless_since_ms = queen->led_ms = -1;
+    queen->unsynced_since_ms = -1;
     queen->timer_ms = INT64_MAX;
     queen->slowness = 1;
     queen->trace = trace_create(queen->id);
@@ -1135,11 +1077,9 @@ int queen_start(const struct queen_config *config, struct queen **started, struc
     queen->snapshots = snapshots_open(config->loop, queen->store, &snapshots_owner, queen);
     queen->peers = open_peers(queen);
     peers_set_members(queen->peers, raft_configuration(raft));
-    add_transition(queen, &(struct raft_transition){
-                              .role = RAFT_FOLLOWER, .term = raft_current_term(raft), .reason = "started"});
     trace_add_event(queen->trace,
                     &(struct trace_event){.kind = HIVE_EVENT_STARTED, .term = raft_current_term(raft)});
-    log_changes(queen);
+    status_init(&queen->status, queen->replica);
     queen->bootstrap = start_bootstrap(queen, config, recovered.joined);
     *started = queen;
     return 0;
@@ -1287,272 +1227,20 @@ bool queen_slow_down(struct queen *queen, int64_t factor, bool is_tied)
 
 /* ---- status ---- */
 
-#define LOSS                                                                                                 \
-    "the log lacks entries that this queen has acknowledged: its data directory was replaced by an older "   \
-    "copy, or the disk has lost writes. Move the directory away and start this queen again: with --join "    \
-    "or --queen-list, it rejoins as a new member"
-
-static void log_loss(struct queen *queen, const struct raft *raft)
-{
-    queen->is_loss_logged = !queen->is_loss_logged;
-    if (queen->is_loss_logged)
-        hive_log_error(LOSS, LOG_N("last_entry", raft_last_index(raft)));
-    else
-        hive_log_info("the log again has all entries that this queen has acknowledged");
-}
-
-/* Called after each change of the replica: logs once why this queen cannot take part, and updates
- * the fields for queen_status. */
-static void log_changes(struct queen *queen)
-{
-    const struct raft *raft = replica_raft(queen->replica);
-    const char *problem = replica_problem(queen->replica);
-    enum raft_membership_status standing = raft_membership_status(raft);
-    if (raft_leader(raft) != 0)
-        queen->leaderless_since_ms = -1;
-    else if (queen->leaderless_since_ms < 0)
-        queen->leaderless_since_ms = hive_clock_monotonic_ms();
-    if (raft_term_is_durable(raft))
-        queen->durable_term = raft_current_term(raft);
-    if (raft_lacks_acknowledged(raft) != queen->is_loss_logged)
-        log_loss(queen, raft);
-    if ((*problem || *queen->logged_problem) && strcmp(problem, queen->logged_problem) != 0) {
-        snprintf(queen->logged_problem, sizeof queen->logged_problem, "%s", problem);
-        if (*problem)
-            hive_log_error("this queen cannot continue with its log", LOG_S("reason", problem));
-    }
-    if (standing == RAFT_STATUS_REMOVED && queen->logged_standing != standing)
-        hive_log_warning(
-            "this queen was removed from the group: stop it, or add it again with 'hive members add'");
-    queen->logged_standing = standing;
-}
-
-/* Why there is no leader, or why this queen cannot take part; "" if all is well. */
-static const char *reason(const struct queen *queen, int64_t now_ms)
-{
-    const struct raft *raft = replica_raft(queen->replica);
-    enum raft_membership_status standing = raft_membership_status(raft);
-    if (*replica_problem(queen->replica))
-        return replica_problem(queen->replica);
-    if (standing == RAFT_STATUS_NONE)
-        return "waiting to be added to a group";
-    if (standing == RAFT_STATUS_REMOVED)
-        return "removed from the group: add this queen again with 'hive members add', or empty its data "
-               "directory and start it with --join, as a new member";
-    if (queen->unsynced_since_ms >= 0 && now_ms - queen->unsynced_since_ms >= QUEEN_DISK_STALL_MS)
-        return "disk stalled";
-    if (raft_lacks_acknowledged(raft))
-        return LOSS;
-    if (queen->leaderless_since_ms < 0)
-        return "";
-    /* An election that takes longer than this has found no majority. */
-    if (now_ms - queen->leaderless_since_ms >= 3 * queen->config.election_timeout.max_ms * queen->slowness)
-        return "no contact with a quorum";
-    return queen->transition_count > 1 ? queen->transitions[queen->transition_count - 1].transition.reason
-                                       : "no leader yet";
-}
-
-static void copy_address(const struct queen *queen, raft_id id, char address[HIVE_ADDRESS_BYTES])
-{
-    const struct raft_member *member =
-        raft_configuration_find(raft_configuration(replica_raft(queen->replica)), id);
-    snprintf(address, HIVE_ADDRESS_BYTES, "%s", member ? member->address : "");
-}
-
-/* Unix time; 0 if `monotonic_ms` is negative, which means never. */
-static int64_t unix_ms(int64_t monotonic_ms)
-{
-    return monotonic_ms < 0 ? 0 : monotonic_ms + hive_clock_offset_ms();
-}
-
-static void fill_peers(const struct queen *queen, struct queen_status *status)
-{
-    struct raft_peer_status peers[HIVE_QUEENS];
-    status->peer_count = raft_peers(replica_raft(queen->replica), peers, HIVE_QUEENS);
-    for (size_t i = 0; i < status->peer_count; i++) {
-        struct queen_peer *peer = &status->peers[i];
-        copy_address(queen, peers[i].id, peer->address);
-        peer->id = peers[i].id;
-        peer->kind = peers[i].kind;
-        peer->match = peers[i].match;
-        peer->next = peers[i].next;
-        peer->state = peers[i].state;
-        peer->last_ack_ms = unix_ms(peers[i].last_ack_ms);
-    }
-}
-
-static void fill_reason(struct queen *queen, struct queen_status *status, int64_t now_ms)
-{
-    const char *why = reason(queen, now_ms), *snapshots = "";
-    bool may_be_outside = status->standing == RAFT_STATUS_NONE || status->standing == RAFT_STATUS_LEARNER;
-    if (may_be_outside && *bootstrap_reason(queen->bootstrap))
-        why = bootstrap_reason(queen->bootstrap);
-    if (queen->snapshots)
-        snapshots = snapshots_problem(queen->snapshots);
-    snprintf(status->reason, sizeof status->reason, "%s%s%s", why, *why && *snapshots ? "; " : "", snapshots);
-}
-
-/* ---- warnings ---- */
-
-#define SLOW_WRITE_MS   250 /* an election timeout is of the same size */
-#define SPARE_BYTES     (INT64_C(256) * 1024 * 1024)
-#define LONG_WAITING_MS (60 * 1000)
-#define MANY_RESTARTS   3     /* as for 'hive run --wait' */
-#define LONG_START_MS   10000 /* after a failed start of this length, two more would take too long */
-#define CHECK_TASKS_MS  1000  /* there may be many */
-
-struct start {
-    int64_t begun_ms;
-    bool has_failed;
-};
-
-/* Finds out whether the last attempt has failed before its health check succeeded, after a long time. */
-static void take_start(const struct fsm_task_event *event, void *context)
-{
-    struct start *start = context;
-    if (event->state == FSM_TASK_ASSIGNED) {
-        start->begun_ms = event->time_ms;
-        return;
-    }
-    start->has_failed = event->state == FSM_TASK_FAILED && start->begun_ms &&
-                        event->time_ms - start->begun_ms >= LONG_START_MS;
-    start->begun_ms = 0;
-}
-
-/* A program that is up again counts as unstable until it has run for a while: the warning does not
- * flicker. */
-static bool is_unstable(const struct fsm_task *task, int64_t time_ms)
-{
-    bool is_up = task->state == FSM_TASK_RUNNING && time_ms - task->started_at_ms >= HIVE_RESTART_STABLE_MS;
-    struct start start = {0};
-    if (task->restarts == 0 || is_up || task->is_stopping || task->state == FSM_TASK_HELD)
-        return false;
-    fsm_task_each_event(task, take_start, &start);
-    return start.has_failed || task->restarts >= MANY_RESTARTS;
-}
-
-static void take_end(const struct fsm_task_event *event, void *context)
-{
-    int64_t *end_ms = context;
-    if (event->state != FSM_TASK_PENDING && event->state != FSM_TASK_ASSIGNED)
-        *end_ms = event->time_ms;
-}
-
-/* When the task began to wait for a drone: after its submission, its last run, or the pause after a failure.
- * A drone that refuses it does not end the waiting. */
-static int64_t waiting_since_ms(const struct fsm_task *task)
-{
-    int64_t since_ms = task->submitted_at_ms;
-    fsm_task_each_event(task, take_end, &since_ms);
-    return task->not_before_ms > since_ms ? task->not_before_ms : since_ms;
-}
-
-static bool check_task(const struct fsm_task *task, void *context)
-{
-    struct task_problems *problems = context;
-    if (task->state == FSM_TASK_PENDING) {
-        int64_t since_ms = waiting_since_ms(task);
-        if (since_ms < problems->waiting_since_ms)
-            problems->waiting_since_ms = since_ms;
-    }
-    if (is_unstable(task, problems->time_ms) && problems->unstable++ == 0) {
-        fsm_task_id(task->number, problems->label);
-        if (*task->name)
-            snprintf(problems->label, sizeof problems->label, "%s", task->name);
-    }
-    return true;
-}
-
-static const struct task_problems *check_tasks(struct queen *queen, int64_t now_ms)
-{
-    struct task_problems *problems = &queen->task_problems;
-    if (now_ms >= queen->check_tasks_ms) {
-        queen->check_tasks_ms = now_ms + CHECK_TASKS_MS;
-        *problems =
-            (struct task_problems){.time_ms = now_ms + queen->clock_offset_ms, .waiting_since_ms = INT64_MAX};
-        fsm_task_each_unfinished(replica_machine(queen->replica), check_task, problems);
-    }
-    return problems;
-}
-
-__attribute__((format(printf, 3, 4))) static void warn(struct queen_status *status, const char *type,
-                                                       const char *format, ...)
-{
-    struct queen_warning *warning = &status->warnings[status->warning_count++];
-    va_list arguments;
-    va_start(arguments, format);
-    warning->type = type;
-    vsnprintf(warning->detail, sizeof warning->detail, format, arguments);
-    va_end(arguments);
-}
-
-/* A snapshot needs as much room as the state, while the last one is still there. */
-static void fill_warnings(struct queen *queen, struct queen_status *status, int64_t now_ms)
-{
-    struct disk_state disk = log_writer_disk(queen->log_writer);
-    int64_t needed_bytes = SPARE_BYTES + 2 * (int64_t)fsm_kv_bytes(replica_machine(queen->replica));
-    size_t entries_bytes = fsm_entries_bytes(replica_machine(queen->replica));
-    const char *stranger = peers_with_other_token(queen->peers);
-    struct hive_error expiry;
-    const struct task_problems *tasks = check_tasks(queen, now_ms);
-    int64_t time_ms = now_ms + queen->clock_offset_ms;
-    status->waiting_ms = time_ms > tasks->waiting_since_ms ? time_ms - tasks->waiting_since_ms : 0;
-    if (disk.write_ms >= SLOW_WRITE_MS)
-        warn(status, "slow-disk", "a write to the log takes %lld ms", (long long)disk.write_ms);
-    if (disk.free_bytes >= 0 && disk.free_bytes < needed_bytes)
-        warn(status, "low-space", "%lld MB are free on the disk, and %lld MB are needed",
-             (long long)(disk.free_bytes >> 20), (long long)(needed_bytes >> 20));
-    if (entries_bytes > HIVE_ENTRIES_BYTES)
-        warn(status, "state-machine",
-             "%zu MB of entries wait for the state machine program, or until it saves its state",
-             entries_bytes >> 20);
-    if (stranger)
-        warn(status, "wrong-token", "%s has another token than this queen", stranger);
-    if (hive_tls_expires_soon(&expiry))
-        warn(status, "certificate", "%s", expiry.message);
-    if (status->waiting_ms >= LONG_WAITING_MS)
-        warn(status, "tasks-waiting", "a task has been waiting for a drone for %lld s",
-             (long long)(status->waiting_ms / 1000));
-    if (tasks->unstable == 1)
-        warn(status, "tasks-failing", "%s does not stay up", tasks->label);
-    else if (tasks->unstable)
-        warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
-             tasks->label);
-}
-
 void queen_status(struct queen *queen, struct queen_status *status)
 {
-    const struct raft *raft = replica_raft(queen->replica);
-    bool is_halted = replica_is_halted(queen->replica);
-    int64_t now_ms = hive_clock_monotonic_ms(), contact_ms = raft_last_leader_contact_ms(raft);
-    *status = (struct queen_status){
-        .now_ms = unix_ms(now_ms),
+    int64_t unsynced_ms = hive_clock_monotonic_ms() - queen->unsynced_since_ms;
+    struct status_input input = {
         .id = queen->id,
-        .role = is_halted ? RAFT_FOLLOWER : raft_role(raft),
-        .term = raft_current_term(raft),
-        .durable_term = queen->durable_term,
-        .last_heartbeat_ms = unix_ms(contact_ms > queen->led_ms ? contact_ms : queen->led_ms),
-        .first = raft_first_index(raft),
-        .last = raft_last_index(raft),
-        .commit = raft_commit_index(raft),
-        .applied = replica_applied(queen->replica),
-        .snapshot = replica_snapshot_index(queen->replica),
-        .group = fsm_log_hash(replica_machine(queen->replica)).group,
-        .digests = *replica_digests(queen->replica),
-        .standing = raft_membership_status(raft),
-        .tasks = fsm_task_counts(replica_machine(queen->replica)),
-        .transition_count = queen->transition_count,
+        .election_timeout_ms = queen->config.election_timeout.max_ms * queen->slowness,
+        .is_disk_stalled = queen->unsynced_since_ms >= 0 && unsynced_ms >= QUEEN_DISK_STALL_MS,
+        .bootstrap_reason = bootstrap_reason(queen->bootstrap),
+        .snapshots_problem = queen->snapshots ? snapshots_problem(queen->snapshots) : "",
     };
-    copy_address(queen, is_halted ? 0 : raft_leader(raft), status->leader);
-    copy_address(queen, raft_voted_for(raft), status->voted_for);
-    for (size_t i = 0; i < queen->transition_count; i++) {
-        status->transitions[i] = queen->transitions[i];
-        status->transitions[i].time_ms = unix_ms(queen->transitions[i].time_ms);
-    }
-    fill_peers(queen, status);
-    fill_reason(queen, status, now_ms);
+    status_fill(&queen->status, &input, status);
     if (!queen->is_stopping)
-        fill_warnings(queen, status, now_ms);
+        status_add_warnings(&queen->status, log_writer_disk(queen->log_writer),
+                            peers_with_other_token(queen->peers), queen->clock_offset_ms, status);
 }
 
 const struct sync_times *queen_sync_times(const struct queen *queen)

@@ -1,4 +1,4 @@
-/* What a queen reports about itself, in /healthz and GET /members. */
+/* What a queen reports about itself, in /healthz and GET /members. Used on the thread of the loop. */
 #ifndef QUEEN_STATUS_H
 #define QUEEN_STATUS_H
 
@@ -7,6 +7,7 @@
 
 #include "hive/error.h"
 #include "hive/limits.h"
+#include "queen/disk_thread.h"
 #include "queen/replica.h"
 #include "raft/raft.h"
 #include "state/state_machine.h"
@@ -63,5 +64,65 @@ struct queen_status {
     struct queen_peer peers[HIVE_QUEENS];
     size_t peer_count;
 };
+
+/* Times are by the clock of the state. */
+struct task_problems {
+    int64_t time_ms;
+    /* When the oldest pending task began to wait. */
+    int64_t waiting_since_ms;
+    /* Programs that fail again and again, and the name or id of the first one. */
+    size_t unstable;
+    char label[HIVE_NAME_BYTES];
+};
+
+/* What the status needs from the past, which the replica does not keep. Only for status.c. */
+struct status_tracker {
+    const struct replica *replica;
+    /* Monotonic; -1: there is a leader. */
+    int64_t leaderless_since_ms;
+    /* Monotonic: when this queen stopped leading; -1: it has not led. */
+    int64_t led_ms;
+    raft_term durable_term;
+    /* Oldest first, with monotonic times. */
+    struct queen_transition transitions[HIVE_TRANSITIONS];
+    size_t transition_count;
+
+    /* The last logged states, to log only changes. */
+    char logged_problem[HIVE_ERROR_BYTES];
+    enum raft_membership_status logged_standing;
+    bool is_loss_logged;
+
+    /* What was found when the tasks were last checked, and when to check again (monotonic). */
+    struct task_problems task_problems;
+    int64_t check_tasks_ms;
+};
+
+/* `replica` must outlive the tracker, which owns no memory. */
+void status_init(struct status_tracker *tracker, const struct replica *replica);
+
+/* Logs and records a change of the role or term. */
+void status_add_transition(struct status_tracker *tracker, const struct raft_transition *change);
+
+/* Call this whenever replica_changes has changed. Logs once why the queen cannot take part. */
+void status_follow_replica(struct status_tracker *tracker);
+
+/* What the status needs from the other parts of the queen. */
+struct status_input {
+    raft_id id;
+    /* The longest one. */
+    int64_t election_timeout_ms;
+    bool is_disk_stalled;
+    /* Not NULL; empty: none. */
+    const char *bootstrap_reason, *snapshots_problem;
+};
+
+/* Sets all of `status`, with no warnings and a `waiting_ms` of 0. */
+void status_fill(const struct status_tracker *tracker, const struct status_input *input,
+                 struct queen_status *status);
+
+/* Adds those, after status_fill. `with_other_token` is the address of a queen, or NULL. For `clock_offset_ms`,
+ * see queen_clock_offset_ms. */
+void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
+                         int64_t clock_offset_ms, struct queen_status *status);
 
 #endif

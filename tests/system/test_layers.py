@@ -229,7 +229,7 @@ def test_hivetop_knows_the_reasons_that_queens_give():
     with open(os.path.join(ROOT, "hivetop", "model", "summary.c"), encoding="utf-8") as file:
         reasons = re.findall(r'"([^"]+)"', re.search(r"reasons\[\] = \{(.*?)\};", file.read(), re.DOTALL)[1])
     given = ""
-    for name in ("queen.c", "replica.c"):
+    for name in ("status.c", "replica.c"):
         with open(os.path.join(ROOT, "hive", "queen", name), encoding="utf-8") as file:
             given += file.read()
     assert reasons and [reason for reason in reasons if f'"{reason}' not in given] == []

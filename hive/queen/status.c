@@ -1,0 +1,322 @@
+/* Follows a replica between two requests for its status, logs changes once, and fills struct queen_status. */
+#include "queen/status.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "hive/api.h"
+#include "hive/clock.h"
+#include "hive/log.h"
+#include "hive/tls.h"
+#include "raft/configuration.h"
+
+/* ---- changes ---- */
+
+static void add_transition(struct status_tracker *tracker, const struct raft_transition *transition)
+{
+    size_t count = tracker->transition_count;
+    if (count && tracker->transitions[count - 1].transition.role == RAFT_LEADER)
+        tracker->led_ms = hive_clock_monotonic_ms();
+    if (tracker->transition_count == HIVE_TRANSITIONS) {
+        tracker->transition_count--;
+        memmove(&tracker->transitions[0], &tracker->transitions[1],
+                tracker->transition_count * sizeof tracker->transitions[0]);
+    }
+    tracker->transitions[tracker->transition_count++] =
+        (struct queen_transition){.time_ms = hive_clock_monotonic_ms(), .transition = *transition};
+}
+
+/* A queen that reaches the others, but not the leader, tries to be elected several times a second. */
+static bool is_tried_again(const struct status_tracker *tracker, const struct raft_transition *change)
+{
+    if (tracker->leaderless_since_ms < 0 || tracker->transition_count < 2 ||
+        raft_leader(replica_raft(tracker->replica)))
+        return false;
+    const struct raft_transition *before = &tracker->transitions[tracker->transition_count - 2].transition;
+    return before->role == change->role && before->term == change->term && before->reason == change->reason;
+}
+
+void status_add_transition(struct status_tracker *tracker, const struct raft_transition *change)
+{
+    HIVE_LOG(is_tried_again(tracker, change) ? HIVE_LOG_DEBUG : HIVE_LOG_INFO, "raft state changed",
+             LOG_S("state", hive_raft_state_names[change->role]), LOG_N("term", change->term),
+             LOG_S("reason", change->reason));
+    add_transition(tracker, change);
+}
+
+#define LOSS                                                                                                 \
+    "the log lacks entries that this queen has acknowledged: its data directory was replaced by an older "   \
+    "copy, or the disk has lost writes. Move the directory away and start this queen again: with --join "    \
+    "or --queen-list, it rejoins as a new member"
+
+static void log_loss(struct status_tracker *tracker, const struct raft *raft)
+{
+    tracker->is_loss_logged = !tracker->is_loss_logged;
+    if (tracker->is_loss_logged)
+        hive_log_error(LOSS, LOG_N("last_entry", raft_last_index(raft)));
+    else
+        hive_log_info("the log again has all entries that this queen has acknowledged");
+}
+
+void status_follow_replica(struct status_tracker *tracker)
+{
+    const struct raft *raft = replica_raft(tracker->replica);
+    const char *problem = replica_problem(tracker->replica);
+    enum raft_membership_status standing = raft_membership_status(raft);
+    if (raft_leader(raft) != 0)
+        tracker->leaderless_since_ms = -1;
+    else if (tracker->leaderless_since_ms < 0)
+        tracker->leaderless_since_ms = hive_clock_monotonic_ms();
+    if (raft_term_is_durable(raft))
+        tracker->durable_term = raft_current_term(raft);
+    if (raft_lacks_acknowledged(raft) != tracker->is_loss_logged)
+        log_loss(tracker, raft);
+    if ((*problem || *tracker->logged_problem) && strcmp(problem, tracker->logged_problem) != 0) {
+        snprintf(tracker->logged_problem, sizeof tracker->logged_problem, "%s", problem);
+        if (*problem)
+            hive_log_error("this queen cannot continue with its log", LOG_S("reason", problem));
+    }
+    if (standing == RAFT_STATUS_REMOVED && tracker->logged_standing != standing)
+        hive_log_warning(
+            "this queen was removed from the group: stop it, or add it again with 'hive members add'");
+    tracker->logged_standing = standing;
+}
+
+void status_init(struct status_tracker *tracker, const struct replica *replica)
+{
+    struct raft_transition start = {
+        .role = RAFT_FOLLOWER, .term = raft_current_term(replica_raft(replica)), .reason = "started"};
+    *tracker = (struct status_tracker){.replica = replica, .leaderless_since_ms = -1, .led_ms = -1};
+    add_transition(tracker, &start);
+    status_follow_replica(tracker);
+}
+
+/* ---- the status ---- */
+
+/* Why there is no leader, or why this queen cannot take part; "" if all is well. */
+static const char *reason(const struct status_tracker *tracker, const struct status_input *input,
+                          int64_t now_ms)
+{
+    const struct raft *raft = replica_raft(tracker->replica);
+    enum raft_membership_status standing = raft_membership_status(raft);
+    if (*replica_problem(tracker->replica))
+        return replica_problem(tracker->replica);
+    if (standing == RAFT_STATUS_NONE)
+        return "waiting to be added to a group";
+    if (standing == RAFT_STATUS_REMOVED)
+        return "removed from the group: add this queen again with 'hive members add', or empty its data "
+               "directory and start it with --join, as a new member";
+    if (input->is_disk_stalled)
+        return "disk stalled";
+    if (raft_lacks_acknowledged(raft))
+        return LOSS;
+    if (tracker->leaderless_since_ms < 0)
+        return "";
+    /* An election that takes longer than this has found no majority. */
+    if (now_ms - tracker->leaderless_since_ms >= 3 * input->election_timeout_ms)
+        return "no contact with a quorum";
+    return tracker->transition_count > 1
+               ? tracker->transitions[tracker->transition_count - 1].transition.reason
+               : "no leader yet";
+}
+
+static void copy_address(const struct status_tracker *tracker, raft_id id, char address[HIVE_ADDRESS_BYTES])
+{
+    const struct raft_member *member =
+        raft_configuration_find(raft_configuration(replica_raft(tracker->replica)), id);
+    snprintf(address, HIVE_ADDRESS_BYTES, "%s", member ? member->address : "");
+}
+
+/* Unix time; 0 if `monotonic_ms` is negative, which means never. */
+static int64_t unix_ms(int64_t monotonic_ms)
+{
+    return monotonic_ms < 0 ? 0 : monotonic_ms + hive_clock_offset_ms();
+}
+
+static void fill_peers(const struct status_tracker *tracker, struct queen_status *status)
+{
+    struct raft_peer_status peers[HIVE_QUEENS];
+    status->peer_count = raft_peers(replica_raft(tracker->replica), peers, HIVE_QUEENS);
+    for (size_t i = 0; i < status->peer_count; i++) {
+        struct queen_peer *peer = &status->peers[i];
+        copy_address(tracker, peers[i].id, peer->address);
+        peer->id = peers[i].id;
+        peer->kind = peers[i].kind;
+        peer->match = peers[i].match;
+        peer->next = peers[i].next;
+        peer->state = peers[i].state;
+        peer->last_ack_ms = unix_ms(peers[i].last_ack_ms);
+    }
+}
+
+static void fill_reason(const struct status_tracker *tracker, const struct status_input *input,
+                        struct queen_status *status, int64_t now_ms)
+{
+    const char *why = reason(tracker, input, now_ms), *snapshots = input->snapshots_problem;
+    bool may_be_outside = status->standing == RAFT_STATUS_NONE || status->standing == RAFT_STATUS_LEARNER;
+    if (may_be_outside && *input->bootstrap_reason)
+        why = input->bootstrap_reason;
+    snprintf(status->reason, sizeof status->reason, "%s%s%s", why, *why && *snapshots ? "; " : "", snapshots);
+}
+
+void status_fill(const struct status_tracker *tracker, const struct status_input *input,
+                 struct queen_status *status)
+{
+    const struct raft *raft = replica_raft(tracker->replica);
+    bool is_halted = replica_is_halted(tracker->replica);
+    int64_t now_ms = hive_clock_monotonic_ms(), contact_ms = raft_last_leader_contact_ms(raft);
+    *status = (struct queen_status){
+        .now_ms = unix_ms(now_ms),
+        .id = input->id,
+        .role = is_halted ? RAFT_FOLLOWER : raft_role(raft),
+        .term = raft_current_term(raft),
+        .durable_term = tracker->durable_term,
+        .last_heartbeat_ms = unix_ms(contact_ms > tracker->led_ms ? contact_ms : tracker->led_ms),
+        .first = raft_first_index(raft),
+        .last = raft_last_index(raft),
+        .commit = raft_commit_index(raft),
+        .applied = replica_applied(tracker->replica),
+        .snapshot = replica_snapshot_index(tracker->replica),
+        .group = fsm_log_hash(replica_machine(tracker->replica)).group,
+        .digests = *replica_digests(tracker->replica),
+        .standing = raft_membership_status(raft),
+        .tasks = fsm_task_counts(replica_machine(tracker->replica)),
+        .transition_count = tracker->transition_count,
+    };
+    copy_address(tracker, is_halted ? 0 : raft_leader(raft), status->leader);
+    copy_address(tracker, raft_voted_for(raft), status->voted_for);
+    for (size_t i = 0; i < tracker->transition_count; i++) {
+        status->transitions[i] = tracker->transitions[i];
+        status->transitions[i].time_ms = unix_ms(tracker->transitions[i].time_ms);
+    }
+    fill_peers(tracker, status);
+    fill_reason(tracker, input, status, now_ms);
+}
+
+/* ---- warnings ---- */
+
+#define SLOW_WRITE_MS   250 /* an election timeout is of the same size */
+#define SPARE_BYTES     (INT64_C(256) * 1024 * 1024)
+#define LONG_WAITING_MS (60 * 1000)
+#define MANY_RESTARTS   3     /* as for 'hive run --wait' */
+#define LONG_START_MS   10000 /* after a failed start of this length, two more would take too long */
+#define CHECK_TASKS_MS  1000  /* there may be many */
+
+struct start {
+    int64_t begun_ms;
+    bool has_failed;
+};
+
+/* Finds out whether the last attempt has failed before its health check succeeded, after a long time. */
+static void take_start(const struct fsm_task_event *event, void *context)
+{
+    struct start *start = context;
+    if (event->state == FSM_TASK_ASSIGNED) {
+        start->begun_ms = event->time_ms;
+        return;
+    }
+    start->has_failed = event->state == FSM_TASK_FAILED && start->begun_ms &&
+                        event->time_ms - start->begun_ms >= LONG_START_MS;
+    start->begun_ms = 0;
+}
+
+/* A program that is up again counts as unstable until it has run for a while: the warning does not
+ * flicker. */
+static bool is_unstable(const struct fsm_task *task, int64_t time_ms)
+{
+    bool is_up = task->state == FSM_TASK_RUNNING && time_ms - task->started_at_ms >= HIVE_RESTART_STABLE_MS;
+    struct start start = {0};
+    if (task->restarts == 0 || is_up || task->is_stopping || task->state == FSM_TASK_HELD)
+        return false;
+    fsm_task_each_event(task, take_start, &start);
+    return start.has_failed || task->restarts >= MANY_RESTARTS;
+}
+
+static void take_end(const struct fsm_task_event *event, void *context)
+{
+    int64_t *end_ms = context;
+    if (event->state != FSM_TASK_PENDING && event->state != FSM_TASK_ASSIGNED)
+        *end_ms = event->time_ms;
+}
+
+/* When the task began to wait for a drone: after its submission, its last run, or the pause after a failure.
+ * A drone that refuses it does not end the waiting. */
+static int64_t waiting_since_ms(const struct fsm_task *task)
+{
+    int64_t since_ms = task->submitted_at_ms;
+    fsm_task_each_event(task, take_end, &since_ms);
+    return task->not_before_ms > since_ms ? task->not_before_ms : since_ms;
+}
+
+static bool check_task(const struct fsm_task *task, void *context)
+{
+    struct task_problems *problems = context;
+    if (task->state == FSM_TASK_PENDING) {
+        int64_t since_ms = waiting_since_ms(task);
+        if (since_ms < problems->waiting_since_ms)
+            problems->waiting_since_ms = since_ms;
+    }
+    if (is_unstable(task, problems->time_ms) && problems->unstable++ == 0) {
+        fsm_task_id(task->number, problems->label);
+        if (*task->name)
+            snprintf(problems->label, sizeof problems->label, "%s", task->name);
+    }
+    return true;
+}
+
+static const struct task_problems *check_tasks(struct status_tracker *tracker, int64_t now_ms,
+                                               int64_t time_ms)
+{
+    struct task_problems *problems = &tracker->task_problems;
+    if (now_ms >= tracker->check_tasks_ms) {
+        tracker->check_tasks_ms = now_ms + CHECK_TASKS_MS;
+        *problems = (struct task_problems){.time_ms = time_ms, .waiting_since_ms = INT64_MAX};
+        fsm_task_each_unfinished(replica_machine(tracker->replica), check_task, problems);
+    }
+    return problems;
+}
+
+__attribute__((format(printf, 3, 4))) static void warn(struct queen_status *status, const char *type,
+                                                       const char *format, ...)
+{
+    struct queen_warning *warning = &status->warnings[status->warning_count++];
+    va_list arguments;
+    va_start(arguments, format);
+    warning->type = type;
+    vsnprintf(warning->detail, sizeof warning->detail, format, arguments);
+    va_end(arguments);
+}
+
+void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
+                         int64_t clock_offset_ms, struct queen_status *status)
+{
+    int64_t now_ms = hive_clock_monotonic_ms(), time_ms = now_ms + clock_offset_ms;
+    /* A snapshot needs as much room as the state, while the last one is still there. */
+    int64_t needed_bytes = SPARE_BYTES + 2 * (int64_t)fsm_kv_bytes(replica_machine(tracker->replica));
+    size_t entries_bytes = fsm_entries_bytes(replica_machine(tracker->replica));
+    struct hive_error expiry;
+    const struct task_problems *tasks = check_tasks(tracker, now_ms, time_ms);
+    status->waiting_ms = time_ms > tasks->waiting_since_ms ? time_ms - tasks->waiting_since_ms : 0;
+    if (disk.write_ms >= SLOW_WRITE_MS)
+        warn(status, "slow-disk", "a write to the log takes %lld ms", (long long)disk.write_ms);
+    if (disk.free_bytes >= 0 && disk.free_bytes < needed_bytes)
+        warn(status, "low-space", "%lld MB are free on the disk, and %lld MB are needed",
+             (long long)(disk.free_bytes >> 20), (long long)(needed_bytes >> 20));
+    if (entries_bytes > HIVE_ENTRIES_BYTES)
+        warn(status, "state-machine",
+             "%zu MB of entries wait for the state machine program, or until it saves its state",
+             entries_bytes >> 20);
+    if (with_other_token)
+        warn(status, "wrong-token", "%s has another token than this queen", with_other_token);
+    if (hive_tls_expires_soon(&expiry))
+        warn(status, "certificate", "%s", expiry.message);
+    if (status->waiting_ms >= LONG_WAITING_MS)
+        warn(status, "tasks-waiting", "a task has been waiting for a drone for %lld s",
+             (long long)(status->waiting_ms / 1000));
+    if (tasks->unstable == 1)
+        warn(status, "tasks-failing", "%s does not stay up", tasks->label);
+    else if (tasks->unstable)
+        warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
+             tasks->label);
+}
