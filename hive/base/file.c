@@ -319,8 +319,10 @@ static int open_directory(int parent, const char *name)
 /* The directory that is being emptied. */
 struct emptied {
     int descriptor;
-    /* Of the directories that were moved up: their new names. */
+    /* The next name to try for a directory that is moved up. */
     size_t number;
+    /* One was moved up in this pass, so another pass is needed. */
+    bool has_more;
 };
 
 /* Removes an entry of a subdirectory, or moves it up. */
@@ -339,6 +341,7 @@ static int remove_or_move(int directory, const char *name, void *context)
             result = 0;
         else if (errno != ENOTEMPTY && errno != EEXIST && errno != ENOTDIR) /* else the name is taken */
             result = -1;
+        emptied->has_more |= result == 0;
     }
     return result;
 }
@@ -361,8 +364,8 @@ int hive_file_remove_tree(const char *path, struct hive_error *error)
 {
     struct emptied emptied = {.descriptor = open_directory(AT_FDCWD, path)};
     int result = emptied.descriptor < 0 ? -1 : 0;
-    for (size_t before = SIZE_MAX; emptied.descriptor >= 0 && emptied.number != before;) {
-        before = emptied.number;
+    for (emptied.has_more = result == 0; emptied.has_more;) {
+        emptied.has_more = false;
         result = each_entry(open_directory(emptied.descriptor, "."), remove_with_contents, &emptied);
     }
     int saved_errno = errno;

@@ -320,6 +320,27 @@ static void only_what_cannot_be_removed_is_left(void **state)
     assert_int_equal(inside, 1);
 }
 
+/* A task can leave a directory of another user, such as one that a container has made. */
+static void removing_a_tree_ends_if_a_directory_cannot_be_moved(void **state)
+{
+    (void)state;
+    const uid_t user = 65534;
+    int status;
+    if (geteuid() != 0)
+        skip();
+    assert_int_equal(hive_file_make_directories(in_folder("tree/own/foreign/inner"), 0755, NULL), 0);
+    assert_int_equal(chown(in_folder("tree"), user, user), 0);
+    assert_int_equal(chown(in_folder("tree/own"), user, user), 0);
+    pid_t child = fork();
+    if (child == 0) {
+        alarm(20);
+        _exit(chdir(in_folder("tree")) || setuid(user) ? 0 : -hive_file_remove_tree(".", NULL));
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status));
+    assert_int_equal(WEXITSTATUS(status), EACCES);
+}
+
 /* Another user could choose the name of a file or directory in /tmp first. */
 static void what_others_have_made_in_a_shared_directory_is_refused(void **state)
 {
@@ -515,6 +536,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_deep_tree_is_removed, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(a_disk_is_emptied_where_it_is_mounted, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(only_what_cannot_be_removed_is_left, make_folder, remove_folder),
+        cmocka_unit_test_setup_teardown(removing_a_tree_ends_if_a_directory_cannot_be_moved, make_folder,
+                                        remove_folder),
         cmocka_unit_test_setup_teardown(what_others_have_made_in_a_shared_directory_is_refused, make_folder,
                                         remove_folder),
         cmocka_unit_test_setup_teardown(removing_a_tree_includes_what_is_write_protected, make_folder,
