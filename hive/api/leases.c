@@ -35,8 +35,12 @@ int answer_read_ttl(double ttl_s, uint32_t *ttl_ms, struct hive_error *error)
 bool answer_if_too_many_leases(struct hive_request *request)
 {
     const struct node *node = hive_request_context(request);
-    if (hive_request_has_token(request) || fsm_lease_count(queen_state(node->queen)) < HIVE_LEASES / 2)
+    const struct fsm *fsm = queen_state(node->queen);
+    if (hive_request_has_token(request) || fsm_lease_count(fsm) < HIVE_LEASES / 2)
         return false;
+    const char *key = hive_request_header(request, "Idempotency-Key");
+    if (key && fsm_has_session(fsm, (struct fsm_bytes){key, strlen(key)}))
+        return false; /* a repeated write gets its first answer */
     answer_full(request, HIVE_LEASES / 2,
                 "leases exist, which is the limit for clients without the cluster's token");
     return true;

@@ -218,6 +218,11 @@ void results_keep(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     row->result_attempt = result->attempt;
 }
 
+bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key)
+{
+    return idempotency_key.size > 0 && row_find(fsm->sessions, idempotency_key);
+}
+
 bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *command, int64_t stamp_ms)
 {
     const struct result_row *oldest = TAILQ_FIRST(&fsm->sessions->by_index);
@@ -227,7 +232,7 @@ bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *c
     bool are_large = command->type == FSM_TXN && fsm->sessions->bytes > HIVE_SESSIONS_BYTES / 2;
     /* Only commands let time pass and remove results, so one is accepted after a pause. */
     bool is_idle = now_ms - fsm->time_ms >= HIVE_SESSION_STEP_MS;
-    return (are_many || are_large) && !is_idle && !row_find(fsm->sessions, command->idempotency_key);
+    return (are_many || are_large) && !is_idle && !fsm_has_session(fsm, command->idempotency_key);
 }
 
 size_t fsm_session_count(const struct fsm *fsm)

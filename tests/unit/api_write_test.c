@@ -317,6 +317,14 @@ static void half_of_the_leases_are_for_clients_with_the_token(void **state)
     assert_int_equal(ask("PUT /kv/a", "", "x"), 200);
     assert_int_equal(ask("PUT /kv/a?ttl_s=9", "Authorization: Bearer token", "x"), 200);
     assert_int_equal(ask("POST /txn", "Authorization: Bearer token", txn), 200);
+
+    /* A repeated write needs no other lease, and must get its first answer. */
+    assert_int_equal(ask("PUT /kv/a?ttl_s=9", "Idempotency-Key: first", "x"), 429);
+    hive_buffer_clear(&bytes);
+    fsm_command_encode(
+        &(struct fsm_command){.type = FSM_KV_PUT, .key = {"a", 1}, .idempotency_key = {"first", 5}}, &bytes);
+    fsm_apply(fsm, fsm_applied_index(fsm) + 1, bytes.data, bytes.size, &applied);
+    assert_int_equal(ask("PUT /kv/a?ttl_s=9", "Idempotency-Key: first", "x"), 200);
     hive_buffer_finish(&bytes);
     hive_server_destroy(server);
     server = open;
