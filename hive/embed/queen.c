@@ -38,6 +38,8 @@ struct request {
     void *context;
 };
 
+TAILQ_HEAD(requests, request);
+
 struct watch {
     LIST_ENTRY(watch) link;
     struct hive_queen *queen;
@@ -56,7 +58,7 @@ struct hive_queen {
     struct hive_http_client *client;
     uv_idle_t deliver; /* active: there are changes to report */
     bool is_stopping, is_closed;
-    TAILQ_HEAD(, request) sent, waiting;
+    struct requests sent, waiting;
     size_t sent_count;
     LIST_HEAD(, watch) watches;
 };
@@ -65,22 +67,44 @@ static const struct hive_command command = {.name = "hive", .options = cli_node_
 
 /* ---- requests ---- */
 
-static void answer(struct request *request, const struct hive_queen_answer *answer)
+static void free_request(struct request *request)
 {
-    request->done(answer, request->context);
     hive_call_finish(request->call); /* the answer ends with it */
     free(request->path);
     free(request->value);
     free(request);
 }
 
-/* Answers those that have waited since then or longer. Callbacks may add others. */
-static void answer_waiting(struct hive_queen *queen, int64_t since_ms, const struct hive_queen_answer *result)
+static void answer_first(struct requests *requests, const struct hive_queen_answer *result)
 {
+    struct request *request = TAILQ_FIRST(requests);
+    TAILQ_REMOVE(requests, request, link);
+    request->done(result, request->context);
+    free_request(request);
+}
+
+/* On connections of their own, requests can overtake each other. So one that writes a key waits for those
+ * before it, and those after it wait for it. */
+static bool follows_sent(const struct hive_queen *queen, const struct request *request)
+{
+    const struct request *sent;
+    TAILQ_FOREACH(sent, &queen->sent, link) {
+        if ((sent->value || request->value) && strcmp(sent->path, request->path) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* After one request has found no leader: those that have waited for long would find none either, and much
+ * later. They fail in their order, so that a program that repeats them writes its newest value last. */
+static void take_hopeless(struct hive_queen *queen, struct requests *hopeless)
+{
+    int64_t since_ms = hive_clock_monotonic_ms() - REQUEST_MS / 2;
     struct request *request;
-    while ((request = TAILQ_FIRST(&queen->waiting)) && request->since_ms <= since_ms) {
+    while ((request = TAILQ_FIRST(&queen->waiting)) && request->since_ms <= since_ms &&
+           !follows_sent(queen, request)) {
         TAILQ_REMOVE(&queen->waiting, request, link);
-        answer(request, result);
+        TAILQ_INSERT_TAIL(hopeless, request, link);
     }
 }
 
@@ -103,9 +127,13 @@ static void on_answer(enum hive_exit exit_status, struct hive_answer *http, cons
     };
     TAILQ_REMOVE(&queen->sent, request, link);
     queen->sent_count--;
-    if (exit_status == HIVE_EXIT_UNAVAILABLE) /* the others would find no leader either, and much later */
-        answer_waiting(queen, hive_clock_monotonic_ms() - REQUEST_MS / 2, &result);
-    answer(request, &result);
+    struct requests hopeless = TAILQ_HEAD_INITIALIZER(hopeless);
+    if (exit_status == HIVE_EXIT_UNAVAILABLE)
+        take_hopeless(queen, &hopeless); /* before a callback can send them */
+    request->done(&result, request->context);
+    while (!TAILQ_EMPTY(&hopeless))
+        answer_first(&hopeless, &result);
+    free_request(request);
     send_waiting(queen);
 }
 
@@ -137,22 +165,11 @@ static void send_request(struct request *request)
     hive_target_finish(&target);
 }
 
-/* On connections of their own, requests can overtake each other. So one that writes a key waits for those
- * before it, and those after it wait for it. */
-static bool must_wait(const struct hive_queen *queen, const struct request *request)
-{
-    const struct request *sent;
-    TAILQ_FOREACH(sent, &queen->sent, link) {
-        if ((sent->value || request->value) && strcmp(sent->path, request->path) == 0)
-            return true;
-    }
-    return queen->sent_count == REQUESTS_AT_ONCE;
-}
-
 static void send_waiting(struct hive_queen *queen)
 {
     struct request *request;
-    while ((request = TAILQ_FIRST(&queen->waiting)) && !must_wait(queen, request)) {
+    while ((request = TAILQ_FIRST(&queen->waiting)) && queen->sent_count < REQUESTS_AT_ONCE &&
+           !follows_sent(queen, request)) {
         TAILQ_REMOVE(&queen->waiting, request, link);
         TAILQ_INSERT_TAIL(&queen->sent, request, link);
         queen->sent_count++;
@@ -360,11 +377,10 @@ void hive_queen_stop(struct hive_queen *queen)
                                             .message = "this queen is stopping"},
                              unknown = unavailable;
     unknown.status = HIVE_EXIT_UNKNOWN;
-    while ((request = TAILQ_FIRST(&queen->sent))) {
-        TAILQ_REMOVE(&queen->sent, request, link);
-        answer(request, request->value ? &unknown : &unavailable);
-    }
-    answer_waiting(queen, INT64_MAX, &unavailable);
+    while ((request = TAILQ_FIRST(&queen->sent)))
+        answer_first(&queen->sent, request->value ? &unknown : &unavailable);
+    while (!TAILQ_EMPTY(&queen->waiting))
+        answer_first(&queen->waiting, &unavailable);
     while ((watch = LIST_FIRST(&queen->watches))) {
         watch_hub_leave(queen_watch_hub(queen->node.queen), watch->watcher);
         LIST_REMOVE(watch, link);

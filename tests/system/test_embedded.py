@@ -101,6 +101,16 @@ def test_thousands_of_requests_at_once_succeed_and_keep_their_order(prefix, tmp_
     assert result.stdout == "3100 100\n"
 
 
+def test_requests_for_a_key_fail_in_their_order(prefix, tmp_path):
+    """So a program that repeats them writes its newest value last."""
+    program = str(tmp_path / "program")
+    compile_program(prefix, "shared", "tests/system/failed_requests.c", program)
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
+    result = subprocess.run([program, str(free_ports(1))], env=environment, timeout=90, check=True, capture_output=True, text=True)
+    for key in "ab":
+        assert [word for word in result.stdout.split() if word[0] == key] == [f"{key}1", f"{key}2", f"{key}3"]
+
+
 @needs_hosts
 def test_an_embedded_queen_joins_other_machines_with_a_token(prefix, tmp_path):
     program, log = str(tmp_path / "program"), tmp_path / "log"
