@@ -3,7 +3,7 @@
 PATH=$PATH:/usr/local/bin # where 'make install' puts hive, and cron does not look
 directory=${1:?DIRECTORY} new=$(date +%Y%m%d-%H%M%S-%N).snapshot
 own='.*/[0-9]{8}-[0-9]{6}-[0-9]{9}\.snapshot' # other files are never removed
-find "$directory" -maxdepth 1 -regextype posix-extended -regex "$own\.[0-9]+\.part" -mmin +60 -delete # of killed ones
+find -H "$directory" -maxdepth 1 -regextype posix-extended -regex "$own\.[0-9]+\.part" -mmin +60 -delete # of killed ones
 hive snapshot save "$directory/$new" || exit
-find "$directory" -maxdepth 1 -regextype posix-extended -regex "$own" ! -name "$new" |
+find -H "$directory" -maxdepth 1 -regextype posix-extended -regex "$own" ! -name "$new" |
     sort | head -n "-$((${2:-7} - 1))" | xargs -r -d '\n' rm --

@@ -6,4 +6,4 @@
 key=${1:?KEY}; shift
 exec hive watch --key "$key" --list -- sh -c '
     [ "$HIVE_EVENT" = delete ] && exit # the file stays
-    cat >"$0.new" && mv "$0.new" "$0" && "$@"' "$@"
+    { [ ! -e "$0" ] || cp -p "$0" "$0.new"; } && cat >"$0.new" && mv "$0.new" "$0" && "$@"' "$@" # cp keeps mode and owner

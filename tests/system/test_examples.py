@@ -71,9 +71,10 @@ def test_a_service_is_reloaded_at_each_change(shared, scripts, tmp_path):
     script = scripts.start("reload-on-change.sh", "web/config", config, "sh", "-c", f"cat {config} >> {log}; echo reloaded >> {log}")
     lines = ["one", "reloaded"]
     await_(lambda: log.exists() and log.read_text().splitlines() == lines, "the first value is there")
+    config.chmod(0o640)
     shared.put("web/config", b"two\n")
     await_(lambda: log.read_text().splitlines() == [*lines, "two", "reloaded"], "so is the second")
-    assert config.read_text() == "two\n"
+    assert (config.read_text(), config.stat().st_mode & 0o777) == ("two\n", 0o640)
     shared.request("DELETE", "/kv/web/config")
     shared.put("web/config", b"three\n")
     await_(lambda: log.read_text().splitlines() == [*lines, "two", "reloaded", "three", "reloaded"], "a removed key changes nothing")
@@ -96,6 +97,14 @@ def test_backups_are_rotated_and_other_files_stay(scripts, tmp_path):
         made = set(tmp_path.iterdir()) - before
         assert len(made) == 1, "the new backup stays"
     assert {path for path in tmp_path.rglob("*") if path.is_file()} == {*made, future, *others}
+
+
+def test_backups_are_rotated_in_a_directory_behind_a_link(scripts, tmp_path):
+    (tmp_path / "disk").mkdir()
+    (tmp_path / "link").symlink_to("disk")
+    for _ in range(3):
+        scripts.run("backup.sh", tmp_path / "link", 2)
+    assert len(list((tmp_path / "disk").iterdir())) == 2
 
 
 def test_backups_work_from_cron_after_make_install(scripts, tmp_path):
