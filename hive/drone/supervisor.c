@@ -96,13 +96,14 @@ struct supervisor {
     struct hive_buffer check_said; /* the end of that */
     bool is_check_late;            /* it was killed */
     char *check_failure;           /* why the last one has failed; NULL: none has */
+    pid_t last_check;              /* the process group of one that ran when the program ended, or 0 */
 };
 
 static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t grace_ms)
 {
     int64_t kill_ms = hive_clock_monotonic_ms() + grace_ms;
     if (supervisor->reason == REASON_NONE) /* else the program's result is certain, or why it has none */
-        supervisor->reason = reason;
+        supervisor->reason = supervisor->program ? reason : REASON_ENDED;
     supervisor->stop_ms = INT64_MAX;
     if (kill_ms >= supervisor->kill_ms)
         return;
@@ -259,6 +260,17 @@ static void check_health(struct supervisor *supervisor, int64_t now_ms)
     }
     if (supervisor->checker < 0)
         take_check(supervisor, W_EXITCODE(EXIT_FAILURE, 0));
+}
+
+/* Kills a check that is still running, with its processes. Returns true once they are gone. */
+static bool end_check(struct supervisor *supervisor)
+{
+    if (supervisor->checker) {
+        supervisor->last_check = supervisor->checker;
+        kill(supervisor->checker, SIGKILL); /* it may have no process group yet */
+    }
+    bool has_processes = supervisor->last_check && kill(-supervisor->last_check, SIGKILL) == 0;
+    return !has_processes && !supervisor->checker;
 }
 
 /* Takes the status of ended processes. Returns false when there are none left at all. */
@@ -555,13 +567,13 @@ static void supervise(struct supervisor *supervisor)
 {
     while (reap(supervisor)) {
         int64_t now_ms = hive_clock_monotonic_ms(), due_ms = supervisor->check_ms;
-        if (!supervisor->program && supervisor->reason == REASON_NONE)
-            stop_task(supervisor, REASON_ENDED, supervisor->spec.grace_ms);
+        if (!supervisor->program && supervisor->reason == REASON_NONE && end_check(supervisor))
+            stop_task(supervisor, REASON_ENDED, supervisor->spec.grace_ms); /* it has left processes behind */
         if (now_ms >= supervisor->stop_ms)
             stop_task(supervisor, REASON_TIMEOUT, supervisor->spec.grace_ms);
         if (now_ms >= supervisor->check_ms)
             check_drone(supervisor, now_ms);
-        if (supervisor->reason != REASON_NONE)
+        if (supervisor->reason != REASON_NONE || !supervisor->program)
             supervisor->checker_ms = INT64_MAX;
         else if (now_ms >= supervisor->checker_ms && supervisor->awaits_container)
             await_container(supervisor, now_ms);
