@@ -274,8 +274,10 @@ const struct hive_option cli_run_options[] = {
      .letter = 'w',
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct run, wait),
-     .help = "Wait until the program has ended, print its output, and exit with its exit code. Of a service: "
-             "wait until all instances have run for 3 seconds, or one does not stay up"},
+     .help =
+         "Wait until the program has ended, print its output, and exit with its exit code. Of a service: "
+         "wait until all instances have run for 3 seconds, or one does not stay up. With --json, the task "
+         "is printed instead of the output, which 'hive logs' has"},
     {.name = "name",
      .letter = 'n',
      .type = HIVE_OPTION_STRING,
@@ -351,7 +353,9 @@ const struct hive_option cli_run_options[] = {
      .type = HIVE_OPTION_TEXTS,
      .offset = offsetof(struct run, volumes),
      .argument = "DIR:DIR[:ro]",
-     .help = "Mount a directory of the drone, given by its full path, in the container; can be repeated",
+     .help =
+         "Mount a directory of the drone, given by its full path, or a named volume of the engine, in the "
+         "container; can be repeated",
      .group = "Container"},
     {.name = "network",
      .type = HIVE_OPTION_STRING,
@@ -417,16 +421,18 @@ static void add_words(cJSON *object, const char *name, const struct hive_strings
         cJSON_AddItemToArray(array, cJSON_CreateString(words->items[i]));
 }
 
-static bool is_set(const struct hive_strings *env, const char *variable, size_t bytes)
+static bool is_set(const struct hive_strings *env, const char *variable)
 {
+    size_t bytes = strlen(variable);
     for (size_t i = 0; i < env->count; i++)
         if (strncmp(env->items[i], variable, bytes) == 0 && env->items[i][bytes] == '=')
             return true;
     return false;
 }
 
-/* Asks for each port that the arguments use as $PORT_NAME, unless --port or --env has it already. */
-static void add_used_ports(struct run *run, size_t first)
+/* Asks for each port that the arguments use as $PORT_NAME, unless --port or --env has it already, or
+ * `kept_env`, the variables of a service that is updated. */
+static void add_used_ports(struct run *run, size_t first, const cJSON *kept_env)
 {
     static const char start[] = "$PORT_";
     for (size_t i = first; i < run->cli.arguments.count; i++)
@@ -435,7 +441,10 @@ static void add_used_ports(struct run *run, size_t first)
             size_t bytes = 0;
             while (name[bytes] == '_' || isalnum((unsigned char)name[bytes]))
                 bytes++;
-            bool is_known = !bytes || is_set(&run->env, at + 1, sizeof start - 2 + bytes);
+            char *variable = hive_memdup(at + 1, sizeof start - 2 + bytes);
+            bool is_known =
+                !bytes || is_set(&run->env, variable) || cJSON_GetObjectItemCaseSensitive(kept_env, variable);
+            free(variable);
             for (size_t k = 0; k < run->ports.count && !is_known; k++)
                 is_known = strlen(run->ports.items[k]) == bytes && !memcmp(run->ports.items[k], name, bytes);
             if (!is_known)
@@ -487,12 +496,13 @@ static bool is_variable(const char *word)
  * update changes the program of `service`, which is NULL otherwise. */
 static char *build_body(struct run *run, size_t first, const cJSON *service)
 {
-    add_used_ports(run, first);
     cJSON *json = cJSON_CreateObject();
     bool is_container = run->image || run->rootfs || cJSON_HasObjectItem(service, "container");
     cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");
     cJSON *argv = cJSON_AddArrayToObject(exec, "argv"), *env = cJSON_AddObjectToObject(exec, "env");
+    const cJSON *old = cJSON_GetObjectItemCaseSensitive(service, exec->string);
     const char *wrong = NULL;
+    add_used_ports(run, first, cJSON_GetObjectItemCaseSensitive(old, "env"));
     for (size_t i = first; i < run->cli.arguments.count; i++) {
         cJSON_AddItemToArray(argv, cJSON_CreateString(run->cli.arguments.items[i]));
         if (!hive_is_utf8(run->cli.arguments.items[i], strlen(run->cli.arguments.items[i])))
@@ -553,7 +563,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
     add_words(exec, "labels", &run->labels);
     if (run->placement)
         cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
-    keep_options(exec, cJSON_GetObjectItemCaseSensitive(service, exec->string));
+    keep_options(exec, old);
     if (run->replicas)
         cJSON_AddNumberToObject(json, "replicas", (double)run->replicas);
     bool is_restarted_always = run->restart == 0 || strcmp(restart_names[run->restart], "always") == 0;

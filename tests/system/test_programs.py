@@ -750,6 +750,21 @@ def test_a_port_that_the_arguments_use_needs_no_option(cluster):
     assert port.isdigit() and rest == [f"at:{port}", "$PORT_own"]
 
 
+def test_an_update_does_not_replace_a_variable_of_the_service_by_a_port(cluster):
+    service, _ = run(cluster, "--name", "app", "--replicas", "1", "--env", "PORT_DB=5432", "--", "sleep", "600")
+    assert verb(cluster, "update", service, "--", "sh", "-c", "echo at $PORT_DB; exec sleep 600").returncode == 0
+    assert await_(lambda: verb(cluster, "logs", "app").stdout, "the new program has printed") == b"at 5432\n"
+
+
+def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(cluster, tmp_path):
+    check, wait = f"touch {tmp_path}/begun; sleep 600; true", f"until test -e {tmp_path}/begun; do sleep 0.01; done"
+    identity, _ = run(cluster, "--check", check, "--", "sh", "-c", wait)
+    assert not cluster.await_task(identity, "succeeded").get("detail")
+    (tmp_path / "begun").unlink()
+    identity, _ = run(cluster, "--check", check, "--", "sh", "-c", f"sleep 600 & {wait}")
+    assert "what it left in the background was stopped" in cluster.await_task(identity, "succeeded")["detail"]
+
+
 def test_a_service_keeps_its_number_of_instances(cluster):
     first, second = cluster.drones[0], start_drone(cluster)
     cluster.await_drones()
