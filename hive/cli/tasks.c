@@ -172,11 +172,11 @@ enum hive_exit cli_task_find(const struct cli *cli, const char *word, bool is_pr
 /* ---- waiting for a task ---- */
 
 /* A service that was stopped has ended at once, but its instances have their grace period. */
-static bool has_unfinished_instances(const struct cli *cli, const struct cli_task *service)
+static bool has_unfinished_instances(const struct cli *cli, const struct cli_task *service,
+                                     enum hive_exit *exit_status)
 {
-    enum hive_exit exit_status;
     bool is_found = false;
-    cJSON *json = service->replicas >= 0 ? cli_task_unfinished(cli, &exit_status) : NULL;
+    cJSON *json = service->replicas >= 0 ? cli_task_unfinished(cli, exit_status) : NULL;
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
     cJSON_ArrayForEach(entry, entries) {
         const char *of = "";
@@ -202,8 +202,11 @@ static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enu
         *exit_status = cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message);
         cJSON_Delete(found);
         *json = NULL;
-    } else if (!cli_task_is_finished(&task) || has_unfinished_instances(cli, &task)) {
+    } else if (!cli_task_is_finished(&task) || has_unfinished_instances(cli, &task, exit_status)) {
         is_done = false;
+    } else if (*exit_status != HIVE_EXIT_OK) { /* the instances could not be read */
+        cJSON_Delete(found);
+        *json = NULL;
     } else if (strcmp(task.state, "succeeded") != 0) {
         *exit_status = cli_fail(HIVE_EXIT_FAILED, "%s %s%s%s", task.id, task.state,
                                 task.detail && *task.detail ? ": " : "", task.detail ? task.detail : "");
@@ -394,8 +397,9 @@ const struct hive_option cli_tasks_options[] = {
      .letter = 'w',
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct tasks, wait),
-     .help = "Wait until task ID is finished, at most --timeout; same exit statuses as 'hive submit --wait'. "
-             "Without ID: follow the list until Ctrl-C"},
+     .help =
+         "Wait until task ID is finished, at most --timeout. Exit status 0: it succeeded, 1: it failed or "
+         "was stopped, 9: it is not finished yet. Without ID: follow the list until Ctrl-C"},
     CLI_OPTIONS,
 };
 
