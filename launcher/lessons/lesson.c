@@ -88,17 +88,14 @@ static size_t count_characters(const char *word, size_t bytes)
     return count;
 }
 
-static void print_paragraph(struct run *run)
+/* Prints the rest of a line that has `indent` characters already, and indents further lines as much. */
+static void print_wrapped(const char *text, size_t indent)
 {
-    const char *text = run->paragraph.data;
     size_t column = 0;
-    if (!run->paragraph.size)
-        return;
-    putchar('\n');
     while (*(text += strspn(text, " "))) {
         size_t bytes = strcspn(text, " "), width = count_characters(text, bytes);
-        if (column && column + 1 + width > COLUMNS) {
-            putchar('\n');
+        if (column && indent + column + 1 + width > COLUMNS) {
+            printf("\n%*s", (int)indent, "");
             column = 0;
         }
         if (column)
@@ -109,6 +106,14 @@ static void print_paragraph(struct run *run)
     }
     putchar('\n');
     fflush(stdout);
+}
+
+static void print_paragraph(struct run *run)
+{
+    if (!run->paragraph.size)
+        return;
+    putchar('\n');
+    print_wrapped(run->paragraph.data, 0);
     hive_buffer_clear(&run->paragraph);
 }
 
@@ -117,7 +122,7 @@ static enum outcome wait_for_enter(const struct run *run)
     char line[64];
     if (run->is_auto)
         return CONTINUE;
-    print_coloured(run, "2", "\n[Enter: continue, q and Enter: quit] ");
+    print_coloured(run, "2", "\n[Enter: continue, q and Enter: skip the rest] ");
     fflush(stdout);
     return fgets(line, sizeof line, stdin) && line[0] != 'q' ? CONTINUE : QUIT;
 }
@@ -287,20 +292,20 @@ static int parse_time(const struct lesson_step *step, struct hive_strings *condi
 static void print_result(const struct run *run, const struct lesson_step *step, bool has_passed,
                          int64_t took_ms, const struct hive_buffer *explanation)
 {
-    print_coloured(run, has_passed ? "32" : "1;31", has_passed ? "  ok    " : "  FAILED ");
-    if (step->reason) {
-        char *reason = expand(run, step->reason);
-        fputs(reason, stdout);
-        free(reason);
-    }
+    const char *label = has_passed ? "  ok    " : "  FAILED ";
+    struct hive_buffer text = {0};
+    hive_buffer_append_text(&text, "");
+    if (step->reason)
+        lesson_cluster_expand(run->cluster, step->reason, &text);
     for (size_t i = 0; i < step->words.count && !step->reason; i++)
-        printf("%s%s", i ? " " : "", step->words.items[i]);
+        hive_buffer_format(&text, "%s%s", i ? " " : "", step->words.items[i]);
     if (explanation->size)
-        printf(" (%s)", explanation->data);
+        hive_buffer_format(&text, " (%s)", explanation->data);
     if (step->word == LESSON_AWAIT && has_passed)
-        printf(", after %lld ms", (long long)took_ms);
-    putchar('\n');
-    fflush(stdout);
+        hive_buffer_format(&text, ", after %lld ms", (long long)took_ms);
+    print_coloured(run, has_passed ? "32" : "1;31", label);
+    print_wrapped(text.data, strlen(label));
+    hive_buffer_finish(&text);
 }
 
 static enum outcome check(struct run *run, const struct lesson_step *step)
