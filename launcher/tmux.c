@@ -492,7 +492,8 @@ int tmux_run(const char *cluster)
 
 bool tmux_is_inside(void)
 {
-    return getenv("TMUX") && *getenv("TMUX");
+    const char *server = getenv("TMUX");
+    return server && *server;
 }
 
 int tmux_run_again(int argc, char **argv)

@@ -180,7 +180,7 @@ const struct hive_command cli_verbs[] = {
      .description = "Services are started with 'hive run --replicas'. If there are too many instances, those "
                     "that do not run are stopped first, and then the newest ones.",
      .arguments_min = 2, .arguments_max = 2, .examples = "hive scale web 5\n    Run five instances\n"},
-    {VERB(snapshot), .known_as = "backup", .summary = "Save or check a backup of the cluster's state",
+    {VERB(snapshot), .known_as = "backup restore", .summary = "Save or check a backup of the cluster's state",
      .synopsis = "save|verify FILE",
      .description =
          "'save' gets a snapshot from the leader, with every write that was acknowledged before. "
@@ -286,7 +286,9 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "[PREFIX | --key KEY] [-- COMMAND [ARGUMENT...]]",
      .description =
          "Prints one line for each change of a key that starts with PREFIX: index, 'put' or 'delete', key "
-         "and value, separated by tabs. Control characters are escaped. The command ends after Ctrl-C, or if "
+         "and value, separated by tabs. Control characters are escaped, but backslashes are not: scripts "
+         "that "
+         "need exact values use --json, or COMMAND. The command ends after Ctrl-C, or if "
          "no queen answers for 10 s (--timeout), so a service should start it again. To continue later "
          "without a gap, pass the index of the last line to --after; if it was interrupted while it printed "
          "lines with the same index, which are the changes of a transaction, pass one less. If it was "

@@ -239,13 +239,12 @@ static bool is_line(const char *name)
 /* Prints the event, or runs the command for it. */
 static void process(struct watch *watch, const char *name, cJSON *json)
 {
-    int64_t oldest = 0;
     if (!is_wanted(watch, json))
         return;
-    if (!strcmp(name, "too-old") && !hive_json_int(json, "oldest", 0, INT64_MAX, &oldest, NULL))
+    if (!strcmp(name, "too-old"))
         cli_fail(HIVE_EXIT_OK,
-                 "%s no longer has the changes before index %lld: all current keys follow, then new changes",
-                 watch->address, (long long)oldest);
+                 "%s does not have all changes since that index: all current keys follow, then new changes",
+                 watch->address);
     if (watch->command && is_line(name))
         run_command(watch, name, json);
     else if (watch->cli.json && !watch->command)

@@ -146,8 +146,8 @@ static void begin_doubt(struct hive_pending_call *pending)
 }
 
 /* How long the node may take. A keyed write keeps time for another attempt: the next leader may be another
- * node than the one that hangs. The first of 10 s is longer than the --request-timeout of a queen (5 s), so
- * that it can say why it has no result. */
+ * node than the one that hangs. With the default of 10 s, the first attempt gets 6 s. That is more than the
+ * --request-timeout of a queen (5 s), so the queen can report why it has no result. */
 static int64_t attempt_ms(const struct hive_pending_call *pending)
 {
     int64_t left = left_ms(pending);

@@ -467,7 +467,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
             model->queen_count == 1 ? "" : "s");
         return;
     }
-    if (!summary->leader && is_leader_unseen(model)) { /* nor whether the others are down */
+    if (!summary->leader && is_leader_unseen(model)) {
         set(diagnosis, SEVERITY_WARNING, "LEADER UNSEEN",
             "other queens follow it, but it does not answer this machine");
         return;
