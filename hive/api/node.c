@@ -22,6 +22,7 @@
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/error.h"
+#include "hive/file.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
 #include "hive/log.h"
@@ -122,7 +123,9 @@ static int open_listener(struct node *node, bool *is_loopback, int *listener, st
 static int restore(const struct node *node, struct hive_error *error)
 {
     const struct node_config *config = node->config;
-    int code = store_restore(config->data_directory, config->restore, node->address, FSM_FORMAT, error);
+    int code = hive_file_check_owner(config->restore, error); /* a backup contains programs */
+    if (!code)
+        code = store_restore(config->data_directory, config->restore, node->address, FSM_FORMAT, error);
     if (code)
         return hive_error_prefix(error, code, "cannot restore%s",
                                  code == -EEXIST ? " (leave out --restore to continue with the existing data)"

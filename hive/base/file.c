@@ -20,6 +20,41 @@ static int failed(struct hive_error *error, const char *what, const char *path)
     return hive_error_set(error, code, "cannot %s %s: %s", what, path, strerror(-code));
 }
 
+/* The directory that holds `path`, as a new string. */
+static char *parent_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    if (!slash)
+        return hive_strdup(".");
+    return hive_memdup(path, slash == path ? 1 : (size_t)(slash - path));
+}
+
+/* Checks the path and all directories in it. Returns -ENOENT, without a message, if one of them is missing. */
+static int check_owners(const char *path, struct hive_error *error)
+{
+    struct stat entry, parent;
+    char *directory = parent_of(path);
+    int result = strchr(path, '/') && strcmp(directory, "/") != 0 ? check_owners(directory, error) : 0;
+    bool is_shared = stat(directory, &parent) == 0 && parent.st_mode & S_IWOTH;
+    free(directory);
+    if (result || !is_shared)
+        return result;
+    if (lstat(path, &entry) < 0)
+        return errno == ENOENT ? -ENOENT : 0;
+    if (entry.st_uid == geteuid() || entry.st_uid == parent.st_uid || entry.st_uid == 0)
+        return 0;
+    return hive_error_set(error, -EPERM,
+                          "%s belongs to another user (%u), who could read or change what is in it: choose "
+                          "another name",
+                          path, (unsigned)entry.st_uid);
+}
+
+int hive_file_check_owner(const char *path, struct hive_error *error)
+{
+    int result = check_owners(path, error);
+    return result == -ENOENT ? 0 : result;
+}
+
 static int read_all(int file, const char *path, size_t max_bytes, struct hive_buffer *content,
                     struct hive_error *error)
 {
@@ -47,10 +82,14 @@ static int read_all(int file, const char *path, size_t max_bytes, struct hive_bu
 int hive_file_read(const char *path, size_t max_bytes, struct hive_buffer *content, struct hive_error *error)
 {
     hive_buffer_clear(content);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
+    int result = check_owners(path, error);
+    if (result == -EPERM)
+        return result;
+    errno = -result; /* a missing file is not opened: another user could have created it by now */
+    int file = result ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return failed(error, "open", path);
-    int result = read_all(file, path, max_bytes, content, error);
+    result = read_all(file, path, max_bytes, content, error);
     close(file);
     return result;
 }
@@ -77,30 +116,6 @@ int hive_file_write_all(int file, const void *data, size_t bytes)
         }
     }
     return 0;
-}
-
-/* The directory that holds `path`, as a new string. */
-static char *parent_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    if (!slash)
-        return hive_strdup(".");
-    return hive_memdup(path, slash == path ? 1 : (size_t)(slash - path));
-}
-
-int hive_file_check_owner(const char *path, struct hive_error *error)
-{
-    struct stat entry, parent;
-    char *directory = parent_of(path);
-    bool is_shared = stat(directory, &parent) == 0 && parent.st_mode & S_IWOTH;
-    free(directory);
-    if (!is_shared || lstat(path, &entry) < 0 || entry.st_uid == geteuid() || entry.st_uid == parent.st_uid ||
-        entry.st_uid == 0)
-        return 0;
-    return hive_error_set(error, -EPERM,
-                          "%s belongs to another user (%u), who could read or change what is in it: choose "
-                          "another name",
-                          path, (unsigned)entry.st_uid);
 }
 
 /* Names what exists and cannot be replaced by a file. */
@@ -427,15 +442,6 @@ int hive_file_lock(const char *path, struct hive_error *error)
     }
 }
 
-/* Checks the path and all directories above it. */
-static int check_owners(const char *path, struct hive_error *error)
-{
-    char *directory = parent_of(path);
-    int result = strcmp(directory, "/") == 0 ? 0 : check_owners(directory, error);
-    free(directory);
-    return result ? result : hive_file_check_owner(path, error);
-}
-
 char *hive_file_state_directory(struct hive_error *error)
 {
     const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
@@ -445,7 +451,7 @@ char *hive_file_state_directory(struct hive_error *error)
     if (!path)
         hive_error_set(error, -ENOENT,
                        "neither $XDG_STATE_HOME nor $HOME is set to an absolute path: set one of them");
-    if (!path || check_owners(path, error) == 0)
+    if (!path || hive_file_check_owner(path, error) == 0)
         return path;
     free(path);
     return NULL;

@@ -8,7 +8,8 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 
-/* Reads the whole file into `content`. Returns -EFBIG above `max_bytes`, and -ENOENT if it does not exist. */
+/* Reads the whole file into `content`. Returns -EFBIG above `max_bytes`, -ENOENT if it does not exist, and
+ * -EPERM if hive_file_check_owner refuses it. */
 int hive_file_read(const char *path, size_t max_bytes, struct hive_buffer *content, struct hive_error *error);
 
 /* The same for a file that a user has named: "-" is standard input. */
@@ -34,7 +35,8 @@ int hive_file_target(const char *path, char **target, struct stat *old, struct h
 int hive_file_keep_owner(int file, const struct stat *old);
 
 /* Refuses what another user has made in a directory where everybody can make files, such as /tmp: they may
- * want to read or change what will be in it. 0, also if it does not exist, or -EPERM. */
+ * want to read what will be in it, or choose what is read from it. The same holds for each directory in the
+ * path. 0, also if it does not exist, or -EPERM. */
 int hive_file_check_owner(const char *path, struct hive_error *error);
 
 /* Creates the directory and its parents. They may exist, if hive_file_check_owner allows them. */

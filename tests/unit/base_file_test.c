@@ -365,6 +365,13 @@ static void what_others_have_made_in_a_shared_directory_is_refused(void **state)
     assert_int_equal(hive_file_write(in_folder("shared/link"), "new", 3, 0600, &error), -EPERM);
     assert_int_equal(stat(in_folder("victim"), &status), -1);
     assert_int_equal(hive_log_to_file(in_folder("shared/link"), &error), -EPERM);
+    assert_int_equal(hive_log_to_file(in_folder("shared/planted/data/log"), &error), -EPERM);
+    assert_int_equal(hive_file_write(in_folder("shared/planted/data/backup"), "new", 3, 0600, &error),
+                     -EPERM);
+    struct hive_buffer content = {0};
+    assert_int_equal(hive_file_read(in_folder("shared/file"), 100, &content, &error), -EPERM);
+    assert_int_equal(hive_file_read(in_folder("shared/none"), 100, &content, &error), -ENOENT);
+    hive_buffer_finish(&content);
     setenv("XDG_STATE_HOME", in_folder("shared/planted"), true);
     assert_null(hive_file_state_directory(&error));
     assert_non_null(strstr(error.message, "shared/planted belongs to another user"));
