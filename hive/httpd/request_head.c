@@ -16,7 +16,9 @@
  * too, but the pages that it shows are not, and they can make it send requests to any address: forms need no
  * permission. Browsers announce such requests in Sec-Fetch-Site and Origin, except if the page's own host
  * name resolves to this server (DNS rebinding). Therefore only host names that an attacker cannot own are
- * accepted. Programs such as curl send neither header, and are not affected. */
+ * accepted. Programs such as curl send neither header, and are not affected. Nor does a browser that loads a
+ * script or image without TLS from another address than localhost, such as 0.0.0.0: for this case, headers of
+ * the answer forbid its use (response.c). */
 #include "httpd/request_head.h"
 
 #include <arpa/inet.h>

@@ -44,6 +44,12 @@ static void reply(struct hive_request *request, unsigned status, const char *con
     }
     if (content_type)
         add_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, content_type);
+    /* Not every GET of a web page can be recognized (request_head.c). The page must not get the answer. */
+    if (strcmp(request->method, MHD_HTTP_METHOD_GET) == 0 ||
+        strcmp(request->method, MHD_HTTP_METHOD_HEAD) == 0) {
+        add_header(response, "Cross-Origin-Resource-Policy", "same-origin");
+        add_header(response, "X-Frame-Options", "DENY");
+    }
     for (size_t at = 0; at < request->headers.size;) {
         const char *name = request->headers.data + at;
         const char *value = name + strlen(name) + 1;

@@ -306,6 +306,23 @@ static void requests_of_other_sites_are_refused(void **state)
     expect_everywhere(*state, "Host: localhost:80\r\nOrigin: https://localhost\r\n", 403);
 }
 
+/* To an address such as 0.0.0.0, browsers send GET without any header that shows where it comes from. */
+static void other_sites_cannot_use_answers_as_scripts_or_frames(void **state)
+{
+    static const char *const paths[] = {"/kv/a", "/there/is/none"};
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        struct wire wire;
+        struct wire_message answer;
+        wire_connect(&wire, hive_server_port(*state));
+        wire_send_text(&wire, "GET %s HTTP/1.1\r\nHost: 0.0.0.0:8080\r\n\r\n", paths[i]);
+        assert_true(wire_receive(&wire, &answer));
+        assert_non_null(strstr(answer.head, "Cross-Origin-Resource-Policy: same-origin"));
+        assert_non_null(strstr(answer.head, "X-Frame-Options: DENY"));
+        wire_message_finish(&answer);
+        wire_close(&wire);
+    }
+}
+
 /* The server grants no preflight request of a browser. */
 static void a_preflight_request_grants_nothing(void **state)
 {
@@ -369,6 +386,7 @@ int main(void)
         WITH_SERVER(foreign_host_names_are_refused),
         WITH_SERVER(requests_of_other_sites_are_refused),
         WITH_SERVER(too_many_parameters_are_refused),
+        WITH_SERVER(other_sites_cannot_use_answers_as_scripts_or_frames),
         WITH_SERVER(a_preflight_request_grants_nothing),
         cmocka_unit_test(on_a_unix_socket_only_the_form_counts),
     };
