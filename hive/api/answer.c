@@ -326,6 +326,52 @@ void answer_read(const struct hive_request *request, const struct node *node, bo
         queen_read_last(node->queen, done, context);
 }
 
+#define READINGS_AT_ONCE 16
+
+struct reading {
+    struct reading *next;
+    struct node *node;
+    struct fsm_command command;
+    queen_done *done;
+    void *context;
+};
+
+static void propose_next_reading(struct node *node);
+
+static void on_reading_done(const struct queen_answer *answer, void *context)
+{
+    struct reading *reading = context;
+    struct node *node = reading->node;
+    reading->done(answer, reading->context);
+    free(reading);
+    node->proposed_readings--;
+    propose_next_reading(node);
+}
+
+static void propose_next_reading(struct node *node)
+{
+    struct reading *reading = node->first_reading;
+    if (!reading || node->proposed_readings == READINGS_AT_ONCE)
+        return;
+    node->first_reading = reading->next;
+    node->proposed_readings++;
+    queen_propose(node->queen, &reading->command, on_reading_done, reading);
+}
+
+void answer_propose_reading(const struct hive_request *request, struct node *node,
+                            const struct fsm_command *command, queen_done *done, void *context)
+{
+    if (hive_request_has_token(request)) {
+        queen_propose(node->queen, command, done, context);
+        return;
+    }
+    struct reading *reading = hive_malloc(sizeof *reading);
+    *reading = (struct reading){.node = node, .command = *command, .done = done, .context = context};
+    *(node->first_reading ? &node->last_reading->next : &node->first_reading) = reading;
+    node->last_reading = reading;
+    propose_next_reading(node);
+}
+
 bool answer_limit(struct hive_request *request, int64_t *limit)
 {
     const char *text = hive_request_query(request, "limit");

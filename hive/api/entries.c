@@ -150,7 +150,11 @@ void handle_append_entry(struct hive_request *request, void *context)
     struct append *append = hive_calloc(1, sizeof *append);
     append->request = request;
     append->node = node;
-    queen_propose(node->queen, &command, on_appended, append);
+    struct fsm_command statement = command;
+    if (fsm_changed_key(&statement) == FSM_VERB_GET)
+        answer_propose_reading(request, node, &command, on_appended, append);
+    else
+        queen_propose(node->queen, &command, on_appended, append);
 }
 
 /* ---- GET /entries ---- */

@@ -133,6 +133,9 @@ struct node {
     struct controller *controller;
     /* Drones whose registration is being written: see drones.c. */
     LIST_HEAD(, registration) registrations;
+    /* Commands that read values for clients without the token: see answer_propose_reading. */
+    struct reading *first_reading, *last_reading;
+    int proposed_readings;
     /* Answers that still need the drones of a large cluster, newest first: see health.c. */
     TAILQ_HEAD(drones_list, drones) listings;
     int listing_count;

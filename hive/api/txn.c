@@ -261,6 +261,15 @@ static bool has_change(struct fsm_bytes operations)
     return false;
 }
 
+static bool has_read(struct fsm_bytes operations)
+{
+    struct fsm_command step;
+    while (fsm_list_next(&operations, &step))
+        if (step.type == FSM_KV_GET)
+            return true;
+    return false;
+}
+
 void handle_txn(struct hive_request *request, void *context)
 {
     struct node *node = context;
@@ -290,6 +299,8 @@ void handle_txn(struct hive_request *request, void *context)
     if (answer_if_crowded(request, FSM_TXN, command.idempotency_key) ||
         (needs_lease && answer_if_too_many_leases(request)))
         free_txn(txn);
+    else if (has_read(command.success) || has_read(command.failure))
+        answer_propose_reading(request, node, &command, on_applied, txn);
     else
         queen_propose(node->queen, &command, on_applied, txn);
 }
