@@ -207,7 +207,7 @@ static void end_download(struct hive_http_response *response, void *context)
     if (!snapshot->is_complete)
         snprintf(snapshot->seek.reason, sizeof snapshot->seek.reason, "%.400s", problem.detail);
     snapshot->unable += response->status == 500;
-    if (response->status >= 400 && response->status != 503 && response->status != 500)
+    if (cli_seek_is_refused(&snapshot->seek, response->status))
         snapshot->is_refused = true;
 }
 
@@ -266,6 +266,8 @@ static enum hive_exit receive(struct snapshot *snapshot)
             download(snapshot, address);
         if (snapshot->is_complete)
             return HIVE_EXIT_OK;
+        if (snapshot->is_ended && wanted == CLI_WANTED_LEADER)
+            wanted = CLI_WANTED_LED; /* it may only have claimed to lead; the others can serve this, too */
         if (snapshot->unable && !snapshot->needed) {
             /* It has confirmed before that it leads, so this covers everything that was acknowledged until
              * then. */

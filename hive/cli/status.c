@@ -505,6 +505,13 @@ bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[
     return found != NULL;
 }
 
+bool cli_seek_is_refused(struct cli_seek *seek, int status)
+{
+    bool is_unsigned = status == 401 || status == 421;
+    seek->refusals = is_unsigned ? seek->refusals + 1 : 0;
+    return is_unsigned ? seek->refusals >= seek->count : status >= 400 && status < 500;
+}
+
 int cli_open_signals(void)
 {
     sigset_t ends;

@@ -12,6 +12,7 @@ struct cli_seek {
     size_t turn;                   /* where the next round begins */
     char reason[CLI_REASON_BYTES]; /* why the last round found no queen */
     const char *token;             /* or NULL */
+    size_t refusals;               /* in a row; see cli_seek_is_refused */
 };
 
 void cli_seek_begin(struct cli_seek *seek, const struct cli *cli);
@@ -26,6 +27,10 @@ enum cli_wanted {
 /* Requests the health of all known queens, within a second, and chooses one: if possible not the same as
  * before. Returns false if there is none. */
 bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[HIVE_ADDRESS_BYTES]);
+
+/* True if there is no point in trying another queen after this HTTP status. 401 and 421 are not signed, and
+ * another process may have the address of a queen, so they count only once all queens could have sent them. */
+bool cli_seek_is_refused(struct cli_seek *seek, int status);
 
 /* Blocks SIGINT, SIGTERM and SIGHUP. Returns a descriptor that is readable once one of them has arrived; the
  * caller closes it. */

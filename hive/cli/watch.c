@@ -298,8 +298,6 @@ static void take_refusal(struct watch *watch, const struct hive_http_response *r
     hive_problem_read(response, &problem);
     snprintf(watch->seek.reason, sizeof watch->seek.reason, "%.60s: %.400s (HTTP %d)", watch->address,
              problem.detail, response->status);
-    if (response->status >= 400 && response->status < 500)
-        fail(watch, cli_fail(HIVE_EXIT_FAILED, "%s", watch->seek.reason));
 }
 
 static void end_connection(struct hive_http_response *response, void *context)
@@ -313,6 +311,8 @@ static void end_connection(struct hive_http_response *response, void *context)
     else if (!response->status)
         snprintf(watch->seek.reason, sizeof watch->seek.reason, "%.100s: %.100s", watch->address,
                  response->failure);
+    if (cli_seek_is_refused(&watch->seek, response->status))
+        fail(watch, cli_fail(HIVE_EXIT_FAILED, "%s", watch->seek.reason));
 }
 
 static char *make_url(const struct watch *watch)

@@ -214,7 +214,8 @@ static bool judge(struct hive_pending_call *pending, const char *location, enum 
     case 412:
         *exit_status = HIVE_EXIT_CONFLICT;
         return true;
-    case 401: /* another process may have the address of a node that is down: all nodes must refuse */
+    case 401: /* not signed, and another process may have the address of a node: all nodes must refuse */
+    case 421:
         *exit_status = pending->is_in_doubt ? HIVE_EXIT_UNKNOWN : HIVE_EXIT_FAILED;
         return ++pending->rejected_signatures >= pending->target.count;
     case 409:

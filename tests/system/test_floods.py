@@ -206,6 +206,55 @@ def test_transactions_without_the_token_leave_room_for_those_of_others(start_clu
     assert hive("txn", "put", "a", "1", environment=environment).returncode == 0
 
 
+@pytest.mark.parametrize("path, body", [("/entries", b"GET large"), ("/txn", b'{"success":[{"op":"get","key":"large"}]}')])
+def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(start_cluster, path, body):
+    """Each answer can take milliseconds, and all entries after it have to wait."""
+    cluster = start_cluster(queens=1)
+    first = cluster.request("PUT", "/kv/large", b"\1" * 100_000).json()["index"]
+    queen = cluster.await_leader()
+    host, port = queen.address.split(":")
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(contextlib.closing(http.client.HTTPConnection(host, int(port), timeout=PATIENCE_S)))
+                   for _ in range(121)]  # fmt: skip
+        for client in clients:  # so that the queen has accepted all connections
+            client.request("GET", "/kv/none")
+            client.getresponse().read()
+        queen.pause()
+        for number, client in enumerate(clients):
+            if number == 60:
+                client.request("PUT", "/kv/own", b"1", {"Authorization": f"Bearer {cluster.token}"})
+            else:
+                client.request("POST", path, body)
+        queen.resume()
+        indexes = [json.load(client.getresponse())["index"] - first for client in clients]
+    assert sorted(indexes) == list(range(1, 122))
+    assert indexes[60] < 50
+
+
+@pytest.mark.parametrize("status", [401, 421, 503])
+def test_commands_go_on_if_a_stranger_at_the_address_of_a_queen_claims_to_lead(start_cluster, tmp_path, status):
+    """Neither /healthz nor these refusals are signed."""
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+
+    class Stranger(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            health = {**queen.health(), "address": self.headers["Host"], "leader": self.headers["Host"], "id": "1", "term": 99}
+            body = json.dumps(health).encode() if self.path.startswith("/healthz") else b"{}"
+            self.send_response(200 if self.path.startswith("/healthz") else status)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_PUT = do_GET
+
+    with serve(Stranger) as address:
+        environment = {**os.environ, "HIVE_CONNECT": f"{address},{queen.address}", "HIVE_TOKEN": cluster.token}
+        for words in (["put", "a", "1"], ["snapshot", "save", str(tmp_path / "backup")], ["watch", "--list", "-n", "1"]):
+            result = hive(*words, environment=environment)
+            assert result.returncode == 0, result.stderr
+
+
 class Braggart(http.server.BaseHTTPRequestHandler):
     """A drone that reports thousands of programs that were never assigned to it."""
 
