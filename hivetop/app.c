@@ -17,6 +17,7 @@
 #include "hive/http_client.h"
 #include "hive/options.h"
 #include "hive/process.h"
+#include "hive/terminal.h"
 #include "layout.h"
 #include "model/diagnosis.h"
 #include "model/model.h"
@@ -637,9 +638,11 @@ static void print_text(struct app *app)
 
 static void print_json(const struct app *app)
 {
-    struct hive_buffer text = {0};
-    summary_json(playback_model(&app->playback), &text);
+    struct hive_buffer json = {0}, text = {0};
+    summary_json(playback_model(&app->playback), &json);
+    hive_terminal_escape_json(&text, json.data);
     puts(text.data);
+    hive_buffer_finish(&json);
     hive_buffer_finish(&text);
 }
 

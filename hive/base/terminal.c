@@ -74,6 +74,24 @@ void hive_terminal_escape_lines(struct hive_buffer *text, const void *data, size
     escape(text, data, bytes, true);
 }
 
+/* JSON has escapes for characters below a space already. The others can only occur in strings. */
+void hive_terminal_escape_json(struct hive_buffer *text, const char *json)
+{
+    hive_buffer_append_text(text, "");
+    for (const unsigned char *at = (const unsigned char *)json; *at; at++) {
+        if (*at == 0x7f) {
+            hive_buffer_append_text(text, "\\u007f");
+        } else if (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0) {
+            hive_buffer_format(text, "\\u%04x", *++at);
+        } else if (is_deceptive(at, strnlen((const char *)at, 3))) {
+            hive_buffer_format(text, "\\u%04x", 0x2000 | (at[1] & 0x3f) << 6 | (at[2] & 0x3f));
+            at += 2;
+        } else {
+            hive_buffer_append(text, at, 1);
+        }
+    }
+}
+
 bool hive_terminal_has_colour(FILE *out)
 {
     const char *no_color = getenv("NO_COLOR"), *term = getenv("TERM");

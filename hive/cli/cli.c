@@ -640,15 +640,7 @@ void cli_print_json(cJSON *json)
     problem = NULL;
     char *text = hive_json_print_and_delete(json);
     struct hive_buffer line = {0};
-    /* cJSON escapes characters below a space. U+007F to U+009F are control characters, too, and only occur in
-     * strings. */
-    for (const unsigned char *at = (unsigned char *)text; *at; at++) {
-        bool is_wide = *at == 0xc2 && at[1] < 0xa0;
-        if (*at == 0x7f || is_wide)
-            hive_buffer_format(&line, "\\u%04x", is_wide ? *++at : *at);
-        else
-            hive_buffer_append(&line, at, 1);
-    }
+    hive_terminal_escape_json(&line, text);
     puts(line.data);
     hive_buffer_finish(&line);
     free(text);

@@ -14,6 +14,9 @@
 void hive_terminal_escape(struct hive_buffer *text, const void *data, size_t bytes);
 void hive_terminal_escape_lines(struct hive_buffer *text, const void *data, size_t bytes);
 
+/* The same for a JSON document in UTF-8, whose value stays the same. Appends it with a NUL at its end. */
+void hive_terminal_escape_json(struct hive_buffer *text, const char *json);
+
 /* False if standard output is a terminal that does not expect UTF-8: there, bytes above 0x7f can be control
  * characters. */
 bool hive_terminal_takes_utf8(void);

@@ -34,6 +34,14 @@ TEST(control_characters_are_escaped)
     }
 }
 
+TEST(json_gets_escapes_of_its_own)
+{
+    struct hive_buffer text = {0};
+    hive_terminal_escape_json(&text, "[\"\x7f \xc2\x9b \xe2\x80\xae \xe2\x81\xa6 \xc2\xa0\xe2\x82\xac\"]");
+    assert_string_equal(text.data, "[\"\\u007f \\u009b \\u202e \\u2066 \xc2\xa0\xe2\x82\xac\"]");
+    hive_buffer_finish(&text);
+}
+
 TEST(an_age_has_two_units)
 {
     static const struct {
