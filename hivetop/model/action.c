@@ -32,7 +32,7 @@ const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_ADD_QUEEN] = {"Add", "it joins the cluster, and can vote once it has caught up", "adding",
                           "added"},
     [ACTION_ADD_DRONE] = {"Add", "it gets tasks as soon as it has registered", "adding", "added"},
-    [ACTION_STOP_TASK] = {"Stop", "SIGTERM, then SIGKILL; a service starts another instance", "stopping",
+    [ACTION_STOP_TASK] = {"Stop", "SIGTERM, then SIGKILL; instances of services are replaced", "stopping",
                           "told to stop"}, /* it may need time */
     [ACTION_RESTART_TASK] = {"Restart",
                              "it begins again, perhaps on another drone; if it runs, it is stopped",

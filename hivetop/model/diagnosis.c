@@ -262,6 +262,18 @@ static bool append_links(const struct model *model, const struct summary *summar
     return true;
 }
 
+/* With a leader, each queen's own line has its faults. */
+static void append_slow_links(const struct model *model, struct diagnosis *diagnosis)
+{
+    for (size_t i = 0; i < model->queen_count; i++) {
+        if (model->nodes[i]->condition == CONDITION_UP && diagnosis_has_faults(model, model->nodes[i])) {
+            begin_cause(diagnosis, model->nodes[i], ACTION_HEAL);
+            format_append(diagnosis->text, sizeof diagnosis->text, "links are slow or lose packets");
+            return;
+        }
+    }
+}
+
 #define NO_QUORUM "no contact with a quorum" /* the reason of a queen whose elections do not succeed */
 
 /* The queen has a problem of its own, such as a log that it cannot read, and not only no leader. */
@@ -338,6 +350,8 @@ static void append_causes(const struct model *model, const struct summary *summa
         append_state(model, (enum hive_role)role, CONDITION_PAUSED, diagnosis);
         if (role == HIVE_ROLE_QUEEN)
             has_links = append_links(model, summary, diagnosis);
+        if (role == HIVE_ROLE_QUEEN && !has_links && !summary->leader && !diagnosis->text[0])
+            append_slow_links(model, diagnosis);
         append_unwell(model, summary, (enum hive_role)role, has_links, diagnosis);
     }
     append_tasks(summary, diagnosis);

@@ -23,9 +23,12 @@ const struct event *events_cause(const struct events *events, const struct event
     while (before > events->items && (before == elected || before->kind != EVENT_ELECTED))
         before--;
     for (const struct event *event = elected; event > before; event--) {
-        if (event->kind == EVENT_LOST && before->kind == EVENT_ELECTED &&
-            strcmp(event->node, before->node) == 0)
+        if (event->kind != EVENT_LOST || before->kind != EVENT_ELECTED)
+            continue;
+        if (strcmp(event->node, before->node) == 0)
             return event;
+        if (elected->term > before->term + 1)
+            return NULL; /* this queen may have led in between, and its events are lost with it */
     }
     return NULL;
 }
@@ -81,6 +84,7 @@ void events_add_from_story(struct events *events, const struct hive_event *from,
     event->kind = kind;
     event->has_causes = true;
     event->story_kind = from->kind;
+    event->term = from->term;
     memcpy(event->story_node, from->node, sizeof event->story_node);
     snprintf(event->node, sizeof event->node, "%.*s", HIVE_NAME_BYTES - 1, from->node);
     snprintf(event->text, sizeof event->text, "%s", text);

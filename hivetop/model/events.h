@@ -39,6 +39,8 @@ struct event {
     bool has_causes;
     enum hive_event_kind story_kind;
     char story_node[HIVE_EVENT_NODES_BYTES];
+    /* 0: not known. */
+    uint64_t term;
 };
 
 struct events {

@@ -129,7 +129,8 @@ static bool is_up_elsewhere(const struct summary *summary, const struct node *no
 static void add_drone(struct summary *summary, const struct node *node)
 {
     summary->drones++;
-    summary->drones_up += is_up(node) || is_up_elsewhere(summary, node);
+    bool is_cut_off = summary->leader && quorum_is_cut(summary->leader, node);
+    summary->drones_up += (is_up(node) || is_up_elsewhere(summary, node)) && !is_cut_off;
     if (!is_up(node))
         return;
     add_up(&summary->running, node->health.running);

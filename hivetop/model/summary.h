@@ -21,7 +21,7 @@ struct summary {
     int needed;
     /* How many more voters may fail; negative if the majority is lost. */
     int spare;
-    /* `drones_up`: they answer, or the leader reaches them. */
+    /* `drones_up`: they answer or the leader reaches them, and their link to it is not cut. */
     int drones_up, drones;
     /* Drones that are not healthy for the leader, or get no more tasks. */
     int doubted;

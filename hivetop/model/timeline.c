@@ -118,8 +118,13 @@ static enum timeline_state state_of(enum hive_raft_state state)
 bool timeline_is_pre_vote(const struct hive_health *health, size_t at)
 {
     const struct hive_transition *transition = &health->transitions[at];
-    return transition->state == HIVE_RAFT_CANDIDATE &&
-           transition->term == (at ? health->transitions[at - 1].term : 0);
+    if (transition->state != HIVE_RAFT_CANDIDATE)
+        return false;
+    if (at > 0)
+        return transition->term == health->transitions[at - 1].term;
+    /* The term before it is no longer reported. */
+    bool has_won = health->transition_count > 1 && health->transitions[1].state == HIVE_RAFT_LEADER;
+    return !has_won && strcmp(transition->reason, "won the pre-vote") != 0;
 }
 
 static void take_roles(struct timeline_row *row, const struct hive_health *health, int64_t clock_ms,

@@ -107,8 +107,10 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
                                 {.rank = 0, .style = STYLE_TITLE}, {.rank = 2, .style = STYLE_TITLE},
                                 {.rank = 4, .style = STYLE_TITLE}, {.rank = 1, .style = STYLE_TITLE}};
     WRITE(parts[0], " %s", view->model->cluster[0] ? view->model->cluster : "hivetop");
-    if (view->model->slow)
-        WRITE(parts[0], " %s SLOW x%d", view->model->cluster, view->model->slow);
+    if (view->model->slow) { /* it explains why everything takes long, so it stays on narrow screens */
+        WRITE(parts[0], " %.12s SLOW x%d", view->model->cluster, view->model->slow);
+        parts[0].rank = 1;
+    }
     WRITE(parts[1], "queens %d/%d", summary->queens_up, summary->queens);
     if (summary->leader)
         WRITE(parts[2], "leader %s, term %llu", summary->leader->name, term);

@@ -218,6 +218,39 @@ TEST(drones_that_only_the_leader_reaches_can_run_tasks)
     assert_string_equal(diagnosis.label, "NO DRONES");
 }
 
+TEST(drones_that_are_cut_off_from_the_leader_do_not_count)
+{
+    struct model *model = calm_model(scene, 3, 1);
+    struct summary summary;
+    struct diagnosis diagnosis;
+    cut_links(model, "d1", "1");
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    assert_string_equal(diagnosis.label, "NO DRONES");
+    assert_string_equal(diagnosis.text, "12 tasks wait, and none can run: d1 is cut off from the leader");
+}
+
+TEST(slow_links_are_the_cause_if_no_leader_is_elected)
+{
+    struct model *model = calm_model(scene, 3, 0);
+    struct summary summary;
+    struct diagnosis diagnosis;
+    delay_links(model, 200);
+    fixture_node(model, "q1")->health.raft_state = HIVE_RAFT_FOLLOWER;
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    assert_string_equal(diagnosis.text, "the queens are electing one: links are slow or lose packets");
+    assert_int_equal(diagnosis.remedy, ACTION_HEAL);
+}
+
+TEST(slow_motion_is_shown_on_a_narrow_screen)
+{
+    struct model *model = calm_model(scene, 5, 3);
+    snprintf(model->cluster, sizeof model->cluster, "a-cluster-with-a-long-name");
+    model->slow = 20;
+    assert_shows(scene, "SLOW x20");
+}
+
 TEST(nodes_that_answer_can_be_unwell)
 {
     struct model *model = calm_model(scene, 5, 3);
@@ -482,7 +515,7 @@ TEST(a_drone_that_is_cut_off_is_named_and_not_the_queens)
         cut_links(model, queens[i], "3");
         fixture_address('d', 3, fixture_node(model, queens[i])->health.faults[0].to);
     }
-    assert_shows_at(scene, 120, 40, "not all is well: d3 is cut off from the leader ");
+    assert_shows_at(scene, 120, 40, "2 of 3 drones are up: d3 is cut off from the leader ");
     assert_shows_at(scene, 120, 40, "X heal the links");
     assert_shows_at(scene, 120, 40, " ! d3 ");
     assert_shows_at(scene, 120, 40, ">* q1 ");
@@ -564,4 +597,21 @@ TEST(an_election_has_the_time_without_a_leader)
     events_add(events, now_ms - 3000, EVENT_WARNING, EVENT_LOST, "q3", "q3 was killed");
     events_add(events, now_ms - 2950, EVENT_GOOD, EVENT_ELECTED, "q2", "q2 became leader of term 5");
     assert_shows(scene, "q2 became leader of term 5, 50 ms after q3 was lost");
+}
+
+/* Only a queen itself reports that it was elected, and this is lost when it is killed. */
+TEST(an_election_is_not_explained_by_the_loss_of_an_earlier_leader)
+{
+    struct events *events = &scene->model.events;
+    int64_t now_ms = scene->model.unix_ms;
+    events_add(events, now_ms - 20000, EVENT_GOOD, EVENT_ELECTED, "q3", "q3 became leader of term 2");
+    events->items[events->count - 1].term = 2;
+    events_add(events, now_ms - 12000, EVENT_WARNING, EVENT_LOST, "q3", "q3 was paused");
+    events_add(events, now_ms - 1000, EVENT_WARNING, EVENT_LOST, "q1", "q1 was killed");
+    events_add(events, now_ms - 950, EVENT_GOOD, EVENT_ELECTED, "q2", "q2 became leader of term 4");
+    struct event *elected = &events->items[events->count - 1];
+    elected->term = 4;
+    assert_null(events_cause(events, elected));
+    elected->term = 3; /* then q1 has not led */
+    assert_string_equal(events_cause(events, elected)->node, "q3");
 }

@@ -66,6 +66,19 @@ TEST(a_pre_vote_is_no_election)
     timeline_finish(&timeline);
 }
 
+/* A queen reports only its newest transitions. */
+TEST(a_pre_vote_stays_one_when_the_term_before_it_is_no_longer_reported)
+{
+    struct timeline timeline = {0};
+    answer(&timeline, Q1, 3000, 7, 5000,
+           TRANSITIONS({300, 3, HIVE_RAFT_CANDIDATE, "election timeout"}, {400, 3, HIVE_RAFT_FOLLOWER, ""}));
+    check(&timeline, Q1, 3000, 1000, "p---");
+    answer(&timeline, Q2, 3000, 7, 5000,
+           TRANSITIONS({300, 3, HIVE_RAFT_CANDIDATE, "won the pre-vote"}, {400, 3, HIVE_RAFT_FOLLOWER, ""}));
+    check(&timeline, Q2, 3000, 1000, "C---");
+    timeline_finish(&timeline);
+}
+
 TEST(a_process_that_does_not_answer_has_no_role)
 {
     struct timeline timeline = {0};
