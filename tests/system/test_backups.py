@@ -276,7 +276,7 @@ def test_watch_ids_of_a_lost_group_are_too_old_for_the_restored_one(start_cluste
     with Watch(queen, written, prefix="r/") as watch:  # ids of the new group are valid
         assert watch.next("put").value == b"as it was"
     result = hive("watch", "r/", "--json", "--after", str(last), "-n", "5", environment=environment(lost))
-    assert result.returncode == 0 and b"no longer has" in result.stderr
+    assert result.returncode == 0 and b"does not have all changes" in result.stderr
     # Numbers are printed with all digits, not as 4.4e+14.
     listed = [json.loads(line, parse_float=lambda text: pytest.fail(text)) for line in result.stdout.splitlines()]
     assert [o["event"] for o in listed] == ["too-old"] + ["entry"] * 5

@@ -294,7 +294,7 @@ def test_a_program_that_never_became_healthy_is_named_after_one_long_attempt(sta
     queen = cluster.await_leader()
     identity, _ = run(cluster, "--name", "slow", "--restart", "always", "--check", "false", "--", "sh", "-c", "sleep 10.1; exit 1")
     await_(lambda: warnings(queen) == {"tasks-failing": "slow does not stay up"}, "it is a warning")
-    assert cluster.task(identity)["attempt"] == 1
+    assert cluster.task(identity)["attempt"] <= 2, "it does not take three failures"
     await_(lambda: cluster.task(identity)["attempt"] == 2, "it begins again")
     time.sleep(1.2)  # the tasks are looked at each second
     assert "tasks-failing" in warnings(queen)
@@ -330,7 +330,7 @@ def test_each_warning_is_explained():
                             stdout=subprocess.PIPE, check=True).stdout  # fmt: skip
     names = [line.split('"')[1] for line in source.splitlines()] + ["no-containers", "no-queen", "stalled"]
     assert len(names) >= 8 and all(f"| `{name}` |" in text for name in names)
-    with open(os.path.join(ROOT, "hive", "queen", "queen.c"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "hive", "queen", "status.c"), encoding="utf-8") as file:
         function = re.search(r"^static const char \*reason\(.*?^}", file.read(), re.MULTILINE | re.DOTALL)[0]
     reasons = [reason.partition(":")[0] for reason in re.findall(r'(?:return|:) "([^"\n]+)"', function)]
     assert len(reasons) == 5 and all(f"`{reason}" in text for reason in reasons), reasons

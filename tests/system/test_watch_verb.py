@@ -129,7 +129,7 @@ def test_watch_reports_missed_changes(start_cluster):
     queen.restart()
     cluster.await_leader()
     result = hive("watch", "k/", "--after", "3", "-n", "3", environment=environment(cluster))
-    assert result.returncode == 0 and b"no longer has" in result.stderr
+    assert result.returncode == 0 and b"does not have all changes" in result.stderr
     assert [line.split("\t")[1:] for line in result.stdout.decode().splitlines()] == [
         ["entry", f"k/{i}", str(117 + i)] for i in range(3)
     ]
