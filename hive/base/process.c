@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,6 +19,7 @@
 #include "hive/memory.h"
 
 #define ENVIRONMENT_BYTES (8L * 1024 * 1024) /* more than the kernel allows */
+#define CHILDREN_BYTES    (1024L * 1024)
 
 void hive_process_begin(void)
 {
@@ -116,7 +118,7 @@ int hive_process_take_listener(struct hive_error *error)
 struct process_row {
     struct hive_process process;
     char state;
-    pid_t parent;
+    pid_t parent, session;
     bool is_ours; /* a descendant of this process */
 };
 
@@ -138,6 +140,8 @@ static bool read_stat(pid_t pid, struct process_row *row)
     long threads = 0;
     for (int field = 3; at && field <= 22; field++) {
         at = strchr(at + 1, ' ');
+        if (at && field == 6)
+            row->session = (pid_t)strtol(at + 1, NULL, 10);
         if (at && field == 20)
             threads = strtol(at + 1, NULL, 10);
     }
@@ -199,10 +203,11 @@ static bool has_parent(const struct process_row *rows, size_t count, pid_t paren
     return parent == getpid();
 }
 
-size_t hive_process_signal_descendants(uint64_t since, int number)
+/* All processes that /proc shows. The caller frees them. */
+static struct process_row *read_all(size_t *row_count)
 {
     struct process_row *rows = NULL, row;
-    size_t count = 0, capacity = 0, found = 0;
+    size_t count = 0, capacity = 0;
     DIR *processes = opendir("/proc");
     for (struct dirent *entry; processes && (entry = readdir(processes));) {
         if (!read_stat((pid_t)strtol(entry->d_name, NULL, 10),
@@ -214,6 +219,39 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     }
     if (processes)
         closedir(processes);
+    *row_count = count;
+    return rows;
+}
+
+/* If /proc is mounted with hidepid, it lacks even this user's own programs if they have setuid or capabilities.
+ * But their parent lists them. Their own children are found once they have a parent that is visible. */
+static size_t signal_hidden_children(pid_t parent, int number)
+{
+    struct hive_buffer list = {0};
+    char path[64], *end;
+    size_t found = 0;
+    snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)parent, (int)parent);
+    hive_file_read(path, CHILDREN_BYTES, &list, NULL);
+    pid_t pid;
+    for (const char *at = list.data; at && (pid = (pid_t)strtol(at, &end, 10)) > 0; at = end) {
+        snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+        struct pollfd ended = {.fd = access(path, R_OK) == 0 ? -1 : pidfd_open(pid, 0), .events = POLLIN};
+        if (ended.fd < 0)
+            continue;
+        if (poll(&ended, 1, 0) == 0) {
+            pidfd_send_signal(ended.fd, number, NULL, 0);
+            found++;
+        }
+        close(ended.fd);
+    }
+    hive_buffer_finish(&list);
+    return found;
+}
+
+size_t hive_process_signal_descendants(uint64_t since, int number)
+{
+    size_t count, found = signal_hidden_children(getpid(), number);
+    struct process_row *rows = read_all(&count);
     for (bool has_more = true; has_more;) {
         has_more = false;
         for (size_t i = 0; i < count; i++)
@@ -222,11 +260,21 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     }
     for (size_t i = 0; i < count; i++)
         if (rows[i].is_ours && rows[i].process.started_at >= since) {
+            found += 1 + signal_hidden_children(rows[i].process.pid, number);
             hive_process_signal(rows[i].process, number);
-            found++;
         }
     free(rows);
     return found;
+}
+
+void hive_process_signal_session(pid_t session, int number)
+{
+    size_t count;
+    struct process_row *rows = read_all(&count);
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].session == session)
+            hive_process_signal(rows[i].process, number);
+    free(rows);
 }
 
 size_t hive_process_signal_marked(const char *variable, int number)

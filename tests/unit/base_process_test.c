@@ -8,9 +8,11 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -111,6 +113,41 @@ static void a_process_whose_main_thread_has_ended_is_alive(void **state)
     assert_false(hive_process_is_alive(process));
 }
 
+/* In a process of its own. Returns 0 if its hidden child was ended, and 2 if none can be hidden here. */
+static int end_hidden_child(void)
+{
+    const uid_t user = 65534;
+    int status;
+    if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
+        mount("proc", "/proc", "proc", 0, "hidepid=2") || setgid(user) || setuid(user))
+        return 2;
+    prctl(PR_SET_DUMPABLE, 0); /* as for a program with setuid or capabilities */
+    pid_t hidden = fork();
+    if (hidden == 0) {
+        alarm(10);
+        pause();
+    }
+    prctl(PR_SET_DUMPABLE, 1);
+    bool is_found = hive_process_signal_descendants(0, SIGTERM) == 1;
+    siginfo_t end;
+    waitid(P_PID, (id_t)hidden, &end, WEXITED | WNOWAIT);
+    bool is_gone = hive_process_signal_descendants(0, 0) == 0; /* although it is a zombie */
+    return !(is_found && is_gone && wait(&status) == hidden && WTERMSIG(status) == SIGTERM);
+}
+
+static void children_that_proc_hides_are_found(void **state)
+{
+    (void)state;
+    int status;
+    pid_t parent = fork();
+    if (parent == 0)
+        _exit(end_hidden_child());
+    assert_int_equal(waitpid(parent, &status, 0), parent);
+    if (WEXITSTATUS(status) == 2)
+        skip(); /* this needs root */
+    assert_int_equal(status, 0);
+}
+
 static void a_stopped_process_is_alive_and_stopped(void **state)
 {
     (void)state;
@@ -158,6 +195,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_stopped_process_is_alive_and_stopped, start_child, end_child),
         cmocka_unit_test_setup_teardown(a_reused_pid_is_not_hit, start_child, end_child),
         cmocka_unit_test(no_process_is_never_hit),
+        cmocka_unit_test(children_that_proc_hides_are_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
