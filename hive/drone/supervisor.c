@@ -234,7 +234,9 @@ static enum start_step become_program(const struct supervisor *supervisor, int o
 static void check_health(struct supervisor *supervisor, int64_t now_ms)
 {
     if (supervisor->checker) {
-        kill(-supervisor->checker, SIGKILL); /* it has a session of its own */
+        kill(-supervisor->checker, SIGKILL);
+        hive_process_signal_session(supervisor->checker,
+                                    SIGKILL); /* timeout(1) makes another process group */
         supervisor->is_check_late = true;
         supervisor->checker_ms = now_ms + HIVE_CHECK_EVERY_MS;
         return;
@@ -279,8 +281,10 @@ static bool reap(struct supervisor *supervisor)
     int status;
     pid_t pid;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        if (pid == supervisor->checker)
+        if (pid == supervisor->checker) {
+            kill(-pid, SIGKILL); /* what it has left in the background would add up */
             take_check(supervisor, status);
+        }
         if (pid != supervisor->program)
             continue;
         supervisor->program = 0;
@@ -408,6 +412,10 @@ static enum start_step become_program(const struct supervisor *supervisor, int o
     putenv(supervisor_mark(supervisor->status.supervisor));
     if (spec->cwd && chdir(spec->cwd) < 0)
         return STEP_CWD;
+    char *directory = getcwd(NULL, 0);
+    if (directory && !cJSON_GetObjectItemCaseSensitive(spec->env, "PWD"))
+        setenv("PWD", directory, 1); /* else it is the drone's, which misleads make */
+    free(directory);
     execvp(spec->argv[0], spec->argv);
     int code = errno;
     bool lacks_interpreter = hive_process_lacks_interpreter(spec->argv[0], code);

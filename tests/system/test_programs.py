@@ -765,6 +765,25 @@ def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(clust
     assert "what it left in the background was stopped" in cluster.await_task(identity, "succeeded")["detail"]
 
 
+def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
+    checks = tmp_path / "checks"
+    checks.touch()
+    _, mark = run(cluster, "--check", f"sleep 600 & echo >> {checks}", "--", "sleep", "600")
+    await_(lambda: len(checks.read_text()) >= 4, "several checks have run")
+    assert len(alive(mark)) <= 3, "the program, and at most the present check"
+
+
+def test_a_health_check_that_takes_too_long_ends_with_its_other_process_groups(cluster, tmp_path):
+    check = f"test -e {tmp_path}/pid || timeout 600 sh -c 'echo $$ > {tmp_path}/pid; exec sleep 600'; true"
+    identity, _ = run(cluster, "--check", check, "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    await_(lambda: not is_alive(int((tmp_path / "pid").read_text())), "the first check has ended")
+
+
+def test_pwd_is_the_directory_of_the_program(cluster):
+    assert verb(cluster, "run", "--wait", "--cwd", "/usr", "--", "printenv", "PWD").stdout == b"/usr\n"
+
+
 def test_a_service_keeps_its_number_of_instances(cluster):
     first, second = cluster.drones[0], start_drone(cluster)
     cluster.await_drones()
