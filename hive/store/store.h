@@ -117,7 +117,8 @@ int store_set_joined(struct store *store, raft_index index, struct hive_error *e
 int store_write(struct store *store, const void *batch, size_t bytes, struct hive_error *error);
 
 /* Syncs the record of the log's end (log_end.h). Must be called at most a second after a write, by the same
- * thread. Errors have the same consequences as those of store_write. */
+ * thread. Returns -ENOENT if somebody has deleted the file that is being written. Errors have the same
+ * consequences as those of store_write. */
 int store_settle(struct store *store, struct hive_error *error);
 
 /* The space that is left for this process on the file system of the directory; 0 also if it has no free

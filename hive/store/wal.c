@@ -198,6 +198,10 @@ int store_settle(struct store *store, struct hive_error *error)
         store->failure =
             hive_error_set(&store->reason, result, "cannot sync %s/" DIRECTORY_LOG_END_NAME ": %s",
                            store->directory, strerror(-result));
+    else if (!store->failure && store->active.file >= 0 &&
+             store->disk->is_orphan(store->disk, store->active.file))
+        store->failure = result = hive_error_set(
+            &store->reason, -ENOENT, "the data directory %s was removed, or the log in it", store->directory);
     if (result < 0 && error)
         *error = store->reason;
     return result;

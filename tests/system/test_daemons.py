@@ -126,14 +126,19 @@ def test_the_cluster_ends_with_a_launcher_that_is_killed_while_it_waits(state):
 # ---- directories that are gone ----
 
 
-def test_a_queen_ends_when_its_data_directory_is_removed(tmp_path):
+@pytest.mark.parametrize("part", ["all", "its log"])
+def test_a_queen_ends_when_its_data_directory_is_removed(tmp_path, part):
     """Version 0.3.0 continued with deleted files."""
     address = f"127.0.0.1:{free_port()}"
     data = tmp_path / "data"
     queen = subprocess.Popen([HIVE, "--queen", "--listen", address, "--data-dir", str(data)], stderr=subprocess.PIPE, text=True)
     try:
         await_(lambda: call(address, "GET", "/healthz").json()["status"] == "READY", "it leads")
-        shutil.rmtree(data)
+        if part == "all":
+            shutil.rmtree(data)
+        else:
+            next(data.glob("segment-*")).unlink()
+            call(address, "PUT", "/kv/a", b"1")
         output = queen.communicate(timeout=PATIENCE_S)[1]
     finally:
         queen.kill()
