@@ -496,6 +496,18 @@ static void give_back(struct pending_request *request, int status, const char *r
     record(request, &(struct drone_report){.state = FSM_TASK_PENDING, .exit_code = FSM_NO_EXIT_CODE});
 }
 
+/* The order may have arrived, so no other drone can get the task while this one answers its heartbeats. */
+static void warn_of_lost_order(const struct pending_request *request)
+{
+    struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
+    int64_t now_ms = hive_clock_monotonic_ms();
+    if (!drone || drone->is_suspect || now_ms < drone->refusal_log_ms)
+        return;
+    drone->refusal_log_ms = now_ms + REFUSAL_PAUSE_MS;
+    hive_log_warning("drone does not answer when it is sent a task", LOG_S("address", request->address),
+                     LOG_S("advice", "if it stays healthy, check that large packets reach it (MTU)"));
+}
+
 static void on_sent(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
@@ -526,6 +538,8 @@ static void on_sent(struct hive_http_response *response, void *context)
         give_back(request, response->status, report.detail);
         return;
     }
+    if (response->error_number == -ETIMEDOUT && request->state == FSM_TASK_ASSIGNED)
+        warn_of_lost_order(request);
     /* Still running, busy, not reachable, or it does not know this cluster yet: ask again. */
     int64_t retry_ms = hive_clock_monotonic_ms() + RETRY_MS;
     if (report.state)

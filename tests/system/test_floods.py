@@ -318,6 +318,24 @@ def test_a_drone_cannot_hide_the_end_of_tasks_of_others(start_cluster):
             cluster.await_task(task, "succeeded")
 
 
+def test_the_leader_warns_if_only_the_heartbeats_reach_a_drone(start_cluster):
+    """As on a path that drops large packets."""
+    cluster = start_cluster(queens=1, token=None, queen_options=["--drone-heartbeat", f"{200 * SLOWNESS}ms"])
+    queen = cluster.await_leader()
+
+    class Unreachable(Braggart):
+        def do_GET(self):
+            self.answer({"status": "READY", "mode": "DRONE", "allow": {"exec": True}, "capacity": 4})
+
+        def do_POST(self):
+            self.rfile.read()  # until the leader gives up
+
+    with serve(Unreachable) as address:
+        assert cluster.request("POST", "/register", {"address": address}).status == 200
+        cluster.request("POST", "/submit_task", {"exec": {"argv": ["sleep"]}})
+        await_(lambda: "drone does not answer when it is sent a task" in queen.log_text(), "it warns")
+
+
 class Chatterer(Worker):
     """A drone that is far away: its program has always written another line until the next request arrives."""
 
