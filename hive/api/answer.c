@@ -327,16 +327,19 @@ void answer_read(const struct hive_request *request, const struct node *node, bo
 }
 
 #define READINGS_AT_ONCE 16
+/* One that has waited longer is refused, so that it is answered about as soon as any write. */
+#define READING_WAIT_MS 1000
 
 struct reading {
     struct reading *next;
     struct node *node;
     struct fsm_command command;
+    int64_t since_ms; /* monotonic */
     queen_done *done;
     void *context;
 };
 
-static void propose_next_reading(struct node *node);
+static void propose_readings(struct node *node);
 
 static void on_reading_done(const struct queen_answer *answer, void *context)
 {
@@ -345,17 +348,22 @@ static void on_reading_done(const struct queen_answer *answer, void *context)
     reading->done(answer, reading->context);
     free(reading);
     node->proposed_readings--;
-    propose_next_reading(node);
+    propose_readings(node);
 }
 
-static void propose_next_reading(struct node *node)
+static void propose_readings(struct node *node)
 {
-    struct reading *reading = node->first_reading;
-    if (!reading || node->proposed_readings == READINGS_AT_ONCE)
-        return;
-    node->first_reading = reading->next;
-    node->proposed_readings++;
-    queen_propose(node->queen, &reading->command, on_reading_done, reading);
+    struct reading *reading;
+    while ((reading = node->first_reading) && node->proposed_readings < READINGS_AT_ONCE) {
+        node->first_reading = reading->next;
+        if (hive_clock_monotonic_ms() - reading->since_ms > READING_WAIT_MS) {
+            reading->done(&(struct queen_answer){.outcome = QUEEN_BUSY}, reading->context);
+            free(reading);
+        } else {
+            node->proposed_readings++;
+            queen_propose(node->queen, &reading->command, on_reading_done, reading);
+        }
+    }
 }
 
 void answer_propose_reading(const struct hive_request *request, struct node *node,
@@ -366,10 +374,14 @@ void answer_propose_reading(const struct hive_request *request, struct node *nod
         return;
     }
     struct reading *reading = hive_malloc(sizeof *reading);
-    *reading = (struct reading){.node = node, .command = *command, .done = done, .context = context};
+    *reading = (struct reading){.node = node,
+                                .command = *command,
+                                .since_ms = hive_clock_monotonic_ms(),
+                                .done = done,
+                                .context = context};
     *(node->first_reading ? &node->last_reading->next : &node->first_reading) = reading;
     node->last_reading = reading;
-    propose_next_reading(node);
+    propose_readings(node);
 }
 
 bool answer_limit(struct hive_request *request, int64_t *limit)

@@ -5,9 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
 #include <stdbool.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
 #include "hive/memory.h"
@@ -29,29 +32,66 @@ static char *parent_of(const char *path)
     return hive_memdup(path, slash == path ? 1 : (size_t)(slash - path));
 }
 
-/* Checks the path and all directories in it. Returns -ENOENT, without a message, if one of them is missing. */
-static int check_owners(const char *path, struct hive_error *error)
+#define LINKS_MOST 40 /* in one path, as in Linux */
+
+static bool is_trusted(uid_t owner)
+{
+    const char *caller = geteuid() == 0 ? getenv("SUDO_UID") : NULL;
+    return owner == 0 || owner == geteuid() || (caller && strtoul(caller, NULL, 10) == owner);
+}
+
+static int check_owners(const char *path, int *links, struct hive_error *error);
+
+/* Links in /proc lead to open files, whose names may be gone. */
+static int check_target(const char *link, const char *directory, int *links, struct hive_error *error)
+{
+    char target[PATH_MAX] = "";
+    struct statfs kind;
+    if (++*links > LINKS_MOST || readlink(link, target, sizeof target - 1) < 0 ||
+        (statfs(directory, &kind) == 0 && kind.f_type == PROC_SUPER_MAGIC))
+        return 0;
+    char *path = *target == '/' ? hive_strdup(target) : hive_format("%s/%s", directory, target);
+    int result = check_owners(path, links, error);
+    free(path);
+    return result;
+}
+
+/* Checks a full path, all directories in it, and what its links lead to. Returns -ENOENT, without a message, if
+ * one of them is missing in a shared directory. */
+static int check_owners(const char *path, int *links, struct hive_error *error)
 {
     struct stat entry, parent;
     char *directory = parent_of(path);
-    int result = strchr(path, '/') && strcmp(directory, "/") != 0 ? check_owners(directory, error) : 0;
+    int result = strcmp(directory, "/") == 0 ? 0 : check_owners(directory, links, error);
     bool is_shared = stat(directory, &parent) == 0 && parent.st_mode & S_IWOTH;
+    if (!result && lstat(path, &entry) < 0)
+        result = is_shared && errno == ENOENT ? -ENOENT : 0;
+    else if (!result && is_shared && entry.st_uid != parent.st_uid && !is_trusted(entry.st_uid))
+        result =
+            hive_error_set(error, -EPERM,
+                           "%s belongs to another user (%u), who could read or change what is in it: use a "
+                           "file or directory of your own",
+                           path, (unsigned)entry.st_uid);
+    else if (!result && S_ISLNK(entry.st_mode))
+        result = check_target(path, directory, links, error);
     free(directory);
-    if (result || !is_shared)
-        return result;
-    if (lstat(path, &entry) < 0)
-        return errno == ENOENT ? -ENOENT : 0;
-    if (entry.st_uid == geteuid() || entry.st_uid == parent.st_uid || entry.st_uid == 0)
-        return 0;
-    return hive_error_set(error, -EPERM,
-                          "%s belongs to another user (%u), who could read or change what is in it: choose "
-                          "another name",
-                          path, (unsigned)entry.st_uid);
+    return result;
+}
+
+static int check_path(const char *path, struct hive_error *error)
+{
+    int links = 0;
+    char *present = *path == '/' ? NULL : getcwd(NULL, 0);
+    char *full = present ? hive_format("%s/%s", present, path) : hive_strdup(path);
+    int result = *full == '/' ? check_owners(full, &links, error) : 0; /* else the directory is gone */
+    free(full);
+    free(present);
+    return result;
 }
 
 int hive_file_check_owner(const char *path, struct hive_error *error)
 {
-    int result = check_owners(path, error);
+    int result = check_path(path, error);
     return result == -ENOENT ? 0 : result;
 }
 
@@ -82,7 +122,7 @@ static int read_all(int file, const char *path, size_t max_bytes, struct hive_bu
 int hive_file_read(const char *path, size_t max_bytes, struct hive_buffer *content, struct hive_error *error)
 {
     hive_buffer_clear(content);
-    int result = check_owners(path, error);
+    int result = check_path(path, error);
     if (result == -EPERM)
         return result;
     errno = -result; /* a missing file is not opened: another user could have created it by now */

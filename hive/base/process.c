@@ -118,7 +118,7 @@ int hive_process_take_listener(struct hive_error *error)
 struct process_row {
     struct hive_process process;
     char state;
-    pid_t parent, session;
+    pid_t parent;
     bool is_ours; /* a descendant of this process */
 };
 
@@ -140,8 +140,6 @@ static bool read_stat(pid_t pid, struct process_row *row)
     long threads = 0;
     for (int field = 3; at && field <= 22; field++) {
         at = strchr(at + 1, ' ');
-        if (at && field == 6)
-            row->session = (pid_t)strtol(at + 1, NULL, 10);
         if (at && field == 20)
             threads = strtol(at + 1, NULL, 10);
     }
@@ -223,34 +221,39 @@ static struct process_row *read_all(size_t *row_count)
     return rows;
 }
 
-/* If /proc is mounted with hidepid, it lacks even this user's own programs if they have setuid or capabilities.
- * But their parent lists them. Their own children are found once they have a parent that is visible. */
-static size_t signal_hidden_children(pid_t parent, int number)
+/* Calls `visit` for each child of the process, also for zombies. Returns how often that returned true. */
+static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int argument), int argument)
 {
     struct hive_buffer list = {0};
     char path[64], *end;
-    size_t found = 0;
+    size_t count = 0;
+    pid_t child;
     snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)parent, (int)parent);
     hive_file_read(path, CHILDREN_BYTES, &list, NULL);
-    pid_t pid;
-    for (const char *at = list.data; at && (pid = (pid_t)strtol(at, &end, 10)) > 0; at = end) {
-        snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-        struct pollfd ended = {.fd = access(path, R_OK) == 0 ? -1 : pidfd_open(pid, 0), .events = POLLIN};
-        if (ended.fd < 0)
-            continue;
-        if (poll(&ended, 1, 0) == 0) {
-            pidfd_send_signal(ended.fd, number, NULL, 0);
-            found++;
-        }
-        close(ended.fd);
-    }
+    for (const char *at = list.data; at && (child = (pid_t)strtol(at, &end, 10)) > 0; at = end)
+        count += visit(child, argument);
     hive_buffer_finish(&list);
-    return found;
+    return count;
+}
+
+/* If /proc is mounted with hidepid, it lacks even this user's own programs if they have setuid or
+ * capabilities. But their parent lists them. Their own children are found once they have a visible parent. */
+static bool signal_if_hidden(pid_t child, int number)
+{
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/stat", (int)child);
+    struct pollfd ended = {.fd = access(path, R_OK) == 0 ? -1 : pidfd_open(child, 0), .events = POLLIN};
+    if (ended.fd < 0)
+        return false;
+    bool is_alive = poll(&ended, 1, 0) == 0;
+    pidfd_send_signal(ended.fd, number, NULL, 0);
+    close(ended.fd);
+    return is_alive;
 }
 
 size_t hive_process_signal_descendants(uint64_t since, int number)
 {
-    size_t count, found = signal_hidden_children(getpid(), number);
+    size_t count, found = each_child(getpid(), signal_if_hidden, number);
     struct process_row *rows = read_all(&count);
     for (bool has_more = true; has_more;) {
         has_more = false;
@@ -260,21 +263,22 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     }
     for (size_t i = 0; i < count; i++)
         if (rows[i].is_ours && rows[i].process.started_at >= since) {
-            found += 1 + signal_hidden_children(rows[i].process.pid, number);
+            found += 1 + each_child(rows[i].process.pid, signal_if_hidden, number);
             hive_process_signal(rows[i].process, number);
         }
     free(rows);
     return found;
 }
 
-void hive_process_signal_session(pid_t session, int number)
+static bool kill_if_in_session(pid_t child, int session)
 {
-    size_t count;
-    struct process_row *rows = read_all(&count);
-    for (size_t i = 0; i < count; i++)
-        if (rows[i].session == session)
-            hive_process_signal(rows[i].process, number);
-    free(rows);
+    pid_t group = getpgid(child); /* it was not reaped, so this is its pid */
+    return getsid(child) == session && group > 1 && kill(-group, SIGKILL) == 0;
+}
+
+bool hive_process_kill_children(pid_t session)
+{
+    return each_child(getpid(), kill_if_in_session, session) > 0;
 }
 
 size_t hive_process_signal_marked(const char *variable, int number)

@@ -453,6 +453,19 @@ static void add_used_ports(struct run *run, size_t first, const cJSON *kept_env)
         }
 }
 
+/* A port would replace the variable of its name, so --env PORT_NAME=… removes one that an update has kept. */
+static void drop_replaced_ports(const struct run *run, cJSON *exec)
+{
+    cJSON *ports = cJSON_GetObjectItemCaseSensitive(exec, "ports");
+    for (int i = cJSON_GetArraySize(ports); i-- > (int)run->ports.count;) {
+        const char *name = cJSON_GetStringValue(cJSON_GetArrayItem(ports, i));
+        char *variable = hive_format("PORT_%s", name ? name : "");
+        if (is_set(&run->env, variable))
+            cJSON_DeleteItemFromArray(ports, i);
+        free(variable);
+    }
+}
+
 /* Adds what the program of a service has, and an update does not mention. Single variables and ports are
  * added to those that it has; all other options are replaced as a whole. */
 static void keep_options(cJSON *exec, const cJSON *old)
@@ -564,6 +577,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
     if (run->placement)
         cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
     keep_options(exec, old);
+    drop_replaced_ports(run, exec);
     if (run->replicas)
         cJSON_AddNumberToObject(json, "replicas", (double)run->replicas);
     bool is_restarted_always = run->restart == 0 || strcmp(restart_names[run->restart], "always") == 0;

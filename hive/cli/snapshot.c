@@ -105,8 +105,8 @@ static enum hive_exit print_file(const struct snapshot *snapshot, const char *pa
     struct stat status = {0};
     stat(path, &status);
     if (!snapshot->cli.json) {
-        printf("%s %s: index %" PRIu64 ", term %" PRIu64 ", %zu members", done, path, content->index,
-               content->term, configuration->count);
+        printf("%s %s: index %" PRIu64 ", term %" PRIu64 ", %zu member%s", done, path, content->index,
+               content->term, configuration->count, configuration->count == 1 ? "" : "s");
         if (S_ISDIR(status.st_mode))
             putchar('\n');
         else
@@ -269,8 +269,8 @@ static enum hive_exit receive(struct snapshot *snapshot)
         if (snapshot->is_ended && wanted == CLI_WANTED_LEADER)
             wanted = CLI_WANTED_LED; /* it may only have claimed to lead; the others can serve this, too */
         if (snapshot->unable && !snapshot->needed) {
-            /* It has confirmed before that it leads, so this covers everything that was acknowledged until
-             * then. */
+            /* It has confirmed before that it is up to date, so this covers everything that was
+             * acknowledged until then. */
             struct hive_health health;
             get_health(address, &health);
             snapshot->needed = (uint64_t)health.log_commit;

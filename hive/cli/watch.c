@@ -242,9 +242,10 @@ static void process(struct watch *watch, const char *name, cJSON *json)
     if (!is_wanted(watch, json))
         return;
     if (!strcmp(name, "too-old"))
-        cli_fail(HIVE_EXIT_OK,
-                 "%s does not have all changes since that index: all current keys follow, then new changes",
-                 watch->address);
+        cli_fail(
+            HIVE_EXIT_OK,
+            "%s does not have all changes that were requested: all current keys follow, then new changes",
+            watch->address);
     if (watch->command && is_line(name))
         run_command(watch, name, json);
     else if (watch->cli.json && !watch->command)
@@ -291,7 +292,7 @@ static bool take_piece(const void *data, size_t bytes, void *context)
     return false;
 }
 
-/* Keeps the reason of a refusal. A 4xx status would be the same at every queen. */
+/* Keeps the reason of a refusal. */
 static void take_refusal(struct watch *watch, const struct hive_http_response *response)
 {
     struct hive_problem problem;

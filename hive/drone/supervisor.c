@@ -96,7 +96,7 @@ struct supervisor {
     struct hive_buffer check_said; /* the end of that */
     bool is_check_late;            /* it was killed */
     char *check_failure;           /* why the last one has failed; NULL: none has */
-    pid_t last_check;              /* the process group of one that ran when the program ended, or 0 */
+    pid_t last_check;              /* the session of one that has ended, while it has processes; or 0 */
 };
 
 static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t grace_ms)
@@ -235,8 +235,6 @@ static void check_health(struct supervisor *supervisor, int64_t now_ms)
 {
     if (supervisor->checker) {
         kill(-supervisor->checker, SIGKILL);
-        hive_process_signal_session(supervisor->checker,
-                                    SIGKILL); /* timeout(1) makes another process group */
         supervisor->is_check_late = true;
         supervisor->checker_ms = now_ms + HIVE_CHECK_EVERY_MS;
         return;
@@ -264,15 +262,12 @@ static void check_health(struct supervisor *supervisor, int64_t now_ms)
         take_check(supervisor, W_EXITCODE(EXIT_FAILURE, 0));
 }
 
-/* Kills a check that is still running, with its processes. Returns true once they are gone. */
-static bool end_check(struct supervisor *supervisor)
+/* Kills a check that is still running. Returns true once all its processes are gone. */
+static bool end_check(const struct supervisor *supervisor)
 {
-    if (supervisor->checker) {
-        supervisor->last_check = supervisor->checker;
-        kill(supervisor->checker, SIGKILL); /* it may have no process group yet */
-    }
-    bool has_processes = supervisor->last_check && kill(-supervisor->last_check, SIGKILL) == 0;
-    return !has_processes && !supervisor->checker;
+    if (supervisor->checker)
+        kill(supervisor->checker, SIGKILL);
+    return !supervisor->checker && !supervisor->last_check;
 }
 
 /* Takes the status of ended processes. Returns false when there are none left at all. */
@@ -282,7 +277,7 @@ static bool reap(struct supervisor *supervisor)
     pid_t pid;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
         if (pid == supervisor->checker) {
-            kill(-pid, SIGKILL); /* what it has left in the background would add up */
+            supervisor->last_check = pid;
             take_check(supervisor, status);
         }
         if (pid != supervisor->program)
@@ -290,6 +285,9 @@ static bool reap(struct supervisor *supervisor)
         supervisor->program = 0;
         supervisor->wait_status = status;
     }
+    /* What checks leave in the background would add up. */
+    if (supervisor->last_check && !hive_process_kill_children(supervisor->last_check))
+        supervisor->last_check = 0;
     return pid == 0;
 }
 

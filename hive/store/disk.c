@@ -127,6 +127,15 @@ static bool system_is_orphan(const struct disk *disk, int file)
     return true;
 }
 
+static bool system_is_displaced(const struct disk *disk, int file, const char *path)
+{
+    struct stat opened, named;
+    (void)disk;
+    if (stat(path, &named) < 0)
+        return errno == ENOENT;
+    return fstat(file, &opened) == 0 && (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino);
+}
+
 static int system_rename(const struct disk *disk, const char *from, const char *to)
 {
     (void)disk;
@@ -263,6 +272,7 @@ const struct disk disk_system = {
     .size = system_size,
     .truncate = system_truncate,
     .is_orphan = system_is_orphan,
+    .is_displaced = system_is_displaced,
     .rename = system_rename,
     .remove = system_remove,
     .make_directories = system_make_directories,

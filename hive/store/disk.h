@@ -33,6 +33,8 @@ struct disk {
     int (*truncate)(const struct disk *disk, int file, off_t bytes);
     /* True if the file is unlinked and no other process has it open. */
     bool (*is_orphan)(const struct disk *disk, int file);
+    /* True if the path no longer leads to this open file. NULL: nobody else changes this disk. */
+    bool (*is_displaced)(const struct disk *disk, int file, const char *path);
     int (*rename)(const struct disk *disk, const char *from, const char *to);
     /* unlink(2). */
     int (*remove)(const struct disk *disk, const char *path);

@@ -117,7 +117,7 @@ int store_set_joined(struct store *store, raft_index index, struct hive_error *e
 int store_write(struct store *store, const void *batch, size_t bytes, struct hive_error *error);
 
 /* Syncs the record of the log's end (log_end.h). Must be called at most a second after a write, by the same
- * thread. Returns -ENOENT if somebody has deleted the file that is being written. Errors have the same
+ * thread. Returns -ENOENT if somebody has removed the file that is being written. Errors have the same
  * consequences as those of store_write. */
 int store_settle(struct store *store, struct hive_error *error);
 

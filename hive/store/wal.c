@@ -191,6 +191,16 @@ int store_write(struct store *store, const void *batch, size_t bytes, struct hiv
     return result;
 }
 
+static bool is_log_gone(const struct store *store)
+{
+    if (store->active.file < 0 || !store->disk->is_displaced)
+        return false;
+    char *path = segment_path(store->directory, store->active.sequence);
+    bool is_gone = store->disk->is_displaced(store->disk, store->active.file, path);
+    free(path);
+    return is_gone;
+}
+
 int store_settle(struct store *store, struct hive_error *error)
 {
     int result = store->failure ? 0 : log_end_sync(store->disk, &store->end_file);
@@ -198,8 +208,7 @@ int store_settle(struct store *store, struct hive_error *error)
         store->failure =
             hive_error_set(&store->reason, result, "cannot sync %s/" DIRECTORY_LOG_END_NAME ": %s",
                            store->directory, strerror(-result));
-    else if (!store->failure && store->active.file >= 0 &&
-             store->disk->is_orphan(store->disk, store->active.file))
+    else if (!store->failure && is_log_gone(store))
         store->failure = result = hive_error_set(
             &store->reason, -ENOENT, "the data directory %s was removed, or the log in it", store->directory);
     if (result < 0 && error)

@@ -124,7 +124,8 @@ bool timeline_is_pre_vote(const struct hive_health *health, size_t at)
         return transition->term == health->transitions[at - 1].term;
     /* The term before it is no longer reported. */
     bool has_won = health->transition_count > 1 && health->transitions[1].state == HIVE_RAFT_LEADER;
-    return !has_won && strcmp(transition->reason, "won the pre-vote") != 0;
+    return !has_won && strcmp(transition->reason, "won the pre-vote") != 0 &&
+           strcmp(transition->reason, "leadership transfer") != 0;
 }
 
 static void take_roles(struct timeline_row *row, const struct hive_health *health, int64_t clock_ms,

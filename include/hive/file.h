@@ -35,8 +35,9 @@ int hive_file_target(const char *path, char **target, struct stat *old, struct h
 int hive_file_keep_owner(int file, const struct stat *old);
 
 /* Refuses what another user has made in a directory where everybody can make files, such as /tmp: they may
- * want to read what will be in it, or choose what is read from it. The same holds for each directory in the
- * path. 0, also if it does not exist, or -EPERM. */
+ * want to read what will be in it, or choose what is read from it. The same holds for each directory on
+ * the way there, also from the working directory and behind links. Under sudo, its caller is no other user.
+ * 0, also if it does not exist, or -EPERM. */
 int hive_file_check_owner(const char *path, struct hive_error *error);
 
 /* Creates the directory and its parents. They may exist, if hive_file_check_owner allows them. */

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Keeps a file equal to the value of a key, and runs a program at each change:
+# Keeps a file equal to the value of a key, and runs a program at each change. If the key is deleted, the file stays:
 # reload-on-change.sh web/config /etc/web.conf systemctl reload web
 # Whoever can write the key can change the file: if the queens listen on loopback, every user of their machine.
 # In a unit of systemd, set Restart=always: it ends after 10 s without any queen.
 key=${1:?KEY}; shift
 exec hive watch --key "$key" --list -- sh -c '
-    [ "$HIVE_EVENT" = delete ] && exit # the file stays
-    { [ ! -e "$0" ] || cp -p "$0" "$0.new"; } && cat >"$0.new" && mv "$0.new" "$0" && "$@"' "$@" # cp keeps mode and owner
+    [ "$HIVE_EVENT" = delete ] && exit; rm -f "$0.new"; [ -e "$0" ] || : >"$0"
+    (umask 077; cat >"$0.new") && cp --attributes-only --preserve=mode,ownership "$0" "$0.new" && mv -f "$0.new" "$0" && "$@"' "$@"

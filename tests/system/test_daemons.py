@@ -137,7 +137,7 @@ def test_a_queen_ends_when_its_data_directory_is_removed(tmp_path, part):
         if part == "all":
             shutil.rmtree(data)
         else:
-            next(data.glob("segment-*")).unlink()
+            next(data.glob("segment-*")).rename(tmp_path / "elsewhere")
             call(address, "PUT", "/kv/a", b"1")
         output = queen.communicate(timeout=PATIENCE_S)[1]
     finally:

@@ -71,10 +71,10 @@ def test_a_service_is_reloaded_at_each_change(shared, scripts, tmp_path):
     script = scripts.start("reload-on-change.sh", "web/config", config, "sh", "-c", f"cat {config} >> {log}; echo reloaded >> {log}")
     lines = ["one", "reloaded"]
     await_(lambda: log.exists() and log.read_text().splitlines() == lines, "the first value is there")
-    config.chmod(0o640)
+    config.chmod(0o440)
     shared.put("web/config", b"two\n")
     await_(lambda: log.read_text().splitlines() == [*lines, "two", "reloaded"], "so is the second")
-    assert (config.read_text(), config.stat().st_mode & 0o777) == ("two\n", 0o640)
+    assert (config.read_text(), config.stat().st_mode & 0o777) == ("two\n", 0o440)
     shared.request("DELETE", "/kv/web/config")
     shared.put("web/config", b"three\n")
     await_(lambda: log.read_text().splitlines() == [*lines, "two", "reloaded", "three", "reloaded"], "a removed key changes nothing")

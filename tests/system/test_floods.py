@@ -231,6 +231,21 @@ def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(st
     assert indexes[60] < 50
 
 
+def test_reads_in_the_log_that_wait_for_long_are_refused(start_cluster):
+    """Else they would not be answered within the promised time."""
+    cluster = start_cluster(queen_options=["--election-timeout", "3-4s"])
+    leader = cluster.await_leader()
+    followers = [queen for queen in cluster.queens if queen is not leader]
+    for queen in followers:
+        queen.pause()
+    with concurrent.futures.ThreadPoolExecutor(20) as pool:
+        answers = [pool.submit(call, leader.address, "POST", "/entries", b"GET a", token=None) for _ in range(20)]
+        time.sleep(1.5)  # longer than they may wait
+        for queen in followers:
+            queen.resume()
+        assert sorted(answer.result().status for answer in answers) == [200] * 16 + [503] * 4
+
+
 @pytest.mark.parametrize("status", [401, 421, 503])
 def test_commands_go_on_if_a_stranger_at_the_address_of_a_queen_claims_to_lead(start_cluster, tmp_path, status):
     """Neither /healthz nor these refusals are signed."""

@@ -756,8 +756,14 @@ def test_an_update_does_not_replace_a_variable_of_the_service_by_a_port(cluster)
     assert await_(lambda: verb(cluster, "logs", "app").stdout, "the new program has printed") == b"at 5432\n"
 
 
+def test_an_update_replaces_a_port_by_a_variable_of_the_same_name(cluster):
+    service, _ = run(cluster, "--name", "app", "--replicas", "1", "--", "sh", "-c", "echo at $PORT_DB; exec sleep 600")
+    assert verb(cluster, "update", service, "--env", "PORT_DB=5432").returncode == 0
+    await_(lambda: verb(cluster, "logs", "app").stdout == b"at 5432\n", "the program has the variable")
+
+
 def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(cluster, tmp_path):
-    check, wait = f"touch {tmp_path}/begun; sleep 600; true", f"until test -e {tmp_path}/begun; do sleep 0.01; done"
+    check, wait = f"timeout 600 sh -c 'touch {tmp_path}/begun; sleep 600'; true", f"until test -e {tmp_path}/begun; do sleep 0.01; done"
     identity, _ = run(cluster, "--check", check, "--", "sh", "-c", wait)
     assert not cluster.await_task(identity, "succeeded").get("detail")
     (tmp_path / "begun").unlink()
@@ -768,9 +774,9 @@ def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(clust
 def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
     checks = tmp_path / "checks"
     checks.touch()
-    _, mark = run(cluster, "--check", f"sleep 600 & echo >> {checks}", "--", "sleep", "600")
+    _, mark = run(cluster, "--check", f"sleep 600 & timeout 600 sleep 600 & sleep 0.1; echo >> {checks}", "--", "sleep", "600")
     await_(lambda: len(checks.read_text()) >= 4, "several checks have run")
-    assert len(alive(mark)) <= 3, "the program, and at most the present check"
+    assert len(alive(mark)) <= 6, "the program, and at most the present check"
 
 
 def test_a_health_check_that_takes_too_long_ends_with_its_other_process_groups(cluster, tmp_path):

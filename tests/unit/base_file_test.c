@@ -371,6 +371,18 @@ static void what_others_have_made_in_a_shared_directory_is_refused(void **state)
     struct hive_buffer content = {0};
     assert_int_equal(hive_file_read(in_folder("shared/file"), 100, &content, &error), -EPERM);
     assert_int_equal(hive_file_read(in_folder("shared/none"), 100, &content, &error), -ENOENT);
+    assert_int_equal(symlink("shared/planted/data", in_folder("own-link")), 0);
+    assert_int_equal(hive_file_check_owner(in_folder("own-link/token"), &error), -EPERM);
+    int before = open(".", O_PATH);
+    assert_int_equal(chdir(in_folder("shared/planted")), 0);
+    int relative = hive_file_check_owner("token", &error);
+    setenv("SUDO_UID", "65534", true); /* that user has started this process */
+    int with_sudo = hive_file_check_owner("token", &error);
+    unsetenv("SUDO_UID");
+    assert_int_equal(fchdir(before), 0);
+    close(before);
+    assert_int_equal(relative, -EPERM);
+    assert_int_equal(with_sudo, 0);
     hive_buffer_finish(&content);
     setenv("XDG_STATE_HOME", in_folder("shared/planted"), true);
     assert_null(hive_file_state_directory(&error));
