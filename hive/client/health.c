@@ -213,10 +213,31 @@ const struct hive_json_field hive_log_fields[] = {
     {0},
 };
 
+static bool is_plain(const char *address)
+{
+    return !address[strspn(address, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-:[]")];
+}
+
+/* The answer is not signed, and its addresses become parts of URLs. With a path in one of them, a stranger
+ * could make a program sign a request for another resource, such as a value that the stranger has stored. */
+static bool has_plain_addresses(const struct hive_health *health)
+{
+    bool are_plain = is_plain(health->address) && is_plain(health->leader) && is_plain(health->queen);
+    for (size_t i = 0; i < health->peer_count; i++)
+        are_plain &= is_plain(health->peers[i].address);
+    for (size_t i = 0; i < health->drone_count; i++)
+        are_plain &= is_plain(health->drones[i].address);
+    return are_plain;
+}
+
 static int read_health(const cJSON *json, struct hive_health *health, struct hive_error *error)
 {
     int result = hive_json_read(json, node_fields, health, error);
-    return result ? result : hive_json_read(json, mode_fields[health->mode], health, error);
+    if (!result)
+        result = hive_json_read(json, mode_fields[health->mode], health, error);
+    if (!result && !has_plain_addresses(health))
+        result = hive_error_set(error, -EINVAL, "an address is not HOST:PORT");
+    return result;
 }
 
 int hive_health_parse(const char *json, size_t bytes, struct hive_health *health, struct hive_error *error)

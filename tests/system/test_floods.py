@@ -206,7 +206,8 @@ def test_transactions_without_the_token_leave_room_for_those_of_others(start_clu
     assert hive("txn", "put", "a", "1", environment=environment).returncode == 0
 
 
-@pytest.mark.parametrize("path, body", [("/entries", b"GET large"), ("/txn", b'{"success":[{"op":"get","key":"large"}]}')])
+@pytest.mark.parametrize("path, body", [("/entries", b"GET large"), ("/entries", b"PUT other " + b"\1" * 17_000),
+                                        ("/txn", b'{"success":[{"op":"get","key":"large"}]}')], ids=["get", "put", "txn"])  # fmt: skip
 def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(start_cluster, path, body):
     """Each answer can take milliseconds, and all entries after it have to wait."""
     cluster = start_cluster(queens=1)
@@ -222,7 +223,7 @@ def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(st
         queen.pause()
         for number, client in enumerate(clients):
             if number == 60:
-                client.request("PUT", "/kv/own", b"1", {"Authorization": f"Bearer {cluster.token}"})
+                client.request("PUT", "/kv/own", body, {"Authorization": f"Bearer {cluster.token}"})
             else:
                 client.request("POST", path, body)
         queen.resume()
@@ -268,6 +269,23 @@ def test_commands_go_on_if_a_stranger_at_the_address_of_a_queen_claims_to_lead(s
         for words in (["put", "a", "1"], ["snapshot", "save", str(tmp_path / "backup")], ["watch", "--list", "-n", "1"]):
             result = hive(*words, environment=environment)
             assert result.returncode == 0, result.stderr
+
+
+def test_a_stranger_cannot_make_commands_sign_requests_for_another_path(start_cluster):
+    """A queen would sign a value of the stranger's choice as the answer."""
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    cluster.put("x/healthz", json.dumps(queen.health()).encode())
+    cluster.put("x/kv/a", b"forged")
+    cluster.put("a", b"real")
+
+    class Stranger(Braggart):
+        def do_GET(self):
+            self.answer({"status": "READY", "mode": "DRONE", "queen": f"{queen.address}/kv/x"})
+
+    with serve(Stranger) as address:
+        environment = {**os.environ, "HIVE_CONNECT": f"{address},{queen.address}", "HIVE_TOKEN": cluster.token}
+        assert hive("get", "a", environment=environment).stdout == b"real"
 
 
 class Braggart(http.server.BaseHTTPRequestHandler):
