@@ -151,7 +151,9 @@ void handle_append_entry(struct hive_request *request, void *context)
     append->request = request;
     append->node = node;
     struct fsm_command statement = command;
-    if (fsm_changed_key(&statement) == FSM_VERB_GET)
+    bool is_echoed =
+        !command.external && command.text.size > HIVE_SMALL_BODY_BYTES; /* in the answer to a PUT */
+    if (is_echoed || fsm_changed_key(&statement) == FSM_VERB_GET)
         answer_propose_reading(request, node, &command, on_appended, append);
     else
         queen_propose(node->queen, &command, on_appended, append);
