@@ -59,8 +59,7 @@ const struct hive_command cli_verbs[] = {
          "takes, also for a cluster that does not answer yet: --timeout limits only the latter. If "
          "the leadership is lost, COMMAND is ended, and started again once this one is elected "
          "again. 'hive get elect/NAME' shows who leads.\n\nIn a unit of systemd, set "
-         "KillMode=mixed. Otherwise COMMAND may get SIGTERM twice, which many programs take as "
-         "the order to end at once.",
+         "KillMode=mixed: see 'hive lock --help'.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive elect reports -- ./make-reports\n    Run it on two machines: one works, the other one "
                  "waits\n"},
@@ -92,7 +91,11 @@ const struct hive_command cli_verbs[] = {
          "the cluster cannot be reached for so long that the lock may be lost, COMMAND gets SIGTERM, then "
          "SIGKILL before that time is over, and the exit status is 125.\n\nCOMMAND finds a number in "
          "$HIVE_FENCE, which is higher for each holder of the lock. Storage that refuses lower numbers is "
-         "safe from a holder that was frozen.",
+         "safe from a holder that was frozen.\n\nSignals are passed on to COMMAND, so send them to this "
+         "process only, and not to its group (KillMode=mixed for systemd). Otherwise COMMAND gets them "
+         "twice, "
+         "which many programs take as the order to end at once. Processes that sudo has started cannot be "
+         "killed: write 'sudo hive lock', and not 'hive lock NAME sudo'.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive lock deploy -- ./deploy.sh\n    Only one deployment at a time, on whatever machine\n"},
     {VERB(logs), .known_as = "attach tail", .completion = "task -",
@@ -242,12 +245,13 @@ const struct hive_command cli_verbs[] = {
     {VERB(txn), .completion = "if|put|del|get key -",
      .summary = "Change and read several keys in one step, if conditions hold",
      .synopsis = "[if KEY CONDITION]... [then] OPERATION... [else OPERATION...] | --file FILE",
-     .description = "All of it is done at once, or nothing. An OPERATION is 'put KEY VALUE', 'del KEY' or "
-                    "'get KEY', and prints what the command of this name prints; 'get' reads the value from "
-                    "before the transaction. A CONDITION is 'index N' (the key was last changed at index N), "
-                    "'value VALUE', 'exists' or 'absent'.\n\nIf a condition does not hold, the operations "
-                    "after 'else' are done instead, and the exit status is 6. Options must come before the "
-                    "first word. VALUE may be \"-\": standard input.",
+     .description =
+         "All of it is done at once, or nothing. An OPERATION is 'put KEY VALUE', 'del KEY' or "
+         "'get KEY'. 'get' prints the value from before the transaction, as a line, which is empty "
+         "if there is no such key. A CONDITION is 'index N' (the key was last changed at index N), "
+         "'value VALUE', 'exists' or 'absent'.\n\nIf a condition does not hold, the operations "
+         "after 'else' are done instead, and the exit status is 6. Options must come before the "
+         "first word. VALUE may be \"-\": standard input.",
      .arguments_max = -1, .program_argument = 1,
      .examples = "hive txn put a 1 put b 2\n    Write both keys, or none\nhive txn if stock value 7 then put "
                  "stock 6 put sold 1 else get stock\n    Sell one; if the stock has changed, print it\nhive "
@@ -298,8 +302,10 @@ const struct hive_command cli_verbs[] = {
          "from a backup. An interrupted listing starts again. Keys that were deleted before a listing are "
          "missing there, without a 'delete': if COMMAND keeps copies, it must remove those itself.\n\n"
          "With --json, each line is an object with an 'event'. Besides put, delete and entry there are: "
-         "'start' (changes after this index follow), 'listed' (the listing is complete as of this index; "
-         "changes follow), 'too-old' (discard all earlier data; a listing follows) and 'again' (discard the "
+         "'start' (changes after this index follow; not with --after or --list), 'listed' (the listing is "
+         "complete as of this index; changes follow), 'too-old' (discard all earlier data; a listing "
+         "follows) "
+         "and 'again' (discard the "
          "incomplete listing; a new one follows).\n\nWith COMMAND, nothing is printed. It runs once for each "
          "change, one after the other, and gets the value as its standard input, the key in $HIVE_KEY, "
          "'put', 'delete' or 'entry' in $HIVE_EVENT, and the index in $HIVE_INDEX. Its exit status does not "

@@ -21,9 +21,10 @@
 /* The exit status if COMMAND was ended because the lock was lost. */
 #define EXIT_LOST 125
 
-#define POLL_MAX_MS  200 /* until a released lock is noticed */
-#define REST_POLL_MS 20
-#define CALL_MAX_MS  2000 /* of a call that must not delay COMMAND or the end of this program for long */
+#define POLL_MAX_MS   200 /* until a released lock is noticed */
+#define REST_POLL_MS  20
+#define UNKILLABLE_MS (25 * REST_POLL_MS)
+#define CALL_MAX_MS   2000 /* of a call that must not delay COMMAND or the end of this program for long */
 
 static int64_t at_most(int64_t ms, int64_t most_ms)
 {
@@ -230,6 +231,31 @@ static void end_rest(struct lock *lock, uint64_t since)
     }
 }
 
+/* After the loss of the lock: kills what COMMAND has left behind. If that is not allowed, it waits, so that it
+ * neither reports an end nor starts a second copy. */
+static void kill_rest(struct lock *lock, uint64_t since)
+{
+    for (int waited_ms = 0; hive_process_signal_descendants(since, SIGKILL); waited_ms += REST_POLL_MS) {
+        if (waited_ms == UNKILLABLE_MS)
+            cli_fail(
+                HIVE_EXIT_FAILED,
+                "lost %s, but a process cannot be killed, and may run beside the next holder: if it needs "
+                "sudo, put that before 'hive'",
+                lock->key);
+        if (await_signal(lock, waited_ms < UNKILLABLE_MS ? REST_POLL_MS : POLL_MAX_MS) > 0) {
+            lock->is_terminated = true;
+            return;
+        }
+    }
+}
+
+/* The terminal sends its signals to COMMAND, too, and so does the drone if this is a task. */
+static bool has_reached_command(const siginfo_t *signal)
+{
+    const char *supervisor = getenv("HIVE_SUPERVISOR");
+    return signal->si_code == SI_KERNEL || (supervisor && strtol(supervisor, NULL, 10) == signal->si_pid);
+}
+
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
 static int watch_command(struct lock *lock, pid_t child)
 {
@@ -248,11 +274,11 @@ static int watch_command(struct lock *lock, pid_t child)
         const struct timespec wait = {.tv_nsec = (margin_ms < 400 ? margin_ms / 4 : 100) * 1000000};
         int number = sigtimedwait(&lock->signals, &signal, &wait);
         lock->is_terminated |= number == SIGTERM;
-        if (number > 0 && number != SIGCHLD && signal.si_code != SI_KERNEL)
-            kill(child, number); /* the terminal sends its signals to COMMAND, too */
+        if (number > 0 && number != SIGCHLD && !has_reached_command(&signal))
+            kill(child, number);
     }
     if (is_lost)
-        hive_process_signal_descendants(since, SIGKILL); /* what COMMAND has left behind */
+        kill_rest(lock, since);
     else if (lock->is_terminated || WIFSIGNALED(status))
         end_rest(lock, since);
     return is_lost ? -1 : status;

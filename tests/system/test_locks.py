@@ -251,3 +251,36 @@ def test_wait_returns_when_the_cluster_is_ready(state):
         assert result.returncode == 2 and wrong[0].encode() in result.stderr
     state.cluster(1, 1)
     assert waiting.wait(PATIENCE_S) == 0
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to start a process of another user")
+def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster):
+    """Like one that sudo has started. A second one must not begin beside it."""
+    script = "setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600' & wait"
+    process = subprocess.Popen(["setpriv", "--bounding-set", "-kill", HIVE, "elect", "--ttl", "1s", "db", "--", "sh", "-c", script],
+                               env=cluster.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)  # fmt: skip
+    survivor = int(process.stdout.readline())
+    hive("del", "elect/db", environment=cluster.environment)
+    assert "cannot be killed" in process.stderr.readline()
+    assert get(cluster, "elect/db").returncode == 5
+    os.kill(survivor, signal.SIGKILL)
+    assert "was ended" in process.stderr.readline()
+    os.kill(int(process.stdout.readline()), signal.SIGKILL)  # it was elected again
+    assert end_of(process)[0] == 0
+
+
+def test_a_signal_of_the_drone_is_not_passed_on_a_second_time(cluster):
+    """A drone sends it to all processes of the task. Here, this test is the drone's supervisor."""
+    script = "trap 'echo USR1' USR1; trap 'echo TERM; exit' TERM; echo ready; while :; do sleep 0.01; done"
+    process = subprocess.Popen([HIVE, "lock", "a", "--", "sh", "-c", script], stdout=subprocess.PIPE, text=True,
+                               env={**cluster.environment, "HIVE_SUPERVISOR": f"{os.getpid()}.1"})  # fmt: skip
+    assert process.stdout.readline() == "ready\n"
+    process.send_signal(signal.SIGUSR1)
+
+    def has_taken_it():
+        with open(f"/proc/{process.pid}/status", encoding="ascii") as file:
+            return re.search(r"^ShdPnd:\s0+$", file.read(), re.MULTILINE)
+
+    await_(has_taken_it, "it has the signal")
+    subprocess.run(["sh", "-c", f"kill {process.pid}"], check=True)
+    assert process.communicate(timeout=PATIENCE_S)[0] == "TERM\n"
