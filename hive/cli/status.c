@@ -498,6 +498,7 @@ bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[
         snprintf(address, HIVE_ADDRESS_BYTES, "%s", found->address);
     else
         explain(&status, seek->reason);
+    seek->group = found ? strtoull(found->health.log_group, NULL, 16) : 0;
     for (size_t i = 0; found && i < seek->count; i++)
         if (strcmp(seek->addresses[i], found->address) == 0)
             seek->turn = i + 1;

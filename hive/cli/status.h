@@ -12,6 +12,7 @@ struct cli_seek {
     size_t turn;                   /* where the next round begins */
     char reason[CLI_REASON_BYTES]; /* why the last round found no queen */
     const char *token;             /* or NULL */
+    uint64_t group;                /* the cluster of the queen that was found last; 0: not known */
     size_t refusals;               /* in a row; see cli_seek_is_refused */
 };
 

@@ -27,8 +27,9 @@
 #include "hive/memory.h"
 #include "hive/terminal.h"
 
-#define SILENCE_MS      10000 /* queens send a keep-alive every 5 s */
-#define COMMAND_LOOK_MS 50    /* only with a kernel without pidfd_open */
+#define SILENCE_MS      10000                 /* queens send a keep-alive every 5 s */
+#define UNREACHED_ID    "4611686018427387904" /* no cluster has it, so a queen answers with too-old */
+#define COMMAND_LOOK_MS 50                    /* only with a kernel without pidfd_open */
 
 struct watch {
     struct cli cli;
@@ -45,6 +46,7 @@ struct watch {
     struct cli_seek seek;
     struct event_stream stream;
     struct pollfd ends[2]; /* signals, and standard output */
+    uint64_t group;        /* the cluster whose ids `stream` has; 0: not known */
     int64_t printed;
     bool is_over; /* enough is printed, or it cannot continue */
     int exit_status;
@@ -331,7 +333,11 @@ static char *make_url(const struct watch *watch)
 /* Follows the queen at `address` until the stream ends. */
 static void follow(struct watch *watch)
 {
-    char *url = make_url(watch), *id = hive_format("Last-Event-ID: %s", event_stream_last_id(&watch->stream));
+    /* A cluster that was made anew has the same indexes for other changes. */
+    bool is_other = watch->group && watch->seek.group && watch->group != watch->seek.group;
+    char *url = make_url(watch);
+    char *id =
+        hive_format("Last-Event-ID: %s", is_other ? UNREACHED_ID : event_stream_last_id(&watch->stream));
     bool has_place = *event_stream_last_id(&watch->stream) && !watch->list;
     const char *headers[] = {has_place ? id : NULL, NULL};
     struct hive_http_request request = {.method = "GET",
@@ -350,6 +356,8 @@ static void follow(struct watch *watch)
             watch->is_over = true;
     }
     hive_http_client_destroy(client);
+    if (watch->is_answered && watch->seek.group)
+        watch->group = watch->seek.group;
     cJSON_Delete(watch->events); /* an incomplete transaction is sent again */
     event_stream_restart(&watch->stream);
     discard_listing(watch);

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import signal
 import subprocess
 import threading
@@ -311,3 +312,24 @@ def test_watch_ends_if_its_program_cannot_be_run(shared, tmp_path):
     result = hive(*command, "--", str(script), environment=environment(shared))
     assert result.returncode == 127 and b"lines end with CR LF" in result.stderr
     assert hive(*command, "true", environment=environment(shared)).returncode == 2
+
+
+def test_watch_lists_all_keys_if_the_cluster_was_made_anew(start_cluster):
+    """The new cluster may be beyond the last index already."""
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    cluster.put("a", b"old")
+    verb = Verb(cluster, "--key", "a", "--list")
+    assert verb.line().endswith("a\told\n")
+    verb.process.send_signal(signal.SIGSTOP)
+    queen.kill()
+    shutil.rmtree(queen.arguments[queen.arguments.index("--data-dir") + 1])
+    queen.start()
+    cluster.await_leader()
+    cluster.put("a", b"new")
+    for number in range(5):
+        cluster.put("other", b"%d" % number)
+    cluster.put("a", b"newer")
+    verb.process.send_signal(signal.SIGCONT)
+    assert verb.line().endswith("entry\ta\tnewer\n")
+    assert "all current keys follow" in verb.end()[2]
