@@ -185,6 +185,7 @@ static void add_limits(cJSON *argv, const cJSON *spec)
     if (memory && memory->valuedouble > 0) {
         snprintf(text, sizeof text, "%.0fm", memory->valuedouble);
         add_option(argv, "--memory", text);
+        add_option(argv, "--memory-swap", text); /* the sum of both */
     }
 }
 
@@ -203,6 +204,8 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     add_words(argv, engine);
     add_word(argv, "run");
     add_word(argv, "--rm");
+    add_option(argv, "--log-driver",
+               "none"); /* else the engine keeps a copy of the output, without a limit */
     add_option(argv, "--name", name);
     add_option(argv, "--cidfile", id_path);
     hive_json_string(spec, "network", &network, NULL);
@@ -233,7 +236,7 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     /* Docker's daemon may be restarting, and can keep its containers then. By itself, "podman rm" waits for
      * 10 s before it kills, and docker has no option for that. */
     char *remove = hive_format("for second in 1 2 3 4 5 6 7 8; do %s version && break; sleep 1; done; "
-                               "%s kill \"$0\"; exec %s rm --force \"$0\"",
+                               "%s kill \"$0\"; exec %s rm --force --volumes \"$0\"",
                                engine, engine, engine);
     add_option(remove_argv, "sh", "-c");
     add_option(remove_argv, remove, name);

@@ -56,6 +56,15 @@ def test_a_container_runs_like_a_program(cluster, engine, tmp_path):
     assert containers(engine) == []
 
 
+def test_the_engine_keeps_no_copy_of_the_output_and_allows_no_swap(cluster, engine):
+    identity = verb(cluster, "run", "--image", "box", "--memory", "20", "--grace", "0", "--", "sleep", "600").stdout.decode().strip()
+    cluster.await_task(identity, "running")
+    host = json.loads(subprocess.check_output([*engine.split(), "inspect", *containers(engine)]))[0]["HostConfig"]
+    verb(cluster, "stop", identity)
+    cluster.await_task(identity, "stopped")
+    assert (host["LogConfig"]["Type"], host["MemorySwap"]) == ("none", host["Memory"])
+
+
 def test_a_container_can_have_a_user_and_a_directory_instead_of_an_image(cluster, tmp_path):
     for folder in ("bin", "etc"):
         (tmp_path / "root" / folder).mkdir(parents=True)
