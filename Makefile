@@ -311,7 +311,11 @@ uninstall: ## Remove what install put there
 	@for p in hive hivetop launcher; do rm -f $(DESTDIR)$(PREFIX)/bin/$$p $(DESTDIR)$(PREFIX)/share/man/man1/$$p.1 \
 	  $(DESTDIR)$(PREFIX)/share/bash-completion/completions/$$p $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_$$p \
 	  $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/$$p.fish; done
-	@rm -rf $(DESTDIR)$(PREFIX)/share/hive $(DESTDIR)$(PREFIX)/include/hive
+	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/hive/,openapi.json task.schema.json \
+	  $(patsubst share/%,%,$(wildcard share/lessons/* share/prometheus/*))) \
+	  $(addprefix $(DESTDIR)$(PREFIX)/,$(wildcard include/hive/*.h))
+	@# In ~/.local, people keep lessons of their own there.
+	@rmdir $(addprefix $(DESTDIR)$(PREFIX)/,share/hive/lessons share/hive/prometheus share/hive include/hive) 2>/dev/null || true
 	@rm -f $(DESTDIR)$(PREFIX)/lib/libhive.* $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
 
 deps:

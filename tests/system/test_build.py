@@ -92,3 +92,11 @@ def test_install_copies_and_does_nothing_else(tmp_path):
     assert list((installed / "share/hive/lessons").iterdir())
     assert (installed / "share/hive/task.schema.json").exists()
     assert (installed / "share/hive/openapi.json").exists()
+
+
+def test_uninstall_removes_what_was_installed_and_nothing_else(tmp_path):
+    make("install", f"PREFIX={tmp_path}")
+    own = tmp_path / "share/hive/lessons/mine.lesson"
+    own.touch()
+    make("uninstall", f"PREFIX={tmp_path}")
+    assert [path for path in tmp_path.rglob("*") if not path.is_dir()] == [own]
