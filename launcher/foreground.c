@@ -163,13 +163,17 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
     struct top top = {.has_terminal = isatty(STDOUT_FILENO) && isatty(STDIN_FILENO)};
     struct hive_error error = {0};
     struct hive_cluster_file cluster_file;
-    sigset_t before;
+    sigset_t before, quit;
     int status = 0, result = hive_cluster_file_load(cluster, &cluster_file, &error);
     if (result) {
         fprintf(stderr, "launcher: %s\n", error.message);
         return HIVE_EXIT_FAILED; /* the cluster ends with this process */
     }
     top.signals = await_signals(&before);
+    /* Ctrl-\ takes effect after the end of hivetop, which cannot restore the terminal once the shell has it. */
+    sigemptyset(&quit);
+    sigaddset(&quit, SIGQUIT);
+    sigprocmask(SIG_BLOCK, &quit, NULL);
     result = run_hivetop(&top, cluster, hivetop, detach->line, &status, &error);
     close(top.signals);
     sigprocmask(SIG_SETMASK, &before, NULL);

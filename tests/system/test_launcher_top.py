@@ -84,6 +84,17 @@ def test_quitting_can_leave_the_cluster_running(state, dashboard):
     assert is_alive(pid) and "hive-a has ended" in state.order("stop")
 
 
+def test_ctrl_backslash_ends_the_launcher_only_after_the_dashboard(state, dashboard):
+    """Else the shell takes the terminal before the dashboard has restored it."""
+    front = dashboard.program()
+    os.kill(front, signal.SIGQUIT)
+    dashboard.press("l")
+    dashboard.await_text("^═ MESSAGES q1")
+    assert is_alive(front)
+    dashboard.press("C-\\")
+    dashboard.await_text("status-131")
+
+
 def test_the_cluster_continues_if_the_dashboard_dies(state, dashboard):
     front = dashboard.program()
     with open(f"/proc/{front}/task/{front}/children", encoding="ascii") as file:
