@@ -51,13 +51,16 @@ static void append_faults(const struct model *model, const struct summary *summa
                           const struct hive_health *health, bool is_own, char *text, size_t bytes)
 {
     bool has_cut = false;
-    for (size_t i = 0; i < health->fault_count; i++) {
-        if (is_own && is_cut_off(summary, model_node(model, health->faults[i].to)))
-            continue;
-        if (health->faults[i].cut)
-            format_append(text, bytes, "%s%s", has_cut ? "," : "cut ",
-                          model_name(model, health->faults[i].to));
-        has_cut |= health->faults[i].cut;
+    for (int role = HIVE_ROLE_QUEEN; role <= HIVE_ROLE_DRONE; role++) { /* the end may not fit */
+        for (size_t i = 0; i < health->fault_count; i++) {
+            const struct hive_fault *fault = &health->faults[i];
+            const struct node *to = model_node(model, fault->to);
+            bool is_drone = to && to->role == HIVE_ROLE_DRONE;
+            if (!fault->cut || is_drone != (role == HIVE_ROLE_DRONE) || (is_own && is_cut_off(summary, to)))
+                continue;
+            format_append(text, bytes, "%s%s", has_cut ? "," : "cut ", model_name(model, fault->to));
+            has_cut = true;
+        }
     }
     for (size_t i = 0; i < health->fault_count; i++) {
         const struct hive_fault *fault = &health->faults[i];
@@ -340,20 +343,28 @@ static void append_tasks(const struct summary *summary, struct diagnosis *diagno
     }
 }
 
+static void append_states(const struct model *model, enum hive_role role, struct diagnosis *diagnosis)
+{
+    append_state(model, role, CONDITION_DOWN, diagnosis);
+    append_state(model, role, CONDITION_SILENT, diagnosis);
+    append_state(model, role, CONDITION_PAUSED, diagnosis);
+}
+
 static void append_causes(const struct model *model, const struct summary *summary,
                           struct diagnosis *diagnosis)
 {
-    bool has_links = false;
-    for (int role = HIVE_ROLE_QUEEN; role <= HIVE_ROLE_DRONE; role++) {
-        append_state(model, (enum hive_role)role, CONDITION_DOWN, diagnosis);
-        append_state(model, (enum hive_role)role, CONDITION_SILENT, diagnosis);
-        append_state(model, (enum hive_role)role, CONDITION_PAUSED, diagnosis);
-        if (role == HIVE_ROLE_QUEEN)
-            has_links = append_links(model, summary, diagnosis);
-        if (role == HIVE_ROLE_QUEEN && !has_links && !summary->leader && !diagnosis->text[0])
-            append_slow_links(model, diagnosis);
-        append_unwell(model, summary, (enum hive_role)role, has_links, diagnosis);
-    }
+    /* If writes work and no drone does, the drones are what to look at first. */
+    bool are_drones_first = summary->leader && summary->spare >= 0 && summary->drones_up == 0;
+    if (are_drones_first)
+        append_states(model, HIVE_ROLE_DRONE, diagnosis);
+    append_states(model, HIVE_ROLE_QUEEN, diagnosis);
+    bool has_links = append_links(model, summary, diagnosis);
+    if (!summary->leader && !diagnosis->text[0])
+        append_slow_links(model, diagnosis);
+    append_unwell(model, summary, HIVE_ROLE_QUEEN, has_links, diagnosis);
+    if (!are_drones_first)
+        append_states(model, HIVE_ROLE_DRONE, diagnosis);
+    append_unwell(model, summary, HIVE_ROLE_DRONE, has_links, diagnosis);
     append_tasks(summary, diagnosis);
 }
 

@@ -275,6 +275,8 @@ const char *summary_state(const struct summary *summary, const struct node *node
     }
     if (!node->health.ready && !summary->leader)
         return "no leader";
+    if (summary->leader && quorum_is_cut(summary->leader, node))
+        return "cut off";
     if (!node->health.ready && !summary_drone(summary, node->address))
         return "joining"; /* otherwise, it gets tasks, even if it knows none of the queens that are up */
     return node->health.running > 0 ? "busy" : "idle";

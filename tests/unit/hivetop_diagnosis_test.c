@@ -64,6 +64,8 @@ TEST(each_situation_has_a_sentence_and_a_remedy)
          "2 of 5 queens are up, but 3 are needed: q2, q3 and q4 are down", "q2", ACTION_RESTART},
         {5, 3, "", "d1d2d3", "", false, "NO DRONES",
          "12 tasks wait, and none can run: d1, d2 and d3 are paused", "d1", ACTION_RESUME},
+        {3, 1, "q2d1", "", "", false, "NO DRONES", "12 tasks wait, and none can run: d1 is down, q2 is down",
+         "d1", ACTION_RESTART},
         {5, 3, "d2", "", "", false, "DEGRADED", "2 of 3 drones are up: d2 is down", "d2", ACTION_RESTART},
         {9, 100, "d1d2d3d4", "", "", false, "DEGRADED", "96 of 100 drones are up: 4 drones are down", "d1",
          ACTION_RESTART},
