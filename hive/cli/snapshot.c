@@ -149,8 +149,11 @@ static enum hive_exit verify_directory(const struct snapshot *snapshot, const ch
 static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
 {
     struct stat status;
-    if (stat(path, &status) == 0 && S_ISDIR(status.st_mode))
+    bool exists = stat(path, &status) == 0;
+    if (exists && S_ISDIR(status.st_mode))
         return verify_directory(snapshot, path);
+    if (exists ? S_ISFIFO(status.st_mode) : strcmp(path, "-") == 0)
+        return cli_fail(HIVE_EXIT_FAILED, "a pipe cannot be verified: write the backup to a file first");
     struct raft_snapshot *content = hive_calloc(1, sizeof *content);
     struct hive_error error = {{0}};
     enum hive_exit exit_status;

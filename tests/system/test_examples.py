@@ -131,6 +131,6 @@ def test_a_drone_is_drained_and_failed_tasks_are_counted(start_cluster):
     assert first.health()["running"] == 0
     await_(lambda: cluster.task(task)["drone"] not in (None, first.address), "it runs elsewhere")
     assert scripts.run("count-failed-tasks.sh").strip() == "0"
-    failed = cluster.request("POST", "/submit_task", {"exec": {"argv": ["false"]}}).json()["id"]
+    failed = cluster.request("POST", "/submit_task", {"exec": {"argv": ["false", "two\nlines"]}}).json()["id"]
     cluster.await_task(failed, "failed")
     assert scripts.run("count-failed-tasks.sh").strip() == "1"
