@@ -229,6 +229,8 @@ struct replica {
         raft_index parts[REPLICA_PARTS], dispensable;
         /* Sizes of the current and of the last snapshot. */
         uint64_t current_size, last_size;
+        /* The space on the disk when the current or last one began. */
+        int64_t free_bytes;
         /* When the newest one became durable, or the replica was created. */
         int64_t durable_ms;
         /* After a failure: the time of the next attempt, and the delay before it. */

@@ -295,11 +295,31 @@ static void a_failed_snapshot_is_repeated_once_there_is_room(void **state)
     replica_set_disk(test.replica, test.now_ms, 0, true);
     replica_snapshot_failed(test.replica, test.now_ms);
     assert_int_equal(test.begins, 1);
-    replica_set_disk(test.replica, test.now_ms, -1, false);
+    replica_set_disk(test.replica, test.now_ms, HIVE_DISK_RESERVE_BYTES, false);
     assert_int_equal(test.begins, 2);
     replica_snapshot_failed(test.replica, test.now_ms);
     pass_without(&test, 0, 10 * 1000);
     assert_int_equal(test.begins, 3);
+    test_destroy(&test);
+}
+
+/* It fills the disk, and removing it makes room again. If that started the next one, the disk would be full
+ * most of the time. */
+static void a_snapshot_that_does_not_fit_is_repeated_only_after_its_delay(void **state)
+{
+    (void)state;
+    const int64_t free_bytes = 110L * 1024 * 1024;
+    struct test_replica test = {0};
+    test_start_leader(&test, 1);
+    put_and_expect(&test, 1, 10, QUEEN_DONE);
+    replica_set_disk(test.replica, test.now_ms, free_bytes, false);
+    replica_snapshot(test.replica, test.now_ms);
+    replica_snapshot_failed(test.replica, test.now_ms);
+    replica_set_disk(test.replica, test.now_ms, 0, true);
+    replica_set_disk(test.replica, test.now_ms, free_bytes, false);
+    assert_int_equal(test.begins, 1);
+    test_advance(&test, 1100);
+    assert_int_equal(test.begins, 2);
     test_destroy(&test);
 }
 
@@ -714,6 +734,7 @@ int main(void)
         cmocka_unit_test(short_keys_fill_a_store),
         cmocka_unit_test(with_a_full_disk_only_deletes_are_accepted_and_a_snapshot_is_taken),
         cmocka_unit_test(a_failed_snapshot_is_repeated_once_there_is_room),
+        cmocka_unit_test(a_snapshot_that_does_not_fit_is_repeated_only_after_its_delay),
         cmocka_unit_test(with_little_disk_space_snapshots_are_taken_earlier),
         cmocka_unit_test(on_a_full_disk_a_failed_snapshot_is_repeated_without_new_entries),
         cmocka_unit_test(a_transaction_may_exchange_values_in_a_full_store),
