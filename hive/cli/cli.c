@@ -93,9 +93,8 @@ const struct hive_command cli_verbs[] = {
          "$HIVE_FENCE, which is higher for each holder of the lock. Storage that refuses lower numbers is "
          "safe from a holder that was frozen.\n\nSignals are passed on to COMMAND, so send them to this "
          "process only, and not to its group (KillMode=mixed for systemd). Otherwise COMMAND gets them "
-         "twice, "
-         "which many programs take as the order to end at once. Processes that sudo has started cannot be "
-         "killed: write 'sudo hive lock', and not 'hive lock NAME sudo'.",
+         "twice, which many programs take as the order to end at once. Only root can kill what sudo has "
+         "started: write 'sudo hive lock', and not 'hive lock NAME sudo'.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive lock deploy -- ./deploy.sh\n    Only one deployment at a time, on whatever machine\n"},
     {VERB(logs), .known_as = "attach tail", .completion = "task -",
@@ -247,7 +246,8 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "[if KEY CONDITION]... [then] OPERATION... [else OPERATION...] | --file FILE",
      .description =
          "All of it is done at once, or nothing. An OPERATION is 'put KEY VALUE', 'del KEY' or "
-         "'get KEY'. 'get' prints the value from before the transaction, as a line, which is empty "
+         "'get KEY'. 'put' and 'del' print what those commands do. 'get' prints the value from before the "
+         "transaction, as a line, which is empty "
          "if there is no such key. A CONDITION is 'index N' (the key was last changed at index N), "
          "'value VALUE', 'exists' or 'absent'.\n\nIf a condition does not hold, the operations "
          "after 'else' are done instead, and the exit status is 6. Options must come before the "
@@ -304,9 +304,8 @@ const struct hive_command cli_verbs[] = {
          "With --json, each line is an object with an 'event'. Besides put, delete and entry there are: "
          "'start' (changes after this index follow; not with --after or --list), 'listed' (the listing is "
          "complete as of this index; changes follow), 'too-old' (discard all earlier data; a listing "
-         "follows) "
-         "and 'again' (discard the "
-         "incomplete listing; a new one follows).\n\nWith COMMAND, nothing is printed. It runs once for each "
+         "follows) and 'again' (discard the incomplete listing; a new one follows).\n\n"
+         "With COMMAND, nothing is printed. It runs once for each "
          "change, one after the other, and gets the value as its standard input, the key in $HIVE_KEY, "
          "'put', 'delete' or 'entry' in $HIVE_EVENT, and the index in $HIVE_INDEX. Its exit status does not "
          "matter. To continue later without a gap, it can store $HIVE_AFTER, unless that is empty, for the "
@@ -593,6 +592,15 @@ pid_t cli_start_program(char **argv, int input)
     fprintf(stderr, "hive: cannot run %s: %s%s\n", argv[0], strerror(code),
             hive_process_lacks_interpreter(argv[0], code) ? HIVE_NO_INTERPRETER : "");
     _exit(code == ENOENT ? CLI_MISSING : CLI_CANNOT_RUN);
+}
+
+bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender)
+{
+    /* A terminal sends signals to a process group, but its hangup only to the leader of the session. */
+    if (code == SI_KERNEL)
+        return getpgid(program) == getpgrp() && !(number == SIGHUP && getsid(0) == getpid());
+    const char *supervisor = getenv("HIVE_SUPERVISOR"); /* of a task: it signals all its processes */
+    return supervisor && strtol(supervisor, NULL, 10) == sender;
 }
 
 int cli_longer_pause(int pause_ms)

@@ -138,6 +138,10 @@ char *cli_path(const char *start, const char *name, const char *end);
  * run. */
 pid_t cli_start_program(char **argv, int input);
 
+/* True if that program has got this signal, too, so that it must not be passed on. `code` and `sender` are
+ * si_code and si_pid. */
+bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender);
+
 /* The arguments from number `first` on, for this; the caller frees the array alone. */
 char **cli_program(const struct cli *cli, size_t first);
 

@@ -164,7 +164,11 @@ static int acquire(struct lock *lock, bool is_patient)
         if (*lock->request || !is_taken(lock))
             exit_status = take(lock, &error);
     }
-    return HIVE_EXIT_OK;
+    int signal_number = await_signal(lock, 0); /* it has arrived during the last request */
+    if (signal_number <= 0)
+        return HIVE_EXIT_OK;
+    release(lock);
+    return cli_ended_by(signal_number);
 }
 
 /* False: the lease has ended. If there is no answer, it is renewed later. */
@@ -216,10 +220,10 @@ static bool has_ended(pid_t child, int *status)
 }
 
 /* A signal has ended COMMAND, but perhaps not all that it has started: a shell ends without its programs. The
- * next holder must not begin beside them. */
-static void end_rest(struct lock *lock, uint64_t since)
+ * next holder must not begin beside them. They get `first_signal`, unless it is 0, and later SIGKILL. */
+static void end_rest(struct lock *lock, uint64_t since, int first_signal)
 {
-    if (!hive_process_signal_descendants(since, SIGTERM))
+    if (!hive_process_signal_descendants(since, first_signal))
         return;
     renew(lock);
     int64_t kill_ms = lock->ends_at_ms - lock->ttl_ms / 3;
@@ -231,7 +235,7 @@ static void end_rest(struct lock *lock, uint64_t since)
     }
 }
 
-/* After the loss of the lock: kills what COMMAND has left behind. If that is not allowed, it waits, so that it
+/* After the loss of the lock: kills all processes of COMMAND. If that is not allowed, it waits, so that it
  * neither reports an end nor starts a second copy. */
 static void kill_rest(struct lock *lock, uint64_t since)
 {
@@ -249,11 +253,21 @@ static void kill_rest(struct lock *lock, uint64_t since)
     }
 }
 
-/* The terminal sends its signals to COMMAND, too, and so does the drone if this is a task. */
-static bool has_reached_command(const siginfo_t *signal)
+/* Ctrl-Z. COMMAND must stop, too, as the lease is not renewed meanwhile. With a process group of its own, it
+ * gets no signal from the terminal, nor from fg. Returns that group after fg, or 0. */
+static pid_t suspend(pid_t child)
 {
-    const char *supervisor = getenv("HIVE_SUPERVISOR");
-    return signal->si_code == SI_KERNEL || (supervisor && strtol(supervisor, NULL, 10) == signal->si_pid);
+    pid_t group = getpgid(child);
+    sigset_t stop;
+    bool is_apart = group > 1 && group != getpgrp();
+    if (is_apart)
+        kill(-group, SIGSTOP);
+    sigemptyset(&stop);
+    sigaddset(&stop, SIGTSTP);
+    raise(SIGTSTP);
+    sigprocmask(SIG_UNBLOCK, &stop, NULL);
+    sigprocmask(SIG_BLOCK, &stop, NULL);
+    return is_apart ? group : 0;
 }
 
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
@@ -261,26 +275,39 @@ static int watch_command(struct lock *lock, pid_t child)
 {
     int64_t margin_ms = lock->ttl_ms / 6;
     uint64_t since = hive_process_of(child).started_at; /* the caller's shell may have left older children */
-    int status, sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
-    bool is_lost = false;
-    while (!has_ended(child, &status)) {
+    int status = 0;
+    int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
+    bool is_lost = false, have_all_sigterm = false;
+    pid_t stopped = 0;
+    sigset_t signals = lock->signals, before;
+    sigaddset(&signals, SIGTSTP);
+    sigprocmask(SIG_BLOCK, &signals, &before);
+    while (sent != SIGKILL && !has_ended(child, &status)) {
         if (!is_lost && hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms * 2 / 3)
             is_lost = !renew(lock);
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;
         int due = !is_lost ? 0 : hive_clock_boot_ms() < lock->ends_at_ms - margin_ms ? SIGTERM : SIGKILL;
         if (due != sent)
             hive_process_signal_descendants(since, sent = due);
+        if (stopped) /* only now, since the lock may be lost */
+            kill(-stopped, SIGCONT);
         siginfo_t signal;
         const struct timespec wait = {.tv_nsec = (margin_ms < 400 ? margin_ms / 4 : 100) * 1000000};
-        int number = sigtimedwait(&lock->signals, &signal, &wait);
+        int number = sigtimedwait(&signals, &signal, &wait);
+        stopped = number == SIGTSTP ? suspend(child) : 0;
+        if (number <= 0 || number == SIGCHLD || number == SIGTSTP)
+            continue;
         lock->is_terminated |= number == SIGTERM;
-        if (number > 0 && number != SIGCHLD && !has_reached_command(&signal))
+        if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
+            have_all_sigterm |= number == SIGTERM;
+        else
             kill(child, number);
     }
+    sigprocmask(SIG_SETMASK, &before, NULL);
     if (is_lost)
         kill_rest(lock, since);
     else if (lock->is_terminated || WIFSIGNALED(status))
-        end_rest(lock, since);
+        end_rest(lock, since, have_all_sigterm ? 0 : SIGTERM);
     return is_lost ? -1 : status;
 }
 

@@ -30,7 +30,8 @@ enum cli_wanted {
 bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[HIVE_ADDRESS_BYTES]);
 
 /* True if there is no point in trying another queen after this HTTP status. 401 and 421 are not signed, and
- * another process may have the address of a queen, so they count only once all queens could have sent them. */
+ * another process may have the address of a queen, so they count only once all queens could have sent
+ * them. */
 bool cli_seek_is_refused(struct cli_seek *seek, int status);
 
 /* Blocks SIGINT, SIGTERM and SIGHUP. Returns a descriptor that is readable once one of them has arrived; the

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -129,13 +130,15 @@ static int wait_for_command(struct watch *watch, pid_t child)
     int status = 0, ended = (int)syscall(SYS_pidfd_open, child, 0);
     struct pollfd either[2] = {{.fd = ended, .events = POLLIN}, {.fd = watch->ends[0].fd, .events = POLLIN}};
     while (waitpid(child, &status, WNOHANG) == 0) {
+        struct signalfd_siginfo signal;
         poll(either, 2, ended < 0 ? COMMAND_LOOK_MS : -1);
-        if (!either[1].revents)
+        if (read(watch->ends[0].fd, &signal, sizeof signal) != sizeof signal)
             continue;
-        watch->exit_status = cli_end_by_signal(watch->ends[0].fd, HIVE_EXIT_OK);
-        bool is_second = watch->is_over && watch->exit_status != 128 + SIGHUP; /* a shell repeats that one */
+        int number = (int)signal.ssi_signo;
+        bool is_second = watch->is_over && number != SIGHUP; /* a shell repeats that one */
+        watch->exit_status = cli_ended_by(number);
         watch->is_over = true;
-        if (is_second || watch->exit_status != 128 + SIGINT) /* a terminal sends SIGINT to both */
+        if (is_second || !cli_has_reached_program(child, number, signal.ssi_code, (pid_t)signal.ssi_pid))
             kill(child, is_second ? SIGKILL : SIGTERM);
     }
     if (ended >= 0)

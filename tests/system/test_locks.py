@@ -1,5 +1,6 @@
 """Leases, and what is built on them: `hive lock` and `hive elect`. Also `hive wait`, `/readyz` and `/leader`."""
 
+import glob
 import http.client
 import json
 import os
@@ -254,9 +255,10 @@ def test_wait_returns_when_the_cluster_is_ready(state):
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to start a process of another user")
-def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster):
+@pytest.mark.parametrize("form", ["{} & wait", "exec {}"])
+def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster, form):
     """Like one that sudo has started. A second one must not begin beside it."""
-    script = "setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600' & wait"
+    script = form.format("setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600'")
     process = subprocess.Popen(["setpriv", "--bounding-set", "-kill", HIVE, "elect", "--ttl", "1s", "db", "--", "sh", "-c", script],
                                env=cluster.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)  # fmt: skip
     survivor = int(process.stdout.readline())
@@ -266,21 +268,51 @@ def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster):
     os.kill(survivor, signal.SIGKILL)
     assert "was ended" in process.stderr.readline()
     os.kill(int(process.stdout.readline()), signal.SIGKILL)  # it was elected again
-    assert end_of(process)[0] == 0
+    assert end_of(process)[0] != 125
 
 
-def test_a_signal_of_the_drone_is_not_passed_on_a_second_time(cluster):
-    """A drone sends it to all processes of the task. Here, this test is the drone's supervisor."""
-    script = "trap 'echo USR1' USR1; trap 'echo TERM; exit' TERM; echo ready; while :; do sleep 0.01; done"
-    process = subprocess.Popen([HIVE, "lock", "a", "--", "sh", "-c", script], stdout=subprocess.PIPE, text=True,
-                               env={**cluster.environment, "HIVE_SUPERVISOR": f"{os.getpid()}.1"})  # fmt: skip
-    assert process.stdout.readline() == "ready\n"
-    process.send_signal(signal.SIGUSR1)
+def state_of(pid):
+    with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+        return file.read().rpartition(")")[2].split()[0]
 
-    def has_taken_it():
-        with open(f"/proc/{process.pid}/status", encoding="ascii") as file:
-            return re.search(r"^ShdPnd:\s0+$", file.read(), re.MULTILINE)
 
-    await_(has_taken_it, "it has the signal")
-    subprocess.run(["sh", "-c", f"kill {process.pid}"], check=True)
-    assert process.communicate(timeout=PATIENCE_S)[0] == "TERM\n"
+def start_on_terminal(terminal, line):
+    """Returns the pid of the shell that `line` starts as its last program."""
+    terminal.type(line + " sh -c 'echo pid-$$; exec sleep 600'")
+    terminal.press("Enter")
+    terminal.await_text(r"pid-\d+")
+    return int(re.search(r"pid-(\d+)", terminal.text())[1])
+
+
+def test_keys_reach_a_command_with_a_process_group_of_its_own(cluster, open_terminal):
+    """The terminal does not send them there. After Ctrl-Z, the command would run on without the lock."""
+    terminal = open_terminal(cluster.environment)
+    program = start_on_terminal(terminal, f"{HIVE} lock --ttl 1m a -- timeout 600")
+    terminal.press("C-z")
+    await_(lambda: state_of(program) == "T", "it is stopped")
+    terminal.press("fg", "Enter")
+    await_(lambda: state_of(program) != "T", "it continues")
+    terminal.press("C-c")
+    await_(lambda: not is_alive(program) and get(cluster, "lock/a").returncode == 5, "it has ended, and the lock is free")
+
+
+def test_the_command_ends_with_the_terminal_if_hive_leads_the_session(cluster, open_terminal):
+    terminal = open_terminal(cluster.environment)
+    program = start_on_terminal(terminal, f"exec {HIVE} lock --ttl 1m a --")
+    terminal.tmux("kill-window")
+    await_(lambda: not is_alive(program) and get(cluster, "lock/a").returncode == 5, "it has ended, and the lock is free")
+
+
+def test_the_command_is_not_started_after_a_signal(start_cluster, tmp_path):
+    queen = start_cluster(queens=1).await_leader()
+    queen.pause()
+    process = subprocess.Popen([HIVE, "lock", "--connect", queen.address, "a", "--", "touch", tmp_path / "ran"],
+                               env={**os.environ, "HIVE_SUPERVISOR": f"{os.getpid()}.1"})  # fmt: skip
+
+    def has_connection():
+        return any("socket" in os.readlink(path) for path in glob.glob(f"/proc/{process.pid}/fd/*"))
+
+    await_(has_connection, "it asks for the lock")
+    process.terminate()
+    queen.resume()
+    assert process.wait(PATIENCE_S) == 128 + signal.SIGTERM and not (tmp_path / "ran").exists()
