@@ -204,8 +204,8 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     add_words(argv, engine);
     add_word(argv, "run");
     add_word(argv, "--rm");
-    add_option(argv, "--log-driver",
-               "none"); /* else the engine keeps a copy of the output, without a limit */
+    /* Else the engine keeps a copy of the output, without a limit. */
+    add_option(argv, "--log-driver", "none");
     add_option(argv, "--name", name);
     add_option(argv, "--cidfile", id_path);
     hive_json_string(spec, "network", &network, NULL);

@@ -25,6 +25,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,6 +41,8 @@
 #define CHECK_MS      1000 /* how often to check that the drone is there */
 #define CONTAINER_MS  50   /* how often to check that the engine has made the container */
 #define KILL_AGAIN_MS 20   /* at first, as processes can be born while others are killed */
+
+#define PORT_ATTEMPTS 20
 
 #define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
 #define READ_BYTES  (64 * 1024)
@@ -247,10 +250,12 @@ static void check_health(struct supervisor *supervisor, int64_t now_ms)
     supervisor->checker_ms = now_ms + HIVE_CHECK_MS;
     supervisor->checker = pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
     if (supervisor->checker == 0) {
-        char *argv[] = {(char[]){"sh"}, (char[]){"-c"}, hive_strdup(supervisor->spec.check), NULL};
+        char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(supervisor->spec.check), NULL};
         struct supervisor checker = *supervisor;
         checker.spec.argv = argv;
-        become_program(&checker, output[1]);
+        enum start_step step = become_program(&checker, output[1]);
+        dprintf(output[1], "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
+                strerror(errno));
         _exit(NOT_FOUND);
     }
     supervisor->check_pipe = output[0];
@@ -293,8 +298,39 @@ static bool reap(struct supervisor *supervisor)
 
 /* ---- start ---- */
 
-/* Chooses a free port for each name. Another program could take it before this one does, but the kernel gives
- * out such ports in a random order. */
+/* A program may bind its port late, or only for UDP. So that no other task gets it meanwhile, this process
+ * keeps a Unix socket with a name for it until its end. Returns false if another one has that name. */
+static bool reserve_port(int port)
+{
+    struct sockaddr_un name = {.sun_family = AF_UNIX};
+    int bytes = snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "hive-port-%d", port);
+    int holder = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (bind(holder, (struct sockaddr *)&name,
+             (socklen_t)offsetof(struct sockaddr_un, sun_path) + 1 + (socklen_t)bytes) == 0)
+        return true;
+    close(holder);
+    return false;
+}
+
+/* A port that is free, or a negative errno. `*bound` is a socket that has it, or -1. Anybody can take the
+ * names of reservations, so after some attempts, it does without one. */
+static int choose_port(int *bound)
+{
+    for (int attempt = 1;; attempt++) {
+        struct sockaddr_in address = {.sin_family = AF_INET};
+        socklen_t bytes = sizeof address;
+        *bound = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (bind(*bound, (struct sockaddr *)&address, bytes) < 0 ||
+            getsockname(*bound, (struct sockaddr *)&address, &bytes) < 0)
+            return -errno;
+        if (reserve_port(ntohs(address.sin_port)) || attempt == PORT_ATTEMPTS)
+            return ntohs(address.sin_port);
+        close(*bound);
+    }
+}
+
+/* Chooses a free port for each name. A program that is no task could take it before this one does, but the
+ * kernel gives out such ports in a random order. */
 static int choose_ports(struct supervisor *supervisor)
 {
     char *ports = supervisor->status.ports;
@@ -302,15 +338,10 @@ static int choose_ports(struct supervisor *supervisor)
     int sockets[HIVE_TASK_PORTS_BYTES], count = 0, result = 0;
     size_t used = 0;
     cJSON_ArrayForEach(name, supervisor->spec.ports) {
-        struct sockaddr_in address = {.sin_family = AF_INET};
-        socklen_t bytes = sizeof address;
-        sockets[count] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (bind(sockets[count], (struct sockaddr *)&address, bytes) < 0 ||
-            getsockname(sockets[count], (struct sockaddr *)&address, &bytes) < 0)
-            result = -errno;
-        count++;
+        int port = choose_port(&sockets[count++]);
+        result = port < 0 ? port : 0;
         used += (size_t)snprintf(ports + used, sizeof supervisor->status.ports - used, "%s%s=%d",
-                                 used ? " " : "", name->valuestring, ntohs(address.sin_port));
+                                 used ? " " : "", name->valuestring, port);
         if (result || used >= sizeof supervisor->status.ports)
             break;
     }

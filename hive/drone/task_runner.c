@@ -596,7 +596,8 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
         free(task->detail);
         task->detail = hive_strdup("stopped before it began");
         finish(task_runner, task);
-        task_runner->done -= task->driver == &none; /* this drone has never had it */
+        if (task->driver == &none)
+            task_runner->done--; /* this drone has never had it */
     } else if (task->attempt == attempt && !fsm_task_is_finished(task->state) && task->driver->stop) {
         task->driver->stop(task->driver->context, id, attempt);
     }

@@ -15,6 +15,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import threading
 import time
 
@@ -784,6 +785,46 @@ def test_a_health_check_that_takes_too_long_ends_with_its_other_process_groups(c
     identity, _ = run(cluster, "--check", check, "--", "sleep", "600")
     cluster.await_task(identity, "running")
     await_(lambda: not is_alive(int((tmp_path / "pid").read_text())), "the first check has ended")
+
+
+COUNTER = """import signal, time
+signal.signal(signal.SIGTERM, lambda *_: print("TERM", flush=True))
+print("ready", flush=True)
+time.sleep(600)"""
+
+
+@pytest.mark.parametrize("words", [["lock", "a", "--"], ["lock", "a", "--", "sh", "-c", '"$@"; true', "sh"], ["watch", "--list", "--"]],
+                         ids=["lock", "lock and shell", "watch"])  # fmt: skip
+def test_a_program_below_hive_gets_sigterm_once(cluster, words):
+    """Many programs take a second one as the order to end at once."""
+    cluster.put("key", b"value")
+    identity, _ = run(cluster, "--grace", "1s", "--env", f"HIVE_CONNECT={cluster.queens[0].address}", "--", HIVE, *words,
+                      sys.executable, "-c", COUNTER)  # fmt: skip
+    await_(lambda: verb(cluster, "logs", identity).stdout == b"ready\n", "it runs")
+    verb(cluster, "stop", identity)
+    cluster.await_task(identity, "stopped")
+    assert verb(cluster, "logs", identity).stdout == b"ready\nTERM\n"
+
+
+def test_a_health_check_needs_no_shell_in_the_path_of_the_program(cluster):
+    identity, _ = run(cluster, "--env", "PATH=/nowhere", "--check", "true", "--", "/bin/sleep", "600")
+    cluster.await_task(identity, "running")
+
+
+def test_a_health_check_says_that_its_directory_is_gone(cluster, tmp_path):
+    (tmp_path / "release").mkdir()
+    identity, _ = run(cluster, "--cwd", str(tmp_path / "release"), "--check", "true", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    (tmp_path / "release").rmdir()
+    assert "cannot change to its directory" in cluster.await_task(identity, "failed")["detail"]
+
+
+def test_a_port_stays_reserved_while_its_program_does_not_use_it(cluster):
+    """Else another task could get it, too. The reservation is a name in the namespace of Unix sockets."""
+    identity, _ = run(cluster, "--port", "http", "--", "sleep", "600")
+    port = cluster.await_task(identity, "running")["ports"]["http"]
+    with socket.socket(socket.AF_UNIX) as other, pytest.raises(OSError, match="in use"):
+        other.bind(f"\0hive-port-{port}")
 
 
 def test_pwd_is_the_directory_of_the_program(cluster):
