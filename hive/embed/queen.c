@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
+#include <unistd.h>
 
 #include "api/answer.h"
 #include "api/node.h"
@@ -51,7 +52,8 @@ struct watch {
 };
 
 struct hive_queen {
-    char **arguments; /* owned */
+    char **arguments;     /* owned */
+    char *data_directory; /* owned: a full path, since the program may change its working directory */
     struct cli_node options;
     struct node_config config;
     struct node node;
@@ -320,6 +322,11 @@ static int configure(struct hive_queen *queen, const char *const *options, struc
         code = hive_error_set(error, -EINVAL, "an embedded queen takes no --help and no --version");
     if (!code)
         code = cli_node_configure(&queen->options, &queen->config, error);
+    char *present = code || *queen->config.data_directory == '/' ? NULL : getcwd(NULL, 0);
+    if (present)
+        queen->config.data_directory = queen->data_directory =
+            hive_format("%s/%s", present, queen->config.data_directory);
+    free(present);
     queen->arguments = arguments; /* the options point into them */
     return code;
 }
@@ -329,6 +336,7 @@ static void free_queen(struct hive_queen *queen)
     for (char **argument = queen->arguments; argument && *argument; argument++)
         free(*argument);
     free(queen->arguments);
+    free(queen->data_directory);
     cli_node_finish(&queen->options);
     free(queen);
 }

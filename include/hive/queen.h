@@ -22,7 +22,7 @@ struct hive_queen;
  * …}. Returns 0, or a negative errno and a message. Recovering a large log can take long, and so can joining
  * a cluster with --token. With --state-machine, the process ignores SIGPIPE from then on, unless it handles
  * it. With --log-file, everything that the program writes to standard output and standard error goes there,
- * too. */
+ * too. If the queen can no longer write its log, it ends the whole process with the status 1. */
 int hive_queen_start(uv_loop_t *loop, const char *const *options, struct hive_queen **queen,
                      struct hive_error *error);
 

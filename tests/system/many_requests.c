@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define KEYS  3000
 #define TWICE 100
@@ -24,12 +25,19 @@ static void on_read(const struct hive_queen_answer *answer, void *context)
     right += answer->value && strcmp(answer->value, "second") == 0;
 }
 
+static void stop_loop(uv_timer_t *timer)
+{
+    uv_stop(timer->loop);
+}
+
 int main(int argc, char **argv)
 {
     struct hive_queen *queen;
     struct hive_error error;
-    const char *options[] = {"--port", argv[1], "--log-level", "error", NULL};
+    const char *options[] = {"--port", argv[1], "--log-level", "error", "--data-dir", "data", NULL};
     if (argc != 2 || hive_queen_start(uv_default_loop(), options, &queen, &error))
+        return 1;
+    if (chdir("/")) /* as daemons do */
         return 1;
     for (int i = 0; i < KEYS; i++) {
         char key[16];
@@ -42,6 +50,10 @@ int main(int argc, char **argv)
     }
     while (answered < KEYS + 2 * TWICE)
         uv_run(uv_default_loop(), UV_RUN_ONCE);
+    uv_timer_t pause; /* a queen checks its files a second after a write */
+    uv_timer_init(uv_default_loop(), &pause);
+    uv_timer_start(&pause, stop_loop, 1500, 0);
+    uv_run(uv_default_loop(), UV_RUN_DEFAULT);
     printf("%d %d\n", written, right);
     hive_queen_stop(queen);
     return 0;

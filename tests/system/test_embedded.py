@@ -97,8 +97,9 @@ def test_thousands_of_requests_at_once_succeed_and_keep_their_order(prefix, tmp_
     program = str(tmp_path / "program")
     compile_program(prefix, "shared", "tests/system/many_requests.c", program)
     environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
-    result = subprocess.run([program, str(free_ports(1))], env=environment, timeout=90, check=True, capture_output=True, text=True)
-    assert result.stdout == "3100 100\n"
+    result = subprocess.run([program, str(free_ports(1))], env=environment, cwd=tmp_path, timeout=90, check=True, capture_output=True,
+                            text=True)  # fmt: skip
+    assert result.stderr == "" and result.stdout == "3100 100\n"
 
 
 def test_requests_for_a_key_fail_in_their_order(prefix, tmp_path):
