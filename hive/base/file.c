@@ -56,8 +56,8 @@ static int check_target(const char *link, const char *directory, int *links, str
     return result;
 }
 
-/* Checks a full path, all directories in it, and what its links lead to. Returns -ENOENT, without a message, if
- * one of them is missing in a shared directory. */
+/* Checks a full path, all directories in it, and what its links lead to. Returns -ENOENT, without a message,
+ * if one of them is missing in a shared directory. */
 static int check_owners(const char *path, int *links, struct hive_error *error)
 {
     struct stat entry, parent;
@@ -318,6 +318,10 @@ int hive_file_sync_parent(const char *path, struct hive_error *error)
 {
     char *parent = parent_of(path);
     int result = hive_file_sync_directory(parent, error);
+    if (result == -EACCES) { /* it may be written, but not read */
+        sync();
+        result = 0;
+    }
     free(parent);
     return result;
 }

@@ -341,6 +341,21 @@ static void removing_a_tree_ends_if_a_directory_cannot_be_moved(void **state)
     assert_int_equal(WEXITSTATUS(status), EACCES);
 }
 
+/* Such as a directory into which users drop their backups. */
+static void a_file_is_written_into_a_directory_that_cannot_be_read(void **state)
+{
+    (void)state;
+    int status;
+    assert_int_equal(mkdir(in_folder("drop"), 0700), 0);
+    assert_int_equal(chmod(in_folder("drop"), 0333), 0);
+    pid_t child = fork();
+    if (child == 0)
+        _exit(chdir(in_folder("drop")) || (geteuid() == 0 && setuid(65534)) ||
+              hive_file_write("file", "x", 1, 0600, NULL));
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
 /* Another user could choose the name of a file or directory in /tmp first. */
 static void what_others_have_made_in_a_shared_directory_is_refused(void **state)
 {
@@ -556,6 +571,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_disk_is_emptied_where_it_is_mounted, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(only_what_cannot_be_removed_is_left, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(removing_a_tree_ends_if_a_directory_cannot_be_moved, make_folder,
+                                        remove_folder),
+        cmocka_unit_test_setup_teardown(a_file_is_written_into_a_directory_that_cannot_be_read, make_folder,
                                         remove_folder),
         cmocka_unit_test_setup_teardown(what_others_have_made_in_a_shared_directory_is_refused, make_folder,
                                         remove_folder),
