@@ -170,7 +170,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
         return HIVE_EXIT_FAILED; /* the cluster ends with this process */
     }
     top.signals = await_signals(&before);
-    /* Ctrl-\ takes effect after the end of hivetop, which cannot restore the terminal once the shell has it. */
+    /* Ctrl-\ waits for the end of hivetop, which cannot restore the terminal once the shell has it. */
     sigemptyset(&quit);
     sigaddset(&quit, SIGQUIT);
     sigprocmask(SIG_BLOCK, &quit, NULL);

@@ -65,8 +65,8 @@ void answer_read(const struct hive_request *request, const struct node *node, bo
                  void *context);
 
 /* queen_propose for a command whose answer contains values. Such an answer can take milliseconds, and
- * delays all entries after it. So clients without the token have only a few of them in the log at a time. What
- * the command points to must stay valid until `done` is called. */
+ * delays all entries after it. So clients without the token have only a few of them in the log at a time.
+ * What the command points to must stay valid until `done` is called. */
 void answer_propose_reading(const struct hive_request *request, struct node *node,
                             const struct fsm_command *command, queen_done *done, void *context);
 

@@ -236,7 +236,7 @@ static int read_health(const cJSON *json, struct hive_health *health, struct hiv
     if (!result)
         result = hive_json_read(json, mode_fields[health->mode], health, error);
     if (!result && !has_plain_addresses(health))
-        result = hive_error_set(error, -EINVAL, "an address is not HOST:PORT");
+        result = hive_error_set(error, -EINVAL, "an address has a character that HOST:PORT cannot have");
     return result;
 }
 

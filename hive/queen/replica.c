@@ -1357,8 +1357,8 @@ void replica_set_disk(struct replica *replica, int64_t now_ms, int64_t free_byte
     bool has_room_again = !is_full && replica->is_disk_full;
     replica->is_disk_full = is_full;
     replica->free_bytes = free_bytes;
-    /* So that the log before it can be removed; or to replace one that has failed. But that one may have filled
-     * the disk itself, and made room again when it was removed: then its delay applies. */
+    /* So that the log before it can be removed; or to replace one that has failed. But that one may have
+     * filled the disk itself, and made room again when it was removed: then its delay applies. */
     bool has_more_room = has_room_again && free_bytes > replica->snapshot.free_bytes + LOW_SPACE_BYTES;
     if (replica->snapshot.retry_ms > 0 ? has_more_room : has_become_full)
         replica_snapshot(replica, now_ms);

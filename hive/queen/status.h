@@ -120,8 +120,8 @@ struct status_input {
 void status_fill(const struct status_tracker *tracker, const struct status_input *input,
                  struct queen_status *status);
 
-/* Adds those, after status_fill. `with_other_token` is the address of a queen, or NULL. For `clock_offset_ms`,
- * see queen_clock_offset_ms. */
+/* Adds those, after status_fill. `with_other_token` is the address of a queen, or NULL. For
+ * `clock_offset_ms`, see queen_clock_offset_ms. */
 void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
                          int64_t clock_offset_ms, struct queen_status *status);
 

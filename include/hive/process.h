@@ -72,8 +72,8 @@ int hive_process_signal(struct hive_process process, int signal_number);
  * also to those whose parent has ended. */
 size_t hive_process_signal_descendants(uint64_t since, int signal_number);
 
-/* Kills the children of this process that belong to the session, each with its process group. Returns false if
- * there is none. A subreaper that repeats this whenever a child has ended kills the whole session. */
+/* Kills the children of this process that belong to the session, each with its process group. Returns false
+ * if there is none. A subreaper that repeats this whenever a child has ended kills the whole session. */
 bool hive_process_kill_children(pid_t session);
 
 /* Sends the signal to all processes that were started with this environment variable ("NAME=VALUE"), and

@@ -219,6 +219,13 @@ def test_each_source_starts_with_its_purpose():
     assert not wrong, "no opening comment: " + ", ".join(wrong)
 
 
+def test_comments_have_at_most_110_columns():
+    """clang-format does not wrap them."""
+    wide = [f"{shown(path)}:{number}" for path in sources("hive", "hivetop", "launcher", "include")
+            for number, line in enumerate(text_of(path).splitlines(), 1) if len(line) > 110 and re.match(r" */?\* ", line)]
+    assert not wide
+
+
 def test_the_list_of_modules_is_complete():
     modules = {os.path.basename(path.rstrip(os.sep)) for path in glob.glob(os.path.join(ROOT, "hive", "*", ""))}
     assert modules == {module for module in BELOW if module not in ("main", "hivetop", "launcher")}
