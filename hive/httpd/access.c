@@ -51,7 +51,8 @@ static bool is_same_address(const char *host, const char *address, const char *d
            (!address[bytes] || strcmp(address + bytes, default_port) == 0);
 }
 
-/* True if `host`, from the header Host, is the advertised address, or the local address of the connection. */
+/* True if `host`, from the header Host, is the advertised address, or the local address of the connection.
+ * Not "localhost", which Hive's programs never sign: it also leads to ::1, where another user can listen. */
 static bool is_own_address(const struct hive_request *request, const char *host)
 {
     const char *advertised = request->server->address,
@@ -67,10 +68,7 @@ static bool is_own_address(const struct hive_request *request, const char *host)
         return false;
     show_as_ipv4(name);
     snprintf(text, sizeof text, strchr(name, ':') ? "[%s]:%s" : "%s:%s", name, port);
-    if (is_same_address(host, text, default_port))
-        return true;
-    snprintf(text, sizeof text, "localhost:%s", port);
-    return hive_address_is_loopback(&local) && is_same_address(host, text, default_port);
+    return is_same_address(host, text, default_port);
 }
 
 static enum credential check_bearer(const char *own, const char *token)

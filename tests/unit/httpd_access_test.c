@@ -231,6 +231,21 @@ static void a_drones_server_knows_its_own_key_only(void **state)
     hive_server_destroy(drone);
 }
 
+/* That name also leads to ::1, where another user could have got the request, and passed it on. */
+static void a_signature_for_localhost_is_refused(void **state)
+{
+    (void)state;
+    char url[64];
+    struct hive_http_response reply;
+    struct hive_server *server = serve_start(routes, NULL, TOKEN, false);
+    snprintf(url, sizeof url, "http://localhost:%d/private", hive_server_port(server));
+    struct hive_http_request request = {.method = "POST", .url = url, .token = TOKEN, .timeout_ms = 20000};
+    assert_int_equal(hive_http_call(&request, &reply, NULL), 0);
+    assert_int_equal(reply.status, 401);
+    hive_http_response_finish(&reply);
+    hive_server_destroy(server);
+}
+
 /* The client does not know the server's clock at first, or after a restart. Its
  * callers do not notice this. */
 static void a_restarted_server_is_used_again(void **state)
@@ -239,7 +254,7 @@ static void a_restarted_server_is_used_again(void **state)
     char url[64];
     for (int i = 0; i < 3; i++) {
         struct hive_server *server = serve_start(routes, NULL, TOKEN, false);
-        snprintf(url, sizeof url, "http://localhost:%d/private", hive_server_port(server));
+        snprintf(url, sizeof url, "http://127.0.0.1:%d/private", hive_server_port(server));
         struct hive_http_request request = {
             .method = "POST", .url = url, .token = TOKEN, .body = "b", .body_bytes = 1, .timeout_ms = 20000};
         for (int call = 0; call < 2; call++) {
@@ -295,6 +310,7 @@ int main(void)
         WITH_SERVER(a_signature_is_for_one_address_process_and_time),
         WITH_SERVER(a_drones_key_is_for_registering_only),
         cmocka_unit_test(a_drones_server_knows_its_own_key_only),
+        cmocka_unit_test(a_signature_for_localhost_is_refused),
         cmocka_unit_test(a_restarted_server_is_used_again),
         cmocka_unit_test(a_server_is_known_by_its_names_without_the_default_port),
         cmocka_unit_test(a_server_on_ipv6_takes_signatures_of_ipv4_clients),
