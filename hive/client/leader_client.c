@@ -145,17 +145,17 @@ static void begin_doubt(struct hive_pending_call *pending)
     pending->deadline_ms = smaller(pending->deadline_ms, pending->first_sent_ms + repeat_ms(pending));
 }
 
-/* How long the node may take. A keyed write keeps time for another attempt: the next leader may be another
- * node than the one that hangs. With the default of 10 s, the first attempt gets 6 s. That is more than the
+/* How long the node may take. A call that can be repeated keeps time for another attempt, at another node
+ * than the one that hangs. With the default of 10 s, the first attempt gets 6 s. That is more than the
  * --request-timeout of a queen (5 s), so the queen can report why it has no result. */
 static int64_t attempt_ms(const struct hive_pending_call *pending)
 {
     int64_t left = left_ms(pending);
     if (pending->call.attempt_ms)
         return smaller(left, pending->call.attempt_ms);
-    if (!pending->call.is_keyed)
+    if (!pending->call.is_keyed && !(pending->call.is_idempotent && pending->target.count > 1))
         return left;
-    int64_t part = smaller(left * 3 / 5, repeat_ms(pending) / 2);
+    int64_t part = pending->call.is_keyed ? smaller(left * 3 / 5, repeat_ms(pending) / 2) : left * 3 / 5;
     return smaller(left, part > ATTEMPT_MS ? part : ATTEMPT_MS);
 }
 

@@ -271,6 +271,22 @@ def test_commands_go_on_if_a_stranger_at_the_address_of_a_queen_claims_to_lead(s
             assert result.returncode == 0, result.stderr
 
 
+def test_a_read_goes_on_to_the_next_queen_if_one_only_answers_health_checks(start_cluster):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    cluster.put("a", b"1")
+
+    class Silent(Braggart):
+        def do_GET(self):
+            if self.path.startswith("/healthz"):
+                self.answer(queen.health())
+            else:
+                self.rfile.read()  # until the client gives up
+
+    with serve(Silent) as address:
+        assert hive("get", "--timeout", f"{2 * SLOWNESS}s", "--connect", f"{address},{queen.address}", "a").stdout == b"1"
+
+
 def test_a_stranger_cannot_make_commands_sign_requests_for_another_path(start_cluster):
     """A queen would sign a value of the stranger's choice as the answer."""
     cluster = start_cluster(queens=1)
