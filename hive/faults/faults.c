@@ -163,6 +163,11 @@ int64_t faults_delay(struct faults *faults, const char *to)
     return delay_ms > 0 ? delay_ms : 0;
 }
 
+bool faults_is_healed(struct faults *faults, const char *to)
+{
+    return !faults_has_rules(faults) || !find(faults, to).to[0];
+}
+
 static int64_t delay_ms(void *context, const char *address)
 {
     return faults_delay(context, address);

@@ -53,6 +53,9 @@ void faults_append(struct faults *faults, struct hive_buffer *json);
 #define FAULTS_LOST INT64_MAX
 int64_t faults_delay(struct faults *faults, const char *to);
 
+/* True if messages to that node are neither delayed nor dropped. */
+bool faults_is_healed(struct faults *faults, const char *to);
+
 /* From now on, the requests of `client` name this node as their sender and are subject to the rules. `faults`
  * must outlive the client. NULL is allowed. */
 void faults_attach(struct faults *faults, struct hive_http_client *client);

@@ -24,7 +24,8 @@
 #include "hive/tls.h"
 
 /* Timeout for the connection and the answer to the request. A machine that is down does not answer at all. */
-#define HANDSHAKE_MS 1000
+#define HANDSHAKE_MS    1000
+#define HEALED_CHECK_MS 500
 
 #define FRAME_BYTES   ((size_t)64 * 1024)
 #define HEADER_BYTES  4
@@ -82,8 +83,8 @@ struct stream {
     /* Number of the loop's handles and requests that refer to this struct. */
     unsigned pending;
     int failure;
-    /* A rule of `faults` delays the connection: the attempt has not started yet. */
-    bool is_delayed;
+    /* A rule of `faults` delays the connection until then (monotonic); 0: the attempt has started. */
+    int64_t connect_at_ms;
     /* Of stream_dial: the head of the HTTP request, without its signature. */
     char *request;
     /* NULL: the request is not signed. */
@@ -238,19 +239,26 @@ static void set_timer(struct stream *stream, int64_t delay_ms)
     uv_timer_start(&stream->timer, on_timer, delay_ms > 0 ? (uint64_t)delay_ms : 0, 0);
 }
 
-/* Sends the delayed messages that are due. */
+/* Also looks now and then whether the link was healed. */
+static void await_delay(struct stream *stream, int64_t delay_ms)
+{
+    set_timer(stream, delay_ms < HEALED_CHECK_MS ? delay_ms : HEALED_CHECK_MS);
+}
+
+/* Sends the delayed messages that are due; all of them if the link was healed. */
 static void send_delayed(struct stream *stream)
 {
     struct delayed *delayed;
     int64_t now_ms = hive_clock_monotonic_ms();
-    while ((delayed = TAILQ_FIRST(&stream->delayed)) && delayed->due_ms <= now_ms) {
+    bool is_healed = faults_is_healed(stream->config.faults, stream->address);
+    while ((delayed = TAILQ_FIRST(&stream->delayed)) && (delayed->due_ms <= now_ms || is_healed)) {
         TAILQ_REMOVE(&stream->delayed, delayed, link);
         queue_message(stream, delayed->lane, delayed->message.data, delayed->message.size);
         hive_buffer_finish(&delayed->message);
         free(delayed);
     }
     if (delayed)
-        set_timer(stream, delayed->due_ms - now_ms);
+        await_delay(stream, delayed->due_ms - now_ms);
     stream_flush(stream);
 }
 
@@ -272,7 +280,7 @@ void stream_send(struct stream *stream, enum stream_lane lane, const void *messa
     hive_buffer_append(&delayed->message, message, bytes);
     TAILQ_INSERT_TAIL(&stream->delayed, delayed, link);
     if (!last && stream->state == OPEN)
-        set_timer(stream, delay_ms);
+        await_delay(stream, delay_ms);
 }
 
 /* ---- receiving ---- */
@@ -417,7 +425,7 @@ static void open_stream(struct stream *stream)
         *stream->config.place = stream->place;
     uv_timer_stop(&stream->timer);
     if (delayed)
-        set_timer(stream, delayed->due_ms - hive_clock_monotonic_ms());
+        await_delay(stream, delayed->due_ms - hive_clock_monotonic_ms());
 }
 
 /* Reads the other queen's answer, which explains what is wrong with the certificate of this one. */
@@ -629,7 +637,7 @@ static void start_connecting(struct stream *stream)
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV}, *found;
     struct hive_address address;
     char port[8];
-    stream->is_delayed = false;
+    stream->connect_at_ms = 0;
     set_timer(stream, HANDSHAKE_MS);
     if (hive_address_parse(stream->address, &address, NULL)) {
         fail_soon(stream, -EINVAL);
@@ -662,11 +670,14 @@ static void start_connecting(struct stream *stream)
 static void on_timer(uv_timer_t *timer)
 {
     struct stream *stream = timer->data;
+    int64_t left_ms = stream->connect_at_ms - hive_clock_monotonic_ms();
     if (stream->state == OPEN)
         send_delayed(stream);
     else if (stream->state == FAILED)
         fail(stream, stream->failure, strerror(-stream->failure));
-    else if (stream->is_delayed)
+    else if (left_ms > 0 && !faults_is_healed(stream->config.faults, stream->address))
+        await_delay(stream, left_ms);
+    else if (stream->connect_at_ms)
         start_connecting(stream);
     else {
         if (stream->is_looking_up)
@@ -725,8 +736,8 @@ struct stream *stream_dial(const struct stream_config *config, const char *own_a
     if (delay_ms == FAULTS_LOST) {
         set_timer(stream, HANDSHAKE_MS); /* as if the network had dropped the first packet */
     } else if (delay_ms > 0) {
-        stream->is_delayed = true;
-        set_timer(stream, delay_ms);
+        stream->connect_at_ms = hive_clock_monotonic_ms() + delay_ms;
+        await_delay(stream, delay_ms);
     } else {
         start_connecting(stream);
     }

@@ -1,6 +1,7 @@
 """Simulated network faults: rules in the nodes drop and delay messages between nodes. Clients notice only the
 consequences."""
 
+import concurrent.futures
 import time
 
 import pytest
@@ -141,6 +142,20 @@ def test_the_status_names_a_queen_that_the_leader_does_not_hear(start_faulty):
     assert len(notes()) == 1 and state(follower) == "FOLLOWER" and follower.health()["reason"] is None
     heal(cluster)
     await_(lambda: not notes(), "the note is gone")
+
+
+def test_healing_a_link_releases_its_delayed_messages(start_faulty):
+    """Packet loss delays some for most of a minute, and all others would wait behind them."""
+    cluster = start_faulty(queens=2, queen_options=Cluster.calm_timers())
+    leader = cluster.await_leader()
+    follower = next(queen for queen in cluster.queens if queen is not leader)
+    set_faults(leader, {"to": follower.address, "delay_ms": 60000})
+    last = leader.health()["log"]["last"]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        write = pool.submit(leader.call, "PUT", "/kv/a", b"1")
+        await_(lambda: leader.health()["log"]["last"] > last, "the entry is on its way")
+        heal(cluster)
+        assert write.result().status == 201
 
 
 def test_a_delay_slows_writes_down(start_faulty):
