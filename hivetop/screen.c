@@ -120,8 +120,15 @@ static void give_back(void)
 
 static void restore(void)
 {
-    if (saved.is_taken && is_in_foreground())
+    if (saved.is_taken && is_in_foreground()) {
         give_back();
+    } else if (saved.is_taken) {
+        /* The shell has taken the terminal, because the parent of this process was killed. It sets its own
+         * modes, but would neither leave the alternate screen nor turn off the mouse. */
+        saved.is_taken = 0;
+        signal(SIGTTOU, SIG_IGN);
+        (void)!write(STDOUT_FILENO, saved.text, saved.bytes);
+    }
 }
 
 static void die(int signal_number)

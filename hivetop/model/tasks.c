@@ -376,9 +376,20 @@ void task_label(const struct task *task, char text[HIVE_NAME_BYTES])
         snprintf(text, HIVE_NAME_BYTES, "%.*s", (int)(end - start), task->text + start);
 }
 
-bool task_has(const struct task *task, const char *text)
+void task_describe(const struct task *task, int64_t unix_ms, char *text, size_t bytes)
 {
-    return strcasestr(task->id, text) || strcasestr(task->text, text) || strcasestr(task->name, text) ||
-           strcasestr(task->drone, text) || strcasestr(task->detail, text) ||
-           strcasestr(task->state_name, text);
+    char reason[TASK_TEXT_BYTES + 64];
+    task_reason(task, unix_ms, reason, sizeof reason);
+    snprintf(text, bytes, "%s%s%s%s%s", task->name, task->name[0] ? ": " : "", reason, reason[0] ? " | " : "",
+             task->text);
+}
+
+bool task_has(const struct task *task, int64_t unix_ms, const char *text)
+{
+    char description[3 * TASK_TEXT_BYTES], result[TASK_RESULT_BYTES];
+    task_describe(task, unix_ms, description, sizeof description);
+    task_result(task, result);
+    return strcasestr(task->id, text) || strcasestr(task->state_name, text) || strcasestr(result, text) ||
+           strcasestr(task->drone, text) || strcasestr(description, text) || strcasestr(task->text, text) ||
+           strcasestr(task->detail, text);
 }

@@ -124,7 +124,10 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
 /* What it runs in a word: its name, or the program's; else its id. */
 void task_label(const struct task *task, char text[HIVE_NAME_BYTES]);
 
-/* Any field of the task contains the text, in any case. */
-bool task_has(const struct task *task, const char *text);
+/* The last column of a list: the name, the reason (task_reason) and the text. */
+void task_describe(const struct task *task, int64_t unix_ms, char *text, size_t bytes);
+
+/* A field of the task, or its line in a list, contains the text, in any case. */
+bool task_has(const struct task *task, int64_t unix_ms, const char *text);
 
 #endif

@@ -88,6 +88,12 @@ size_t tasks_selected(const struct tasks *tasks)
     return at < tasks->shown_count ? at : tasks->shown_count ? tasks->shown_count - 1 : 0;
 }
 
+bool tasks_has_text(const struct tasks *tasks, const struct task *task, const char *text)
+{
+    return task_has(task, tasks->model->unix_ms + tasks_clock_ms(tasks), text) ||
+           strcasestr(model_name(tasks->model, task->drone), text);
+}
+
 const struct task *tasks_find_selected(const struct tasks *tasks)
 {
     return tasks->shown_count ? tasks->shown[tasks_selected(tasks)] : NULL;
@@ -251,7 +257,7 @@ static bool jump(struct tasks *tasks, int direction, size_t first)
     size_t count = tasks->shown_count, from = tasks_selected(tasks);
     for (size_t i = first; i < count + first && tasks->find[0]; i++) {
         size_t at = (from + (direction > 0 ? i : 2 * count - i)) % count;
-        if (task_has(tasks->shown[at], tasks->find)) {
+        if (tasks_has_text(tasks, tasks->shown[at], tasks->find)) {
             tasks->selected = tasks->shown[at]->number;
             return true;
         }

@@ -106,6 +106,9 @@ size_t tasks_selected(const struct tasks *tasks);
 /* The selected task; NULL if there are none. */
 const struct task *tasks_find_selected(const struct tasks *tasks);
 
+/* For a search: see task_has. */
+bool tasks_has_text(const struct tasks *tasks, const struct task *task, const char *text);
+
 /* How far the leader's clock, which the times of tasks are from, is ahead of ours. */
 int64_t tasks_clock_ms(const struct tasks *tasks);
 

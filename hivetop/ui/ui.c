@@ -642,7 +642,7 @@ void ui_find(struct ui *ui)
 static bool has_newest_task(const struct ui *ui)
 {
     for (size_t i = 0; ui->newest && i < ui->newest->shown_count; i++) {
-        if (task_has(ui->newest->shown[i], ui->find))
+        if (tasks_has_text(ui->newest, ui->newest->shown[i], ui->find))
             return true;
     }
     return false;

@@ -188,7 +188,7 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
                          size_t bytes)
 {
     int64_t unix_ms = tasks->model->unix_ms + tasks_clock_ms(tasks);
-    char word[FORMAT_BYTES] = "", reason[TASK_TEXT_BYTES + 64];
+    char word[FORMAT_BYTES] = "";
     switch (column) {
     case ID:
         snprintf(text, bytes, "%s", task->id);
@@ -214,10 +214,8 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
         else
             format_round_trip(took_ms(task, unix_ms) * 1000, word);
         break;
-    default: /* the reason of a failure comes before the text */
-        task_reason(task, unix_ms, reason, sizeof reason);
-        snprintf(text, bytes, "%s%s%s%s%s", task->name, task->name[0] ? ": " : "", reason,
-                 reason[0] ? " | " : "", task->text);
+    default:
+        task_describe(task, unix_ms, text, bytes);
         return;
     }
     snprintf(text, bytes, "%s", word);
@@ -227,7 +225,7 @@ static void draw_row(const struct tasks *tasks, const struct task *task, bool is
                      struct cells *cells, struct area area, const struct place *places)
 {
     char text[3 * TASK_TEXT_BYTES + 16];
-    bool is_found = tasks->find[0] && task_has(task, tasks->find);
+    bool is_found = tasks->find[0] && tasks_has_text(tasks, task, tasks->find);
     if (is_selected)
         cells_put(cells, area.column, area.row, 1, STYLE_NORMAL, ">");
     for (int i = 0; columns[i].title; i++) {

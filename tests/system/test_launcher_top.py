@@ -109,7 +109,9 @@ def test_the_cluster_ends_with_the_launcher_or_the_terminal(state, dashboard, nu
     pids = state.pids()
     if number:
         os.kill(dashboard.program(), number)
-        dashboard.await_text("status-")
+        dashboard.await_text("status-" if number == signal.SIGTERM else "")
+        flags = "#{alternate_on} #{cursor_flag} #{mouse_any_flag}"
+        await_(lambda: dashboard.tmux("display-message", "-p", flags).strip() == "0 1 0", "the terminal is restored")
     else:
         dashboard.tmux("kill-session")
     await_(lambda: not any(map(is_alive, pids)) and state.clusters() == [], "the cluster has ended")

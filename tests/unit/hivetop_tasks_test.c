@@ -284,6 +284,11 @@ SCREEN_TEST(the_search_goes_to_older_tasks)
     assert_string_equal(tasks.status, "no task has \"nowhere\"");
 }
 
+SCREEN_TEST(the_search_finds_what_only_the_line_has)
+{
+    expect_task(scene, "/a drone | text of 93", 93);
+}
+
 SCREEN_TEST(a_large_main_screen_has_the_newest_tasks)
 {
     scene->ui.screen = UI_SCREEN_MAIN;
