@@ -85,7 +85,8 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Waits until nobody else holds the lock, runs COMMAND, releases the lock, and exits with the exit "
          "status of COMMAND, or with 128 + N if signal N has ended it. With --timeout, waits for no longer "
-         "than that, and exits with 6 if somebody else still has it.\n\nIf a signal ends COMMAND, all its "
+         "than that, and exits with 6 if somebody else still has it. Those who wait get it in no particular "
+         "order.\n\nIf a signal ends COMMAND, all its "
          "processes are ended before the lock is released. It is also released if this program is "
          "killed or its machine fails, after --ttl; programs that COMMAND has started may still run then. If "
          "the cluster cannot be reached for so long that the lock may be lost, COMMAND gets SIGTERM, then "

@@ -152,8 +152,10 @@ static int acquire(struct lock *lock, bool is_patient)
             return (int)cli_fail(exit_status, "somebody else has it: 'hive get %s' shows who", lock->key);
         if (exit_status == HIVE_EXIT_OK)
             release(lock);
-        else if (exit_status != HIVE_EXIT_CONFLICT &&
-                 !(is_away && (is_patient || hive_clock_boot_ms() < give_up_ms)))
+        else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
+            return (int)cli_fail(exit_status, "gave up after %g s; the last attempt: %s",
+                                 (double)lock->cli.timeout_ms / 1000, error.message);
+        else if (!is_away && exit_status != HIVE_EXIT_CONFLICT)
             return (int)cli_fail(exit_status, "%s", error.message);
         else if (is_away && is_patient && !pause_ms)
             cli_fail(HIVE_EXIT_OK, "trying again until there is an answer: %s", error.message);
