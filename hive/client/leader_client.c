@@ -28,10 +28,11 @@
 #define BUSY_PAUSE_MS    100 /* before a change that has to wait for another one is sent again */
 /* A write in doubt is repeated for this time after it was first sent: well within the time for which its key
  * is certainly remembered, since the last request may take a while to arrive. */
-#define REPEAT_MS   (HIVE_SESSION_FLOOR_MS / 2)
-#define ATTEMPT_MS  500 /* at least, for one of several attempts */
-#define KEY_DIGITS  32  /* hexadecimal: 128 random bits */
-#define MAX_HEADERS 8   /* of one call */
+#define REPEAT_MS       (HIVE_SESSION_FLOOR_MS / 2)
+#define READ_ATTEMPT_MS 2500 /* less time is not divided, or a slow cluster could never answer */
+#define ATTEMPT_MS      500  /* at least, for one of several attempts */
+#define KEY_DIGITS      32   /* hexadecimal: 128 random bits */
+#define MAX_HEADERS     8    /* of one call */
 
 struct hive_pending_call {
     struct hive_http_client *client;
@@ -153,9 +154,11 @@ static int64_t attempt_ms(const struct hive_pending_call *pending)
     int64_t left = left_ms(pending);
     if (pending->call.attempt_ms)
         return smaller(left, pending->call.attempt_ms);
-    if (!pending->call.is_keyed && !(pending->call.is_idempotent && pending->target.count > 1))
+    if (pending->call.is_idempotent && pending->target.count > 1 && left * 3 / 5 >= READ_ATTEMPT_MS)
+        return left * 3 / 5;
+    if (!pending->call.is_keyed)
         return left;
-    int64_t part = pending->call.is_keyed ? smaller(left * 3 / 5, repeat_ms(pending) / 2) : left * 3 / 5;
+    int64_t part = smaller(left * 3 / 5, repeat_ms(pending) / 2);
     return smaller(left, part > ATTEMPT_MS ? part : ATTEMPT_MS);
 }
 

@@ -284,7 +284,10 @@ def test_a_read_goes_on_to_the_next_queen_if_one_only_answers_health_checks(star
                 self.rfile.read()  # until the client gives up
 
     with serve(Silent) as address:
-        assert hive("get", "--timeout", f"{2 * SLOWNESS}s", "--connect", f"{address},{queen.address}", "a").stdout == b"1"
+        connect = f"--connect={address},{queen.address}"
+        assert hive("get", "--timeout", f"{4 + SLOWNESS}s", connect, "a").stdout == b"1"
+        # A short time is not divided: a lock could then never be renewed in a slow cluster.
+        assert hive("get", "--timeout", "2s", connect, "a").returncode == 3
 
 
 def test_a_stranger_cannot_make_commands_sign_requests_for_another_path(start_cluster):
