@@ -24,6 +24,7 @@
 #define POLL_MAX_MS   200 /* until a released lock is noticed */
 #define REST_POLL_MS  20
 #define UNKILLABLE_MS (25 * REST_POLL_MS)
+#define SUSPEND_MS    50   /* for programs that restore the terminal before they stop */
 #define CALL_MAX_MS   2000 /* of a call that must not delay COMMAND or the end of this program for long */
 
 static int64_t at_most(int64_t ms, int64_t most_ms)
@@ -143,7 +144,7 @@ static bool is_held(const struct lock *lock, enum hive_exit exit_status)
 static int acquire(struct lock *lock, bool is_patient)
 {
     struct hive_error error = {{0}};
-    int64_t give_up_ms = hive_clock_boot_ms() + lock->cli.timeout_ms;
+    int64_t begun_ms = hive_clock_boot_ms(), give_up_ms = begun_ms + lock->cli.timeout_ms;
     enum hive_exit exit_status = take(lock, &error);
     for (int pause_ms = 0; !is_held(lock, exit_status); pause_ms = cli_longer_pause(pause_ms)) {
         bool is_away = exit_status == HIVE_EXIT_UNAVAILABLE || exit_status == HIVE_EXIT_UNKNOWN;
@@ -153,8 +154,8 @@ static int acquire(struct lock *lock, bool is_patient)
         if (exit_status == HIVE_EXIT_OK)
             release(lock);
         else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
-            return (int)cli_fail(exit_status, "gave up after %g s; the last attempt: %s",
-                                 (double)lock->cli.timeout_ms / 1000, error.message);
+            return (int)cli_fail(exit_status, "gave up after %.1f s; the last attempt: %s",
+                                 (double)(hive_clock_boot_ms() - begun_ms) / 1000, error.message);
         else if (!is_away && exit_status != HIVE_EXIT_CONFLICT)
             return (int)cli_fail(exit_status, "%s", error.message);
         else if (is_away && is_patient && !pause_ms)
@@ -255,21 +256,18 @@ static void kill_rest(struct lock *lock, uint64_t since)
     }
 }
 
-/* Ctrl-Z. COMMAND must stop, too, as the lease is not renewed meanwhile. With a process group of its own, it
- * gets no signal from the terminal, nor from fg. Returns that group after fg, or 0. */
-static pid_t suspend(pid_t child)
+/* Ctrl-Z; returns after fg. All processes of COMMAND must stop, as the lease is not renewed meanwhile. Those
+ * in other process groups get no signal from the terminal. */
+static void suspend(uint64_t since)
 {
-    pid_t group = getpgid(child);
     sigset_t stop;
-    bool is_apart = group > 1 && group != getpgrp();
-    if (is_apart)
-        kill(-group, SIGSTOP);
+    poll(NULL, 0, SUSPEND_MS);
+    hive_process_signal_descendants(since, SIGSTOP);
     sigemptyset(&stop);
     sigaddset(&stop, SIGTSTP);
     raise(SIGTSTP);
     sigprocmask(SIG_UNBLOCK, &stop, NULL);
     sigprocmask(SIG_BLOCK, &stop, NULL);
-    return is_apart ? group : 0;
 }
 
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
@@ -279,8 +277,7 @@ static int watch_command(struct lock *lock, pid_t child)
     uint64_t since = hive_process_of(child).started_at; /* the caller's shell may have left older children */
     int status = 0;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
-    bool is_lost = false, have_all_sigterm = false;
-    pid_t stopped = 0;
+    bool is_lost = false, have_all_sigterm = false, was_suspended = false;
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigprocmask(SIG_BLOCK, &signals, &before);
@@ -291,12 +288,14 @@ static int watch_command(struct lock *lock, pid_t child)
         int due = !is_lost ? 0 : hive_clock_boot_ms() < lock->ends_at_ms - margin_ms ? SIGTERM : SIGKILL;
         if (due != sent)
             hive_process_signal_descendants(since, sent = due);
-        if (stopped) /* only now, since the lock may be lost */
-            kill(-stopped, SIGCONT);
+        if (was_suspended) /* only now, since the lock may be lost */
+            hive_process_signal_descendants(since, SIGCONT);
         siginfo_t signal;
         const struct timespec wait = {.tv_nsec = (margin_ms < 400 ? margin_ms / 4 : 100) * 1000000};
         int number = sigtimedwait(&signals, &signal, &wait);
-        stopped = number == SIGTSTP ? suspend(child) : 0;
+        was_suspended = number == SIGTSTP;
+        if (was_suspended)
+            suspend(since);
         if (number <= 0 || number == SIGCHLD || number == SIGTSTP)
             continue;
         lock->is_terminated |= number == SIGTERM;

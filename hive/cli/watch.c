@@ -138,7 +138,8 @@ static int wait_for_command(struct watch *watch, pid_t child)
         bool is_second = watch->is_over && number != SIGHUP; /* a shell repeats that one */
         watch->exit_status = cli_ended_by(number);
         watch->is_over = true;
-        if (is_second || !cli_has_reached_program(child, number, signal.ssi_code, (pid_t)signal.ssi_pid))
+        if (is_second || number == SIGHUP ||
+            !cli_has_reached_program(child, number, signal.ssi_code, (pid_t)signal.ssi_pid))
             kill(child, is_second ? SIGKILL : SIGTERM);
     }
     if (ended >= 0)

@@ -268,7 +268,7 @@ def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster, form):
     os.kill(survivor, signal.SIGKILL)
     assert "was ended" in process.stderr.readline()
     os.kill(int(process.stdout.readline()), signal.SIGKILL)  # it was elected again
-    assert end_of(process)[0] != 125
+    assert end_of(process)[0] == (128 + signal.SIGKILL if form.startswith("exec") else 0)
 
 
 def state_of(pid):
@@ -284,15 +284,19 @@ def start_on_terminal(terminal, line):
     return int(re.search(r"pid-(\d+)", terminal.text())[1])
 
 
-def test_keys_reach_a_command_with_a_process_group_of_its_own(cluster, open_terminal):
+@pytest.mark.parametrize("wrapper", ["", """sh -c '"$@"; true' sh"""], ids=["directly", "in a script"])
+def test_keys_reach_a_command_with_a_process_group_of_its_own(cluster, open_terminal, wrapper):
     """The terminal does not send them there. After Ctrl-Z, the command would run on without the lock."""
     terminal = open_terminal(cluster.environment)
-    program = start_on_terminal(terminal, f"{HIVE} lock --ttl 1m a -- timeout 600")
+    program = start_on_terminal(terminal, f"{HIVE} lock --ttl 1m a -- {wrapper} timeout 600")
     terminal.press("C-z")
     await_(lambda: state_of(program) == "T", "it is stopped")
     terminal.press("fg", "Enter")
     await_(lambda: state_of(program) != "T", "it continues")
-    terminal.press("C-c")
+    if wrapper:
+        os.kill(program, signal.SIGKILL)  # the shell waits for it, also after Ctrl-C
+    else:
+        terminal.press("C-c")
     await_(lambda: not is_alive(program) and get(cluster, "lock/a").returncode == 5, "it has ended, and the lock is free")
 
 

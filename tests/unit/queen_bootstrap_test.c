@@ -163,7 +163,7 @@ static void the_list_may_contain_another_name_of_the_queen_itself(void **state)
     struct hive_strings list = {.items = items, .count = 2};
     (void)state;
     snprintf(alias, sizeof alias, "localhost:%d", queens[0].port);
-    start(&queens[0], &list, NULL, false);
+    start_with_token(&queens[0], &list, NULL, false, NULL); /* a signature is only valid for its own name */
     LOOP_UNTIL(queens[0].founders.count == 2);
     AWAIT_REASON(&queens[0], NULL);
 }
