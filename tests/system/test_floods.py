@@ -227,9 +227,10 @@ def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(st
             else:
                 client.request("POST", path, body)
         queen.resume()
-        indexes = [json.load(client.getresponse())["index"] - first for client in clients]
-    assert sorted(indexes) == list(range(1, 122))
-    assert indexes[60] < 50
+        answers = [json.load(client.getresponse()) for client in clients]
+    indexes = [answer["index"] - first for answer in answers if answer.get("status") != 503]  # those have waited too long
+    assert sorted(indexes) == list(range(1, len(indexes) + 1))
+    assert answers[60]["index"] - first < 50
 
 
 def test_reads_in_the_log_that_wait_for_long_are_refused(start_cluster):
