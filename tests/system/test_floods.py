@@ -235,14 +235,17 @@ def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(st
 
 def test_reads_in_the_log_that_wait_for_long_are_refused(start_cluster):
     """Else they would not be answered within the promised time."""
-    cluster = start_cluster(queen_options=["--election-timeout", "3-4s"])
+    cluster = start_cluster(queen_options=["--election-timeout", "5-6s"])
     leader = cluster.await_leader()
     followers = [queen for queen in cluster.queens if queen is not leader]
+    cluster.put("a", b"1")
+    last = leader.health()["log"]["last"]
     for queen in followers:
         queen.pause()
     with concurrent.futures.ThreadPoolExecutor(20) as pool:
         answers = [pool.submit(call, leader.address, "POST", "/entries", b"GET a", token=None) for _ in range(20)]
-        time.sleep(1.5)  # longer than they may wait
+        await_(lambda: leader.health()["log"]["last"] >= last + 16, "the first ones are in the log")
+        time.sleep(2)  # longer than the others may wait
         for queen in followers:
             queen.resume()
         assert sorted(answer.result().status for answer in answers) == [200] * 16 + [503] * 4
