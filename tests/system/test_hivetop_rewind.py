@@ -145,7 +145,7 @@ def test_a_recording_is_good_however_it_ends(start_local, open_terminal, tmp_pat
 def test_a_disk_that_is_full_ends_the_recording_not_the_dashboard(start_local, open_terminal, tmp_path):
     cluster = start_local(queens=3, drones=0)
     terminal = open_terminal(cluster.environment)
-    terminal.run("ulimit -f 16")
+    terminal.run("ulimit -f 48")  # room for the first answers, also if there were several elections
     terminal.start("--record", str(tmp_path / "full.jsonl"), "-d", "0.1")
     terminal.await_text("recording stopped: File too large")
     terminal.await_text("LIVE")
