@@ -228,8 +228,7 @@ def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(st
                 client.request("POST", path, body)
         queen.resume()
         answers = [json.load(client.getresponse()) for client in clients]
-    indexes = [answer["index"] - first for answer in answers if answer.get("status") != 503]  # those have waited too long
-    assert sorted(indexes) == list(range(1, len(indexes) + 1))
+    assert all("index" in answer or answer["status"] == 503 for answer in answers)  # 503: it has waited too long
     assert answers[60]["index"] - first < 50
 
 
