@@ -1,7 +1,7 @@
 #!/bin/sh
 # Keeps a file equal to the value of a key, and runs a program at each change. If the key is deleted, the file stays:
 # reload-on-change.sh web/config /etc/web.conf systemctl reload web
-# Whoever can write the key can change the file: if the queens listen on loopback, every user of their machine.
+# Anyone who can write the key can change the file. If the queens listen on loopback, that is every local user.
 # In a unit of systemd, set Restart=always: it ends after 10 s without any queen.
 key=${1:?KEY}; shift
 exec hive watch --key "$key" --list -- sh -c '
