@@ -773,15 +773,59 @@ static const struct {
     [HIVE_EVENT_NOBODY_WON] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
 };
 
-static bool is_own_action(const struct model *model, const struct hive_event *event)
+/* The list is "q1,q2" or "q1, q2". */
+static bool has_name(const char *list, const char *name)
+{
+    for (size_t bytes; *list; list += bytes + strspn(list + bytes, ", ")) {
+        bytes = strcspn(list, ", ");
+        if (bytes == strlen(name) && memcmp(list, name, bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The event separates these nodes from all others. A long list of the others may lack its last drones. */
+static bool is_partition(const struct model *model, const struct hive_event *event, const char *side)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        bool is_inside = has_name(side, node->name), is_peer = has_name(event->peer, node->name);
+        if (is_inside != has_name(event->node, node->name) ||
+            (node->is_supervised && node->role == HIVE_ROLE_QUEEN && is_inside == is_peer))
+            return false;
+    }
+    return true;
+}
+
+static bool is_own_link_action(const struct model *model, const struct hive_event *event)
+{
+    const struct action *own = &model->link_action;
+    int64_t after_ms = event->time_us / 1000 - model->link_action_ms;
+    if (after_ms < -CLOCK_SLACK_MS || after_ms >= OWN_ACTION_MS || event->reason[0])
+        return false; /* with a reason, only a delay or a loss has ended */
+    if (own->kind == ACTION_PARTITION)
+        return event->kind == HIVE_EVENT_CUT && is_partition(model, event, own->node);
+    return own->kind == looks[event->kind].action && strcmp(own->node, event->node) == 0 &&
+           strcmp(own->other, event->peer) == 0;
+}
+
+/* True if the user's last action has caused the event. It causes only one: the next is another program's. */
+static bool claim_event(struct model *model, const struct hive_event *event)
 {
     enum action_kind action = looks[event->kind].action;
-    const struct node *node = model_node_named(model, event->node);
-    if (action == ACTION_CUT || action == ACTION_HEAL)
-        return model->unix_ms - model->link_action_ms < OWN_ACTION_MS;
+    struct node *node = model_node_named(model, event->node);
+    if (action == ACTION_CUT || action == ACTION_HEAL) {
+        bool is_own = is_own_link_action(model, event);
+        if (is_own)
+            model->link_action = (struct action){0};
+        return is_own;
+    }
     bool is_recent = node && llabs(event->time_us / 1000 - node->action_ms) < OWN_ACTION_MS;
     enum action_kind last = is_recent ? node->last_action : ACTION_NONE;
-    return action && (last == action || (action == ACTION_STOP && last == ACTION_RESTART));
+    bool is_own = action && (last == action || (action == ACTION_STOP && last == ACTION_RESTART));
+    if (is_own)
+        node->last_action = ACTION_NONE;
+    return is_own;
 }
 
 static void use_name(const struct model *model, char address[HIVE_EVENT_NODES_BYTES])
@@ -797,7 +841,7 @@ static void show_event(struct model *model, const struct hive_event *event)
     enum event_level level = looks[event->kind].is_shown ? looks[event->kind].level : EVENT_INFO;
     enum event_kind kind = looks[event->kind].is_shown ? looks[event->kind].kind : EVENT_STEP;
     hive_story_describe(&model->story, event, text, sizeof text);
-    if (is_own_action(model, event))
+    if (claim_event(model, event))
         snprintf(text + strlen(text), sizeof text - strlen(text), " by you");
     if (event->kind == HIVE_EVENT_FOLLOWER && strcmp(event->reason, LOST_MAJORITY) == 0) {
         bool is_old = has_newer_leader(model, event->term); /* it was paused, for example: no loss */
@@ -953,8 +997,10 @@ void model_take_action(struct model *model, const struct action *action)
 {
     report(model, &(struct update){.kind = UPDATE_ACTION, .action = action});
     struct node *node = action_is_on_process(action) ? model_node_named(model, action->node) : NULL;
-    if (action->kind == ACTION_CUT || action->kind == ACTION_PARTITION || action->kind == ACTION_HEAL)
+    if (action->kind == ACTION_CUT || action->kind == ACTION_PARTITION || action->kind == ACTION_HEAL) {
+        model->link_action = *action;
         model->link_action_ms = model->unix_ms;
+    }
     if (node) {
         node->action = node->last_action = action->kind;
         node->action_is_done = false;
@@ -986,6 +1032,8 @@ void model_take_action_failed(struct model *model, const struct action *action, 
     struct node *node = model_node_named(model, action->node);
     if (node && node->action == action->kind)
         forget_action(node);
+    if (!is_unknown && model->link_action.kind == action->kind)
+        model->link_action = (struct action){0};
     char text[EVENT_TEXT_BYTES];
     action_failure(action, is_unknown, reason, text, sizeof text);
     events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL, "%s", text);

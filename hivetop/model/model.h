@@ -152,6 +152,8 @@ struct model {
     /* A node reports a cut link; and when the user last cut or healed one (unix). */
     bool has_cut_links;
     int64_t link_action_ms;
+    /* What the user requested then, until the launcher has reported it. */
+    struct action link_action;
     /* Monotonic. */
     int64_t now_ms;
     int64_t unix_ms;

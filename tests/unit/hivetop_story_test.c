@@ -199,3 +199,68 @@ TEST(the_history_has_the_causes_too)
     history_cursor_finish(&cursor);
     history_finish(&history);
 }
+
+/* The launcher's file has these events, numbered from 1. */
+static void take_file(struct model *model, struct hive_event *events, size_t count)
+{
+    struct hive_cluster_file_node nodes[5];
+    struct hive_cluster_file file = fixture_cluster_file(nodes, 5, 0);
+    for (size_t i = 0; i < count; i++)
+        events[i].number = i + 1;
+    file.has_events = true;
+    file.events = events;
+    file.event_count = count;
+    model_take_cluster_file(model, &file);
+}
+
+TEST(only_the_change_of_links_that_was_requested_here_is_marked)
+{
+    static const struct {
+        struct action action;
+        struct hive_event other, own;
+        const char *text;
+    } cases[] = {
+        {{.kind = ACTION_CUT, .node = "q1", .other = "q2"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q3"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2"},
+         "the link q1 - q2 was cut by you"},
+        {{.kind = ACTION_HEAL, .node = "q1", .other = "q2"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2"},
+         {.kind = HIVE_EVENT_HEALED, .node = "q1", .peer = "q2"},
+         "the link q1 - q2 was healed by you"},
+        {{.kind = ACTION_HEAL},
+         {.kind = HIVE_EVENT_HEALED, .reason = "no longer lossy"},
+         {.kind = HIVE_EVENT_HEALED},
+         "all links were healed by you"},
+        {{.kind = ACTION_PARTITION, .node = "q2,q1"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2, q3, q4, q5"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1, q2", .peer = "q3, q4, q5"},
+         "q1, q2 were cut off from q3, q4, q5 by you"},
+        {{.kind = ACTION_PARTITION, .node = "q1"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2"},
+         {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2, q3, q4, q5"},
+         "q1 was cut off from q2, q3, q4, q5 by you"},
+    };
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        struct model *model = calm_model(scene, 5, 0);
+        /* Other programs do the same before and afterwards. */
+        struct hive_event events[] = {cases[i].own, cases[i].other, cases[i].own, cases[i].own};
+        for (size_t j = 0; j < LENGTH(events); j++)
+            events[j].time_us = (model->unix_ms + (j ? (int64_t)j : -1000)) * 1000;
+        model_take_action(model, &cases[i].action);
+        take_file(model, events, 2);
+        assert_int_equal(count_events(model, "by you"), 0);
+        take_file(model, events, LENGTH(events));
+        assert_int_equal(count_events(model, cases[i].text), 1);
+    }
+}
+
+TEST(a_change_of_links_that_has_failed_explains_no_event)
+{
+    struct action cut = {.kind = ACTION_CUT, .node = "q1", .other = "q2"};
+    struct hive_event event = {.kind = HIVE_EVENT_CUT, .time_us = AT_US(1), .node = "q1", .peer = "q2"};
+    model_take_action(&scene->model, &cut);
+    model_take_action_failed(&scene->model, &cut, false, "refused");
+    take_file(&scene->model, &event, 1);
+    assert_int_equal(count_events(&scene->model, "by you"), 0);
+}
