@@ -762,8 +762,10 @@ static const struct {
     [HIVE_EVENT_DROPPED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
     [HIVE_EVENT_KILLED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_KILL},
     [HIVE_EVENT_TERMINATED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_STOP},
+    [HIVE_EVENT_DIED] = {true, EVENT_BAD, EVENT_LOST, ACTION_NONE},
     [HIVE_EVENT_PAUSED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_PAUSE},
     [HIVE_EVENT_RESUMED] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_RESUME},
+    [HIVE_EVENT_RUN] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_NONE},
     [HIVE_EVENT_CUT] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_CUT},
     [HIVE_EVENT_DELAYED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
     [HIVE_EVENT_LOSSY] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
@@ -835,7 +837,9 @@ static void use_name(const struct model *model, char address[HIVE_EVENT_NODES_BY
         snprintf(address, HIVE_EVENT_NODES_BYTES, "%.*s", HIVE_EVENT_NODES_BYTES - 1, node->name);
 }
 
-static void show_event(struct model *model, const struct hive_event *event)
+/* The death and the return of a node are reported as changes of its condition (see is_reported), unless they
+ * were over before the first poll: `is_missed`. */
+static void show_event(struct model *model, const struct hive_event *event, bool is_missed)
 {
     char text[EVENT_TEXT_BYTES];
     enum event_level level = looks[event->kind].is_shown ? looks[event->kind].level : EVENT_INFO;
@@ -848,7 +852,11 @@ static void show_event(struct model *model, const struct hive_event *event)
         level = is_old ? EVENT_INFO : EVENT_BAD;
         kind = is_old ? EVENT_OTHER : EVENT_LOST;
     }
-    if (event->kind != HIVE_EVENT_DIED) /* see is_reported */
+    if (event->kind == HIVE_EVENT_RUN && !is_missed) {
+        level = EVENT_INFO;
+        kind = EVENT_STEP;
+    }
+    if (event->kind != HIVE_EVENT_DIED || is_missed)
         events_add_from_story(&model->events, event, level, kind, text);
 }
 
@@ -869,11 +877,11 @@ static void settle_story(struct model *model)
             return;
     }
     while (model->has_open_story && (nobody = hive_story_settle(&model->story)))
-        show_event(model, nobody);
+        show_event(model, nobody, false);
     model->has_open_story = false;
 }
 
-static void add_to_story(struct model *model, const struct hive_event *event)
+static void add_to_story(struct model *model, const struct hive_event *event, bool is_missed)
 {
     struct hive_event named = *event;
     use_name(model, named.node);
@@ -881,7 +889,7 @@ static void add_to_story(struct model *model, const struct hive_event *event)
     const struct hive_event *added = hive_story_add(&model->story, &named);
     model->has_open_story |= added != NULL;
     if (added)
-        show_event(model, added);
+        show_event(model, added, is_missed);
 }
 
 void model_take_story(struct model *model, struct node *node, const struct hive_event *events, size_t count)
@@ -889,7 +897,7 @@ void model_take_story(struct model *model, struct node *node, const struct hive_
     report(model,
            &(struct update){.kind = UPDATE_STORY, .node = node, .events = events, .event_count = count});
     for (size_t i = 0; i < count; i++)
-        add_to_story(model, &events[i]);
+        add_to_story(model, &events[i], false);
     node->events_taken = count > 0 ? events[count - 1].number : 0;
     if (node->events_taken < node->health.last_event) /* some were lost, or not understood */
         node->events_taken = node->health.last_event;
@@ -904,15 +912,27 @@ uint64_t model_launcher_events_taken(const struct model *model, const struct hiv
                                                : model->launcher_events_taken;
 }
 
+/* The node of this event was started with it, or later. */
+static bool has_returned(const struct hive_cluster_file *cluster_file, size_t at)
+{
+    const struct hive_event *events = cluster_file->events;
+    for (size_t i = at; i < cluster_file->event_count; i++) {
+        if (events[i].kind == HIVE_EVENT_RUN && strcmp(events[i].node, events[at].node) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void take_launcher_events(struct model *model, const struct hive_cluster_file *cluster_file)
 {
+    bool is_first = !model->has_launcher_events;
     model->has_launcher_events = cluster_file->has_events;
     model->launcher_events_taken = model_launcher_events_taken(model, cluster_file);
     for (size_t i = 0; i < cluster_file->event_count; i++) {
         if (cluster_file->events[i].number <= model->launcher_events_taken)
             continue;
         model->launcher_events_taken = cluster_file->events[i].number;
-        add_to_story(model, &cluster_file->events[i]);
+        add_to_story(model, &cluster_file->events[i], is_first && has_returned(cluster_file, i));
     }
 }
 

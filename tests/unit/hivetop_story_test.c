@@ -264,3 +264,22 @@ TEST(a_change_of_links_that_has_failed_explains_no_event)
     take_file(&scene->model, &event, 1);
     assert_int_equal(count_events(&scene->model, "by you"), 0);
 }
+
+TEST(nodes_that_returned_before_the_start_are_listed)
+{
+    struct hive_event events[] = {
+        {.kind = HIVE_EVENT_KILLED, .time_us = AT_US(-900), .node = "q2"},
+        {.kind = HIVE_EVENT_RUN, .time_us = AT_US(-800), .node = "q2"},
+        {.kind = HIVE_EVENT_DIED, .time_us = AT_US(-700), .node = "q3", .reason = "signal 11"},
+        {.kind = HIVE_EVENT_RUN, .time_us = AT_US(-600), .node = "q3"},
+        {.kind = HIVE_EVENT_DIED, .time_us = AT_US(-500), .node = "q4", .reason = "signal 11"},
+        {.kind = HIVE_EVENT_RUN, .time_us = AT_US(0), .node = "q4"}};
+    take_file(&scene->model, events, LENGTH(events) - 1);
+    take_file(&scene->model, events, LENGTH(events));
+    assert_shows_at(scene, 80, 40, "q2 was started");
+    assert_shows_at(scene, 80, 40, "q3 died: signal 11");
+    assert_shows_at(scene, 80, 40, "q3 was started");
+    /* The changes of its condition are events already. */
+    assert_null(strstr(screen_text(scene, 80, 40, false), "q4 died"));
+    assert_null(strstr(screen_text(scene, 80, 40, false), "q4 was started"));
+}
