@@ -27,9 +27,10 @@
 static const struct {
     const char *word, *style;
 } styles[] = {
-    {"LEADER", STYLE_GOOD},   {"CANDIDATE", STYLE_BUSY}, {"unreachable", STYLE_BAD}, {"healthy", STYLE_GOOD},
-    {"suspect", STYLE_BUSY},  {"lost", STYLE_BAD},       {"held", STYLE_BUSY},       {"pending", STYLE_BUSY},
-    {"assigned", STYLE_BUSY}, {"running", STYLE_BUSY},   {"succeeded", STYLE_GOOD},  {"failed", STYLE_BAD},
+    {"LEADER", STYLE_GOOD},  {"CANDIDATE", STYLE_BUSY}, {"PRE-VOTE", STYLE_BUSY}, {"unreachable", STYLE_BAD},
+    {"healthy", STYLE_GOOD}, {"suspect", STYLE_BUSY},   {"lost", STYLE_BAD},      {"held", STYLE_BUSY},
+    {"pending", STYLE_BUSY}, {"assigned", STYLE_BUSY},  {"running", STYLE_BUSY},  {"succeeded", STYLE_GOOD},
+    {"failed", STYLE_BAD},
 };
 
 void cli_print_text(const void *data, size_t bytes)

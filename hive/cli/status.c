@@ -218,7 +218,7 @@ static void add_queen_row(struct cli_table *table, const struct cli_queen *queen
         cli_table_add(table, "%s", queen->failure);
         return;
     }
-    cli_table_add(table, "%s", hive_raft_state_names[health->raft_state]);
+    cli_table_add(table, "%s", hive_health_role(health));
     cli_table_add(table, "%llu", (unsigned long long)health->term);
     cli_table_add(table, "%llu", (unsigned long long)health->log_last);
     cli_table_add(table, "%llu", (unsigned long long)health->log_commit);

@@ -264,6 +264,31 @@ void hive_warnings_append(struct hive_buffer *json, const struct hive_warning *w
     hive_buffer_append_text(json, "]");
 }
 
+bool hive_health_is_pre_vote(const struct hive_health *health, size_t at)
+{
+    const struct hive_transition *transition = &health->transitions[at];
+    if (transition->state != HIVE_RAFT_CANDIDATE)
+        return false;
+    if (at > 0)
+        return transition->term == health->transitions[at - 1].term;
+    /* The term before it is no longer reported. */
+    bool has_won = health->transition_count > 1 && health->transitions[1].state == HIVE_RAFT_LEADER;
+    return !has_won && strcmp(transition->reason, "won the pre-vote") != 0 &&
+           strcmp(transition->reason, "leadership transfer") != 0;
+}
+
+bool hive_health_is_pre_voting(const struct hive_health *health)
+{
+    size_t count = health->transition_count;
+    return health->raft_state == HIVE_RAFT_CANDIDATE && count > 0 &&
+           hive_health_is_pre_vote(health, count - 1);
+}
+
+const char *hive_health_role(const struct hive_health *health)
+{
+    return hive_health_is_pre_voting(health) ? HIVE_PRE_VOTE_NAME : hive_raft_state_names[health->raft_state];
+}
+
 int64_t hive_health_age_ms(const struct hive_health *health, int64_t time_ms)
 {
     if (time_ms == 0 || health->now_ms == 0)

@@ -368,7 +368,7 @@ static void report_transition(struct model *model, const struct node *node, cons
     if (now->state == HIVE_RAFT_LEADER)
         events_add(events, time_ms, EVENT_GOOD, EVENT_ELECTED, node->name, "%s became leader of term %llu",
                    node->name, term);
-    else if (timeline_is_pre_vote(health, at))
+    else if (hive_health_is_pre_vote(health, at))
         events_add(events, time_ms, EVENT_INFO, EVENT_STEP, node->name, "%s starts a pre-vote for term %llu",
                    node->name, term + 1);
     else if (now->state == HIVE_RAFT_CANDIDATE)
@@ -381,7 +381,7 @@ static void report_transition(struct model *model, const struct node *node, cons
         events_add(events, time_ms, EVENT_WARNING, EVENT_STEP, node->name, "%s stepped down in term %llu%s%s",
                    node->name, term, now->reason[0] ? ": " : "", now->reason);
     else if (now->state == HIVE_RAFT_FOLLOWER && before && before->state == HIVE_RAFT_CANDIDATE &&
-             !timeline_is_pre_vote(health, at - 1))
+             !hive_health_is_pre_vote(health, at - 1))
         events_add(events, time_ms, EVENT_INFO, EVENT_STEP, node->name, "%s is a follower in term %llu",
                    node->name, term);
 }

@@ -249,13 +249,10 @@ int64_t summary_behind(const struct model *model, const struct summary *summary,
 
 /* ---- one node ---- */
 
-const char *const summary_role_names[] = {"follower", "CANDIDATE", "LEADER", "learner"};
-
-bool summary_is_pre_voting(const struct node *node)
+const char *summary_role(const struct node *node)
 {
-    size_t count = node->health.transition_count;
-    return node->health.raft_state == HIVE_RAFT_CANDIDATE && count > 0 &&
-           timeline_is_pre_vote(&node->health, count - 1);
+    static const char *const names[] = {"follower", "CANDIDATE", "LEADER", "learner"};
+    return hive_health_is_pre_voting(&node->health) ? "pre-vote" : names[node->health.raft_state];
 }
 
 const char *summary_state(const struct summary *summary, const struct node *node)
@@ -265,7 +262,7 @@ const char *summary_state(const struct summary *summary, const struct node *node
     if (node->condition != CONDITION_UP)
         return words[node->condition];
     if (node->role == HIVE_ROLE_QUEEN)
-        return summary_is_pre_voting(node) ? "pre-vote" : summary_role_names[node->health.raft_state];
+        return summary_role(node);
     if (summary->doubted && (drone = summary_drone(summary, node->address)) != NULL) {
         /* It gets no tasks, even if it answers here. */
         if (drone->state != HIVE_DRONE_HEALTHY)

@@ -30,10 +30,8 @@ struct summary {
 
 void summary_of(const struct model *model, struct summary *summary);
 
-extern const char *const summary_role_names[]; /* of each enum hive_raft_state */
-
-/* The API has no state for it. */
-bool summary_is_pre_voting(const struct node *node);
+/* The role of a queen in its last answer: "follower", "pre-vote", "CANDIDATE", "LEADER" or "learner". */
+const char *summary_role(const struct node *node);
 
 /* The state of the node in a word, as its row shows it: "LEADER", "busy", "DOWN". */
 const char *summary_state(const struct summary *summary, const struct node *node);

@@ -115,19 +115,6 @@ static enum timeline_state state_of(enum hive_raft_state state)
                                           : TIMELINE_FOLLOWER;
 }
 
-bool timeline_is_pre_vote(const struct hive_health *health, size_t at)
-{
-    const struct hive_transition *transition = &health->transitions[at];
-    if (transition->state != HIVE_RAFT_CANDIDATE)
-        return false;
-    if (at > 0)
-        return transition->term == health->transitions[at - 1].term;
-    /* The term before it is no longer reported. */
-    bool has_won = health->transition_count > 1 && health->transitions[1].state == HIVE_RAFT_LEADER;
-    return !has_won && strcmp(transition->reason, "won the pre-vote") != 0 &&
-           strcmp(transition->reason, "leadership transfer") != 0;
-}
-
 static void take_roles(struct timeline_row *row, const struct hive_health *health, int64_t clock_ms,
                        int64_t unix_ms)
 {
@@ -137,7 +124,7 @@ static void take_roles(struct timeline_row *row, const struct hive_health *healt
     }
     const struct hive_transition *newest = &health->transitions[health->transition_count - 1];
     const struct span *last = row->roles.count ? &row->roles.items[row->roles.count - 1] : NULL;
-    bool is_pre_vote = timeline_is_pre_vote(health, health->transition_count - 1);
+    bool is_pre_vote = hive_health_is_pre_vote(health, health->transition_count - 1);
     if (last && last->from_ms == newest->time_ms - clock_ms && last->term == newest->term &&
         last->state == (is_pre_vote ? TIMELINE_PRE_VOTE : state_of(newest->state)))
         return;
@@ -145,7 +132,7 @@ static void take_roles(struct timeline_row *row, const struct hive_health *healt
     for (size_t i = 0; i < health->transition_count; i++) {
         const struct hive_transition *transition = &health->transitions[i];
         enum timeline_state state =
-            timeline_is_pre_vote(health, i) ? TIMELINE_PRE_VOTE : state_of(transition->state);
+            hive_health_is_pre_vote(health, i) ? TIMELINE_PRE_VOTE : state_of(transition->state);
         spans_add(&row->roles, transition->time_ms - clock_ms, state, transition->term);
     }
 }

@@ -27,10 +27,6 @@ enum timeline_state {
     TIMELINE_CANDIDATE,
 };
 
-/* The role change at that index is the beginning of a pre-vote, which takes place in the current term; an
- * election starts a new one. */
-bool timeline_is_pre_vote(const struct hive_health *health, size_t at);
-
 /* A state, from that time until the next span. */
 struct span {
     int64_t from_ms;

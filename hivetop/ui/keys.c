@@ -173,7 +173,7 @@ static unsigned open_screen(struct ui *ui, const struct model *model, int screen
 static void append_queen(struct hive_buffer *text, const struct hive_health *health)
 {
     hive_buffer_format(text, "id: %s\nrole: %s\nterm: %llu\nleader: %s\nvoted for: %s\n", health->id,
-                       hive_raft_state_names[health->raft_state], (unsigned long long)health->term,
+                       hive_health_role(health), (unsigned long long)health->term,
                        health->leader[0] ? health->leader : "-",
                        health->voted_for[0] ? health->voted_for : "-");
     hive_buffer_format(text, "log: first %llu, last %llu, commit %llu, applied %llu\n",

@@ -75,7 +75,7 @@ static void draw_consensus(struct page *page, const struct view *view, const str
     char ack[FORMAT_BYTES + 8];
     const char *leader = model_name(view->model, health->leader),
                *voted = model_name(view->model, health->voted_for);
-    draw_field(page, "role", STYLE_NORMAL, "%s%s%s, term %" PRIu64, summary_role_names[health->raft_state],
+    draw_field(page, "role", STYLE_NORMAL, "%s%s%s, term %" PRIu64, summary_role(node),
                health->standing[0] ? ", " : "", health->standing, health->term);
     if (health->reason[0])
         draw_field(page, "reason", STYLE_WARNING, "%s", health->reason);
@@ -180,11 +180,13 @@ static void draw_transitions(struct page *page, const struct node *node)
     for (size_t i = health->transition_count; i-- > 0;) {
         const struct hive_transition *transition = &health->transitions[i];
         static const enum style styles[] = {STYLE_NORMAL, STYLE_WARNING, STYLE_LEADER, STYLE_NORMAL};
+        const char *role = hive_health_is_pre_vote(health, i) ? HIVE_PRE_VOTE_NAME
+                                                              : hive_raft_state_names[transition->state];
         char time[FORMAT_BYTES];
         hive_clock_format_local(transition->time_ms - node->clock_ms, time);
         draw_field(page, i + 1 == health->transition_count ? "roles" : "", styles[transition->state],
-                   "%s %s t%" PRIu64 "%s%s", time, hive_raft_state_names[transition->state], transition->term,
-                   transition->reason[0] ? ": " : "", transition->reason);
+                   "%s %s t%" PRIu64 "%s%s", time, role, transition->term, transition->reason[0] ? ": " : "",
+                   transition->reason);
     }
 }
 

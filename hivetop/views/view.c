@@ -23,7 +23,7 @@ static char sign_of(const struct view *view, const struct node *node)
     if (node->condition != CONDITION_UP)
         return signs[node->condition];
     if (node->role == HIVE_ROLE_QUEEN && node->health.raft_state == HIVE_RAFT_CANDIDATE)
-        return summary_is_pre_voting(node) ? 'p' : 'C';
+        return hive_health_is_pre_voting(&node->health) ? 'p' : 'C';
     if (diagnosis_is_unwell(view->model, &view->summary, node))
         return '!';
     return node->role == HIVE_ROLE_QUEEN && node->health.raft_state == HIVE_RAFT_LEADER ? '*' : ' ';

@@ -227,6 +227,18 @@ struct hive_motion {
 };
 extern const struct hive_json_field hive_motion_fields[];
 
+/* The transition at that index is the beginning of a pre-vote, which takes place in the current term; an
+ * election starts a new one. The API has the state CANDIDATE for both. */
+bool hive_health_is_pre_vote(const struct hive_health *health, size_t at);
+
+/* The queen is in a pre-vote now. */
+bool hive_health_is_pre_voting(const struct hive_health *health);
+
+#define HIVE_PRE_VOTE_NAME "PRE-VOTE"
+
+/* The role for people to read: the name of `raft_state`, or HIVE_PRE_VOTE_NAME. */
+const char *hive_health_role(const struct hive_health *health);
+
 /* Age of `time_ms`, a time in this answer, when the node answered; -1: unknown (0 means never). Never
  * subtract such a time from your own clock, because the clocks of two machines differ. */
 int64_t hive_health_age_ms(const struct hive_health *health, int64_t time_ms);

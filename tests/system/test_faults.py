@@ -121,6 +121,7 @@ def test_a_follower_that_receives_nothing_does_not_disturb_the_leader(start_faul
     term = leader.health()["term"]
     set_faults(leader, {"to": follower.address, "cut": True})
     await_(lambda: state(follower) == "CANDIDATE", "the follower misses its leader")
+    await_(lambda: b" PRE-VOTE " in hive("status", "--connect", leader.address).stdout, "it is shown")
     assert cluster.put("a", b"1", via=leader).status == 201
     heal(cluster)
     await_(lambda: state(follower) == "FOLLOWER" and follower.health()["leader"], "the follower is back")

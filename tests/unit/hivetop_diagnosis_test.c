@@ -617,3 +617,18 @@ TEST(an_election_is_not_explained_by_the_loss_of_an_earlier_leader)
     elected->term = 3; /* then q1 has not led */
     assert_string_equal(events_cause(events, elected)->node, "q3");
 }
+
+TEST(a_pre_vote_has_the_same_name_in_the_details)
+{
+    struct hive_health *health = &fixture_node(calm_model(scene, 3, 0), "q2")->health;
+    free(health->transitions);
+    health->transitions = hive_calloc(2, sizeof *health->transitions);
+    health->transitions[0] = (struct hive_transition){.term = 3, .state = HIVE_RAFT_FOLLOWER};
+    health->transitions[1] = (struct hive_transition){.term = 3, .state = HIVE_RAFT_CANDIDATE};
+    health->transition_count = 2;
+    health->raft_state = HIVE_RAFT_CANDIDATE;
+    expect_selected(scene, "j", "q2");
+    assert_shows_at(scene, 160, 50, "role      pre-vote");
+    assert_shows_at(scene, 160, 50, "PRE-VOTE t3");
+    assert_null(strstr(screen_text(scene, 160, 50, false), "CANDIDATE"));
+}
