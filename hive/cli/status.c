@@ -5,6 +5,7 @@
 #include <sys/signalfd.h>
 
 #include "hive/clock.h"
+#include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
@@ -15,6 +16,7 @@
 
 struct cli_queen {
     char address[HIVE_ADDRESS_BYTES];
+    char name[HIVE_NAME_BYTES]; /* from the launcher; or empty */
     bool is_requested, is_answered;
     bool is_drone;             /* a drone answered at this address */
     struct hive_health health; /* if it answered */
@@ -175,13 +177,39 @@ static const struct cli_queen *find_leader(const struct queens_status *status)
 const struct hive_option cli_status_options[] = {CLI_OPTIONS};
 
 static const struct cli_table_column queen_columns[] = {
-    {"QUEEN", false},  {"ROLE", false},       {"TERM", true}, {"LAST", true},  {"COMMIT", true},
-    {"APPLIED", true}, {"LEADER SEEN", true}, {"UP", true},   {"NOTE", false},
+    {"QUEEN", false},  {"ROLE", false},     {"TERM", true}, {"LAST", true},  {"COMMIT", true},
+    {"APPLIED", true}, {"HEARTBEAT", true}, {"UP", true},   {"NOTE", false},
+};
+
+/* NAME comes last, as for drones, so that the other columns have the same numbers in every cluster. */
+static const struct cli_table_column named_queen_columns[] = {
+    {"QUEEN", false},  {"ROLE", false},     {"TERM", true}, {"LAST", true},  {"COMMIT", true},
+    {"APPLIED", true}, {"HEARTBEAT", true}, {"UP", true},   {"NAME", false}, {"NOTE", false},
 };
 
 static const struct cli_table_column drone_columns[] = {
     {"DRONE", false}, {"STATE", false}, {"SEEN", true}, {"RUNNING", true}, {"NAME", false}, {"NOTE", false},
 };
+
+/* Queens do not know their names: only the file of a local cluster has them. False: none has a name. */
+static bool name_queens(struct queens_status *status, const char *cluster)
+{
+    struct hive_cluster_file cluster_file;
+    bool has_names = false;
+    if (hive_cluster_file_find_running(cluster, &cluster_file, NULL))
+        return false;
+    for (size_t i = 0; i < status->count; i++) {
+        struct cli_queen *queen = status->queens[i];
+        const char *address = *queen->health.address ? queen->health.address : queen->address;
+        const char *name = hive_cluster_file_name_of(&cluster_file, address);
+        if (name != address) {
+            snprintf(queen->name, sizeof queen->name, "%s", name);
+            has_names = true;
+        }
+    }
+    hive_cluster_file_finish(&cluster_file);
+    return has_names;
+}
 
 /* The queen follows the leader, which hears nothing from it: the network is broken in one direction. The
  * queen itself cannot know that. */
@@ -206,16 +234,15 @@ static bool is_of_another_cluster(const struct cli_queen *queen, const struct cl
            strcmp(queen->health.log_group, leader->health.log_group) != 0;
 }
 
-static void add_queen_row(struct cli_table *table, const struct cli_queen *queen,
-                          const struct cli_queen *leader)
+/* The cells up to UP. */
+static void add_queen_state(struct cli_table *table, const struct cli_queen *queen)
 {
     const struct hive_health *health = &queen->health;
     cli_table_add(table, "%s", queen->address);
     if (!queen->is_answered) {
         cli_table_add(table, "unreachable");
-        for (size_t i = 2; i < table->column_count - 1; i++)
+        for (size_t i = 2; i < sizeof queen_columns / sizeof *queen_columns - 1; i++)
             cli_table_add(table, "-");
-        cli_table_add(table, "%s", queen->failure);
         return;
     }
     cli_table_add(table, "%s", hive_health_role(health));
@@ -227,6 +254,16 @@ static void add_queen_row(struct cli_table *table, const struct cli_queen *queen
                                  ? -1
                                  : hive_health_age_ms(health, health->last_heartbeat_ms));
     cli_table_add_age(table, health->uptime_ms);
+}
+
+static void add_queen_note(struct cli_table *table, const struct cli_queen *queen,
+                           const struct cli_queen *leader)
+{
+    const struct hive_health *health = &queen->health;
+    if (!queen->is_answered) {
+        cli_table_add(table, "%s", queen->failure);
+        return;
+    }
     struct hive_buffer note = {0};
     hive_buffer_append_text(&note, *health->reason || health->ready ? health->reason : "not ready");
     if (is_of_another_cluster(queen, leader))
@@ -241,12 +278,19 @@ static void add_queen_row(struct cli_table *table, const struct cli_queen *queen
     hive_buffer_finish(&note);
 }
 
-static void print_queens(const struct queens_status *status, const struct cli_queen *leader)
+static void print_queens(const struct queens_status *status, const struct cli_queen *leader, bool has_names)
 {
-    struct cli_table table = CLI_TABLE_WITH_REASONS(queen_columns);
-    for (size_t i = 0; i < status->count; i++)
-        if (!status->queens[i]->is_drone)
-            add_queen_row(&table, status->queens[i], leader);
+    struct cli_table table =
+        has_names ? CLI_TABLE_WITH_REASONS(named_queen_columns) : CLI_TABLE_WITH_REASONS(queen_columns);
+    for (size_t i = 0; i < status->count; i++) {
+        const struct cli_queen *queen = status->queens[i];
+        if (queen->is_drone)
+            continue;
+        add_queen_state(&table, queen);
+        if (has_names)
+            cli_table_add(&table, "%s", *queen->name ? queen->name : "-");
+        add_queen_note(&table, queen, leader);
+    }
     cli_table_print(&table, stdout);
     cli_table_finish(&table);
 }
@@ -289,6 +333,8 @@ static cJSON *queen_json(const struct cli_queen *queen)
 {
     cJSON *json = cJSON_CreateObject();
     cJSON_AddStringToObject(json, "address", queen->address);
+    if (*queen->name)
+        cJSON_AddStringToObject(json, "name", queen->name);
     if (queen->is_answered)
         cJSON_AddRawToObject(json, "health", queen->json);
     else
@@ -408,12 +454,13 @@ int cli_status(const struct hive_command *command, int argc, char **argv)
     struct queens_status status;
     query_queens(&cli.target, cli.timeout_ms, &status);
     merge_addresses(&status);
+    bool has_names = name_queens(&status, cli.cluster);
     const struct cli_queen *leader = find_leader(&status);
     if (cli.json) {
         exit_status = leader ? HIVE_EXIT_OK : fail_without_leader(&status);
         print_json(&status, leader); /* says the same: one document is enough */
     } else {
-        print_queens(&status, leader);
+        print_queens(&status, leader, has_names);
         if (leader && leader->health.drone_count)
             print_drones(leader);
         else if (leader && leader->health.tasks.pending)

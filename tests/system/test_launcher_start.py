@@ -65,6 +65,17 @@ def test_clusters_get_names_and_ports_of_their_own(state):
     assert state.cluster(1).text.startswith("cluster hive-a ")
 
 
+def test_hive_status_has_the_names_of_the_queens(state):
+    state.cluster(3)
+    state.order("kill", "q2")
+    names = {node["address"]: node["name"] for node in state.ledger()["nodes"]}
+    table = hive("status", environment=state.environment).stdout.decode()
+    titles, *rows = [line.split() for line in table.splitlines()]
+    assert {row[0]: row[titles.index("NAME")] for row in rows} == names
+    queens = json.loads(hive("status", "--json", environment=state.environment).stdout)["queens"]
+    assert {queen["address"]: queen["name"] for queen in queens} == names
+
+
 def test_a_forgotten_address_is_named(state):
     """Somebody who has exported HIVE_CONNECT for another cluster wonders why the one on this machine does not answer."""
     hint = b"to use the cluster 'hive-a' on this machine, unset HIVE_CONNECT\n"

@@ -327,9 +327,9 @@ static void status_shows_the_living_and_the_dead(void **state)
     char expected[1024];
     snprintf(
         expected, sizeof expected,
-        "QUEEN            ROLE         TERM  LAST  COMMIT  APPLIED  LEADER SEEN     UP  NOTE\n"
-        "%-15s  LEADER          7    12      11       10            -  1m01s\n"
-        "127.0.0.1:1      unreachable     -     -       -        -            -      -  connection refused\n"
+        "QUEEN            ROLE         TERM  LAST  COMMIT  APPLIED  HEARTBEAT     UP  NOTE\n"
+        "%-15s  LEADER          7    12      11       10          -  1m01s\n"
+        "127.0.0.1:1      unreachable     -     -       -        -          -      -  connection refused\n"
         "\n"
         "DRONE           STATE    SEEN  RUNNING  NAME  NOTE\n"
         "127.0.0.1:5001  healthy     -        3  d1    no-containers: no engine\n",
