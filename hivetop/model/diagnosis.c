@@ -265,16 +265,32 @@ static bool append_links(const struct model *model, const struct summary *summar
     return true;
 }
 
-/* With a leader, each queen's own line has its faults. */
-static void append_slow_links(const struct model *model, struct diagnosis *diagnosis)
+/* Delays and losses as one cause, if at least so many queens have them on their links. False: fewer do. */
+static bool append_slow_links(const struct model *model, int least, struct diagnosis *diagnosis)
 {
+    const struct node *first = NULL;
+    bool has_delay = false, has_loss = false;
+    int count = 0;
     for (size_t i = 0; i < model->queen_count; i++) {
-        if (model->nodes[i]->condition == CONDITION_UP && diagnosis_has_faults(model, model->nodes[i])) {
-            begin_cause(diagnosis, model->nodes[i], ACTION_HEAL);
-            format_append(diagnosis->text, sizeof diagnosis->text, "links are slow or lose packets");
-            return;
+        const struct node *node = model->nodes[i];
+        bool is_affected = false;
+        for (size_t j = 0; node->condition == CONDITION_UP && j < node->health.fault_count; j++) {
+            const struct hive_fault *fault = &node->health.faults[j];
+            bool is_slow = !fault->cut && has_own_delay(model, fault);
+            bool is_lossy = !fault->cut && fault->loss_percent > 0;
+            has_delay |= is_slow;
+            has_loss |= is_lossy;
+            is_affected |= is_slow || is_lossy;
         }
+        if (is_affected && count++ == 0)
+            first = node;
     }
+    if (!first || count < least)
+        return false;
+    begin_cause(diagnosis, first, ACTION_HEAL);
+    format_append(diagnosis->text, sizeof diagnosis->text, "links %s%s%s", has_delay ? "are slow" : "",
+                  has_delay && has_loss ? " and " : "", has_loss ? "lose packets" : "");
+    return true;
 }
 
 #define NO_QUORUM "no contact with a quorum" /* the reason of a queen whose elections do not succeed */
@@ -288,13 +304,18 @@ static bool has_own_reason(const struct hive_health *health)
            !(last > 0 && strcmp(reason, health->transitions[last - 1].reason) == 0);
 }
 
+static bool has_own_problem(const struct hive_health *health)
+{
+    char warnings[256] = "";
+    append_warnings(health, warnings, sizeof warnings);
+    return warnings[0] || has_own_reason(health);
+}
+
 bool diagnosis_only_lacks_leader(const struct model *model, const struct summary *summary,
                                  const struct node *node)
 {
-    char warnings[256] = "";
-    append_warnings(&node->health, warnings, sizeof warnings);
     return !summary->leader && node->role == HIVE_ROLE_QUEEN && node->condition == CONDITION_UP &&
-           !diagnosis_has_faults(model, node) && !warnings[0] && !has_own_reason(&node->health);
+           !diagnosis_has_faults(model, node) && !has_own_problem(&node->health);
 }
 
 /* Nodes that answer, but are not well; more than a few are counted. Without a leader, no queen is well, which
@@ -310,7 +331,8 @@ static void append_unwell(const struct model *model, const struct summary *summa
         const struct node *node = model->nodes[i];
         bool is_listed = node->role != role || node->condition != CONDITION_UP ||
                          (!summary->leader && (role == HIVE_ROLE_DRONE || !has_own_reason(&node->health))) ||
-                         (node->health.fault_count > 0 && has_links) || is_cut_off(summary, node);
+                         (node->health.fault_count > 0 && has_links && !has_own_problem(&node->health)) ||
+                         is_cut_off(summary, node);
         if (is_listed || !diagnosis_of_node(model, summary, node, text, sizeof text))
             continue;
         begin_cause(diagnosis, node, ACTION_NONE);
@@ -359,8 +381,10 @@ static void append_causes(const struct model *model, const struct summary *summa
         append_states(model, HIVE_ROLE_DRONE, diagnosis);
     append_states(model, HIVE_ROLE_QUEEN, diagnosis);
     bool has_links = append_links(model, summary, diagnosis);
-    if (!summary->leader && !diagnosis->text[0])
-        append_slow_links(model, diagnosis);
+    if (summary->leader) /* the two ends of a single link are listed with their faults */
+        has_links |= append_slow_links(model, 3, diagnosis);
+    else if (!diagnosis->text[0])
+        append_slow_links(model, 1, diagnosis);
     append_unwell(model, summary, HIVE_ROLE_QUEEN, has_links, diagnosis);
     if (!are_drones_first)
         append_states(model, HIVE_ROLE_DRONE, diagnosis);

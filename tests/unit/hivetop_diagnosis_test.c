@@ -241,7 +241,7 @@ TEST(slow_links_are_the_cause_if_no_leader_is_elected)
     fixture_node(model, "q1")->health.raft_state = HIVE_RAFT_FOLLOWER;
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    assert_string_equal(diagnosis.text, "the queens are electing one: links are slow or lose packets");
+    assert_string_equal(diagnosis.text, "the queens are electing one: links are slow");
     assert_int_equal(diagnosis.remedy, ACTION_HEAL);
 }
 
@@ -631,4 +631,18 @@ TEST(a_pre_vote_has_the_same_name_in_the_details)
     assert_shows_at(scene, 160, 50, "role      pre-vote");
     assert_shows_at(scene, 160, 50, "PRE-VOTE t3");
     assert_null(strstr(screen_text(scene, 160, 50, false), "CANDIDATE"));
+}
+
+TEST(links_that_lose_packets_are_no_problem_of_their_queens)
+{
+    struct model *model = calm_model(scene, 5, 1);
+    delay_links(model, 0);
+    for (size_t i = 0; i < model->queen_count; i++)
+        model->nodes[i]->health.faults[0].loss_percent = 10;
+    assert_shows_at(scene, 120, 40, "writes work, but not all is well: links lose packets  ");
+    assert_shows_at(scene, 120, 40, "X heal the links");
+    struct hive_health *health = &fixture_node(model, "q2")->health;
+    health->warnings = hive_calloc(1, sizeof *health->warnings);
+    health->warnings[health->warning_count++] = (struct hive_warning){"slow-disk", "90 ms"};
+    assert_shows_at(scene, 160, 40, "links lose packets, q2: ");
 }
