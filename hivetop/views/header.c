@@ -243,11 +243,14 @@ static void write_sentence(const struct view *view, const struct diagnosis *diag
              is_new ? diagnosis->leader : "", is_new ? " leads now" : "");
 }
 
-/* Leaves out the last causes, so that the text fits. False: not even the first one does. */
-static bool leave_out_causes(char *text, size_t causes_at, int columns)
+/* Leaves out the last causes, so that the text fits. False: not even the first one does, and the text is
+ * no longer usable. */
+static bool fit_causes(char *text, size_t causes_at, int columns)
 {
     static const char sign[] = " ...";
-    for (char *at = text + strlen(text); causes_at && at > text + causes_at; at--) {
+    if (cells_width(text) <= columns)
+        return true;
+    for (char *at = text + strlen(text); at > text + causes_at; at--) {
         if (strncmp(at, ", ", 2) != 0)
             continue;
         *at = '\0';
@@ -285,9 +288,13 @@ void view_alert(const struct view *view, struct cells *cells, struct area area)
         cells_put(cells, area.column + used, area.row, right - used, looks[diagnosis->severity].style, label);
     char text[DIAGNOSIS_TEXT_BYTES + HIVE_ADDRESS_BYTES + 16];
     write_sentence(view, diagnosis, 0, text, sizeof text);
-    if (cells_width(text) > right - used - 1 &&
-        !leave_out_causes(text, diagnosis->causes_at, right - used - 1))
-        write_sentence(view, diagnosis, diagnosis->causes_at, text, sizeof text);
+    /* If not even the first cause fits behind the effect, the effect is left out. */
+    size_t causes_at = diagnosis->causes_at;
+    if (causes_at && !fit_causes(text, causes_at, right - used - 1)) {
+        write_sentence(view, diagnosis, causes_at, text, sizeof text);
+        if (!fit_causes(text, 0, right - used - 1))
+            write_sentence(view, diagnosis, causes_at, text, sizeof text);
+    }
     if (used + 1 < right)
         cells_put(cells, area.column + used + 1, area.row, right - used - 1, STYLE_NORMAL, text);
 }

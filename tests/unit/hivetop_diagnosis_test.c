@@ -646,3 +646,14 @@ TEST(links_that_lose_packets_are_no_problem_of_their_queens)
     health->warnings[health->warning_count++] = (struct hive_warning){"slow-disk", "90 ms"};
     assert_shows_at(scene, 160, 40, "links lose packets, q2: ");
 }
+
+TEST(causes_that_do_not_fit_without_the_effect_either_are_left_out)
+{
+    struct hive_health *health = &fixture_node(calm_model(scene, 3, 1), "q1")->health;
+    health->warnings = hive_calloc(2, sizeof *health->warnings);
+    health->warnings[0] =
+        (struct hive_warning){"tasks-waiting", "a task has been waiting for a drone for 75 s"};
+    health->warnings[1] = (struct hive_warning){"tasks-failing", "crashing-web does not stay up"};
+    health->warning_count = 2;
+    assert_shows(scene, "! DEGRADED  a task has been waiting for a drone for 75 s ...");
+}
