@@ -102,7 +102,7 @@ const struct api_document api_documents[] = {
     {"TaskState", .names = task_states},
     {"Restart", .names = restarts},
     {"Submitted", .fields = "result text, id text, state TaskState"},
-    {"Task", .fields = TASK},
+    {"Task", .fields = TASK "waiting_for? text|null"},
     {"TaskPage", .fields = "now_ms int, tasks [Task], next text|null"},
     {"TaskDetails", .fields =
                         "now_ms int, " TASK

@@ -464,11 +464,33 @@ struct reading {
     const struct node *node;
 };
 
+/* Why the task does not run yet, or NULL. */
+static const char *explain_waiting(const struct node *node, const struct fsm_task *task,
+                                   const struct answer_clock *clock)
+{
+    if (task->state == FSM_TASK_PENDING && !restart_time(task, clock))
+        return controller_explain_pending(node->controller, task);
+    if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
+        return NULL;
+    cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
+    bool has_check = cJSON_HasObjectItem(spec, "check");
+    cJSON_Delete(spec);
+    if (has_check)
+        return "its health check has not succeeded yet";
+    bool is_container = strcmp(task->kind, driver_container.name) == 0;
+    return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
+}
+
+/* Waiting tasks of a page that get their reason: finding one takes a look at every drone. */
+#define EXPLAINED_TASKS 50
+
 struct page {
     struct hive_buffer json;
+    const struct node *node;
     const struct fsm *fsm;
     struct answer_clock clock;
     int64_t left;
+    int explained;
     /* Bytes of specifications: reading them takes time, even if the page shows little of them. */
     size_t read;
     const char *name; /* of the tasks to list; NULL: any */
@@ -493,13 +515,18 @@ static bool add_task(const struct fsm_task *task, void *context)
         hive_buffer_append_text(&page->json, ",");
     hive_buffer_append_text(&page->json, "{");
     append_task(&page->json, page->fsm, task, &page->clock);
+    bool is_waiting = task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED;
+    if (is_waiting && page->explained++ < EXPLAINED_TASKS)
+        append_text_or_null(&page->json, "waiting_for", explain_waiting(page->node, task, &page->clock));
     hive_buffer_append_text(&page->json, "}");
     return true;
 }
 
-static void list_tasks(struct hive_request *request, const struct fsm *fsm, const struct answer_clock *clock)
+static void list_tasks(struct hive_request *request, const struct node *node, const struct fsm *fsm,
+                       const struct answer_clock *clock)
 {
-    struct page page = {.fsm = fsm, .clock = *clock, .name = hive_request_query(request, "name")};
+    struct page page = {
+        .node = node, .fsm = fsm, .clock = *clock, .name = hive_request_query(request, "name")};
     bool is_unfinished = false;
     if (!answer_limit(request, &page.left) || !answer_flag(request, "unfinished", &is_unfinished))
         return;
@@ -527,7 +554,7 @@ static void on_list(const struct queen_answer *answer, void *context)
     struct reading *reading = context;
     struct answer_clock clock = answer_clock(reading->node);
     if (!answer_unless_done(reading->request, answer))
-        list_tasks(reading->request, answer->fsm, &clock);
+        list_tasks(reading->request, reading->node, answer->fsm, &clock);
     free(reading);
 }
 
@@ -542,23 +569,6 @@ static bool count_running(const struct fsm_task *task, void *context)
     running->count +=
         task->service == running->service && task->state == FSM_TASK_RUNNING && !is_being_stopped(task);
     return true;
-}
-
-/* Why the task does not run yet, or NULL. */
-static const char *explain_waiting(const struct node *node, const struct fsm_task *task,
-                                   const struct answer_clock *clock)
-{
-    if (task->state == FSM_TASK_PENDING && !restart_time(task, clock))
-        return controller_explain_pending(node->controller, task);
-    if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
-        return NULL;
-    cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
-    bool has_check = cJSON_HasObjectItem(spec, "check");
-    cJSON_Delete(spec);
-    if (has_check)
-        return "its health check has not succeeded yet";
-    bool is_container = strcmp(task->kind, driver_container.name) == 0;
-    return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
 }
 
 static void show_task(struct hive_request *request, const struct node *node, const struct fsm *fsm,

@@ -358,7 +358,7 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
                  (long long)(left_ms + 999) / 1000);
     else if (task->waiting_for[0])
         snprintf(text, bytes, "%s", task->waiting_for);
-    else if (task->state == TASK_PENDING && !detail[0]) /* listings do not say more */
+    else if (task->state == TASK_PENDING && !detail[0]) /* a long listing does not say more */
         snprintf(text, bytes, "waiting for a drone");
     else
         snprintf(text, bytes, "%s", detail);

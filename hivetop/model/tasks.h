@@ -68,7 +68,7 @@ struct task {
     /* Unix times; 0: not yet. `restart_ms`: when the next attempt begins. */
     int64_t submitted_ms, assigned_ms, started_ms, finished_ms, restart_ms;
     /* Owned; may be empty. `detail` explains the end of the last attempt, and `waiting_for` why the
-     * task does not run yet; only task_parse gets that. */
+     * task does not run yet; a listing has that only for the first ones. */
     char *name, *text, *detail, *waiting_for;
     /* Owned; the oldest first. Only task_parse gets them. */
     struct task_event *events;

@@ -218,6 +218,17 @@ static bool find_leader(struct tasks *tasks)
     return address[0];
 }
 
+/* Why a task waits can change without an entry in the log, as when a drone answers again. */
+static bool are_reasons_due(const struct tasks *tasks)
+{
+    for (size_t i = 0; tasks->model->now_ms - tasks->begun_ms >= TASKS_REASONS_MS && i < tasks->list.count;
+         i++) {
+        if (tasks->list.items[i]->state == TASK_PENDING)
+            return true;
+    }
+    return false;
+}
+
 int tasks_turn(struct tasks *tasks, const struct ui *ui)
 {
     int64_t now_ms = tasks->model->now_ms;
@@ -232,7 +243,7 @@ int tasks_turn(struct tasks *tasks, const struct ui *ui)
         return (int)(tasks->next_ms - now_ms);
     uint64_t after, applied = model_node(tasks->model, tasks->address)->health.log_applied;
     request_details(tasks);
-    if (tasks->applied == applied) { /* no task has changed */
+    if (tasks->applied == applied && !are_reasons_due(tasks)) { /* no task has changed */
         tasks->listed_ms = now_ms;
         tasks->next_ms = now_ms + tasks->pause_ms;
         return (int)tasks->pause_ms;

@@ -16,6 +16,7 @@
 
 #define TASKS_PAGE       500   /* tasks per request */
 #define TASKS_TIMEOUT_MS 3000  /* of a request */
+#define TASKS_REASONS_MS 5000  /* between two listings while tasks wait and nothing else changes */
 #define TASKS_ALL_MS     30000 /* between two complete listings, which find tasks that were deleted */
 
 /* From this height on, a wide main screen shows the newest tasks. */

@@ -246,6 +246,7 @@ def test_the_age_of_the_oldest_waiting_task_is_known(start_cluster):
     assert queen.health()["tasks"]["waiting_ms"] == 0
     task = cluster.submit("nobody does this")
     assert cluster.task(task)["waiting_for"] == "there is no drone"
+    assert queen.call("GET", "/tasks").json()["tasks"][0]["waiting_for"] == "there is no drone"
     first = await_(lambda: queen.health()["tasks"]["waiting_ms"], "it waits")
     await_(lambda: queen.health()["tasks"]["waiting_ms"] > first, "it still does")
     cluster.add_drone()
