@@ -2,7 +2,6 @@
  * come from an HTTP head, so they contain no newlines. */
 #include "hive/signature.h"
 
-#include <endian.h>
 #include <errno.h>
 #include <gnutls/crypto.h>
 #include <gnutls/gnutls.h>
@@ -144,48 +143,6 @@ bool hive_signature_parse(const char *text, struct hive_signature *signature)
     else if (!is_key_name(signature->drone))
         return false;
     return true;
-}
-
-/* ---- messages of a connection ---- */
-
-struct hive_mac {
-    gnutls_hmac_hd_t hmac;
-};
-
-struct hive_mac *hive_mac_create(const char *key, const char *request_mac)
-{
-    struct hive_mac *mac = hive_malloc(sizeof *mac);
-    struct hive_buffer text = {0};
-    uint8_t session_key[DIGEST_RAW_BYTES];
-    hive_buffer_format(&text, "connection\n%s\n", request_mac);
-    if (gnutls_hmac_fast(GNUTLS_MAC_SHA256, key, strlen(key), text.data, text.size, session_key) ||
-        gnutls_hmac_init(&mac->hmac, GNUTLS_MAC_SHA256, session_key, sizeof session_key))
-        abort(); /* out of memory */
-    hive_buffer_finish(&text);
-    return mac;
-}
-
-void hive_mac_destroy(struct hive_mac *mac)
-{
-    if (mac)
-        gnutls_hmac_deinit(mac->hmac, NULL);
-    free(mac);
-}
-
-void hive_mac_compute(struct hive_mac *mac, bool is_from_client, uint64_t number, const void *data,
-                      size_t bytes, uint8_t result[HIVE_MAC_BYTES])
-{
-    uint8_t raw[DIGEST_RAW_BYTES];
-    uint64_t place = htole64(number << 1 | is_from_client);
-    if (gnutls_hmac(mac->hmac, &place, sizeof place) || gnutls_hmac(mac->hmac, data, bytes))
-        abort();                        /* out of memory */
-    gnutls_hmac_output(mac->hmac, raw); /* starts anew with the same key */
-    memcpy(result, raw, HIVE_MAC_BYTES);
-}
-
-bool hive_mac_equal(const uint8_t a[HIVE_MAC_BYTES], const uint8_t b[HIVE_MAC_BYTES])
-{
-    return gnutls_memcmp(a, b, HIVE_MAC_BYTES) == 0;
 }
 
 /* ---- answers ---- */

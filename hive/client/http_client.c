@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "client/signing.h"
+#include "hive/cipher.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
@@ -40,6 +41,8 @@ struct exchange {
     /* Owned. NULL: the request is not signed. Its line is one of the headers. */
     struct signing *signing;
     struct curl_slist *signature;
+    /* Owned. NULL: the body is not encrypted, or has not begun. */
+    struct hive_cipher *cipher;
     /* NULL: was called already, or must not be. */
     hive_http_done *done;
     hive_http_piece *piece; /* or NULL */
@@ -64,8 +67,6 @@ struct exchange {
     bool is_silent;
     /* `piece` has cancelled it. */
     bool is_abandoned;
-    /* The signature of a streamed answer was checked. */
-    bool is_checked;
     /* The answer is not signed by a member of the cluster. */
     bool is_foreign;
     struct hive_buffer body;
@@ -138,6 +139,7 @@ static void destroy_exchange(struct exchange *exchange)
     curl_easy_cleanup(exchange->easy);
     curl_slist_free_all(exchange->headers);
     signing_destroy(exchange->signing);
+    hive_cipher_destroy(exchange->cipher);
     hive_buffer_finish(&exchange->body);
     free(exchange);
 }
@@ -203,30 +205,53 @@ static bool is_signed(const struct exchange *exchange, long status, const char *
     return signing_check(exchange->signing, &answer, response_header(exchange->easy, HIVE_ANSWER_HEADER));
 }
 
+static bool is_stream(const struct exchange *exchange, long status)
+{
+    return exchange->piece && status >= 200 && status < 300;
+}
+
+/* Takes a part of the body. Returns false to end the exchange. */
+static bool take_body(struct exchange *exchange, long status, const char *data, size_t bytes)
+{
+    if (is_stream(exchange, status)) {
+        exchange->is_abandoned = bytes > 0 && !exchange->piece(data, bytes, exchange->context);
+        exchange->last_piece_ms = hive_clock_monotonic_ms(); /* the owner may have worked for long */
+        return !exchange->is_abandoned;
+    }
+    exchange->is_too_large = bytes > exchange->response_bytes - exchange->body.size;
+    if (!exchange->is_too_large)
+        hive_buffer_append(&exchange->body, data, bytes);
+    return !exchange->is_too_large;
+}
+
+/* Prepares for an encrypted body. That of a stream must be encrypted, since its signature covers only the
+ * head. Returns false if the answer is not from a member of the cluster. */
+static bool start_decryption(struct exchange *exchange, long status)
+{
+    const struct signing *signing = exchange->signing;
+    if (is_stream(exchange, status) && !is_signed(exchange, status, NULL))
+        return false;
+    if (is_stream(exchange, status) ||
+        strcmp(response_header(exchange->easy, "Content-Encoding"), HIVE_CIPHER_ENCODING) == 0)
+        exchange->cipher = hive_cipher_create(signing->key, signing->signature.mac, HIVE_CIPHER_FROM_SERVER);
+    return true;
+}
+
 static size_t receive(char *data, size_t size, size_t count, void *context)
 {
     struct exchange *exchange = context;
+    struct hive_buffer plain = {0};
     size_t bytes = size * count;
     long status = 0;
-    exchange->last_piece_ms = hive_clock_monotonic_ms();
     curl_easy_getinfo(exchange->easy, CURLINFO_RESPONSE_CODE, &status);
-    if (exchange->piece && status >= 200 && status < 300) {
-        if (exchange->signing && !exchange->is_checked) {
-            exchange->is_checked = is_signed(exchange, status, NULL);
-            exchange->is_foreign = !exchange->is_checked;
-            if (exchange->is_foreign)
-                return 0;
-        }
-        exchange->is_abandoned = !exchange->piece(data, bytes, exchange->context);
-        exchange->last_piece_ms = hive_clock_monotonic_ms(); /* the owner may have worked for long */
-        return exchange->is_abandoned ? 0 : bytes;
-    }
-    if (bytes > exchange->response_bytes - exchange->body.size) {
-        exchange->is_too_large = true;
-        return 0;
-    }
-    hive_buffer_append(&exchange->body, data, bytes);
-    return bytes;
+    exchange->last_piece_ms = hive_clock_monotonic_ms();
+    exchange->is_foreign = exchange->signing && !exchange->cipher && !start_decryption(exchange, status);
+    if (!exchange->cipher)
+        return !exchange->is_foreign && take_body(exchange, status, data, bytes) ? bytes : 0;
+    exchange->is_foreign = hive_cipher_decrypt(exchange->cipher, data, bytes, &plain) != 0;
+    bool is_taken = !exchange->is_foreign && take_body(exchange, status, plain.data, plain.size);
+    hive_buffer_finish(&plain);
+    return is_taken ? bytes : 0;
 }
 
 /* Programs that this process starts do not inherit the sockets. */
@@ -569,6 +594,8 @@ static bool repeat(struct hive_http_client *client, struct exchange *exchange, c
         return false;
     curl_multi_remove_handle(client->multi, exchange->easy);
     hive_buffer_clear(&exchange->body);
+    hive_cipher_destroy(exchange->cipher);
+    exchange->cipher = NULL;
     exchange->was_sent = exchange->was_cut = false;
     if (exchange->timeout_ms)
         curl_easy_setopt(exchange->easy, CURLOPT_TIMEOUT_MS, (long)left_ms);
@@ -587,16 +614,15 @@ static void end_connection(CURL *easy)
 
 /* An answer without the right signature counts as none. Some need no signature, since they only mean that
  * nothing was done: 401 and 421 from servers that do not accept the request's signature, and 503 from one
- * that is too busy to check it. */
+ * that is too busy to check it. A stream must have its last record. */
 static CURLcode check_answer(struct exchange *exchange)
 {
     long status = 0;
     char digest[HIVE_DIGEST_BYTES] = "";
     curl_easy_getinfo(exchange->easy, CURLINFO_RESPONSE_CODE, &status);
-    bool is_stream = exchange->piece && status >= 200 && status < 300;
-    if (!is_stream)
-        hive_digest(exchange->body.data, exchange->body.size, digest);
-    if (exchange->is_checked || is_signed(exchange, status, is_stream ? NULL : digest))
+    hive_digest(exchange->body.data, exchange->body.size, digest);
+    if (is_stream(exchange, status) ? exchange->cipher && hive_cipher_has_ended(exchange->cipher)
+                                    : is_signed(exchange, status, digest))
         return CURLE_OK;
     end_connection(exchange->easy);
     exchange->is_foreign = status != 401 && status != 421 && status != 503;
@@ -623,6 +649,7 @@ static void finish_exchange(struct hive_http_client *client, struct exchange *ex
     curl_easy_reset(easy);
     curl_slist_free_all(exchange->headers);
     signing_destroy(exchange->signing);
+    hive_cipher_destroy(exchange->cipher);
     hive_buffer_finish(&exchange->body);
     *exchange = (struct exchange){.easy = easy, .next = client->spare};
     client->spare = exchange;

@@ -3,7 +3,7 @@
  * People send the cluster's token as a bearer token. Programs sign their requests (hive/signature.h). A
  * signature is valid only if it was made for this server's address and process, and recently by this server's
  * own clock. Otherwise a program that has taken the address of another node could forward the requests that
- * it receives to this one. The answer to a signed request is signed, too.
+ * it receives to this one. The answer to a signed request is signed, too, and encrypted.
  *
  * A drone's server has only the drone's own key. If it gets a bearer token, which is the cluster's, it
  * derives the key from the token and compares that. */
@@ -281,6 +281,14 @@ void access_sign_answer(struct hive_request *request, unsigned status, const voi
                                         .body = body ? digest : NULL};
     hive_answer_sign(request->access.key, request->access.signature.mac, &answer, mac);
     hive_request_set_header(request, HIVE_ANSWER_HEADER, mac);
+}
+
+struct hive_cipher *access_encrypt_answer(struct hive_request *request)
+{
+    if (!*request->access.key)
+        return NULL;
+    hive_request_set_header(request, MHD_HTTP_HEADER_CONTENT_ENCODING, HIVE_CIPHER_ENCODING);
+    return hive_cipher_create(request->access.key, request->access.signature.mac, HIVE_CIPHER_FROM_SERVER);
 }
 
 const char *hive_request_drone(const struct hive_request *request)

@@ -1,10 +1,11 @@
-/* Checks the header Authorization of requests, and signs the answers to signed requests. */
+/* Checks the header Authorization of requests, and signs and encrypts the answers to signed requests. */
 #ifndef HTTPD_ACCESS_H
 #define HTTPD_ACCESS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "hive/cipher.h"
 #include "hive/signature.h"
 
 #include "hive/server.h"
@@ -51,5 +52,9 @@ bool access_check_body(struct hive_request *request);
 
 /* Adds a signature to the answer of a signed request. `body` is NULL for a stream. */
 void access_sign_answer(struct hive_request *request, unsigned status, const void *body, size_t bytes);
+
+/* Returns the cipher for the body of the answer, which the caller owns, and adds the header that announces
+ * it. NULL if the request is not signed. */
+struct hive_cipher *access_encrypt_answer(struct hive_request *request);
 
 #endif

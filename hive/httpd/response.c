@@ -7,10 +7,12 @@
  *
  * Sources may call hive_stream_wake while they hold their own locks, so no lock is held
  * here when a source is called. */
+#include <assert.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdarg.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include "hive/json.h"
@@ -20,6 +22,8 @@
 
 /* Block size of streams of known length. Others are read into the connection's own memory. */
 #define BLOCK_BYTES (64 * 1024)
+/* Block size of the others. It is only used for clients of HTTP/1.0. */
+#define SMALL_BLOCK_BYTES 128
 
 void hive_request_set_header(struct hive_request *request, const char *name, const char *value)
 {
@@ -63,6 +67,15 @@ static void reply_bytes(struct hive_request *request, unsigned status, const cha
                         size_t bytes)
 {
     access_sign_answer(request, status, body ? body : "", bytes);
+    struct hive_cipher *cipher = bytes > 0 ? access_encrypt_answer(request) : NULL;
+    if (cipher) {
+        struct hive_buffer encrypted = {0};
+        hive_cipher_encrypt(cipher, body, bytes, &encrypted);
+        hive_cipher_destroy(cipher);
+        free(body);
+        bytes = encrypted.size;
+        body = hive_buffer_take(&encrypted);
+    }
     request->answer_bytes = bytes;
     reply(request, status, content_type, MHD_create_response_from_buffer(bytes, body, MHD_RESPMEM_MUST_FREE));
 }
@@ -107,7 +120,45 @@ struct hive_stream {
     bool is_woken;
     /* The client can detect the end without the connection being closed. */
     bool is_chunked;
+    /* Owned; NULL: the stream is not encrypted. */
+    struct hive_cipher *cipher;
+    /* With a cipher: the number of bytes that the source has written. */
+    uint64_t plain_bytes;
 };
+
+/* Calls the source's `read`. An end before the announced length is an error. */
+static ssize_t read_source(struct hive_stream *stream, char *data, size_t bytes)
+{
+    if (stream->request->server->is_ending)
+        return stream->source.bytes == HIVE_STREAM_OPEN_ENDED ? HIVE_STREAM_END : HIVE_STREAM_BROKEN;
+    ssize_t count = stream->source.read(stream->source.context, data, bytes);
+    bool is_short = count == HIVE_STREAM_END && stream->source.bytes != HIVE_STREAM_OPEN_ENDED;
+    return is_short ? HIVE_STREAM_BROKEN : count;
+}
+
+/* The same with encryption: one record for each call. libmicrohttpd offers at least 100 bytes. */
+static ssize_t read_encrypted(struct hive_stream *stream, char *data, size_t bytes)
+{
+    struct hive_buffer record = {0};
+    uint64_t left = stream->source.bytes - stream->plain_bytes;
+    assert(bytes > HIVE_CIPHER_EXTRA_BYTES);
+    if (hive_cipher_has_ended(stream->cipher))
+        return HIVE_STREAM_END;
+    size_t room = MIN(MIN(bytes - HIVE_CIPHER_EXTRA_BYTES, HIVE_CIPHER_RECORD_BYTES), left);
+    ssize_t count = left > 0 ? read_source(stream, data, room) : HIVE_STREAM_END;
+    if (count > 0) {
+        hive_cipher_encrypt(stream->cipher, data, (size_t)count, &record);
+        stream->plain_bytes += (uint64_t)count;
+    } else if (count == HIVE_STREAM_END) {
+        hive_cipher_end(stream->cipher, &record);
+    } else {
+        return count;
+    }
+    count = (ssize_t)record.size;
+    memcpy(data, record.data, record.size);
+    hive_buffer_finish(&record);
+    return count;
+}
 
 /* Ends a stream by closing the connection. If a connection is closed in this callback, libmicrohttpd 0.9.75
  * frees it only after its timeout. But it checks all connections with an individual timeout in each run, and
@@ -135,8 +186,8 @@ static ssize_t read_stream(void *context, uint64_t position, char *data, size_t 
     stream->is_woken = false;
     uint64_t start_ns = uv_hrtime();
     ssize_t count = connection->is_abandoned ? HIVE_STREAM_BROKEN
-                    : server->is_ending      ? HIVE_STREAM_END
-                                             : source->read(source->context, data, bytes);
+                    : stream->cipher         ? read_encrypted(stream, data, bytes)
+                                             : read_source(stream, data, bytes);
     server_spend(server, start_ns, stream->request->is_anonymous);
     if (count > 0)
         return count;
@@ -147,7 +198,7 @@ static ssize_t read_stream(void *context, uint64_t position, char *data, size_t 
             connection_resume(connection);
         return 0;
     }
-    if (count != HIVE_STREAM_END || !is_open_ended) /* the announced length was not reached */
+    if (count != HIVE_STREAM_END)
         return close_stream(stream, MHD_CONTENT_READER_END_WITH_ERROR);
     return stream->is_chunked ? MHD_CONTENT_READER_END_OF_STREAM
                               : close_stream(stream, MHD_CONTENT_READER_END_OF_STREAM);
@@ -187,9 +238,11 @@ void hive_request_reply_stream(struct hive_request *request, unsigned status, co
                                const struct hive_stream_source *source, struct hive_stream **place)
 {
     struct hive_stream *stream = hive_calloc(1, sizeof *stream);
-    bool is_open_ended = source->bytes == HIVE_STREAM_OPEN_ENDED;
     stream->request = request;
     stream->source = *source;
+    stream->cipher = access_encrypt_answer(request);
+    /* The length of encrypted data depends on the number of its records. */
+    bool is_open_ended = stream->cipher || source->bytes == HIVE_STREAM_OPEN_ENDED;
     stream->wake_mail = (struct hive_mail){.deliver = wake_stream, .context = stream};
     stream->is_chunked = is_open_ended && !request->is_old;
     /* For HEAD, libmicrohttpd sends the last chunk although there is no body. The client would
@@ -201,7 +254,8 @@ void hive_request_reply_stream(struct hive_request *request, unsigned status, co
     request->stream = stream;
     reply(request, status, content_type,
           MHD_create_response_from_callback(is_open_ended ? MHD_SIZE_UNKNOWN : source->bytes,
-                                            is_open_ended ? 1 : BLOCK_BYTES, read_stream, stream, NULL));
+                                            is_open_ended ? SMALL_BLOCK_BYTES : BLOCK_BYTES, read_stream,
+                                            stream, NULL));
 }
 
 void stream_destroy(struct hive_stream *stream)
@@ -210,6 +264,7 @@ void stream_destroy(struct hive_stream *stream)
         return;
     stream->source.closed(stream->source.context);
     hive_mailbox_withdraw(stream->request->server->mailbox, &stream->wake_mail);
+    hive_cipher_destroy(stream->cipher);
     free(stream);
 }
 

@@ -16,6 +16,7 @@
 #include "hive/address.h"
 #include "hive/buffer.h"
 #include "hive/bytes.h"
+#include "hive/cipher.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
@@ -89,12 +90,14 @@ struct stream {
     char *request;
     /* NULL: the request is not signed. */
     struct signing *signing;
-    /* NULL: the cluster has no token. */
-    struct hive_mac *mac;
-    uint64_t sent_frames, received_frames;
+    /* NULL if the cluster has no token, and until the stream is open. */
+    struct hive_cipher *encryption, *decryption;
 
     struct lane lanes[STREAM_LANES];
+    /* Received frames, and bytes for the socket. */
     struct hive_buffer in, out;
+    /* Frames that are about to be encrypted. */
+    struct hive_buffer plain;
     size_t out_sent;
     bool is_waiting_to_write;
     TAILQ_HEAD(delayed_messages, delayed) delayed;
@@ -119,9 +122,11 @@ static void release(struct stream *stream)
     }
     hive_buffer_finish(&stream->in);
     hive_buffer_finish(&stream->out);
+    hive_buffer_finish(&stream->plain);
     free(stream->request);
     signing_destroy(stream->signing);
-    hive_mac_destroy(stream->mac);
+    hive_cipher_destroy(stream->encryption);
+    hive_cipher_destroy(stream->decryption);
     free(stream);
 }
 
@@ -160,8 +165,8 @@ static void fail(struct stream *stream, int code, const char *why)
 
 static void watch_socket(struct stream *stream);
 
-/* Appends the next frame of the lane's first message to `out`. Returns false if there is none. */
-static bool add_frame(struct stream *stream, enum stream_lane number)
+/* Appends the next frame of the lane's first message to `frames`. Returns false if there is none. */
+static bool add_frame(struct stream *stream, enum stream_lane number, struct hive_buffer *frames)
 {
     struct lane *lane = &stream->lanes[number];
     if (lane->first == lane->queue.size)
@@ -169,15 +174,10 @@ static bool add_frame(struct stream *stream, enum stream_lane number)
     const uint8_t *message = (const uint8_t *)lane->queue.data + lane->first;
     size_t left = get_u32(message) - lane->sent, bytes = left < FRAME_BYTES ? left : FRAME_BYTES;
     bool has_more = bytes < left;
-    uint8_t *at = hive_buffer_reserve(&stream->out, HEADER_BYTES + bytes + HIVE_MAC_BYTES);
+    uint8_t *at = hive_buffer_reserve(frames, HEADER_BYTES + bytes);
     put_u32(at, (uint32_t)bytes | (number == STREAM_BULK ? BULK_FLAG : 0) | (has_more ? CONTINUE_FLAG : 0));
     memcpy(at + HEADER_BYTES, message + HEADER_BYTES + lane->sent, bytes);
-    stream->out.size += HEADER_BYTES + bytes;
-    if (stream->mac) {
-        hive_mac_compute(stream->mac, !stream->upgrade, stream->sent_frames++, at, HEADER_BYTES + bytes,
-                         at + HEADER_BYTES + bytes);
-        stream->out.size += HIVE_MAC_BYTES;
-    }
+    frames->size += HEADER_BYTES + bytes;
     lane->sent += bytes;
     if (has_more)
         return true;
@@ -195,6 +195,18 @@ static bool add_frame(struct stream *stream, enum stream_lane number)
     return true;
 }
 
+/* Puts the next frames into `out`, urgent ones first. */
+static void fill_out(struct stream *stream)
+{
+    struct hive_buffer *frames = stream->encryption ? &stream->plain : &stream->out;
+    hive_buffer_clear(frames);
+    while (frames->size < FRAME_BYTES &&
+           (add_frame(stream, STREAM_URGENT, frames) || add_frame(stream, STREAM_BULK, frames)))
+        ;
+    if (stream->encryption)
+        hive_cipher_encrypt(stream->encryption, frames->data, frames->size, &stream->out);
+}
+
 void stream_flush(struct stream *stream)
 {
     size_t sent = 0;
@@ -204,9 +216,8 @@ void stream_flush(struct stream *stream)
         if (stream->out_sent == stream->out.size) {
             hive_buffer_clear(&stream->out);
             stream->out_sent = 0;
-            while (stream->state == OPEN && stream->out.size < FRAME_BYTES &&
-                   (add_frame(stream, STREAM_URGENT) || add_frame(stream, STREAM_BULK)))
-                ;
+            if (stream->state == OPEN)
+                fill_out(stream);
         }
         size_t left = stream->out.size - stream->out_sent;
         if (left == 0)
@@ -307,7 +318,7 @@ static bool take_frame(struct stream *stream, uint32_t header, const void *data,
 static void take_frames(struct stream *stream)
 {
     const uint8_t *in = (const uint8_t *)stream->in.data;
-    size_t at = 0, mac_bytes = stream->mac ? HIVE_MAC_BYTES : 0;
+    size_t at = 0;
     while (stream->state == OPEN && stream->in.size - at >= HEADER_BYTES) {
         uint32_t header = get_u32(in + at);
         size_t bytes = header & LENGTH_MASK;
@@ -315,22 +326,13 @@ static void take_frames(struct stream *stream)
             fail(stream, -EBADMSG, "a frame is too long");
             return;
         }
-        if (stream->in.size - at < HEADER_BYTES + bytes + mac_bytes)
+        if (stream->in.size - at < HEADER_BYTES + bytes)
             break;
-        if (stream->mac) {
-            uint8_t mac[HIVE_MAC_BYTES];
-            hive_mac_compute(stream->mac, stream->upgrade != NULL, stream->received_frames++, in + at,
-                             HEADER_BYTES + bytes, mac);
-            if (!hive_mac_equal(mac, in + at + HEADER_BYTES + bytes)) {
-                fail(stream, -EBADMSG, "a frame was not signed with the token of this cluster");
-                return;
-            }
-        }
         if (!take_frame(stream, header, in + at + HEADER_BYTES, bytes)) {
             fail(stream, -EBADMSG, "a message cannot be read");
             return;
         }
-        at += HEADER_BYTES + bytes + mac_bytes;
+        at += HEADER_BYTES + bytes;
     }
     if (stream->state == OPEN)
         hive_buffer_consume(&stream->in, at);
@@ -417,9 +419,18 @@ static bool repeat_request(struct stream *stream, const char *head, size_t head_
     return true;
 }
 
-static void open_stream(struct stream *stream)
+/* `signature` is that of the request, or NULL. */
+static void open_stream(struct stream *stream, const char *signature)
 {
     const struct delayed *delayed = TAILQ_FIRST(&stream->delayed);
+    if (signature) {
+        struct hive_cipher *client =
+            hive_cipher_create(stream->config.token, signature, HIVE_CIPHER_FROM_CLIENT);
+        struct hive_cipher *server =
+            hive_cipher_create(stream->config.token, signature, HIVE_CIPHER_FROM_SERVER);
+        stream->encryption = stream->upgrade ? server : client;
+        stream->decryption = stream->upgrade ? client : server;
+    }
     stream->state = OPEN;
     if (stream->config.place)
         *stream->config.place = stream->place;
@@ -452,7 +463,7 @@ static void take_answer(struct stream *stream)
     const char *refusal = judge_answer(stream, head, why);
     if (!refusal) {
         hive_buffer_consume(&stream->in, bytes);
-        open_stream(stream);
+        open_stream(stream, stream->signing ? stream->signing->signature.mac : NULL);
         stream->config.owner->opened(stream->config.context);
         stream_flush(stream);
     } else if (status_of(head) == 403) {
@@ -463,8 +474,18 @@ static void take_answer(struct stream *stream)
     free(head);
 }
 
+/* Decrypts the bytes of `in` from `start` on. */
+static void decrypt(struct stream *stream, size_t start)
+{
+    size_t bytes = stream->in.size - start;
+    stream->in.size = start;
+    if (hive_cipher_decrypt(stream->decryption, stream->in.data + start, bytes, &stream->in))
+        fail(stream, -EBADMSG, "its data was not encrypted with the token of this cluster");
+}
+
 static void receive(struct stream *stream)
 {
+    size_t start = stream->state == OPEN ? stream->in.size : 0;
     ssize_t count =
         recv(stream->socket, hive_buffer_reserve(&stream->in, 4 * FRAME_BYTES), 4 * FRAME_BYTES, 0);
     if (count < 0 && (errno == EAGAIN || errno == EINTR))
@@ -481,6 +502,8 @@ static void receive(struct stream *stream)
     stream->in.data[stream->in.size] = '\0';
     if (stream->state == REQUESTING)
         take_answer(stream);
+    if (stream->state == OPEN && stream->decryption)
+        decrypt(stream, start);
     if (stream->state == OPEN)
         take_frames(stream);
     if (stream->state == OPEN && stream->in.size == 0 && stream->in.capacity > 8 * FRAME_BYTES)
@@ -707,11 +730,8 @@ static struct stream *create(const struct stream_config *config)
 static void write_request(struct stream *stream)
 {
     char authorization[HIVE_SIGNATURE_TEXT_BYTES] = "";
-    if (stream->signing) {
+    if (stream->signing)
         signing_sign(stream->signing, authorization);
-        hive_mac_destroy(stream->mac);
-        stream->mac = hive_mac_create(stream->config.token, stream->signing->signature.mac);
-    }
     hive_buffer_format(&stream->out, "%s%s%s%s\r\n", stream->request, *authorization ? "Authorization: " : "",
                        authorization, *authorization ? "\r\n" : "");
 }
@@ -748,10 +768,8 @@ struct stream *stream_accept(const struct stream_config *config, struct hive_upg
                              const char *signature)
 {
     struct stream *stream = create(config);
-    if (config->token && signature)
-        stream->mac = hive_mac_create(config->token, signature);
     stream->upgrade = upgrade;
     adopt_socket(stream, socket, hive_upgrade_transport(upgrade));
-    open_stream(stream);
+    open_stream(stream, config->token ? signature : NULL);
     return stream;
 }

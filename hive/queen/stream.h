@@ -8,8 +8,8 @@
  *     frame:  4 bytes little-endian: bits 0 to 29: length of the data; bit 30: bulk; bit 31: the message
  *             continues in another frame
  *             the data
- *             16 bytes HMAC, if the cluster has a token (hive/signature.h)
  *
+ * If the cluster has a token, everything after the answer is encrypted (hive/cipher.h).
  * Messages that were not received are lost when the connection closes.
  *
  * All functions run on the thread of the loop. Callbacks come from the loop, never from within

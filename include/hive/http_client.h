@@ -60,8 +60,8 @@ struct hive_http_request {
     const char *url;
     /* A path: use this socket instead of TCP; or NULL. */
     const char *unix_socket;
-    /* The cluster's token or a drone's key; NULL or empty: none. It signs the request, and must have signed
-     * the answer. It is never sent (hive/signature.h). */
+    /* The cluster's token or a drone's key; NULL or empty: none. It signs the request, must have signed the
+     * answer, and decrypts it. It is never sent (hive/signature.h). */
     const char *token;
     /* Or NULL. */
     const char *content_type;

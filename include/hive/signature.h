@@ -60,7 +60,7 @@ struct hive_signed_answer {
     int status;
     /* Or "". */
     const char *location, *etag;
-    /* Digest of the body; NULL: the body is a stream, and only the head is signed. */
+    /* Digest of the body before it is encrypted (hive/cipher.h); NULL: the body is a stream. */
     const char *body;
 };
 
@@ -91,18 +91,6 @@ void hive_answer_sign(const char *key, const char *request_mac, const struct hiv
 
 /* True if both are equal. Takes the same time wherever they differ. */
 bool hive_digest_equal(const char a[HIVE_DIGEST_BYTES], const char b[HIVE_DIGEST_BYTES]);
-
-/* Signs the messages on a connection that began with a signed request (hive_request_upgrade). Each message
- * has a number, and can be neither changed, repeated nor reordered. One thread at a time. */
-#define HIVE_MAC_BYTES 16
-struct hive_mac;
-
-/* `key` signed the request, with the result `request_mac`. Never NULL. */
-struct hive_mac *hive_mac_create(const char *key, const char *request_mac);
-void hive_mac_destroy(struct hive_mac *mac); /* NULL is allowed */
-void hive_mac_compute(struct hive_mac *mac, bool is_from_client, uint64_t number, const void *data,
-                      size_t bytes, uint8_t result[HIVE_MAC_BYTES]);
-bool hive_mac_equal(const uint8_t a[HIVE_MAC_BYTES], const uint8_t b[HIVE_MAC_BYTES]);
 
 /* Encrypts data with `key`, so that another program that receives it cannot read it. Appends base64. */
 void hive_seal(const char *key, const void *data, size_t bytes, struct hive_buffer *text);

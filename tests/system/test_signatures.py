@@ -1,13 +1,19 @@
 """Attacks by another user of the same machine who has no token: registering drones, and taking the address of a node that
 is down."""
 
+import contextlib
 import json
+import re
+import select
+import socket
+import socketserver
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import pytest
 import signature
-from cluster import SLOWNESS, TOKEN, Unknown, await_, call
+from cluster import SLOWNESS, TOKEN, Unknown, await_, call, free_port, hive
 
 
 class Stranger:
@@ -201,3 +207,69 @@ def test_a_process_on_a_dead_drones_port_learns_no_secret(start_cluster):
         assert stranger.is_harmless()
     drone.restart()
     cluster.await_task(identity)
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    """An attacker between a queen and everybody else. It has the queen's address, and passes all connections on to the one
+    at which the queen listens from now on. `change` may replace what the queen sends."""
+
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, queen):
+        self.seen, self.change, self.target = bytearray(), lambda data: data, ("127.0.0.1", free_port())
+        queen.kill()
+        queen.arguments += ["--listen", f"127.0.0.1:{self.target[1]}", "--advertise", queen.address]
+        super().__init__(("127.0.0.1", int(queen.address.rsplit(":", 1)[1])), None)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+        queen.start()
+
+    def finish_request(self, client, address):
+        with contextlib.suppress(OSError), socket.create_connection(self.target) as server:
+            while True:
+                for source in select.select([client, server], [], [])[0]:
+                    if not (data := source.recv(1 << 16)):
+                        return
+                    self.seen += data
+                    if source is client:
+                        server.sendall(data)
+                    else:
+                        client.sendall(self.change(data))
+
+    def __exit__(self, *exception):
+        self.shutdown()
+        self.server_close()
+
+
+def verb(cluster, queen, *arguments):
+    return hive(*arguments, environment={**cluster.environment, "HIVE_CONNECT": queen.address})
+
+
+def test_a_program_that_passes_connections_on_learns_no_environment(start_cluster, tmp_path):
+    cluster = start_cluster(queens=2)
+    cluster.await_leader()
+    with Relay(cluster.queens[0]) as first, Relay(cluster.queens[1]) as second:
+        leader = cluster.await_leader()
+        ran = verb(cluster, leader, "run", "--restart", "always", "--name", "web", "--env", "PASSWORD=swordfish", "true")
+        assert ran.returncode == 0, ran
+        assert b"swordfish" in verb(cluster, leader, "tasks", "--json", ran.stdout.decode().strip()).stdout
+        assert verb(cluster, leader, "snapshot", "save", tmp_path / "backup").returncode == 0
+        assert b"swordfish" in (tmp_path / "backup").read_bytes()
+        seen = first.seen + second.seen
+        assert b"GET /stream" in seen and b"GET /snapshot" in seen and b"swordfish" not in seen
+
+
+@pytest.mark.parametrize("attack", ["changed", "cut short"])
+def test_a_program_that_passes_connections_on_cannot_change_a_backup(start_cluster, attack):
+    """On standard output, where no checksum of the file is compared."""
+    cluster = start_cluster(queens=1)
+    cluster.put("large", b"x" * 200_000)
+    with Relay(cluster.queens[0]) as relay:
+        leader = cluster.await_leader()
+        good = verb(cluster, leader, "snapshot", "save", "-")
+        assert good.returncode == 0 and b"x" * 200_000 in good.stdout
+        if attack == "changed":
+            relay.change = lambda data: data[:5000] + bytes([data[5000] ^ 1]) + data[5001:] if len(data) > 5000 else data
+        else:  # leaves out the chunk with the last record, which has 20 bytes
+            relay.change = lambda data: re.sub(rb"14\r\n\0{4}.{16}\r\n", b"", data, flags=re.DOTALL)
+        bad = verb(cluster, leader, "snapshot", "save", "--timeout", "1s", "-")
+        assert bad.returncode != 0 and good.stdout.startswith(bad.stdout), bad.stderr

@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <stdatomic.h>
 
+#include "hive/cipher.h"
 #include "hive/signature.h"
 #include "lib/wire.h"
 
@@ -518,8 +519,8 @@ static void read_time(const struct wire_message *answer, struct hive_signature_t
     assert_true(hive_signature_time_parse(text, time));
 }
 
-/* Opens a signed stream. The result signs its messages. */
-static struct hive_mac *open_signed_stream(struct wire *wire)
+/* Opens a signed stream. Returns the signature of the request. */
+static struct hive_signature open_signed_stream(struct wire *wire)
 {
     struct hive_signed_request request = {
         .method = "GET", .address = B->address, .target = "/stream?from=3&to=2"};
@@ -538,19 +539,15 @@ static struct hive_mac *open_signed_stream(struct wire *wire)
             read_time(&answer, &signature.time);
         wire_message_finish(&answer);
     }
-    return hive_mac_create(TOKEN, signature.mac);
+    return signature;
 }
 
-/* Frame `number` of the stream: a heartbeat. */
-struct frame {
-    uint8_t header[4], message[84], mac[HIVE_MAC_BYTES];
-};
-
-static struct frame make_frame(struct hive_mac *mac, uint64_t number)
+/* Replaces `record` by the next one of the stream, which has a heartbeat. */
+static void encrypt_heartbeat(struct hive_cipher *cipher, struct hive_buffer *record)
 {
-    struct frame frame = {.header = {sizeof frame.message}, .message = {RAFT_APPEND_ENTRIES}};
-    hive_mac_compute(mac, true, number, &frame, offsetof(struct frame, mac), frame.mac);
-    return frame;
+    static const uint8_t frame[4 + 84] = {84, 0, 0, 0, RAFT_APPEND_ENTRIES};
+    hive_buffer_clear(record);
+    hive_cipher_encrypt(cipher, frame, sizeof frame, record);
 }
 
 static void a_changed_repeated_or_lost_frame_closes_the_stream(void **state)
@@ -559,22 +556,29 @@ static void a_changed_repeated_or_lost_frame_closes_the_stream(void **state)
     (void)state;
     for (int fault = 0; fault < CASES; fault++) {
         struct wire wire;
-        struct hive_mac *mac = open_signed_stream(&wire);
-        struct frame frame = make_frame(mac, 0);
+        struct hive_buffer record = {0};
+        struct hive_signature signature = open_signed_stream(&wire);
+        struct hive_cipher *cipher = hive_cipher_create(
+            TOKEN, signature.mac, fault == REFLECTED ? HIVE_CIPHER_FROM_SERVER : HIVE_CIPHER_FROM_CLIENT);
         uint64_t heartbeats = B->heartbeats;
-        assert_true(wire_send(&wire, &frame, sizeof frame));
-        LOOP_UNTIL(B->heartbeats == heartbeats + 1);
+        for (int i = 0; i < 2 && fault != REFLECTED; i++) {
+            encrypt_heartbeat(cipher, &record);
+            assert_true(wire_send(&wire, record.data, record.size));
+            heartbeats++;
+            LOOP_UNTIL(B->heartbeats == heartbeats);
+        }
+        if (fault == LOST)
+            encrypt_heartbeat(cipher, &record);
         if (fault != REPEATED)
-            frame = make_frame(mac, fault == LOST ? 2 : 1);
+            encrypt_heartbeat(cipher, &record);
         if (fault == CHANGED)
-            frame.message[4] ^= 1;
-        if (fault == REFLECTED)
-            hive_mac_compute(mac, false, 1, &frame, offsetof(struct frame, mac), frame.mac);
-        assert_true(wire_send(&wire, &frame, sizeof frame));
+            record.data[12] ^= 1;
+        assert_true(wire_send(&wire, record.data, record.size));
         char reply[256];
         LOOP_POLL_UNTIL(recv(wire.socket, reply, sizeof reply, MSG_DONTWAIT) == 0);
-        assert_int_equal(B->heartbeats, heartbeats + 1);
-        hive_mac_destroy(mac);
+        assert_int_equal(B->heartbeats, heartbeats);
+        hive_buffer_finish(&record);
+        hive_cipher_destroy(cipher);
         wire_close(&wire);
     }
 }
