@@ -243,6 +243,8 @@ static void take_answer(struct hive_http_response *response, void *context)
     struct hive_error error = {{0}};
     enum hive_exit exit_status = HIVE_EXIT_OK;
     if (!response->status) {
+        if (response->was_sent && pending->call.is_keyed && !pending->is_in_doubt)
+            pending->reason_is_answer = false; /* an earlier refusal says that nothing was changed */
         set_failure(pending, response->failure);
         if (response->was_sent && pending->call.is_keyed) {
             begin_doubt(pending);
@@ -267,16 +269,25 @@ static void take_answer(struct hive_http_response *response, void *context)
         finish(pending, HIVE_EXIT_OK, &error);
         return;
     }
-    if (has_problem)
+    /* The detail of a refusal may say that nothing was changed, which is true only of this attempt. */
+    bool is_refused_in_doubt =
+        pending->is_in_doubt && answer->status != 404 && answer->status != 412 && answer->status != 504;
+    if (has_problem && is_refused_in_doubt)
+        hive_error_set(&error, 0, "another attempt was refused: %s (HTTP %d from %s)", answer->problem.type,
+                       answer->status, answer->from);
+    else if (has_problem)
         hive_error_set(&error, 0, "%s (HTTP %d from %s)", answer->problem.detail, answer->status,
                        answer->from);
     else
         hive_error_set(&error, 0, "%s answered with HTTP status %d", answer->from, answer->status);
     set_reason(pending, true, error.message);
-    if (judge(pending, response->location, &exit_status))
-        finish(pending, exit_status, &error);
-    else
+    if (!judge(pending, response->location, &exit_status)) {
         advance(pending);
+        return;
+    }
+    if (is_refused_in_doubt)
+        hive_error_prefix(&error, 0, "the change may or may not have been made");
+    finish(pending, exit_status, &error);
 }
 
 /* ---- the search ---- */

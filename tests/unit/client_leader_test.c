@@ -83,9 +83,10 @@ static void answer_call(struct queen *queen, struct wire *wire, const struct wir
         wire_send_text(wire, "HTTP/1.1 307 X\r\nConnection: close\r\nLocation: http://%s/kv/a\r\n\r\n",
                        leader);
     else if (reaction > 0 || reaction == IS_BUSY)
-        wire_send_text(wire,
-                       "HTTP/1.1 %d X\r\nConnection: close\r\n\r\n{\"type\":\"/%s\",\"detail\":\"do this\"}",
-                       reaction > 0 ? reaction : 409, reaction > 0 ? "some-problem" : "change-pending");
+        wire_send_text(
+            wire, "HTTP/1.1 %d X\r\nConnection: close\r\n\r\n{\"type\":\"/%s\",\"detail\":\"do this%s\"}",
+            reaction > 0 ? reaction : 409, reaction > 0 ? "some-problem" : "change-pending",
+            reaction == 503 || reaction == 429 ? "; nothing was changed" : "");
 }
 
 static void *run_queen(void *context)
@@ -231,7 +232,8 @@ static void every_reaction_of_a_leader_has_its_exit_status(void **state)
         {&put, {429}, HIVE_EXIT_FAILED, 1, "do this"},
         {&put, {500}, HIVE_EXIT_FAILED, 1, "do this"},
         {&put, {503, 503, 201}, HIVE_EXIT_OK, 3, ""},
-        {&short_put, {503}, HIVE_EXIT_UNAVAILABLE, SEVERAL, "nothing was changed: do this"},
+        {&short_put, {503}, HIVE_EXIT_UNAVAILABLE, SEVERAL, "do this; nothing was changed"},
+        {&short_put, {307}, HIVE_EXIT_UNAVAILABLE, SEVERAL, "so nothing was changed"},
         /* Another change must be committed first. */
         {&put, {IS_BUSY, 201}, HIVE_EXIT_OK, 2, ""},
         {&put, {409}, HIVE_EXIT_FAILED, 1, "do this"},
@@ -247,7 +249,9 @@ static void every_reaction_of_a_leader_has_its_exit_status(void **state)
         {&keyed, {DIES, 412}, HIVE_EXIT_CONFLICT, 2, "do this"},
         {&keyed, {504, 404}, HIVE_EXIT_NOT_FOUND, 2, "do this"},
         {&keyed, {429}, HIVE_EXIT_FAILED, 1, "do this"},
-        {&keyed, {DIES, 429}, HIVE_EXIT_UNKNOWN, 2, "do this"},
+        {&keyed, {DIES, 429}, HIVE_EXIT_UNKNOWN, 2, "may or may not have been made"},
+        {&keyed, {504, 429}, HIVE_EXIT_UNKNOWN, 2, "some-problem (HTTP 429 from"},
+        {&short_keyed, {503, DIES}, HIVE_EXIT_UNKNOWN, SEVERAL, "may or may not have been made"},
         {&short_keyed, {504}, HIVE_EXIT_UNKNOWN, SEVERAL, "may or may not have been made"},
         {&short_keyed, {504, 503, 503, 503}, HIVE_EXIT_UNKNOWN, SEVERAL, "may or may not have been made"},
         {&short_keyed, {DIES, 503, 503, 503}, HIVE_EXIT_UNKNOWN, SEVERAL, "may or may not have been made"},
@@ -265,7 +269,9 @@ static void every_reaction_of_a_leader_has_its_exit_status(void **state)
         int calls = atomic_load(&queens[0].calls);
         bool has_calls =
             cases[i].calls == SEVERAL ? calls >= 2 : cases[i].calls == ANY || calls == cases[i].calls;
-        if (exit_status != cases[i].exit_status || !has_calls ||
+        bool is_contradictory =
+            exit_status == HIVE_EXIT_UNKNOWN && strstr(outcome.error.message, "nothing was changed");
+        if (exit_status != cases[i].exit_status || !has_calls || is_contradictory ||
             !strstr(outcome.error.message, cases[i].message))
             fail_msg("case %zu: exit status %d after %d calls: %s", i, (int)exit_status, calls,
                      outcome.error.message);
