@@ -577,6 +577,7 @@ int cli_open_signals(void)
 struct wait {
     struct cli cli;
     int64_t queens, drones;
+    int64_t begun_ms; /* monotonic */
 };
 
 const struct hive_option cli_wait_options[] = {
@@ -590,10 +591,21 @@ const struct hive_option cli_wait_options[] = {
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct wait, drones),
      .argument = "N",
-     .help = "Until N drones are healthy, too",
+     .help = "Until N drones have answered a new heartbeat of the leader, too: this takes about a second",
      .max = HIVE_DRONES},
     CLI_OPTIONS,
 };
+
+/* A drone that has died counts as healthy until it has missed several heartbeats. So only answers of the last
+ * `age_ms` count. A leader of version 0.3.0 reports no age. */
+static int64_t count_live_drones(const struct hive_health *leader, int64_t age_ms)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < leader->drone_count; i++)
+        count += leader->drones[i].state == HIVE_DRONE_HEALTHY &&
+                 hive_health_age_ms(leader, leader->drones[i].last_seen_ms) <= age_ms;
+    return count;
+}
 
 /* UNAVAILABLE: the cluster is not as wanted yet, and `reason` says what is missing. */
 static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason)
@@ -601,14 +613,13 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
     enum hive_exit exit_status = cli_look_up(&wait->cli, reason);
     struct queens_status status = {0};
     char why[CLI_REASON_BYTES] = "";
-    int64_t healthy = 0, ready = 0;
+    int64_t ready = 0, waited_ms = hive_clock_monotonic_ms() - wait->begun_ms;
     if (exit_status != HIVE_EXIT_OK)
         return exit_status;
     query_queens(&wait->cli.target, SEEK_TIMEOUT_MS, &status);
     merge_addresses(&status);
     const struct cli_queen *leader = find_leader(&status);
-    for (size_t i = 0; leader && i < leader->health.drone_count; i++)
-        healthy += leader->health.drones[i].state == HIVE_DRONE_HEALTHY;
+    int64_t healthy = leader ? count_live_drones(&leader->health, waited_ms) : 0;
     for (size_t i = 0; i < status.count; i++)
         ready +=
             status.queens[i]->is_answered && !status.queens[i]->is_drone && status.queens[i]->health.ready;
@@ -618,8 +629,8 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
     else if (ready < wait->queens)
         hive_error_set(reason, 0, "%lld of %lld queens are ready", (long long)ready, (long long)wait->queens);
     else if (healthy < wait->drones)
-        hive_error_set(reason, 0, "%lld of %lld drones are healthy", (long long)healthy,
-                       (long long)wait->drones);
+        hive_error_set(reason, 0, "%lld of %lld drones have answered the leader in this time",
+                       (long long)healthy, (long long)wait->drones);
     bool is_ready = leader && ready >= wait->queens && healthy >= wait->drones;
     release_queens(&status);
     hive_target_finish(&wait->cli.target);
@@ -633,7 +644,8 @@ int cli_wait(const struct hive_command *command, int argc, char **argv)
     int exit_status;
     if (!cli_parse(&wait.cli, command, argc, argv, &exit_status))
         return exit_status;
-    int64_t end_ms = hive_clock_monotonic_ms() + wait.cli.timeout_ms;
+    wait.begun_ms = hive_clock_monotonic_ms();
+    int64_t end_ms = wait.begun_ms + wait.cli.timeout_ms;
     enum hive_exit result;
     for (int pause_ms = 0; (result = check_cluster(&wait, &reason)) == HIVE_EXIT_UNAVAILABLE &&
                            hive_clock_monotonic_ms() < end_ms;)

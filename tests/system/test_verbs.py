@@ -252,6 +252,17 @@ def test_columns_are_aligned_with_wide_characters(shared, run):
     assert len({line.index("here") + line.count("\u8702") for line in lines}) == 1, lines
 
 
+def test_wait_does_not_count_a_drone_that_was_just_killed(start_cluster):
+    """The leader takes it for healthy until it has missed several heartbeats."""
+    cluster = start_cluster(queens=1, drones=2)
+    wait = ("wait", "--connect", cluster.await_leader().address, "--drones")
+    assert hive(*wait, "2", environment=cluster.environment).returncode == OK
+    cluster.drones[0].kill()
+    waiting = hive(*wait, "2", "--timeout", "1.5s", environment=cluster.environment)
+    assert waiting.returncode == UNAVAILABLE and b"of 2 drones" in waiting.stderr
+    assert hive(*wait, "1", environment=cluster.environment).returncode == OK
+
+
 def test_a_script_waits_for_queens_and_removes_all_keys(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
