@@ -310,7 +310,7 @@ const struct hive_command cli_verbs[] = {
          "change, one after the other, and gets the value as its standard input, the key in $HIVE_KEY, "
          "'put', 'delete' or 'entry' in $HIVE_EVENT, and the index in $HIVE_INDEX. Its exit status does not "
          "matter. To continue later without a gap, it can store $HIVE_AFTER, unless that is empty, for the "
-         "next --after.",
+         "next --after. SIGTERM is passed on to all processes of COMMAND, and a second signal kills them.",
      .arguments_max = -1,
      .examples = "hive watch --key config/web -- systemctl reload web\n    Reload a service whenever its "
                  "configuration changes\nhive watch config/\n    Follow all keys that start with "

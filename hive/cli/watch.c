@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -26,11 +27,12 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "hive/process.h"
 #include "hive/terminal.h"
 
 #define SILENCE_MS      10000                 /* queens send a keep-alive every 5 s */
 #define UNREACHED_ID    "4611686018427387904" /* no cluster has it, so a queen answers with too-old */
-#define COMMAND_LOOK_MS 50                    /* only with a kernel without pidfd_open */
+#define COMMAND_LOOK_MS 50                    /* for processes without a pidfd */
 
 struct watch {
     struct cli cli;
@@ -123,25 +125,42 @@ static bool is_interrupted(struct watch *watch, int wait_ms)
     return watch->ends[0].revents || watch->ends[1].revents;
 }
 
-/* Waits for the end of the command. A signal ends both, and a second one kills it. Returns its status as of
- * waitpid. */
+/* Signals all processes of the command, and adopts those that lose their parent from now on. Not earlier:
+ * daemons that earlier runs have started are left alone. */
+static void signal_command(struct hive_process command, int number)
+{
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    hive_process_signal(command, SIGSTOP); /* a process that it starts meanwhile would be missed */
+    hive_process_signal_descendants(command.started_at, number);
+    hive_process_signal(command, SIGCONT);
+}
+
+/* Waits for the end of the command. A signal ends both, and a second one kills it, with all its processes.
+ * Returns its status as of waitpid. */
 static int wait_for_command(struct watch *watch, pid_t child)
 {
-    int status = 0, ended = (int)syscall(SYS_pidfd_open, child, 0);
+    const struct hive_process command = hive_process_of(child);
+    int status = 0, sent = 0, ended = (int)syscall(SYS_pidfd_open, child, 0);
     struct pollfd either[2] = {{.fd = ended, .events = POLLIN}, {.fd = watch->ends[0].fd, .events = POLLIN}};
-    while (waitpid(child, &status, WNOHANG) == 0) {
+    while (sent ? hive_process_signal_descendants(command.started_at, sent == SIGKILL ? SIGKILL : 0) > 0
+                : waitpid(child, &status, WNOHANG) == 0) {
         struct signalfd_siginfo signal;
-        poll(either, 2, ended < 0 ? COMMAND_LOOK_MS : -1);
+        poll(either, 2, either[0].fd < 0 ? COMMAND_LOOK_MS : -1);
         if (read(watch->ends[0].fd, &signal, sizeof signal) != sizeof signal)
             continue;
         int number = (int)signal.ssi_signo;
         bool is_second = watch->is_over && number != SIGHUP; /* a shell repeats that one */
+        bool has_reached = number != SIGHUP &&
+                           cli_has_reached_program(child, number, signal.ssi_code, (pid_t)signal.ssi_pid);
         watch->exit_status = cli_ended_by(number);
         watch->is_over = true;
-        if (is_second || number == SIGHUP ||
-            !cli_has_reached_program(child, number, signal.ssi_code, (pid_t)signal.ssi_pid))
-            kill(child, is_second ? SIGKILL : SIGTERM);
+        if (is_second || (!sent && !has_reached)) {
+            signal_command(command, sent = is_second ? SIGKILL : SIGTERM);
+            either[0].fd = -1;
+        }
     }
+    if (sent)
+        waitpid(child, &status, WNOHANG);
     if (ended >= 0)
         close(ended);
     watch->is_over |= is_interrupted(watch, 0); /* the signal may have come with the end of the command */

@@ -10,6 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, Cluster, await_, hive
+from processes import is_alive
 
 
 def environment(cluster):
@@ -298,6 +299,31 @@ def test_a_second_signal_kills_a_program_that_does_not_end(shared):
     verb.process.send_signal(signal.SIGTERM)
     assert verb.line() == "no\n"
     assert verb.end(signal.SIGTERM)[0] == 128 + signal.SIGTERM
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
+def test_a_signal_ends_all_processes_of_the_program(shared, number):
+    shared.put("children/a", b"")
+    child = "trap 'sleep 0.2; echo cleaned up; exit' TERM; echo $$; for i in $(seq 100); do sleep 0.05; done"
+    verb = Verb(shared, "children/", "--list", "--", "sh", "-c", 'sh -c "$0"; true', child)
+    pid = int(verb.line())
+    verb.process.send_signal(number)
+    assert verb.process.wait(PATIENCE_S) == 128 + number and not is_alive(pid)
+    assert verb.process.communicate()[0] == b"cleaned up\n"
+
+
+def test_a_second_signal_kills_all_processes_of_the_program_but_not_of_earlier_runs(shared):
+    shared.put("left/a", b"")
+    shared.put("left/b", b"")
+    child = "trap 'echo no' TERM; echo $$; for i in $(seq 600); do sleep 0.05; done"
+    script = 'if [ $HIVE_KEY = left/a ]; then sleep 60 >&- 2>&- & echo $!; else sh -c "$0"; fi; true'
+    verb = Verb(shared, "left/", "--list", "--", "sh", "-c", script, child)
+    daemon, pid = int(verb.line()), int(verb.line())
+    verb.process.send_signal(signal.SIGTERM)
+    assert verb.line() == "no\n"
+    assert verb.end(signal.SIGTERM)[0] == 128 + signal.SIGTERM
+    assert not is_alive(pid) and is_alive(daemon)
+    os.kill(daemon, signal.SIGKILL)
 
 
 def test_watch_ends_if_its_program_cannot_be_run(shared, tmp_path):
