@@ -262,7 +262,8 @@ static void suspend(uint64_t since)
 {
     sigset_t stop;
     poll(NULL, 0, SUSPEND_MS);
-    hive_process_signal_descendants(since, SIGSTOP);
+    for (size_t before = 0, count; (count = hive_process_signal_descendants(since, SIGSTOP)) > before;)
+        before = count; /* one may have started another meanwhile */
     sigemptyset(&stop);
     sigaddset(&stop, SIGTSTP);
     raise(SIGTSTP);
@@ -281,7 +282,8 @@ static int watch_command(struct lock *lock, pid_t child)
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigprocmask(SIG_BLOCK, &signals, &before);
-    while (sent != SIGKILL && !has_ended(child, &status)) {
+    /* After Ctrl-Z, the other processes of COMMAND must continue even if the first one has ended. */
+    while (sent != SIGKILL && (was_suspended || !has_ended(child, &status))) {
         if (!is_lost && hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms * 2 / 3)
             is_lost = !renew(lock);
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;

@@ -284,6 +284,19 @@ def start_on_terminal(terminal, line):
     return int(re.search(r"pid-(\d+)", terminal.text())[1])
 
 
+def test_no_process_stays_stopped_if_the_command_has_ended_during_ctrl_z(cluster):
+    script = "setsid sh -c 'echo $PPID $$; exec sleep 60' & wait"
+    command = [HIVE, "lock", "--ttl", "1m", "a", "--", "sh", "-c", script]
+    with subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, process_group=0) as lock:
+        shell, other = map(int, lock.stdout.readline().split())
+        await_(lambda: lock.send_signal(signal.SIGTSTP) or state_of(lock.pid) == "T", "it is stopped")
+        os.kill(shell, signal.SIGKILL)
+        await_(lambda: not is_alive(shell), "the command has ended")
+        lock.send_signal(signal.SIGCONT)
+        lock.wait(PATIENCE_S)  # a stopped process would ignore SIGTERM, and keep the lock for most of --ttl
+        assert not is_alive(other)
+
+
 @pytest.mark.parametrize("wrapper", ["", """sh -c '"$@"; true' sh"""], ids=["directly", "in a script"])
 def test_keys_reach_a_command_with_a_process_group_of_its_own(cluster, open_terminal, wrapper):
     """The terminal does not send them there. After Ctrl-Z, the command would run on without the lock."""
