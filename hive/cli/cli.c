@@ -625,12 +625,12 @@ void cli_add_drone_note(struct cli_table *table, const cJSON *drone)
     struct hive_buffer note = {0};
     const char *state = "";
     int64_t seen_ms = 1;
-    const cJSON *warning;
+    const cJSON *warning, *warnings = cJSON_GetObjectItemCaseSensitive(drone, "warnings");
     hive_json_string(drone, "state", &state, NULL);
     hive_json_int(drone, "last_seen_ms", 0, INT64_MAX, &seen_ms, NULL);
-    if (!seen_ms && strcmp(state, "suspect") == 0)
+    if (!seen_ms && strcmp(state, "suspect") == 0 && !cJSON_GetArraySize(warnings))
         hive_buffer_append_text(&note, "it does not answer the leader: check that it runs, and its firewall");
-    cJSON_ArrayForEach(warning, cJSON_GetObjectItemCaseSensitive(drone, "warnings")) {
+    cJSON_ArrayForEach(warning, warnings) {
         const char *type = "", *detail = "";
         hive_json_string(warning, "type", &type, NULL);
         hive_json_string(warning, "detail", &detail, NULL);

@@ -402,6 +402,14 @@ static void take_warnings(struct live_drone *drone, const struct hive_health *he
     drone->warnings = json.data; /* NULL: none */
 }
 
+/* The drone is reachable, but its answer cannot be trusted. */
+static void warn_of_signature(struct live_drone *drone)
+{
+    free(drone->warnings);
+    drone->warnings = hive_strdup("[{\"type\":\"unsigned\",\"detail\":\"it runs version 0.3.0, or has "
+                                  "another token: upgrade it, or check its token\"}]");
+}
+
 static void on_heartbeat(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
@@ -419,6 +427,8 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         has_news = true;
     } else if (drone && !is_alive) {
         drone_health_missed(&controller->drone_health, drone, now_ms);
+        if (response->status == 401 || (response->error_number == -EACCES && response->was_sent))
+            warn_of_signature(drone);
     } else if (drone) {
         struct resources offer = {.exec = health.allows_exec,
                                   .container = health.allows_container,

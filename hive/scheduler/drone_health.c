@@ -229,6 +229,8 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         struct live_drone *drone = health->drones[i];
         end_heartbeat(health, drone); /* it was sent in an earlier term, perhaps */
         leave_list(health, drone);
+        free(drone->warnings); /* of an earlier term */
+        drone->warnings = NULL;
         drone->was_seen = drone->is_leaving = false;
         drone->is_suspect = true;
         drone->missed = 0;

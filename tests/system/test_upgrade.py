@@ -1,7 +1,7 @@
 """A cluster moves from the last release to this version, one node after the other, while clients write and read."""
 
 import pytest
-from cluster import HIVE, SLOWNESS, TOKEN, await_
+from cluster import HIVE, SLOWNESS, TOKEN, await_, hive
 from history import check
 from releases import Missing, last_release
 from turmoil import Turmoil
@@ -55,3 +55,22 @@ def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token,
     turmoil.check_copies()
     for task in tasks:
         cluster.await_task(task)
+
+
+@pytest.mark.slow
+@pytest.mark.xdist_group("upgrade")
+def test_the_status_says_why_an_old_drone_gets_no_tasks(start_cluster, release):
+    cluster = start_cluster(queens=1, drones=1, program=release)
+    queen = cluster.await_leader()
+
+    def status():
+        return hive("status", "--connect", queen.address, environment=cluster.environment).stdout.decode()
+
+    for node, expected in (queen, "version 0.3.0"), (cluster.drones[0], "healthy"):
+        await_(node.is_up, f"{node} is up")
+        node.terminate()
+        node.program = HIVE
+        node.start()
+        shown = await_(lambda expected=expected: expected in (text := status()) and text, expected)
+        assert "firewall" not in shown
+    assert "0.3.0" not in shown
