@@ -301,8 +301,8 @@ static int set_int(const struct hive_option *option, const char *text, int64_t *
     }
     if (option->min || option->max)
         snprintf(range, sizeof range, " from %lld to %lld", (long long)option->min, (long long)option->max);
-    return hive_error_set(error, -EINVAL, "--%s must be a whole number%s, not '%s'", option->name, range,
-                          text);
+    return hive_error_set(error, -EINVAL, "--%s must be a whole number%s%s%s, not '%s'", option->name,
+                          option->unit ? " of " : "", option->unit ? option->unit : "", range, text);
 }
 
 static int set_choice(const struct hive_option *option, const char *text, int *field,

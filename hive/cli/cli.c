@@ -257,10 +257,7 @@ const struct hive_command cli_verbs[] = {
      .examples = "hive txn put a 1 put b 2\n    Write both keys, or none\nhive txn if stock value 7 then put "
                  "stock 6 put sold 1 else get stock\n    Sell one; if the stock has changed, print it\nhive "
                  "txn if job absent then put job $(hostname) del queue/1\n    Take a job from a queue\n"},
-    {.name = "update",
-     .options = cli_run_options,
-     .run = cli_update,
-     .completion = "service command file",
+    {VERB(update), .completion = "service command file",
      .summary = "Replace the instances of a service, one after the other",
      .synopsis = "ID|NAME [[--] PROGRAM [ARGUMENT...]] | ID|NAME --file FILE",
      .description =
@@ -271,11 +268,9 @@ const struct hive_command cli_verbs[] = {
          "new ones have run for 3 seconds. So if a new one does not stay up, the others go on as they were: "
          "update again, for example with the old program. --wait waits "
          "until all are replaced and stay up; if a new one has failed three times, the exit status is "
-         "1.\n\n--name, --replicas and --restart are only for 'hive run'. From a --file, the number of "
-         "replicas is also used.",
-     .arguments_min = 1,
-     .arguments_max = -1,
-     .program_argument = 2,
+         "1.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of instances, "
+         "and so does a --file that has it.",
+     .arguments_min = 1, .arguments_max = -1, .program_argument = 2,
      .examples =
          "hive update web -- python3 -m http.server -d /srv '$PORT_http'\n    Run another program in all "
          "instances\nhive update web --env LEVEL=debug --memory 200\n    Run the same program with other "

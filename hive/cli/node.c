@@ -698,7 +698,7 @@ const struct hive_option cli_node_options[] = {
      .help =
          "How many CPUs programs can reserve with 'hive run --cpus' (default: all that this process may use)",
      .min = 1, .max = 1000000},
-    {OPTION("memory", INT, memory_mb, "MB"), .group = DRONES,
+    {OPTION("memory", INT, memory_mb, "MB"), .group = DRONES, .unit = "megabytes",
      .help = "The same for memory, with 'hive run --memory'", .min = 1, .max = INT32_MAX},
     {OPTION("label", LIST, labels, "NAME=VALUE"), .group = DRONES,
      .help = "A label by which 'hive run --label' can choose this drone; can be repeated"},

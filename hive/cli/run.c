@@ -254,6 +254,9 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
 
 /* ---- run ---- */
 
+#define TIMEOUT_MAX_MS ((int64_t)366 * 24 * 3600 * 1000)
+#define GRACE_MAX_MS   (24 * 3600 * 1000)
+
 static const char *const restart_names[] = {"never", "on-failure", "always", NULL};
 static const char *const placement_names[] = {"spread", "binpack", NULL};
 
@@ -265,7 +268,7 @@ struct run {
     const char *cpus;
     int64_t timeout_ms, grace_ms; /* grace_ms -1: the default */
     int64_t memory_mb, replicas;  /* 0: none */
-    int restart, placement;
+    int restart, placement;       /* placement -1: not given */
     bool wait;
 };
 
@@ -297,7 +300,7 @@ const struct hive_option cli_run_options[] = {
      .argument = "TIME",
      .help = "Stop the program if it runs longer (default: no limit); not for services",
      .min = 1,
-     .max = (int64_t)366 * 24 * 3600 * 1000},
+     .max = TIMEOUT_MAX_MS},
     {.name = "restart",
      .type = HIVE_OPTION_CHOICE,
      .offset = offsetof(struct run, restart),
@@ -336,7 +339,7 @@ const struct hive_option cli_run_options[] = {
      .offset = offsetof(struct run, grace_ms),
      .argument = "TIME",
      .help = "When the program is stopped, the time from SIGTERM to SIGKILL (10s)",
-     .max = 24 * 3600 * 1000},
+     .max = GRACE_MAX_MS},
     {.name = "image", /* no letter: with -i for --image, the -it of docker would be an image called "t" */
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct run, image),
@@ -389,6 +392,7 @@ const struct hive_option cli_run_options[] = {
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct run, memory_mb),
      .argument = "MB",
+     .unit = "megabytes",
      .help = "The same for memory. A program that needs more is killed",
      .group = "Drone",
      .min = 1,
@@ -413,6 +417,54 @@ const struct hive_option cli_run_options[] = {
     CLI_QUIET_OPTION,
     {0},
 };
+
+#define OPTION(option_name, option_type, member, value)                                                      \
+    .name = option_name, .type = HIVE_OPTION_##option_type, .offset = offsetof(struct run, member),          \
+    .argument = value
+
+/* clang-format off */
+const struct hive_option cli_update_options[] = {
+    {OPTION("wait", FLAG, wait, NULL), .letter = 'w',
+     .help = "Wait until all instances are replaced and have run for 3 seconds, or one does not stay up"},
+    {OPTION("file", STRING, file, "FILE"), .letter = 'f', .completion = "file",
+     .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
+    {OPTION("env", TEXTS, env, "NAME=VALUE"), .letter = 'e',
+     .help = "Add or change an environment variable; can be repeated"},
+    {OPTION("cwd", STRING, cwd, "DIR"),
+     .help = "Working directory on the drone, or in the container"},
+    {OPTION("user", STRING, user, "USER"), .letter = 'u',
+     .help = "User on the drone, which must run as root for that, or in the container"},
+    {OPTION("check", STRING, check, "COMMAND"),
+     .help = "A shell command that succeeds while an instance is healthy, as for 'hive run'"},
+    {OPTION("grace", MS, grace_ms, "TIME"), .max = GRACE_MAX_MS,
+     .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
+    {OPTION("timeout", MS, timeout_ms, "TIME"), .min = 1, .max = TIMEOUT_MAX_MS,
+     .help = "Not accepted, as a service has no end. To limit --wait, use timeout(1)"},
+    {OPTION("image", STRING, image, "IMAGE"), .group = "Container",
+     .help = "Run containers of this image"},
+    {OPTION("rootfs", STRING, rootfs, "DIR"), .group = "Container",
+     .help = "Run containers whose files are in this directory of the drone. Only podman can do that"},
+    {OPTION("volume", TEXTS, volumes, "DIR:DIR[:ro]"), .group = "Container",
+     .help = "Mount this directory of the drone, or named volume, instead of the old ones; can be repeated"},
+    {OPTION("network", STRING, network, "NAME"), .group = "Container",
+     .help = "Network of the containers, as the engine calls it. Ports are published only in 'host'"},
+    {OPTION("port", LIST, ports, "NAME"), .group = "Drone",
+     .help = "Add a free port of the drone, and pass it in $PORT_NAME; can be repeated"},
+    {OPTION("cpus", STRING, cpus, "N"), .group = "Drone",
+     .help = "Reserve CPUs for each instance, also parts such as 0.5, and limit it to them"},
+    {OPTION("memory", INT, memory_mb, "MB"), .group = "Drone", .min = 1, .max = INT32_MAX,
+     .unit = "megabytes", .help = "The same for memory. An instance that needs more is killed"},
+    {OPTION("label", LIST, labels, "NAME=VALUE"), .letter = 'l', .group = "Drone",
+     .help = "Use only drones with this --label, instead of the old ones; can be repeated"},
+    {OPTION("placement", CHOICE, placement, NULL), .choices = placement_names, .group = "Drone",
+     .help = "Use the drone with the fewest tasks, or with 'binpack', fill one drone after the other"},
+    CLI_KEY_OPTION,
+    CLI_TARGET_OPTIONS,
+    CLI_JSON_OPTION,
+    CLI_QUIET_OPTION,
+    {0},
+};
+/* clang-format on */
 
 static void add_words(cJSON *object, const char *name, const struct hive_strings *words)
 {
@@ -574,7 +626,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
     }
     add_words(exec, "ports", &run->ports);
     add_words(exec, "labels", &run->labels);
-    if (run->placement)
+    if (run->placement >= 0)
         cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
     keep_options(exec, old);
     drop_replaced_ports(run, exec);
@@ -606,7 +658,7 @@ static bool has_description(const struct run *run, size_t first)
     return run->cli.arguments.count > first || run->env.count || run->volumes.count || run->ports.count ||
            run->labels.count || run->name || run->cwd || run->user || run->check || run->image ||
            run->rootfs || run->network || run->cpus || run->timeout_ms || run->grace_ms >= 0 ||
-           run->memory_mb || run->replicas || run->restart || run->placement;
+           run->memory_mb || run->replicas || run->restart || run->placement >= 0;
 }
 
 /* The same from a file. */
@@ -849,7 +901,8 @@ static void finish(struct run *run)
 
 int cli_run(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", .grace_ms = -1};
+    struct run run = {
+        .cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
     char id[HIVE_ID_BYTES] = "";
     int exit_status;
     struct hive_error error = {{0}};
@@ -939,7 +992,8 @@ static enum hive_exit set_replicas(const struct cli *cli, const char *id, int64_
 
 int cli_update(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", .grace_ms = -1};
+    struct run run = {
+        .cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
     char id[HIVE_ID_BYTES], *body = NULL;
     int exit_status;
     if (!cli_begin(&run.cli, command, argc, argv, &exit_status)) {
@@ -949,9 +1003,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     enum hive_exit result = HIVE_EXIT_USAGE;
     cJSON *service = NULL, *update = NULL;
     struct cli_task task = {0};
-    if (run.name || run.replicas || run.restart)
-        cli_fail(result, "--name, --replicas and --restart cannot be changed by an update: see 'hive scale'");
-    else if (!run.file && !has_description(&run, 1))
+    if (!run.file && !has_description(&run, 1))
         cli_fail(result, "give what to change: a program, an --image, or an option such as --env");
     else if ((result = cli_task_find(&run.cli, run.cli.arguments.items[0], false, id)) == HIVE_EXIT_OK &&
              (result = get_task(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&

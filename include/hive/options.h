@@ -71,6 +71,8 @@ struct hive_option {
     const char *group;
     /* For INT, MS and RANGE_MS. Both 0: any non-negative value. */
     int64_t min, max;
+    /* For INT: what is counted, for messages ("megabytes"); or NULL. */
+    const char *unit;
     /* For INT: the value if none is given; the next word is one only if it begins with a digit. 0: it is
      * required. */
     int64_t implied;

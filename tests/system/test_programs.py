@@ -887,6 +887,8 @@ def test_an_update_replaces_one_instance_after_the_other_and_stops_if_one_fails(
         assert again.returncode == 6 and b"'hive update' changes" in again.stderr
     assert b"one of 2 instances of web" in verb(cluster, "logs", "web").stderr  # each has its own output
     assert verb(cluster, "update", service, "--name", "x", "--", "true").returncode == 2
+    for placement in "binpack", "spread":  # also back to the default
+        assert verb(cluster, "update", "--wait", service, "--placement", placement).returncode == 0
     for start in (["update", service], ["run", "--replicas", "2"]):  # it does not limit how long --wait waits
         limited = verb(cluster, *start, "--wait", "--timeout", "1m", "--", "sleep", "600")
         assert b"timeout(1)" in limited.stderr and b"Try" in limited.stderr

@@ -263,6 +263,16 @@ def test_wait_does_not_count_a_drone_that_was_just_killed(start_cluster):
     assert hive(*wait, "1", environment=cluster.environment).returncode == OK
 
 
+def test_update_lists_only_its_own_options():
+    options = hive("update", "--help").stdout.decode().partition("\nOptions")[2]
+    assert "--env" in options and not re.search(r"--name|--replicas|--restart|default: an|exit code", options)
+
+
+@pytest.mark.parametrize("start", [["run"], ["update", "web"], ["--queen-host", "127.0.0.1:1"]])
+def test_a_wrong_amount_of_memory_is_answered_with_the_unit(start):
+    assert b"number of megabytes" in hive(*start, "--memory", "1G").stderr
+
+
 def test_a_script_waits_for_queens_and_removes_all_keys(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
