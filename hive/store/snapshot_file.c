@@ -143,6 +143,9 @@ int snapshot_open(const struct disk *disk, const char *path, struct snapshot_fil
     *file = (struct snapshot_file){.disk = disk, .path = hive_strdup(path)};
     file->file = disk->open(disk, path, O_RDONLY);
     int64_t bytes = file->file < 0 ? file->file : disk->size(disk, file->file);
+    if (file->file == -ENOTSUP) /* such as a pipe */
+        return hive_error_set(error, -ENOTSUP, "%s is not a regular file: write the backup to a file first",
+                              path);
     if (bytes < 0)
         return hive_error_set(error, (int)bytes, "cannot open %s: %s", path, strerror((int)-bytes));
     file->file_bytes = (uint64_t)bytes;

@@ -461,3 +461,10 @@ def test_a_backup_that_is_interrupted_leaves_nothing(start_cluster, tmp_path, nu
     _, errors = saving.communicate(timeout=30)
     assert saving.returncode == status and b"interrupted" in errors
     assert os.listdir(tmp_path) == ["cluster-1"]
+
+
+def test_a_pipe_cannot_be_restored(tmp_path):
+    os.mkfifo(tmp_path / "pipe", 0o600)
+    queen = ("--queen", "--port", str(free_port()), "--data-dir", str(tmp_path / "new"))
+    result = hive(*queen, "--restore", str(tmp_path / "pipe"))
+    assert result.returncode == 1 and b"write the backup to a file first" in result.stderr
