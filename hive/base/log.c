@@ -16,6 +16,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/json.h"
+#include "hive/terminal.h"
 
 const char *const hive_log_level_names[] = {"debug", "info", "warning", "error", NULL};
 const char *const hive_log_format_names[] = {"text", "json", NULL};
@@ -65,9 +66,7 @@ int hive_log_to_file(const char *path, struct hive_error *error)
 static bool is_control(const char *text, size_t length)
 {
     unsigned char first = (unsigned char)text[0];
-    if (length == 2) /* U+0080 to U+009F are control characters, too */
-        return first == 0xc2 && (unsigned char)text[1] < 0xa0;
-    return length == 1 && (first < 0x20 || first == 0x7f);
+    return first < 0x20 || first == 0x7f || hive_terminal_control(text, length);
 }
 
 /* Appends `text`, escaped if necessary. Returns true if it needs quotes to be read as one value. */

@@ -20,25 +20,24 @@ bool hive_terminal_takes_utf8(void)
     return known == YES;
 }
 
-/* U+2028 and U+2029 (line separators), U+202A to U+202E and U+2066 to U+2069 (writing direction) can make a
- * text look like another one. */
-static bool is_deceptive(const unsigned char *text, size_t length)
+unsigned hive_terminal_control(const void *data, size_t bytes)
 {
-    return length == 3 && text[0] == 0xe2 &&
-           ((text[1] == 0x80 && text[2] >= 0xa8 && text[2] <= 0xae) ||
-            (text[1] == 0x81 && text[2] >= 0xa6 && text[2] <= 0xa9));
+    const unsigned char *text = data;
+    if (bytes >= 2 && text[0] == 0xc2 && text[1] >= 0x80 && text[1] < 0xa0)
+        return text[1];
+    bool is_deceptive = bytes >= 3 && text[0] == 0xe2 &&
+                        ((text[1] == 0x80 && text[2] >= 0xa8 && text[2] <= 0xae) ||
+                         (text[1] == 0x81 && text[2] >= 0xa6 && text[2] <= 0xa9));
+    return is_deceptive ? 0x2000u | (text[1] & 0x3fu) << 6 | (text[2] & 0x3fu) : 0;
 }
 
 /* The length of the character at `text`, which is not printable ASCII, or 0 if it must be escaped. */
 static size_t printable_bytes(const unsigned char *text, size_t bytes)
 {
-    if (*text < 0xc0 || !hive_terminal_takes_utf8())
-        return 0;
-    if (*text == 0xc2 && bytes > 1 && text[1] < 0xa0) /* U+0080 to U+009F: control characters too */
+    if (*text < 0xc0 || !hive_terminal_takes_utf8() || hive_terminal_control(text, bytes))
         return 0;
     size_t length = *text >= 0xf0 ? 4 : *text >= 0xe0 ? 3 : 2;
-    return length <= bytes && hive_is_utf8((const char *)text, length) && !is_deceptive(text, length) ? length
-                                                                                                      : 0;
+    return length <= bytes && hive_is_utf8((const char *)text, length) ? length : 0;
 }
 
 static void escape(struct hive_buffer *text, const void *data, size_t bytes, bool keeps_lines)
@@ -79,13 +78,10 @@ void hive_terminal_escape_json(struct hive_buffer *text, const char *json)
 {
     hive_buffer_append_text(text, "");
     for (const unsigned char *at = (const unsigned char *)json; *at; at++) {
-        if (*at == 0x7f) {
-            hive_buffer_append_text(text, "\\u007f");
-        } else if (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0) {
-            hive_buffer_format(text, "\\u%04x", *++at);
-        } else if (is_deceptive(at, strnlen((const char *)at, 3))) {
-            hive_buffer_format(text, "\\u%04x", 0x2000 | (at[1] & 0x3f) << 6 | (at[2] & 0x3f));
-            at += 2;
+        unsigned control = *at == 0x7f ? *at : hive_terminal_control(at, strnlen((const char *)at, 3));
+        if (control) {
+            hive_buffer_format(text, "\\u%04x", control);
+            at += (control >= 0x80) + (control >= 0x800);
         } else {
             hive_buffer_append(text, at, 1);
         }

@@ -13,6 +13,7 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/limits.h"
+#include "hive/terminal.h"
 
 static const struct driver *const drivers[] = {
     &driver_text,
@@ -81,14 +82,15 @@ static int check(const cJSON *spec, struct hive_error *error)
 /* Appends the character at `text`, escaped if it is a control character; returns its size in bytes. */
 static size_t append_character(struct hive_buffer *out, const char *text)
 {
-    unsigned char first = (unsigned char)text[0], second = first ? (unsigned char)text[1] : 0;
+    unsigned char first = (unsigned char)text[0];
+    unsigned control = hive_terminal_control(text, strnlen(text, 3));
     if ((first < 0x20 && first != '\t') || first == 0x7f) {
         hive_buffer_format(out, "\\x%02x", first);
         return 1;
     }
-    if (first == 0xc2 && second >= 0x80 && second < 0xa0) { /* U+0080 to U+009F: controls, too */
-        hive_buffer_format(out, "\\u%04x", second);
-        return 2;
+    if (control) {
+        hive_buffer_format(out, "\\u%04x", control);
+        return control < 0x800 ? 2 : 3;
     }
     hive_buffer_append(out, text, 1);
     return 1;

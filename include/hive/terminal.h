@@ -17,6 +17,11 @@ void hive_terminal_escape_lines(struct hive_buffer *text, const void *data, size
 /* The same for a JSON document in UTF-8, whose value stays the same. Appends it with a NUL at its end. */
 void hive_terminal_escape_json(struct hive_buffer *text, const char *json);
 
+/* The code point at the start of `data`, if it is beyond ASCII and must be escaped; otherwise 0. These are
+ * U+0080 to U+009F (controls), U+2028 and U+2029 (line separators), and U+202A to U+202E and U+2066 to U+2069
+ * (writing direction). */
+unsigned hive_terminal_control(const void *data, size_t bytes);
+
 /* False if standard output is a terminal that does not expect UTF-8: there, bytes above 0x7f can be control
  * characters. */
 bool hive_terminal_takes_utf8(void);

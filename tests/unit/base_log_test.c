@@ -89,6 +89,13 @@ static void values_cannot_imitate_lines_or_send_control_characters(void **state)
                                              "e=\"\\x7f\" f=\"\\xc2\\x9b\" g=\"\\xff\" h=né…🐝\n");
 }
 
+static void values_cannot_change_the_writing_direction(void **state)
+{
+    (void)state;
+    hive_log_error("turned", LOG_S("a", "x\xe2\x80\xaey\xe2\x80\xac"));
+    assert_string_equal(line_without_time(), "error turned a=\"x\\xe2\\x80\\xaey\\xe2\\x80\\xac\"\n");
+}
+
 static void a_reader_that_stops_does_not_stop_the_program(void **state)
 {
     (void)state;
@@ -201,6 +208,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(repeated_errors_are_limited, capture, release),
         cmocka_unit_test_setup_teardown(values_cannot_imitate_lines_or_send_control_characters, capture,
                                         release),
+        cmocka_unit_test_setup_teardown(values_cannot_change_the_writing_direction, capture, release),
         cmocka_unit_test_setup_teardown(a_reader_that_stops_does_not_stop_the_program, capture, release),
         cmocka_unit_test_setup_teardown(levels_below_the_configured_one_are_not_logged, capture, release),
         cmocka_unit_test_setup_teardown(json_lines_parse_and_carry_the_same, capture, release),

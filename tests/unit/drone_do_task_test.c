@@ -196,6 +196,7 @@ static void texts_are_printed_safely(void **state)
         {"hello\n", "task-3: hello\n"},
         {"\n", "task-4: \n"},
         {"\x1b[2J\r\x07\x7f \xc2\x9b", "task-5: \\x1b[2J\\x0d\\x07\\x7f \\u009b\n"},
+        {"a\xe2\x80\xaez\xe2\x80\xac", "task-6: a\\u202ez\\u202c\n"},
     };
     (void)state;
     int number = 0;
