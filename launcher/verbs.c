@@ -440,6 +440,14 @@ static void print_pending(const struct hive_buffer *answer)
     cJSON_Delete(json);
 }
 
+static void print_healed(const struct hive_buffer *answer)
+{
+    cJSON *json = hive_json_parse_object(answer->data, answer->size, NULL);
+    puts(cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(json, "changed")) ? "healed"
+                                                                               : "nothing to heal");
+    cJSON_Delete(json);
+}
+
 static enum hive_exit send_for_links(const struct verb *verb, const struct control_request *request)
 {
     struct hive_buffer answer = {0};
@@ -452,6 +460,8 @@ static enum hive_exit send_for_links(const struct verb *verb, const struct contr
                hive_json_parse(answer.data, answer.size, links_fields, &links, &error)) {
         status = hive_options_fail(HIVE_EXIT_FAILED, &error);
     } else if (status == HIVE_EXIT_OK) {
+        if (request->verb == CONTROL_HEAL)
+            print_healed(&answer);
         print_links(&links);
         print_pending(&answer);
     }

@@ -59,7 +59,9 @@ def lab(state):
 def test_faults_are_combined_until_they_are_healed(lab):
     assert lab.order("cut", "q1", "q2") == "q1     <-> q2      cut\n"
     assert lab.rules == {"q1": {"q2": CUT}, "q2": {"q1": CUT}}
-    assert "no faults on any link" in lab.order("heal", "q2", "q1") and lab.rules == {}
+    assert lab.order("heal", "q1", "q3") == "nothing to heal\nq1     <-> q2      cut\n"
+    assert lab.order("heal", "q2", "q1") == "healed\nno faults on any link\n" and lab.rules == {}
+    assert lab.order("heal") == "nothing to heal\nno faults on any link\n"
     lab.order("cut", "q1", "q2", "--one-way")
     assert lab.rules == {"q1": {"q2": CUT}}
     assert re.findall(r"(\w+) +-> (\w+)", lab.order("links")) == [("q1", "q2")]
