@@ -161,7 +161,7 @@ int client_run(const struct hive_command *command, int argc, char **argv)
         return result < 0 ? hive_options_usage_error(command, &error) : HIVE_EXIT_OK;
     int status = (int)find_cluster(&options, &cluster_file, &target, &error);
     if (status != HIVE_EXIT_OK)
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
 
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);

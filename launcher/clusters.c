@@ -217,7 +217,7 @@ static void read_cluster(struct ps_row *row, const char *name, struct hive_http_
     *row = (struct ps_row){.state = CLUSTER_DAMAGED};
     snprintf(row->name, sizeof row->name, "%s", name);
     if (hive_cluster_file_load(name, &file, &error)) {
-        fprintf(stderr, "launcher: %s\n", error.message); /* its row says that it is damaged */
+        hive_options_print_error(&error); /* its row says that it is damaged */
         return;
     }
     bool is_running = hive_cluster_file_is_running(&file);

@@ -166,7 +166,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
     sigset_t before, quit;
     int status = 0, result = hive_cluster_file_load(cluster, &cluster_file, &error);
     if (result) {
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
         return HIVE_EXIT_FAILED; /* the cluster ends with this process */
     }
     top.signals = await_signals(&before);
@@ -190,7 +190,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
     bool is_closed = number == SIGHUP || tcgetattr(STDIN_FILENO, &settings) != 0;
     bool was_left = !top.is_ending && top.has_terminal && !is_closed && (number || exit_status);
     if (result)
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
     if (was_left) {
         detach_release(detach);
         if (getpid() == 1) /* in a container, which ends with this process */

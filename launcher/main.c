@@ -137,7 +137,7 @@ static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE 
 
 static int fail(const struct hive_error *error)
 {
-    fprintf(stderr, "launcher: %s\n", error->message);
+    hive_options_print_error(error);
     return HIVE_EXIT_FAILED;
 }
 

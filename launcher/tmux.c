@@ -458,7 +458,7 @@ int tmux_run(const char *cluster)
     struct hive_error error = {0};
     struct hive_cluster_file cluster_file;
     if (hive_cluster_file_load(cluster, &cluster_file, &error)) {
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
         return HIVE_EXIT_FAILED;
     }
     struct tmux tmux;
@@ -482,7 +482,7 @@ int tmux_run(const char *cluster)
                cluster, tmux.session, cluster);
     }
     if (result)
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
     tmux_finish(&tmux);
     hive_cluster_file_finish(&cluster_file);
     return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
@@ -526,7 +526,7 @@ int tmux_run_again(int argc, char **argv)
     if (!result)
         result = show(&tmux);
     if (result)
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
     tmux_finish(&tmux);
     return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
 }

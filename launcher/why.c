@@ -362,13 +362,13 @@ static int split_vote(struct why *why)
         status = control_send_to_node(file, CONTROL_PAUSE, leader, &error);
     }
     if (status != HIVE_EXIT_OK) {
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
         return status;
     }
     bool was_split = watch_elections(why, term);
     status = control_undo(&why->verb.cluster_file, &error);
     if (status != HIVE_EXIT_OK) {
-        fprintf(stderr, "launcher: %s\n", error.message);
+        hive_options_print_error(&error);
         return status;
     }
     puts(was_split ? "In the second election, the timeouts were random again."

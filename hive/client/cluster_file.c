@@ -97,6 +97,20 @@ void hive_cluster_file_place(const struct hive_cluster_file *cluster_file,
     node->log_path = hive_format("%s/logs/%s.log", cluster_file->directory, node->name);
 }
 
+/* Names and addresses are printed, and become parts of paths and URLs. */
+static int check_nodes(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+{
+    struct hive_address address;
+    for (size_t i = 0; i < cluster_file->node_count; i++) {
+        const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
+        if (!hive_is_name(node->name))
+            return hive_error_set(error, -EINVAL, "'%s' is not the name of a node", node->name);
+        if (hive_address_parse(node->address, &address, error))
+            return -EINVAL;
+    }
+    return 0;
+}
+
 /* Reads the content of the file into `cluster_file`, whose directory is set already. */
 static int read_cluster_file(const struct hive_buffer *content, struct hive_cluster_file *cluster_file,
                              struct hive_error *error)
@@ -107,6 +121,8 @@ static int read_cluster_file(const struct hive_buffer *content, struct hive_clus
     bool is_newer = !result && version > FILE_VERSION;
     if (!result && !is_newer)
         result = hive_json_read(json, cluster_fields, cluster_file, error);
+    if (!result)
+        result = check_nodes(cluster_file, error);
     cJSON_Delete(json);
     return is_newer ? -ENOTSUP : result ? -EINVAL : 0;
 }

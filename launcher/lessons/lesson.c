@@ -545,7 +545,7 @@ static int list_lessons(bool is_json)
         struct hive_error error;
         char *path = NULL;
         if (lesson_find(names.items[i], &path, &error) || lesson_load(path, &lessons[count].lesson, &error)) {
-            fprintf(stderr, "launcher: %s\n", error.message); /* the list goes on */
+            hive_options_print_error(&error); /* the list goes on */
             status = HIVE_EXIT_FAILED;
         } else {
             lessons[count++].name = names.items[i];

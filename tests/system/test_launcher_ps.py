@@ -101,3 +101,15 @@ def test_prune_asks_before_it_removes_named_clusters(state):
         os.close(screen)
         assert "Permanently delete it? [y/N]" in result.stdout and state.path("lab") in result.stdout
         assert (result.returncode, state.clusters()) == (status, clusters), result
+
+
+def test_control_characters_of_a_cluster_file_are_escaped(state):
+    state.cluster(1, 0, "--name", "lab").end()
+    with open(state.path("lab", "cluster.json"), encoding="utf-8") as file:
+        content = json.load(file)
+    for field in "name", "address", "state":
+        with open(state.path("lab", "cluster.json"), "w", encoding="utf-8") as file:
+            json.dump(content | {"nodes": [content["nodes"][0] | {field: "\x1b[2J"}]}, file)
+        for verb in ("ps",), ("status", "--cluster", "lab"):
+            output = state.run(*verb)
+            assert "\x1b" not in output.stdout + output.stderr, (field, verb)
