@@ -31,6 +31,7 @@ ELSEWHERE = {
     r"make test\b": "all tests",
     r"(docker|podman|podman-compose) ": "test_compose.py",
     r"(apt|editor|systemctl) ": "test_packages.py, test_systemd.py",
+    r"(mv|install|cp|chown) .*/var/lib/hive": "test_systemd.py",
     r"kubectl ": "test_kubernetes.py",
     r"launcher --hosts ": "test_launcher_hosts.py",
     r"launcher split-vote": "test_launcher_why.py",

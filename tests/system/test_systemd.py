@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 import shutil
 import signal
@@ -224,7 +225,7 @@ def test_the_units_try_until_the_network_is_there(unit, tmp_path):
 
 
 @pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
-def test_the_examples_in_the_configuration_start_a_cluster_of_three_machines(tmp_path):
+def test_the_examples_start_a_cluster_of_three_machines_and_restore_it(tmp_path):
     try:
         network = Network(3)
     except (OSError, subprocess.CalledProcessError) as error:
@@ -235,6 +236,17 @@ def test_the_examples_in_the_configuration_start_a_cluster_of_three_machines(tmp
         home = tmp_path / str(number)
         changes = {"10.0.0.1": network.hosts[0].ip, "/var/lib/hive": home, "/etc/hive": tmp_path}
         processes.append(start_unit(f"hive-{node}.service", options, changes, network.hosts[number], home))
+
+    def run(*words):
+        command = [*network.hosts[0].enter, HIVE, *words]
+        return subprocess.check_output(command, env=state_of(tmp_path / "0"), cwd=tmp_path)
+
+    def follow(number, block):
+        """There is no systemd here, and no user hive."""
+        for line in block.splitlines():
+            if not line.startswith(("systemctl ", "editor ", "chown ")):
+                command = line.replace("/var/lib/hive", str(tmp_path / str(number)))
+                subprocess.run(command, shell=True, cwd=tmp_path, check=True)
 
     def tokens():
         command = [*network.hosts[0].enter, HIVE, "token", "--json"]
@@ -251,6 +263,24 @@ def test_the_examples_in_the_configuration_start_a_cluster_of_three_machines(tmp
             start(number, "queen", later)
         for number in (0, 1, 2):
             start(number, "drone", later)
+        run("wait", "--queens", "3", "--drones", "3")
+        run("put", "a", "saved")
+        run("snapshot", "save", "backup")
+
+        with open(os.path.join(ROOT, "docs", "operations.md"), encoding="utf-8") as file:
+            example = file.read().partition("If the queens are [services]")[2]
+        on_all, on_one = re.findall(r"(?s)```sh\n(.*?)```", example)[:2]
+        for number in (0, 1, 2):
+            processes[0].terminate()
+            assert processes.pop(0).wait(PATIENCE_S) == 0
+            follow(number, on_all)
+        follow(0, on_one)
+        start(0, "queen", {"HIVE_QUEEN_OPTIONS": re.search(r"HIVE_QUEEN_OPTIONS=(.*)", on_one)[1]})
+        (tmp_path / "queen-token").write_text(await_(lambda: tokens().get("queen"), "there are tokens again"))
+        for number in (1, 2):
+            start(number, "queen", later)
+        run("wait", "--queens", "3")
+        assert run("get", "a") == b"saved"
         await_ready_and_stop(processes, "--drones", "3", state=tmp_path / "0")
     finally:
         network.close()
