@@ -23,7 +23,10 @@ uint64_t hive_random_below(uint64_t below)
 
 void hive_random_hex(char *text, size_t digits)
 {
-    for (size_t i = 0; i < digits; i++)
-        text[i] = "0123456789abcdef"[hive_random() & 15];
+    uint64_t bits = 0;
+    for (size_t i = 0; i < digits; i++) {
+        bits = i % 16 ? bits >> 4 : hive_random();
+        text[i] = "0123456789abcdef"[bits & 15];
+    }
     text[digits] = '\0';
 }
