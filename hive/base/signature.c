@@ -10,8 +10,10 @@
 #include "hive/buffer.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
+#include "hive/random.h"
 
 #define SCHEME           "Hive-HMAC "
+#define TIME_FORMAT      "%s %016" PRId64
 #define DRONE_PREFIX     "drone:"
 #define DRONE_KEY_DIGITS 32 /* 128 bits; together with the longest name it must fit into HIVE_TOKEN_BYTES */
 #define DIGEST_RAW_BYTES 32
@@ -58,8 +60,9 @@ static void compute_request_mac(const char *key, const struct hive_signed_reques
                                 const struct hive_signature *signature, char mac[HIVE_DIGEST_BYTES])
 {
     struct hive_buffer text = {0};
-    hive_buffer_format(&text, "request\n%s\n%s\n%s\n%s\n%" PRId64 "\n%s\n", request->method, request->address,
-                       request->target, signature->time.instance, signature->time.ms, signature->body);
+    hive_buffer_format(&text, "request\n%s\n%s\n%s\n%s\n%" PRId64 "\n%s\n%s\n", request->method,
+                       request->address, request->target, signature->time.instance, signature->time.ms,
+                       signature->nonce, signature->body);
     for (size_t i = 0; i < HIVE_SIGNED_HEADERS; i++)
         hive_buffer_format(&text, "%s%s\n", request->headers[i] ? "=" : "",
                            request->headers[i] ? request->headers[i] : "");
@@ -71,6 +74,7 @@ void hive_signature_make(const char *key, const struct hive_signed_request *requ
                          struct hive_signature *signature)
 {
     hive_drone_key_name(key, signature->drone);
+    hive_random_hex(signature->nonce, sizeof signature->nonce - 1);
     compute_request_mac(key, request, signature, signature->mac);
 }
 
@@ -82,17 +86,11 @@ bool hive_signature_verify(const char *key, const struct hive_signed_request *re
     return hive_digest_equal(mac, signature->mac);
 }
 
-void hive_signature_time_format(const struct hive_signature_time *time, char text[HIVE_SIGNATURE_TIME_BYTES])
-{
-    snprintf(text, HIVE_SIGNATURE_TIME_BYTES, "%s %016" PRId64, time->instance, time->ms);
-}
-
 void hive_signature_format(const struct hive_signature *signature, char text[HIVE_SIGNATURE_TEXT_BYTES])
 {
-    char time[HIVE_SIGNATURE_TIME_BYTES];
-    hive_signature_time_format(&signature->time, time);
-    snprintf(text, HIVE_SIGNATURE_TEXT_BYTES, SCHEME "%s %s %s %s",
-             *signature->drone ? signature->drone : "-", time, signature->body, signature->mac);
+    snprintf(text, HIVE_SIGNATURE_TEXT_BYTES, SCHEME "%s " TIME_FORMAT " %s %s %s",
+             *signature->drone ? signature->drone : "-", signature->time.instance, signature->time.ms,
+             signature->nonce, signature->body, signature->mac);
 }
 
 static bool is_key_name(const char *name)
@@ -123,11 +121,6 @@ static bool take_time(const char **text, struct hive_signature_time *time)
     return true;
 }
 
-bool hive_signature_time_parse(const char *text, struct hive_signature_time *time)
-{
-    return take_time(&text, time) && !*text;
-}
-
 bool hive_signature_parse(const char *text, struct hive_signature *signature)
 {
     if (strncasecmp(text, SCHEME, sizeof SCHEME - 1) != 0)
@@ -135,6 +128,7 @@ bool hive_signature_parse(const char *text, struct hive_signature *signature)
     text += sizeof SCHEME - 1;
     if (!take_word(&text, signature->drone, sizeof signature->drone, false) ||
         !take_time(&text, &signature->time) ||
+        !take_word(&text, signature->nonce, sizeof signature->nonce, true) ||
         !take_word(&text, signature->body, sizeof signature->body, true) ||
         !take_word(&text, signature->mac, sizeof signature->mac, true) || *text)
         return false;
@@ -155,6 +149,33 @@ void hive_answer_sign(const char *key, const char *request_mac, const struct hiv
                        answer->etag, answer->body ? answer->body : "stream");
     compute_mac(key, &text, mac);
     hive_buffer_finish(&text);
+}
+
+static void compute_time_mac(const char *key, const char *request_mac, const struct hive_signature_time *time,
+                             char mac[HIVE_DIGEST_BYTES])
+{
+    struct hive_buffer text = {0};
+    hive_buffer_format(&text, "time\n%s\n%s\n%" PRId64 "\n", request_mac, time->instance, time->ms);
+    compute_mac(key, &text, mac);
+    hive_buffer_finish(&text);
+}
+
+void hive_signature_time_format(const char *key, const char *request_mac,
+                                const struct hive_signature_time *time, char text[HIVE_SIGNATURE_TIME_BYTES])
+{
+    char mac[HIVE_DIGEST_BYTES];
+    compute_time_mac(key, request_mac, time, mac);
+    snprintf(text, HIVE_SIGNATURE_TIME_BYTES, TIME_FORMAT " %s", time->instance, time->ms, mac);
+}
+
+bool hive_signature_time_parse(const char *key, const char *request_mac, const char *text,
+                               struct hive_signature_time *time)
+{
+    char mac[HIVE_DIGEST_BYTES], expected[HIVE_DIGEST_BYTES];
+    if (!take_time(&text, time) || !take_word(&text, mac, sizeof mac, true) || *text)
+        return false;
+    compute_time_mac(key, request_mac, time, expected);
+    return hive_digest_equal(mac, expected);
 }
 
 /* ---- secrets ---- */

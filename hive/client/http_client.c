@@ -585,12 +585,13 @@ static void call_back(struct hive_http_client *client, struct exchange *exchange
 
 /* The server has refused the signature because of its time, and has sent its own: the request goes out again.
  * True if it does. */
-static bool repeat(struct hive_http_client *client, struct exchange *exchange, const char *time)
+static bool repeat(struct hive_http_client *client, struct exchange *exchange)
 {
+    const char *time = response_header(exchange->easy, HIVE_SIGNATURE_TIME_HEADER);
     long status = 0;
     curl_easy_getinfo(exchange->easy, CURLINFO_RESPONSE_CODE, &status);
     int64_t left_ms = exchange->end_ms - hive_clock_monotonic_ms();
-    if (left_ms <= 0 || !signing_must_repeat(exchange->signing, (int)status, time))
+    if (!signing_must_repeat(exchange->signing, (int)status, time) || left_ms <= 0)
         return false;
     curl_multi_remove_handle(client->multi, exchange->easy);
     hive_buffer_clear(&exchange->body);
@@ -633,15 +634,10 @@ static CURLcode check_answer(struct exchange *exchange)
 static void finish_exchange(struct hive_http_client *client, struct exchange *exchange, CURLcode code)
 {
     CURL *easy = exchange->easy;
-    if (code == CURLE_OK) {
-        const char *url = NULL, *time = response_header(easy, HIVE_SIGNATURE_TIME_HEADER);
-        curl_easy_getinfo(easy, CURLINFO_EFFECTIVE_URL, &url);
-        if (*time && url)
-            signing_take_time(url, time);
-        if (exchange->signing && repeat(client, exchange, time))
+    if (code == CURLE_OK && exchange->signing) {
+        if (repeat(client, exchange))
             return;
-        if (exchange->signing)
-            code = check_answer(exchange);
+        code = check_answer(exchange);
     }
     unlink_exchange(client, exchange);
     if (exchange->done)

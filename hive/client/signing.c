@@ -82,17 +82,12 @@ static const char *parse_url(const char *url, char address[HIVE_ADDRESS_BYTES])
     return rest;
 }
 
-void signing_take_time(const char *url, const char *text)
+static void set_clock(const char *address, const struct hive_signature_time *time)
 {
-    struct hive_signature_time time;
-    char address[HIVE_ADDRESS_BYTES];
-    if (!hive_signature_time_parse(text, &time))
-        return;
-    parse_url(url, address);
     pthread_mutex_lock(&clocks.lock);
     struct server_clock *clock = find_clock(address, true);
-    memcpy(clock->instance, time.instance, sizeof clock->instance);
-    clock->offset_ms = time.ms - hive_clock_monotonic_ms();
+    memcpy(clock->instance, time->instance, sizeof clock->instance);
+    clock->offset_ms = time->ms - hive_clock_monotonic_ms();
     pthread_mutex_unlock(&clocks.lock);
 }
 
@@ -155,13 +150,15 @@ void signing_sign(struct signing *signing, char text[HIVE_SIGNATURE_TEXT_BYTES])
     hive_signature_format(&signing->signature, text);
 }
 
-bool signing_must_repeat(struct signing *signing, int status, const char *time)
+bool signing_must_repeat(struct signing *signing, int status, const char *header)
 {
-    struct hive_signature_time ignored;
-    if (status != 401 || signing->was_repeated || !hive_signature_time_parse(time, &ignored))
+    struct hive_signature_time time;
+    if (status != 401 || !hive_signature_time_parse(signing->key, signing->signature.mac, header, &time))
         return false;
+    set_clock(signing->address, &time);
+    bool is_first = !signing->was_repeated;
     signing->was_repeated = true;
-    return true;
+    return is_first;
 }
 
 bool signing_check(const struct signing *signing, const struct hive_signed_answer *answer, const char *proof)

@@ -32,13 +32,10 @@ void signing_destroy(struct signing *signing); /* NULL is allowed */
 /* Signs for this moment; `text` is the value of the header Authorization, of the same length each time. */
 void signing_sign(struct signing *signing, char text[HIVE_SIGNATURE_TEXT_BYTES]);
 
-/* Remembers the header Hive-Time of an answer from `url`, so that the next signature for this server has the
- * right time. */
-void signing_take_time(const char *url, const char *time);
-
-/* True if the request was refused (401) because the time in its signature was wrong: then send it again. True
- * only once for each request. */
-bool signing_must_repeat(struct signing *signing, int status, const char *time);
+/* True if the request was refused (401) because the time in its signature was wrong: then send it again. The
+ * server's time in `header` (Hive-Time) is remembered for all later signatures. True only once for each
+ * request. */
+bool signing_must_repeat(struct signing *signing, int status, const char *header);
 
 /* True if `proof`, the header Hive-Proof, shows that the answer was made by a holder of the key for this
  * request. */

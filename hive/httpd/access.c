@@ -22,10 +22,14 @@
 
 #define BEARER "Bearer "
 
-static void read_time(const struct hive_server *server, struct hive_signature_time *time)
+/* Adds this server's time to the answer, so that the client can sign again. `key` has signed the request. */
+static void send_time(struct hive_request *request, const char *key)
 {
-    memcpy(time->instance, server->instance, sizeof time->instance);
-    time->ms = hive_clock_monotonic_ms();
+    struct hive_signature_time time = {.ms = hive_clock_monotonic_ms()};
+    char text[HIVE_SIGNATURE_TIME_BYTES];
+    memcpy(time.instance, request->server->instance, sizeof time.instance);
+    hive_signature_time_format(key, request->access.signature.mac, &time, text);
+    hive_request_set_header(request, HIVE_SIGNATURE_TIME_HEADER, text);
 }
 
 static bool is_current(const struct hive_server *server, const struct hive_signature_time *time)
@@ -107,8 +111,6 @@ static enum credential check_signature(struct hive_request *request)
         .method = request->method, .address = host ? host : "", .target = request->target.sent};
     char own_name[HIVE_NAME_BYTES], key[HIVE_TOKEN_BYTES];
     bool is_drone = hive_drone_key_name(server->token, own_name);
-    if (!is_current(server, &signature->time))
-        return CREDENTIAL_OUTDATED;
     for (size_t i = 0; i < HIVE_SIGNED_HEADERS; i++)
         signed_request.headers[i] = request_header(request, hive_signed_headers[i]);
     if (!is_signed_with(server->token, &signed_request, signature, key) &&
@@ -116,6 +118,10 @@ static enum credential check_signature(struct hive_request *request)
         return CREDENTIAL_WRONG;
     if (!server->context_of && !is_own_address(request, signed_request.address))
         return CREDENTIAL_OTHER_ADDRESS;
+    if (!is_current(server, &signature->time)) {
+        send_time(request, key);
+        return CREDENTIAL_OUTDATED;
+    }
     memcpy(access->key, key, sizeof access->key);
     return !is_drone && *signature->drone && !server->context_of ? CREDENTIAL_DRONE : CREDENTIAL_FULL;
 }
@@ -124,15 +130,6 @@ static void reject(struct hive_request *request, const char *detail)
 {
     hive_request_set_header(request, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
     hive_request_reply_problem(request, MHD_HTTP_UNAUTHORIZED, "unauthorized", "%s", detail);
-}
-
-static void send_time(struct hive_request *request)
-{
-    struct hive_signature_time time;
-    char text[HIVE_SIGNATURE_TIME_BYTES];
-    read_time(request->server, &time);
-    hive_signature_time_format(&time, text);
-    hive_request_set_header(request, HIVE_SIGNATURE_TIME_HEADER, text);
 }
 
 /* An invalid signature is rejected on every route, because the client would not accept an unsigned answer. */
@@ -152,7 +149,6 @@ static void reject_signature(struct hive_request *request, enum credential crede
                         "nodes with it");
         break;
     case CREDENTIAL_OUTDATED:
-        send_time(request);
         reject(request, "the signature has expired, or the clocks differ: sign again with the time in the "
                         "header Hive-Time");
         break;
@@ -228,8 +224,6 @@ void access_check(struct hive_request *request)
                             "shows, in tls/token of a queen's data directory, or in the file of "
                             "--token-file: set HIVE_TOKEN, or add the header "
                             "'Authorization: Bearer TOKEN' to requests of curl");
-        else if (server->token && access == HIVE_ACCESS_ANYONE)
-            send_time(request); /* so that the client can sign its next request */
         break;
     case CREDENTIAL_DRONE:
         if (access != HIVE_ACCESS_ANYONE && access != HIVE_ACCESS_DRONE && access != HIVE_ACCESS_JOIN)

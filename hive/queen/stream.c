@@ -315,6 +315,15 @@ static bool take_frame(struct stream *stream, uint32_t header, const void *data,
     return is_good;
 }
 
+/* Decrypts the bytes of `in` from `start` on. */
+static void decrypt(struct stream *stream, size_t start)
+{
+    size_t bytes = stream->in.size - start;
+    stream->in.size = start;
+    if (hive_cipher_decrypt(stream->decryption, stream->in.data + start, bytes, &stream->in))
+        fail(stream, -EBADMSG, "its data was not encrypted with the token of this cluster");
+}
+
 static void take_frames(struct stream *stream)
 {
     const uint8_t *in = (const uint8_t *)stream->in.data;
@@ -403,14 +412,12 @@ static size_t answer_bytes(const char *head, size_t head_bytes)
  * refused for another reason. */
 static bool repeat_request(struct stream *stream, const char *head, size_t head_bytes)
 {
-    char url[HIVE_ADDRESS_BYTES + 16], time[256];
+    char time[256];
     if (!stream->signing || status_of(head) != 401 || !*header_of(head, HIVE_SIGNATURE_TIME_HEADER, time))
         return false;
     size_t bytes = answer_bytes(head, head_bytes);
     if (stream->in.size < bytes)
         return bytes <= HIVE_HEADER_BYTES;
-    snprintf(url, sizeof url, "%s://%s/", hive_tls_scheme(), stream->address);
-    signing_take_time(url, time);
     if (!signing_must_repeat(stream->signing, 401, time))
         return false;
     hive_buffer_consume(&stream->in, bytes);
@@ -443,10 +450,16 @@ static void open_stream(struct stream *stream, const char *signature)
 static void fail_forbidden(struct stream *stream, const char *head, size_t head_bytes)
 {
     struct hive_problem problem;
+    char encoding[256];
     size_t bytes = answer_bytes(head, head_bytes);
     if (stream->in.size < bytes && bytes <= HIVE_HEADER_BYTES)
         return; /* until the rest has arrived */
     hive_buffer_consume(&stream->in, head_bytes);
+    if (stream->signing && strcmp(header_of(head, "Content-Encoding", encoding), HIVE_CIPHER_ENCODING) == 0) {
+        stream->decryption =
+            hive_cipher_create(stream->config.token, stream->signing->signature.mac, HIVE_CIPHER_FROM_SERVER);
+        decrypt(stream, 0);
+    }
     hive_problem_read(&(struct hive_http_response){.status = 403, .body = stream->in}, &problem);
     fail(stream, -EPROTO, problem.detail);
 }
@@ -472,15 +485,6 @@ static void take_answer(struct stream *stream)
         fail(stream, strcmp(refusal, OTHER_TOKEN) == 0 ? -EACCES : -EPROTO, refusal);
     }
     free(head);
-}
-
-/* Decrypts the bytes of `in` from `start` on. */
-static void decrypt(struct stream *stream, size_t start)
-{
-    size_t bytes = stream->in.size - start;
-    stream->in.size = start;
-    if (hive_cipher_decrypt(stream->decryption, stream->in.data + start, bytes, &stream->in))
-        fail(stream, -EBADMSG, "its data was not encrypted with the token of this cluster");
 }
 
 static void receive(struct stream *stream)

@@ -4,6 +4,7 @@
  * A request is signed for one address and one time. The time is a reading of the receiver's monotonic clock,
  * with a random number that identifies the receiver's process. So clocks of two machines are never compared,
  * and a copy of a request is useless at another node, after a restart, and after HIVE_SIGNATURE_AGE_MS.
+ * Each signature has a random nonce, so an answer fits no other request.
  * ARCHITECTURE.md describes the protocol. Thread-safe. */
 #ifndef HIVE_SIGNATURE_H
 #define HIVE_SIGNATURE_H
@@ -17,9 +18,10 @@
 
 #define HIVE_DIGEST_BYTES          65 /* a SHA-256 digest in hexadecimal, with NUL */
 #define HIVE_INSTANCE_BYTES        17 /* the number of a server process in hexadecimal, with NUL */
-#define HIVE_SIGNATURE_TEXT_BYTES  (HIVE_NAME_BYTES + HIVE_INSTANCE_BYTES + 2 * HIVE_DIGEST_BYTES + 48)
-#define HIVE_SIGNATURE_TIME_BYTES  (HIVE_INSTANCE_BYTES + 24)
-#define HIVE_SIGNATURE_TIME_HEADER "Hive-Time"  /* of an answer: the server's time */
+#define HIVE_NONCE_BYTES           33 /* 128 random bits in hexadecimal, with NUL */
+#define HIVE_SIGNATURE_TIME_BYTES  (HIVE_INSTANCE_BYTES + 24 + HIVE_DIGEST_BYTES)
+#define HIVE_SIGNATURE_TEXT_BYTES  (HIVE_SIGNATURE_TIME_BYTES + HIVE_NAME_BYTES + HIVE_NONCE_BYTES + 96)
+#define HIVE_SIGNATURE_TIME_HEADER "Hive-Time"  /* of a 401: the server's time */
 #define HIVE_ANSWER_HEADER         "Hive-Proof" /* of an answer: its signature */
 
 #define HIVE_INSTANCE_UNKNOWN "0000000000000000" /* for a process that has not sent its time yet */
@@ -35,6 +37,7 @@ struct hive_signature {
     /* Signed with the key of this drone; empty: with the cluster's token. */
     char drone[HIVE_NAME_BYTES];
     struct hive_signature_time time;
+    char nonce[HIVE_NONCE_BYTES];
     /* Digest of the request's body. */
     char body[HIVE_DIGEST_BYTES];
     char mac[HIVE_DIGEST_BYTES];
@@ -67,8 +70,8 @@ struct hive_signed_answer {
 /* SHA-256, in hexadecimal. */
 void hive_digest(const void *data, size_t bytes, char digest[HIVE_DIGEST_BYTES]);
 
-/* Signs `request`: sets `drone` and `mac` of `signature`, whose `time` and `body` are set. `key` is the
- * cluster's token or a drone's key. */
+/* Signs `request`: sets `drone`, `nonce` and `mac` of `signature`, whose `time` and `body` are set. `key` is
+ * the cluster's token or a drone's key. */
 void hive_signature_make(const char *key, const struct hive_signed_request *request,
                          struct hive_signature *signature);
 
@@ -81,9 +84,13 @@ bool hive_signature_verify(const char *key, const struct hive_signed_request *re
 void hive_signature_format(const struct hive_signature *signature, char text[HIVE_SIGNATURE_TEXT_BYTES]);
 bool hive_signature_parse(const char *text, struct hive_signature *signature);
 
-/* The same for the header `Hive-Time`. */
-void hive_signature_time_format(const struct hive_signature_time *time, char text[HIVE_SIGNATURE_TIME_BYTES]);
-bool hive_signature_time_parse(const char *text, struct hive_signature_time *time);
+/* The same for the header `Hive-Time` in the answer to the request with the signature `request_mac`. It is
+ * signed, too: otherwise a false node could get requests that are signed for any time in the future. Parsing
+ * also fails if the text was made with another key, or for another request. */
+void hive_signature_time_format(const char *key, const char *request_mac,
+                                const struct hive_signature_time *time, char text[HIVE_SIGNATURE_TIME_BYTES]);
+bool hive_signature_time_parse(const char *key, const char *request_mac, const char *text,
+                               struct hive_signature_time *time);
 
 /* Signs the answer to the request with the signature `request_mac`. */
 void hive_answer_sign(const char *key, const char *request_mac, const struct hive_signed_answer *answer,

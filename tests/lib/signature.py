@@ -2,6 +2,7 @@
 
 import hashlib
 import hmac
+import secrets
 
 SIGNED_HEADERS = ("Idempotency-Key", "If-Match", "If-None-Match")
 
@@ -14,23 +15,24 @@ def drone_key(token, name):
     return f"drone:{name}:{_mac(token, 'drone', name)[:32]}"
 
 
-def sign(key, time, method, address, target, body=b"", headers=None):
-    """The value of the header Authorization. `time` is the server's header Hive-Time."""
+def sign(key, time, method, address, target, body=b"", headers=None, nonce=None):
+    """The value of the header Authorization. `time` begins like the server's header Hive-Time."""
+    nonce = nonce or secrets.token_hex(16)
     headers = headers or {}
-    instance, milliseconds = time.split(" ")
+    instance, milliseconds = time.split(" ")[:2]
     digest = hashlib.sha256(body).hexdigest()
     signed = [f"={headers[name]}" if name in headers else "" for name in SIGNED_HEADERS]
-    mac = _mac(key, "request", method, address, target, instance, int(milliseconds), digest, *signed)
+    mac = _mac(key, "request", method, address, target, instance, int(milliseconds), nonce, digest, *signed)
     drone = key.split(":")[1] if key.startswith("drone:") else "-"
-    return f"Hive-HMAC {drone} {instance} {milliseconds} {digest} {mac}"
+    return f"Hive-HMAC {drone} {instance} {milliseconds} {nonce} {digest} {mac}"
 
 
 def is_signed(key, authorization, method, address, target, body=b"", headers=None):
     """True if this header Authorization was made with the key."""
     words = (authorization or "").split(" ")
-    if len(words) != 6:
+    if len(words) != 7:
         return False
-    return authorization == sign(key, " ".join(words[2:4]), method, address, target, body, headers)
+    return authorization == sign(key, " ".join(words[2:4]), method, address, target, body, headers, words[4])
 
 
 def sign_answer(key, authorization, status, body=b"", location="", etag=""):

@@ -16,9 +16,15 @@ import signature
 from cluster import SLOWNESS, TOKEN, Unknown, await_, call, free_port, hive
 
 
+def time_of(node):
+    """The node's header Hive-Time."""
+    authorization = signature.sign(TOKEN, "0" * 16 + " " + "0" * 16, "GET", node.address, "/healthz")
+    return call(node.address, "GET", "/healthz", headers={"Authorization": authorization}, token=None).headers["hive-time"]
+
+
 class Stranger:
-    """An attacker that listens at the address of a stopped node. It gets signed requests by sending the time of a running
-    node, records them, forwards them to that node, and sends forged answers."""
+    """An attacker that listens at the address of a stopped node. It records the requests that it gets, forwards
+    them to a running node, and sends forged answers."""
 
     def __init__(self, address, living):
         self.recorded, self.relayed = [], []
@@ -30,11 +36,6 @@ class Stranger:
             def do_GET(self):
                 body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
                 stranger.recorded.append(f"{self.path}\n{self.headers}\n".encode() + body)
-                time = call(living, "GET", "/healthz", token=None).headers.get("hive-time", "none")
-                authorization = self.headers.get("Authorization") or ""
-                if time.split(" ")[0] not in authorization:
-                    self.answer(401, {}, {"Hive-Time": time})
-                    return
                 headers = {name: value for name, value in self.headers.items() if name != "Content-Length"}
                 answer = call(living, self.command, self.path, body, headers, token=None)
                 stranger.relayed.append((self.path, answer.status))
@@ -90,7 +91,7 @@ def test_only_members_register_drones(start_cluster):
         assert call(leader.address, "POST", "/register", drone, token=token).status == 401
 
     def register(key, name):
-        time = leader.call("GET", "/healthz", token=None).headers["hive-time"]
+        time = time_of(leader)
         body = json.dumps({**drone, "name": name}).encode()
         headers = {"Authorization": signature.sign(key, time, "POST", leader.address, "/register", body)}
         return call(leader.address, "POST", "/register", body, headers, token=None).status
@@ -110,7 +111,7 @@ def test_the_key_of_one_drone_does_not_replace_another(start_cluster):
         return {drone["address"]: drone["name"] for drone in leader.call("GET", "/drones").json()["drones"] if drone["last_seen_ms"]}
 
     name = await_(known, "the drone answers")[address]
-    time = leader.call("GET", "/healthz", token=None).headers["hive-time"]
+    time = time_of(leader)
     body = json.dumps({"address": address, "name": "other"}).encode()
     headers = {"Authorization": signature.sign(signature.drone_key(TOKEN, "other"), time, "POST", leader.address, "/register", body)}
     assert call(leader.address, "POST", "/register", body, headers, token=None).status == 503
@@ -119,7 +120,7 @@ def test_the_key_of_one_drone_does_not_replace_another(start_cluster):
 
 def test_the_key_of_one_drone_does_not_register_thousands_of_ports(start_cluster):
     leader = start_cluster(queens=1).await_leader()
-    time = leader.call("GET", "/healthz", token=None).headers["hive-time"]
+    time = time_of(leader)
 
     def register(port, capacity=1):
         body = json.dumps({"address": f"127.0.0.1:{port}", "name": "d1", "capacity": capacity}).encode()
@@ -273,3 +274,17 @@ def test_a_program_that_passes_connections_on_cannot_change_a_backup(start_clust
             relay.change = lambda data: re.sub(rb"14\r\n\0{4}.{16}\r\n", b"", data, flags=re.DOTALL)
         bad = verb(cluster, leader, "snapshot", "save", "--timeout", "1s", "-")
         assert bad.returncode != 0 and good.stdout.startswith(bad.stdout), bad.stderr
+
+
+def test_a_false_queen_cannot_choose_the_time_of_a_signature(start_cluster):
+    """With a time in the future, it could deliver the request then. With that of an earlier request, it could repeat the
+    answer."""
+    cluster = start_cluster(queens=1)
+    with Relay(cluster.queens[0]) as relay:
+        leader = cluster.await_leader()
+        assert verb(cluster, leader, "put", "a", "1").returncode == 0
+        time = re.compile(rb"(Hive-Time: \w+) 0000")
+        assert time.search(relay.seen)
+        relay.change = lambda data: time.sub(rb"\1 0001", data)
+        assert verb(cluster, leader, "put", "--timeout", "1s", "a", "2").returncode != 0
+        assert not re.search(rb"Hive-HMAC - \w+ 0001", relay.seen)

@@ -139,6 +139,16 @@ def test_a_queen_with_a_wrong_certificate_is_refused(start_cluster, tmp_path, ki
     assert len(queen.call("GET", "/members").json()["configuration"]["members"]) == 1
 
 
+def test_a_member_logs_why_its_certificate_is_refused(authority, start_cluster):
+    cluster = start_cluster(queens=2, queen_options=authority.options(), authority=authority.path)
+    cluster.await_leader()
+    wrong = dict(zip(authority.options(), authority.options("drone", unit="drone")))
+    queen = cluster.queens[0]
+    queen.arguments = [wrong.get(word, word) for word in queen.arguments]
+    queen.restart()
+    await_(lambda: "your certificate is that of a drone" in queen.log_text(), "it logs the other queen's answer")
+
+
 def test_who_is_refused_can_come_again_with_another_certificate(authority, start_cluster, tmp_path):
     queen = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path).await_leader()
     _, certificate, _, key, _, _ = Authority(tmp_path, "other").options()

@@ -65,6 +65,10 @@ static void a_signature_is_right_for_its_request_and_key_alone(void **state)
 
     request = request_of();
     struct hive_signature changed = signature;
+    changed.nonce[0]++;
+    assert_false(hive_signature_verify(TOKEN, &request, &changed));
+    assert_string_not_equal(signature_of(TOKEN).mac, signature.mac);
+    changed = signature;
     changed.time.ms++;
     assert_false(hive_signature_verify(TOKEN, &request, &changed));
     changed = signature;
@@ -113,14 +117,21 @@ static void times_come_through_a_header(void **state)
     (void)state;
     char text[HIVE_SIGNATURE_TIME_BYTES];
     struct hive_signature_time time = {"0123456789abcdef", 987654321}, parsed;
-    hive_signature_time_format(&time, text);
-    assert_true(hive_signature_time_parse(text, &parsed));
+    hive_signature_time_format(TOKEN, "request", &time, text);
+    assert_false(hive_signature_time_parse(TOKEN "0", "request", text, &parsed));
+    assert_false(hive_signature_time_parse(TOKEN, "another request", text, &parsed));
+    for (size_t i = 0; text[i]; i++) {
+        text[i] ^= 1;
+        assert_false(hive_signature_time_parse(TOKEN, "request", text, &parsed));
+        text[i] ^= 1;
+    }
+    assert_true(hive_signature_time_parse(TOKEN, "request", text, &parsed));
     assert_string_equal(parsed.instance, time.instance);
     assert_int_equal(parsed.ms, time.ms);
     static const char *const wrong[] = {"", "0123456789abcdef", "0123456789abcdef 12",
-                                        "0123456789abcdef -000000000000012"};
+                                        "0123456789abcdef 0000000000000012"};
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
-        assert_false(hive_signature_time_parse(wrong[i], &parsed));
+        assert_false(hive_signature_time_parse(TOKEN, "request", wrong[i], &parsed));
 }
 
 static void an_answer_belongs_to_one_request(void **state)

@@ -89,13 +89,22 @@ static int send_forgery(const struct forgery *signed_one, const struct forgery *
 static void use_server(struct hive_server *server)
 {
     server_port = hive_server_port(server);
-    struct wire_message message = exchange("GET /anyone HTTP/1.1\r\nHost: 127.0.0.1:%d\r\n\r\n", server_port);
+    char address[32], authorization[HIVE_SIGNATURE_TEXT_BYTES];
+    struct hive_signature signature = {.time = {.instance = HIVE_INSTANCE_UNKNOWN}};
+    snprintf(address, sizeof address, "127.0.0.1:%d", server_port);
+    hive_digest("", 0, signature.body);
+    hive_signature_make(
+        TOKEN, &(struct hive_signed_request){.method = "GET", .address = address, .target = "/anyone"},
+        &signature);
+    hive_signature_format(&signature, authorization);
+    struct wire_message message =
+        exchange("GET /anyone HTTP/1.1\r\nHost: %s\r\nAuthorization: %s\r\n\r\n", address, authorization);
     const char *time = strstr(message.head, HIVE_SIGNATURE_TIME_HEADER ": ");
     assert_non_null(time);
     char text[HIVE_SIGNATURE_TIME_BYTES];
     time += strlen(HIVE_SIGNATURE_TIME_HEADER ": ");
     snprintf(text, sizeof text, "%.*s", (int)strcspn(time, "\r"), time);
-    assert_true(hive_signature_time_parse(text, &server_time));
+    assert_true(hive_signature_time_parse(TOKEN, signature.mac, text, &server_time));
     wire_message_finish(&message);
 }
 

@@ -504,29 +504,30 @@ static void the_answer_to_a_signed_upgrade_is_signed(void **state)
     struct wire_message head;
     char address[32], authorization[HIVE_SIGNATURE_TEXT_BYTES], digest[HIVE_DIGEST_BYTES],
         mac[HIVE_DIGEST_BYTES], text[HIVE_SIGNATURE_TIME_BYTES];
-    struct hive_signature signature = {0};
-    wire_connect(&wire, hive_server_port(*state));
-    wire_send_text(&wire, ASK("/now"));
-    await_readable(&wire);
-    assert_true(wire_receive(&wire, &head));
-    const char *time = strstr(head.head, HIVE_SIGNATURE_TIME_HEADER ": ");
-    assert_non_null(time);
-    time += strlen(HIVE_SIGNATURE_TIME_HEADER ": ");
-    snprintf(text, sizeof text, "%.*s", (int)strcspn(time, "\r"), time);
-    assert_true(hive_signature_time_parse(text, &signature.time));
-    wire_message_finish(&head);
-
+    struct hive_signature signature = {.time = {.instance = HIVE_INSTANCE_UNKNOWN}};
     snprintf(address, sizeof address, "127.0.0.1:%d", hive_server_port(*state));
     hive_digest("", 0, digest);
     memcpy(signature.body, digest, sizeof digest);
-    hive_signature_make(TOKEN,
-                        &(struct hive_signed_request){.method = "GET", .address = address, .target = "/chat"},
-                        &signature);
-    hive_signature_format(&signature, authorization);
-    wire_send_text(&wire, "GET /chat HTTP/1.1\r\nHost: %s\r\nUpgrade: echo\r\nAuthorization: %s\r\n\r\n",
-                   address, authorization);
-    await_readable(&wire);
-    assert_true(wire_receive_head_only(&wire, &head));
+    for (bool has_time = false;; has_time = true) {
+        hive_signature_make(
+            TOKEN, &(struct hive_signed_request){.method = "GET", .address = address, .target = "/chat"},
+            &signature);
+        hive_signature_format(&signature, authorization);
+        wire_connect(&wire, hive_server_port(*state));
+        wire_send_text(&wire, "GET /chat HTTP/1.1\r\nHost: %s\r\nUpgrade: echo\r\nAuthorization: %s\r\n\r\n",
+                       address, authorization);
+        await_readable(&wire);
+        assert_true(wire_receive_head_only(&wire, &head));
+        if (has_time)
+            break;
+        const char *time = strstr(head.head, HIVE_SIGNATURE_TIME_HEADER ": ");
+        assert_non_null(time);
+        time += strlen(HIVE_SIGNATURE_TIME_HEADER ": ");
+        snprintf(text, sizeof text, "%.*s", (int)strcspn(time, "\r"), time);
+        assert_true(hive_signature_time_parse(TOKEN, signature.mac, text, &signature.time));
+        wire_message_finish(&head);
+        wire_close(&wire);
+    }
     assert_int_equal(head.status, 101);
     hive_answer_sign(TOKEN, signature.mac,
                      &(struct hive_signed_answer){.status = 101, .location = "", .etag = "", .body = digest},

@@ -509,14 +509,14 @@ static void a_bearer_token_is_refused(void **state)
 }
 
 /* Takes the server's time from the answer that refuses a signature with an old one. */
-static void read_time(const struct wire_message *answer, struct hive_signature_time *time)
+static void read_time(const struct wire_message *answer, struct hive_signature *signature)
 {
     char text[HIVE_SIGNATURE_TIME_BYTES];
     const char *header = strstr(answer->head, HIVE_SIGNATURE_TIME_HEADER ": ");
     assert_non_null(header);
     header += strlen(HIVE_SIGNATURE_TIME_HEADER ": ");
     snprintf(text, sizeof text, "%.*s", (int)strcspn(header, "\r"), header);
-    assert_true(hive_signature_time_parse(text, time));
+    assert_true(hive_signature_time_parse(TOKEN, signature->mac, text, &signature->time));
 }
 
 /* Opens a signed stream. Returns the signature of the request. */
@@ -536,7 +536,7 @@ static struct hive_signature open_signed_stream(struct wire *wire)
         hive_signature_format(&signature, authorization);
         status = request_stream(wire, authorization, &answer);
         if (status == 401)
-            read_time(&answer, &signature.time);
+            read_time(&answer, &signature);
         wire_message_finish(&answer);
     }
     return signature;
