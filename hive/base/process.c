@@ -258,11 +258,12 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     for (bool has_more = true; has_more;) {
         has_more = false;
         for (size_t i = 0; i < count; i++)
-            if (!rows[i].is_ours && has_parent(rows, count, rows[i].parent))
+            if (!rows[i].is_ours && rows[i].process.started_at >= since &&
+                has_parent(rows, count, rows[i].parent))
                 rows[i].is_ours = has_more = true;
     }
     for (size_t i = 0; i < count; i++)
-        if (rows[i].is_ours && rows[i].process.started_at >= since) {
+        if (rows[i].is_ours) {
             found += 1 + each_child(rows[i].process.pid, signal_if_hidden, number);
             hive_process_signal(rows[i].process, number);
         }

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "hive/clock.h"
@@ -269,7 +270,7 @@ const struct hive_command cli_verbs[] = {
          "update again, for example with the old program. --wait waits "
          "until all are replaced and stay up; if a new one has failed three times, the exit status is "
          "1.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of instances, "
-         "and so does a --file that has it.",
+         "and so does \"replicas\" in a --file.",
      .arguments_min = 1, .arguments_max = -1, .program_argument = 2,
      .examples =
          "hive update web -- python3 -m http.server -d /srv '$PORT_http'\n    Run another program in all "
@@ -571,6 +572,10 @@ char **cli_program(const struct cli *cli, size_t first)
 
 pid_t cli_start_program(char **argv, int input)
 {
+    const int tick_ms = 10; /* of the start times, which tell the program's processes from older children */
+    if (waitid(P_ALL, 0, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT) == 0)
+        poll(NULL, 0, tick_ms);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
     pid_t parent = getpid(), child = fork();
     if (child != 0)
         return child;
@@ -588,6 +593,18 @@ pid_t cli_start_program(char **argv, int input)
     fprintf(stderr, "hive: cannot run %s: %s%s\n", argv[0], strerror(code),
             hive_process_lacks_interpreter(argv[0], code) ? HIVE_NO_INTERPRETER : "");
     _exit(code == ENOENT ? CLI_MISSING : CLI_CANNOT_RUN);
+}
+
+bool cli_has_program_ended(pid_t program, int *status)
+{
+    bool has_ended = false;
+    int any_status;
+    for (pid_t ended; (ended = waitpid(-1, &any_status, WNOHANG)) > 0;) {
+        has_ended |= ended == program;
+        if (ended == program)
+            *status = any_status;
+    }
+    return has_ended;
 }
 
 bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender)

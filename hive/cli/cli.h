@@ -135,8 +135,11 @@ char *cli_path(const char *start, const char *name, const char *end);
 
 /* Starts a program that a verb got as arguments, with `input` as its standard input (-1: the same). It is
  * killed if this program is. Returns its process, which ends with one of these statuses if it cannot be
- * run. */
+ * run. Its orphans become children of this program, so hive_process_signal_descendants finds them. */
 pid_t cli_start_program(char **argv, int input);
+
+/* True, once, if that program has ended; `status` is as of waitpid. Also reaps its orphans. Never blocks. */
+bool cli_has_program_ended(pid_t program, int *status);
 
 /* True if that program has got this signal, too, so that it must not be passed on. `code` and `sender` are
  * si_code and si_pid. */

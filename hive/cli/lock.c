@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -212,16 +211,6 @@ static void release(const struct lock *lock)
 
 /* ---- the command ---- */
 
-/* Also takes the statuses of orphans, which are now children of this program. */
-static bool has_ended(pid_t child, int *status)
-{
-    pid_t ended;
-    do
-        ended = waitpid(-1, status, WNOHANG);
-    while (ended > 0 && ended != child);
-    return ended == child;
-}
-
 /* A signal has ended COMMAND, but perhaps not all that it has started: a shell ends without its programs. The
  * next holder must not begin beside them. They get `first_signal`, unless it is 0, and later SIGKILL. */
 static void end_rest(struct lock *lock, uint64_t since, int first_signal)
@@ -283,7 +272,7 @@ static int watch_command(struct lock *lock, pid_t child)
     sigaddset(&signals, SIGTSTP);
     sigprocmask(SIG_BLOCK, &signals, &before);
     /* After Ctrl-Z, the other processes of COMMAND must continue even if the first one has ended. */
-    while (sent != SIGKILL && (was_suspended || !has_ended(child, &status))) {
+    while (sent != SIGKILL && (was_suspended || !cli_has_program_ended(child, &status))) {
         if (!is_lost && hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms * 2 / 3)
             is_lost = !renew(lock);
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;
@@ -355,7 +344,6 @@ static int run(const struct hive_command *command, int argc, char **argv, bool i
     sigprocmask(SIG_BLOCK, &lock.signals, NULL);
     lock.key = hive_format("%s/%s", command->name, lock.cli.arguments.items[0]);
     lock.path = cli_path("/kv/", lock.key, "");
-    prctl(PR_SET_CHILD_SUBREAPER, 1); /* so that all processes of COMMAND are found */
     do {
         exit_status = acquire(&lock, is_patient);
         is_lost = false;

@@ -12,7 +12,6 @@
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -125,11 +124,9 @@ static bool is_interrupted(struct watch *watch, int wait_ms)
     return watch->ends[0].revents || watch->ends[1].revents;
 }
 
-/* Signals all processes of the command, and adopts those that lose their parent from now on. Not earlier:
- * daemons that earlier runs have started are left alone. */
+/* Signals all processes of the command, but not daemons that earlier runs have started. */
 static void signal_command(struct hive_process command, int number)
 {
-    prctl(PR_SET_CHILD_SUBREAPER, 1);
     hive_process_signal(command, SIGSTOP); /* a process that it starts meanwhile would be missed */
     hive_process_signal_descendants(command.started_at, number);
     hive_process_signal(command, SIGCONT);
@@ -142,25 +139,30 @@ static int wait_for_command(struct watch *watch, pid_t child)
     const struct hive_process command = hive_process_of(child);
     int status = 0, sent = 0, ended = (int)syscall(SYS_pidfd_open, child, 0);
     struct pollfd either[2] = {{.fd = ended, .events = POLLIN}, {.fd = watch->ends[0].fd, .events = POLLIN}};
-    while (sent ? hive_process_signal_descendants(command.started_at, sent == SIGKILL ? SIGKILL : 0) > 0
-                : waitpid(child, &status, WNOHANG) == 0) {
+    bool has_ended = false, is_signalled = false;
+    do {
         struct signalfd_siginfo signal;
         poll(either, 2, either[0].fd < 0 ? COMMAND_LOOK_MS : -1);
-        if (read(watch->ends[0].fd, &signal, sizeof signal) != sizeof signal)
-            continue;
-        int number = (int)signal.ssi_signo;
-        bool is_second = watch->is_over && number != SIGHUP; /* a shell repeats that one */
-        bool has_reached = number != SIGHUP &&
-                           cli_has_reached_program(child, number, signal.ssi_code, (pid_t)signal.ssi_pid);
-        watch->exit_status = cli_ended_by(number);
-        watch->is_over = true;
-        if (is_second || (!sent && !has_reached)) {
-            signal_command(command, sent = is_second ? SIGKILL : SIGTERM);
+        has_ended |= cli_has_program_ended(child, &status);
+        if (has_ended)
             either[0].fd = -1;
+        int due = sent;
+        if (read(watch->ends[0].fd, &signal, sizeof signal) == sizeof signal) {
+            int number = (int)signal.ssi_signo;
+            if (is_signalled && number != SIGHUP) /* a shell repeats that one */
+                due = SIGKILL;
+            else if (!sent && (number == SIGHUP || !cli_has_reached_program(child, number, signal.ssi_code,
+                                                                            (pid_t)signal.ssi_pid)))
+                due = SIGTERM;
+            watch->exit_status = cli_ended_by(number);
+            watch->is_over = is_signalled = true;
         }
-    }
-    if (sent)
-        waitpid(child, &status, WNOHANG);
+        if (is_signalled && has_ended && !due) /* a shell ends without its programs in the background */
+            due = SIGTERM;
+        if (due != sent)
+            signal_command(command, sent = due);
+    } while (!has_ended ||
+             (sent && hive_process_signal_descendants(command.started_at, sent == SIGKILL ? SIGKILL : 0)));
     if (ended >= 0)
         close(ended);
     watch->is_over |= is_interrupted(watch, 0); /* the signal may have come with the end of the command */

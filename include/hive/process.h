@@ -67,9 +67,9 @@ bool hive_process_is_stopped(struct hive_process process);
  * another process that got the same pid meanwhile is not affected. */
 int hive_process_signal(struct hive_process process, int signal_number);
 
-/* Sends the signal to all processes that this one has started, and those that they have, unless they began
- * before `since` (see started_at), and returns how many there are. If this process is a subreaper (prctl),
- * also to those whose parent has ended. */
+/* Sends the signal to all processes that this one has started at `since` or later (see started_at), and to
+ * their descendants, and returns how many there are. If this process is a subreaper (prctl), also to those
+ * whose parent has ended. */
 size_t hive_process_signal_descendants(uint64_t since, int signal_number);
 
 /* Kills the children of this process that belong to the session, each with its process group. Returns false

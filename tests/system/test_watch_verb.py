@@ -312,6 +312,29 @@ def test_a_signal_ends_all_processes_of_the_program(shared, number):
     assert verb.process.communicate()[0] == b"cleaned up\n"
 
 
+@pytest.mark.parametrize("script", ["(sleep 60 & echo $!); sleep 60", "setsid sleep 60 & echo $!; wait"])
+@pytest.mark.parametrize("kill", [os.kill, os.killpg])
+def test_a_signal_also_ends_orphans_of_the_program(shared, script, kill):
+    shared.put("orphans/a", b"")
+    command = [HIVE, "watch", "orphans/", "--list", "--", "sh", "-c", script]
+    with subprocess.Popen(command, env=environment(shared), stdout=subprocess.PIPE, start_new_session=True) as watch:
+        pid = int(watch.stdout.readline())
+        kill(watch.pid, signal.SIGTERM)
+        assert watch.wait(PATIENCE_S) == 128 + signal.SIGTERM and not is_alive(pid)
+
+
+def test_a_signal_does_not_end_what_an_older_child_has_started(shared, tmp_path):
+    """As in the entry point of a container: server & exec hive watch."""
+    shared.put("older/a", b"")
+    os.mkfifo(tmp_path / "go")
+    script = '(read _ <go; sleep 60 & echo $!; wait) & exec "$0" watch older/ --list -- sh -c "echo >go; exec sleep 60"'
+    with subprocess.Popen(["sh", "-c", script, HIVE], cwd=tmp_path, env=environment(shared), stdout=subprocess.PIPE) as watch:
+        pid = int(watch.stdout.readline())
+        watch.terminate()
+        assert watch.wait(PATIENCE_S) == 128 + signal.SIGTERM and is_alive(pid)
+        os.kill(pid, signal.SIGKILL)
+
+
 def test_a_second_signal_kills_all_processes_of_the_program_but_not_of_earlier_runs(shared):
     shared.put("left/a", b"")
     shared.put("left/b", b"")
