@@ -402,12 +402,17 @@ static void take_warnings(struct live_drone *drone, const struct hive_health *he
     drone->warnings = json.data; /* NULL: none */
 }
 
-/* The drone is reachable, but its answer cannot be trusted. */
-static void warn_of_signature(struct live_drone *drone)
+/* After a failed heartbeat: warns as long as something answers whose answer cannot be trusted. */
+static void warn_of_signature(struct live_drone *drone, const struct hive_http_response *response)
 {
+    static const char warning[] =
+        "[{\"type\":\"unsigned\",\"detail\":\"it runs version 0.3.0 or has another token, "
+        "or another program has its port\"}]";
+    bool is_unsigned = response->status == 401 || (response->error_number == -EACCES && response->was_sent);
+    if (!is_unsigned && (!drone->warnings || strcmp(drone->warnings, warning) != 0))
+        return;
     free(drone->warnings);
-    drone->warnings = hive_strdup("[{\"type\":\"unsigned\",\"detail\":\"it runs version 0.3.0, or has "
-                                  "another token: upgrade it, or check its token\"}]");
+    drone->warnings = is_unsigned ? hive_strdup(warning) : NULL;
 }
 
 static void on_heartbeat(struct hive_http_response *response, void *context)
@@ -427,8 +432,7 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         has_news = true;
     } else if (drone && !is_alive) {
         drone_health_missed(&controller->drone_health, drone, now_ms);
-        if (response->status == 401 || (response->error_number == -EACCES && response->was_sent))
-            warn_of_signature(drone);
+        warn_of_signature(drone, response);
     } else if (drone) {
         struct resources offer = {.exec = health.allows_exec,
                                   .container = health.allows_container,

@@ -195,6 +195,16 @@ def test_a_process_on_a_dead_queens_port_learns_no_secret(start_cluster):
     assert cluster.get("a") in (b"1", b"2")
 
 
+def test_a_drone_is_unsigned_only_while_another_process_has_its_port(start_cluster):
+    cluster = start_cluster(queens=1, drones=1, queen_options=["--drone-heartbeat", "100ms", "--drone-lost", "600s"])
+    cluster.await_drones()
+    leader, drone = cluster.await_leader(), cluster.drones[0]
+    drone.kill()
+    with Stranger(drone.address, leader.address):
+        await_(lambda: b"another program has its port" in leader.call("GET", "/drones").body, "the leader warns")
+    await_(lambda: b"unsigned" not in leader.call("GET", "/drones").body, "the warning is gone")
+
+
 def test_a_process_on_a_dead_drones_port_learns_no_secret(start_cluster):
     cluster = start_cluster(queens=1, drones=1, queen_options=["--drone-suspect", "600ms", "--drone-lost", "1500ms",
                                                                "--drone-heartbeat", "200ms"])  # fmt: skip
