@@ -22,7 +22,7 @@
 #define DRONE_PORT     5001
 #define DRONE_CAPACITY 4
 #define DEFAULT_HOST   "127.0.0.1"
-#define MAKE_TOKEN     "(umask 077; openssl rand -hex 16 >FILE)"
+#define MAKE_TOKEN     "(umask 077; head -c 18 /dev/urandom | base64 >FILE)"
 /* Words are shorter. */
 #define TOKEN_BYTES_SAFE 16
 

@@ -181,7 +181,7 @@ static const struct cli_table_column queen_columns[] = {
     {"APPLIED", true}, {"HEARTBEAT", true}, {"UP", true},   {"NOTE", false},
 };
 
-/* NAME comes last, as for drones, so that the other columns have the same numbers in every cluster. */
+/* NAME comes late, as for drones, so that the other columns have the same numbers in every cluster. */
 static const struct cli_table_column named_queen_columns[] = {
     {"QUEEN", false},  {"ROLE", false},     {"TERM", true}, {"LAST", true},  {"COMMIT", true},
     {"APPLIED", true}, {"HEARTBEAT", true}, {"UP", true},   {"NAME", false}, {"NOTE", false},
@@ -629,7 +629,7 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
     else if (ready < wait->queens)
         hive_error_set(reason, 0, "%lld of %lld queens are ready", (long long)ready, (long long)wait->queens);
     else if (healthy < wait->drones)
-        hive_error_set(reason, 0, "%lld of %lld drones have answered the leader in this time",
+        hive_error_set(reason, 0, "%lld of %lld drones have answered the leader since this command began",
                        (long long)healthy, (long long)wait->drones);
     bool is_ready = leader && ready >= wait->queens && healthy >= wait->drones;
     release_queens(&status);
