@@ -791,7 +791,7 @@ static bool is_settled(struct service_wait *wait, const struct cli_task *service
     cJSON *all = cli_task_unfinished(wait->cli, result);
     bool is_over =
         !all || (!service->outdated &&
-                 cli_task_running_instances(all, service->id, HIVE_UPDATE_UP_MS) >= service->replicas);
+                 cli_task_running_instances(all, service->id, HIVE_UPDATE_KNOWN_UP_MS) >= service->replicas);
     if (!is_over && must_look && find_broken(wait, all, service->id)) {
         *result = HIVE_EXIT_FAILED;
         is_over = true;

@@ -47,6 +47,7 @@ struct pending_request {
     bool is_about_strays;
     uint32_t attempt;
     enum fsm_task_state state; /* of the task when this was sent */
+    int64_t longest_pause_ms;  /* before the next request about the task */
     bool is_program;           /* its reports have an exit code */
     bool is_stop;              /* the task is to be stopped or moved */
     bool is_sent;              /* to a drone; else it is a proposal, or waits to be sent */
@@ -558,7 +559,7 @@ static void on_sent(struct hive_http_response *response, void *context)
     int64_t retry_ms = hive_clock_monotonic_ms() + RETRY_MS;
     if (report.state)
         retry_ms = hive_clock_monotonic_ms() +
-                   scheduler_pause(&controller->scheduler, request->task, controller->config.heartbeat_ms);
+                   scheduler_pause(&controller->scheduler, request->task, request->longest_pause_ms);
     scheduler_done(&controller->scheduler, request->task, retry_ms);
     finish_request(request);
     run_by(controller, retry_ms);
@@ -692,6 +693,7 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
         request->task = number;
         request->attempt = task.attempt;
         request->state = task.state;
+        request->longest_pause_ms = scheduler_longest_pause(&controller->scheduler, &task, now_ms);
         request->is_program = task.spec.size > 0;
         send_task(request, &task, drone);
         break;

@@ -283,12 +283,21 @@ static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_
     return SCHEDULER_ASSIGN;
 }
 
+int64_t scheduler_longest_pause(const struct scheduler *scheduler, const struct fsm_task *task,
+                                int64_t now_ms)
+{
+    int64_t most_ms = scheduler->health->heartbeat_ms;
+    bool is_young = task->service && task->state == FSM_TASK_RUNNING &&
+                    llabs(now_ms + scheduler->offset_ms - task->started_at_ms) < HIVE_UPDATE_UP_MS;
+    return is_young && most_ms > HIVE_UPDATE_POLL_MS ? HIVE_UPDATE_POLL_MS : most_ms;
+}
+
 /* A task that has just begun may end soon. One that has run for long is known to the next heartbeat. */
 static void wait_for_end(struct scheduler *scheduler, struct scheduler_item *item,
                          const struct fsm_task *task, int64_t now_ms)
 {
     int64_t age_ms = now_ms + scheduler->offset_ms - task->started_at_ms,
-            most_ms = scheduler->health->heartbeat_ms;
+            most_ms = scheduler_longest_pause(scheduler, task, now_ms);
     item->pause_ms = age_ms < FIRST_PAUSE_MS ? FIRST_PAUSE_MS : age_ms < most_ms ? age_ms : most_ms;
     move_to(scheduler, item, now_ms + item->pause_ms);
 }
@@ -339,7 +348,7 @@ static bool add_instance(const struct fsm_task *task, void *context)
         return true;
     /* If it started in the future, the clock was set back. */
     bool is_up = task->state == FSM_TASK_RUNNING &&
-                 llabs(instances->now_ms - task->started_at_ms) >= HIVE_UPDATE_UP_MS;
+                 llabs(instances->now_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
     if (task->changed_index == instances->service->changed_index)
         instances->up_to_date += is_up;
     else if (is_up)

@@ -110,6 +110,11 @@ void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_befo
  * the task must be reassigned. */
 bool scheduler_is_refused(struct scheduler *scheduler, uint64_t task);
 
+/* The longest time between two status requests for this task: that between heartbeats, or less for an
+ * instance that has not run for HIVE_UPDATE_UP_MS yet. */
+int64_t scheduler_longest_pause(const struct scheduler *scheduler, const struct fsm_task *task,
+                                int64_t now_ms);
+
 /* Returns the delay before the next status request for a running task. It is short at first, because many
  * tasks are short, and doubles each time, up to `most_ms`. */
 int64_t scheduler_pause(struct scheduler *scheduler, uint64_t task, int64_t most_ms);

@@ -630,13 +630,13 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
     apply(&machine, (struct fsm_command){
                         .type = FSM_TASK_CHANGE, .task = number, .kind = text("exec"), .spec = text("{} ")});
     fsm_task_get(machine.fsm, number, &service);
-    assert_int_equal(scheduler_replace(machine.fsm, &service, 1 + HIVE_UPDATE_UP_MS), second);
+    assert_int_equal(scheduler_replace(machine.fsm, &service, 1 + HIVE_UPDATE_KNOWN_UP_MS), second);
     apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = second});
     start_instance(&machine, number, 1000);
     fsm_task_get(machine.fsm, number, &service);
-    assert_int_equal(scheduler_replace(machine.fsm, &service, 999 + HIVE_UPDATE_UP_MS), 0);
-    assert_int_not_equal(scheduler_replace(machine.fsm, &service, 1000 + HIVE_UPDATE_UP_MS), 0);
-    assert_int_not_equal(scheduler_replace(machine.fsm, &service, 1000 - HIVE_UPDATE_UP_MS), 0);
+    assert_int_equal(scheduler_replace(machine.fsm, &service, 999 + HIVE_UPDATE_KNOWN_UP_MS), 0);
+    assert_int_not_equal(scheduler_replace(machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS), 0);
+    assert_int_not_equal(scheduler_replace(machine.fsm, &service, 1000 - HIVE_UPDATE_KNOWN_UP_MS), 0);
     fsm_destroy(machine.fsm);
 }
 
