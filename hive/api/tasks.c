@@ -194,6 +194,15 @@ static void on_changed(const struct queen_answer *answer, void *context)
         answer_no_task(request);
     } else if (answer->result->status == FSM_FULL) {
         answer_tasks_full(request);
+    } else if (answer->result->status == FSM_CONFLICT && answer->result->type == FSM_TASK_SCALE &&
+               answer->result->task) {
+        char id[HIVE_ID_BYTES];
+        fsm_task_id(answer->result->task, id);
+        hive_request_reply_problem(
+            request, 409, "update-failing",
+            "the update of this service is halted because %s fails, and would go on without "
+            "it: first use 'hive update' with a program that stays up",
+            id);
     } else if (answer->result->status != FSM_OK) {
         const char *action = strrchr(hive_request_path(request), '/');
         hive_request_reply_problem(

@@ -182,7 +182,9 @@ const struct hive_command cli_verbs[] = {
     {VERB(scale), .completion = "service -", .summary = "Change the number of instances of a service",
      .synopsis = "ID|NAME N",
      .description = "Services are started with 'hive run --replicas'. If there are too many instances, those "
-                    "that do not run are stopped first, and then the newest ones.",
+                    "that do not run are stopped first, and then the newest ones. While a failing new "
+                    "instance halts an update, the number can only be raised or set to 0; otherwise the exit "
+                    "status is 6. First update the service again.",
      .arguments_min = 2, .arguments_max = 2, .examples = "hive scale web 5\n    Run five instances\n"},
     {VERB(snapshot), .known_as = "backup restore", .summary = "Save or check a backup of the cluster's state",
      .synopsis = "save|verify FILE",

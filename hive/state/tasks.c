@@ -483,6 +483,22 @@ void tasks_stop(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     stop(fsm, row, command->time_ms);
 }
 
+/* An instance of the service's present program that has failed and has not stayed up since; 0: none. */
+static uint64_t find_failing(const struct tasks *tasks, const struct fsm_task *service, int64_t time_ms)
+{
+    const struct task_row *row;
+
+    TAILQ_FOREACH(row, &tasks->unfinished, link) {
+        const struct fsm_task *task = &row->task;
+        if (task->service != service->number || task->changed_index != service->changed_index ||
+            task->is_stopping || !task->restarts)
+            continue;
+        if (task->state != FSM_TASK_RUNNING || llabs(time_ms - task->started_at_ms) < HIVE_UPDATE_KNOWN_UP_MS)
+            return task->number;
+    }
+    return 0;
+}
+
 void tasks_scale(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                  struct fsm_result *result)
 {
@@ -491,6 +507,13 @@ void tasks_scale(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
     (void)index;
     if (!row || row->task.state != FSM_TASK_SERVICE) {
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+        return;
+    }
+    /* A failing instance is what halts an update. Without it, a healthy one would be replaced next. */
+    if (row->task.outdated && command->replicas && command->replicas < row->task.instances)
+        result->task = find_failing(fsm->tasks, &row->task, command->time_ms);
+    if (result->task) {
+        result->status = FSM_CONFLICT;
         return;
     }
     set_state(fsm, row, row->task.state);

@@ -905,6 +905,17 @@ def test_an_update_does_not_go_on_after_an_instance_that_ends_just_before_it_cou
     assert made.task(service)["outdated"] == 1
 
 
+def test_scaling_down_does_not_let_a_failing_update_go_on(cluster):
+    service, _ = run(cluster, "--replicas", "3", "--", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 3, "all instances run")
+    assert verb(cluster, "update", service, "--", "false").returncode == 0
+    await_(lambda: b"exit code 1" in verb(cluster, "tasks", service).stdout, "the new instance has failed")
+    refused = verb(cluster, "scale", service, "2")
+    assert refused.returncode == 6 and b"first use 'hive update'" in refused.stderr
+    assert cluster.task(service)["outdated"] == 2
+    assert verb(cluster, "scale", service, "0").returncode == 0
+
+
 def test_an_update_keeps_the_options_that_it_does_not_name(cluster, tmp_path):
     options = ["--env", "A=1", "--env", "B=1", "--check", "true", "--memory", "10", "--port", "http", "--cwd", "/"]
     service, _ = run(cluster, "--name", "web", "--replicas", "1", *options, "--", "sleep", "600")

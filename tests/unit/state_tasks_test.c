@@ -462,6 +462,31 @@ TEST(a_scaled_service_keeps_the_instances_that_run)
     assert_instances(1);
 }
 
+TEST(a_service_is_not_scaled_down_while_its_update_fails)
+{
+    struct fsm_command later = {.type = FSM_TASK_SCALE, .task = 2, .replicas = 2, .time_ms = 4001};
+    begin_with_service(3);
+    uint64_t old = spawn(2).task;
+    spawn(2);
+    assign(old, "h:1");
+    update(old, "h:1", 1, FSM_TASK_FAILED);
+    restart(2);
+    spawn(2);
+    assert_int_equal(scale(2, 2).status, FSM_OK); /* the new one only waits for room */
+    assert_int_equal(scale(2, 3).status, FSM_OK);
+    uint64_t failing = spawn(2).task;
+    assign(failing, "h:1");
+    update(failing, "h:1", 1, FSM_TASK_FAILED);
+    assert_int_equal(scale(2, 2).status, FSM_CONFLICT);
+    assert_int_equal(scale(2, 4).status, FSM_OK);
+    assign(failing, "h:1");
+    update(failing, "h:1", 2, FSM_TASK_RUNNING);
+    assert_true(apply(later).task == failing);
+    assert_instances(3);
+    later.time_ms += HIVE_UPDATE_KNOWN_UP_MS;
+    assert_int_equal(apply(later).status, FSM_OK);
+}
+
 TEST(a_changed_service_counts_its_outdated_instances)
 {
     const struct fsm_command change = {
