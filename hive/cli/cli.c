@@ -154,7 +154,7 @@ const struct hive_command cli_verbs[] = {
          "that has ended is submitted again. Prints the id of the task that runs then; with --json, an "
          "object for each.",
      .arguments_min = 1, .arguments_max = -1,
-     .examples = "hive restart web\n    Restart the newest task with this name\n"},
+     .examples = "hive restart web\n    Restart the service with this name, or else the newest such task\n"},
     {VERB(run), .known_as = "exec", .completion = "command file",
      .summary = "Run a program or a container on one of the drones",
      .synopsis = "[--] PROGRAM [ARGUMENT...] | --image IMAGE [-- ARGUMENT...] | --file FILE",
@@ -208,7 +208,7 @@ const struct hive_command cli_verbs[] = {
          "runs after its grace period ('hive run --grace'). A stopped task is not restarted. The command "
          "does not wait for its end: 'hive tasks --wait ID' does.",
      .arguments_min = 1, .arguments_max = -1,
-     .examples = "hive stop web\n    Stop the newest task with this name\n"},
+     .examples = "hive stop web\n    Stop the service with this name, or else the newest such task\n"},
     {VERB(submit), .text_argument = 1, .summary = "Submit a text that a drone prints; 'run' is for programs",
      .synopsis = "TEXT...",
      .description =
@@ -227,7 +227,8 @@ const struct hive_command cli_verbs[] = {
      .description = "After a restore from a backup, all unfinished tasks are 'held', because the original "
                     "cluster may still run them. 'release' lets them start.",
      .arguments_max = -1,
-     .examples = "hive tasks web\n    Show the newest task with this name, and what has become of each "
+     .examples = "hive tasks web\n    Show the service or the newest task with this name, and what has "
+                 "become of each "
                  "attempt\nhive tasks --wait task-12\n    Wait until it is finished, then show it\nhive "
                  "tasks --wait\n    Follow the list; into a pipe or file, with a line for each change\nhive "
                  "tasks release --all\n    Start all tasks that are held after a restore\n"},

@@ -100,14 +100,15 @@ int cli_task_running_instances(const cJSON *json, const char *service, int64_t u
 
 /* How well an entry of the list fits a name that several tasks have. Texts come last: users without the token
  * can submit them, and must not hide a program. A service and its instances share one name: it means the
- * service, unless a program is wanted. Then, a task that has not ended is preferred. */
+ * service, unless a program is wanted. Then, a task that has not ended is preferred, and of these, a service. */
 static int rank_of(const cJSON *entry, bool is_program)
 {
     const char *state = "", *kind = "";
     hive_json_string(entry, "state", &state, NULL);
     hive_json_string(entry, "kind", &kind, NULL);
-    return 4 * (strcmp(kind, "text") != 0) +
-           2 * !cJSON_HasObjectItem(entry, is_program ? "replicas" : "service") + !is_finished(state);
+    return 8 * (strcmp(kind, "text") != 0) +
+           4 * !cJSON_HasObjectItem(entry, is_program ? "replicas" : "service") +
+           (is_finished(state) ? 0 : 1 + cJSON_HasObjectItem(entry, "replicas"));
 }
 
 /* Each instance of a service has its own output: the user should know that there is more than this one. */

@@ -916,6 +916,15 @@ def test_scaling_down_does_not_let_a_failing_update_go_on(cluster):
     assert verb(cluster, "scale", service, "0").returncode == 0
 
 
+def test_a_newer_program_does_not_hide_a_service_with_its_name(cluster):
+    service, _ = run(cluster, "--name", "web", "--replicas", "1", "--", "sleep", "600")
+    program, _ = run(cluster, "--name", "web", "--", "sleep", "600")
+    assert verb(cluster, "update", "web", "--env", "C=1").returncode == 0
+    for task in service, program:
+        assert verb(cluster, "stop", "web").returncode == 0
+        await_(lambda task=task: cluster.task(task)["state"] == "stopped", "it is stopped")
+
+
 def test_an_update_keeps_the_options_that_it_does_not_name(cluster, tmp_path):
     options = ["--env", "A=1", "--env", "B=1", "--check", "true", "--memory", "10", "--port", "http", "--cwd", "/"]
     service, _ = run(cluster, "--name", "web", "--replicas", "1", *options, "--", "sleep", "600")
