@@ -872,6 +872,14 @@ static enum hive_exit release_tasks(const struct tasks *tasks)
     return HIVE_EXIT_OK;
 }
 
+/* Without anything to release, the word may be the name of a task. */
+static enum hive_exit release_or_show(const struct tasks *tasks)
+{
+    bool is_alone = !tasks->all && tasks->cli.arguments.count == 1;
+    enum hive_exit exit_status = is_alone ? find_and_show_task(tasks) : HIVE_EXIT_NOT_FOUND;
+    return exit_status == HIVE_EXIT_NOT_FOUND ? release_tasks(tasks) : exit_status;
+}
+
 int cli_tasks(const struct hive_command *command, int argc, char **argv)
 {
     struct tasks tasks = {.cli.timeout_ms = CLI_TIMEOUT_MS, .state = -1};
@@ -882,7 +890,7 @@ int cli_tasks(const struct hive_command *command, int argc, char **argv)
     if (tasks.state >= 0 && arguments->count)
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--state is for the list of tasks");
     else if (arguments->count && strcmp(arguments->items[0], "release") == 0)
-        exit_status = release_tasks(&tasks);
+        exit_status = release_or_show(&tasks);
     else if (tasks.all || arguments->count > 1)
         exit_status =
             cli_fail(HIVE_EXIT_USAGE, "give at most one ID; --all and several IDs are for 'release'");

@@ -925,6 +925,14 @@ def test_a_newer_program_does_not_hide_a_service_with_its_name(cluster):
         await_(lambda task=task: cluster.task(task)["state"] == "stopped", "it is stopped")
 
 
+def test_a_task_can_have_the_name_of_a_subcommand(cluster):
+    assert verb(cluster, "tasks", "release").returncode == 2
+    for name in "release", "all", "help":
+        task, _ = run(cluster, "--name", name, "--", "true")
+        shown = verb(cluster, "tasks", "--wait", name)
+        assert shown.returncode == 0 and task.encode() in shown.stdout
+
+
 def test_an_update_keeps_the_options_that_it_does_not_name(cluster, tmp_path):
     options = ["--env", "A=1", "--env", "B=1", "--check", "true", "--memory", "10", "--port", "http", "--cwd", "/"]
     service, _ = run(cluster, "--name", "web", "--replicas", "1", *options, "--", "sleep", "600")
