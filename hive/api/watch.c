@@ -201,7 +201,7 @@ static void begin(struct watch *watch, struct hive_request *request, const char 
                                         .poll_ms = CHECK_MS};
     hive_request_set_header(request, "Cache-Control", "no-store");
     hive_request_set_header(request, "X-Accel-Buffering", "no"); /* otherwise nginx buffers the events */
-    hive_request_reply_stream(request, 200, "text/event-stream", &source, &watch->stream);
+    hive_request_reply_stream(request, 200, "text/event-stream; charset=utf-8", &source, &watch->stream);
 }
 
 /* Clients without the cluster's token get half of the places, so that others can still watch. */

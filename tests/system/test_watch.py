@@ -25,7 +25,7 @@ def test_changes_come_as_they_happen(shared):
         with Watch(queen, prefix="live/") as watch:
             start = watch.next("start")
             assert start.id == str(start.index)
-            assert watch.headers["content-type"] == "text/event-stream"
+            assert watch.headers["content-type"] == "text/event-stream; charset=utf-8"
             created = index_of(shared.put("live/a", b"1"))
             shared.put("other", b"x")
             replaced = index_of(shared.put("live/a", b"\xff\0"))
