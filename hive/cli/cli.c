@@ -282,7 +282,8 @@ const struct hive_command cli_verbs[] = {
     {VERB(wait), .summary = "Wait until the cluster is ready", .synopsis = "",
      .description =
          "Returns once there is a leader and, with --queens and --drones, enough of them are ready. The "
-         "cluster need not have been started yet. The exit status is 3 if --timeout has passed. For the end "
+         "cluster need not have been started yet. The exit status is 3 if --timeout has passed; with --json, "
+         "the type is 'no-leader', or 'not-ready' if there is a leader. For the end "
          "of a task, use 'hive tasks --wait ID'.",
      .examples = "hive wait --drones 3 --timeout 30s\n    At the start of a script\n"},
     {VERB(watch), .text_argument = 1, .completion = "key -",
@@ -327,6 +328,13 @@ static void set_problem(enum hive_exit exit_status, const char *type, const char
 {
     cJSON_Delete(problem);
     problem = hive_options_problem(exit_status, type, detail);
+}
+
+void cli_set_problem_type(const char *type)
+{
+    char *uri = hive_format(HIVE_PROBLEM_URI "%s", type);
+    cJSON_ReplaceItemInObject(problem, "type", cJSON_CreateString(uri));
+    free(uri);
 }
 
 /* The cluster is that of HIVE_CONNECT. */

@@ -161,6 +161,9 @@ void cli_pause(int pause_ms);
 enum hive_exit cli_fail(enum hive_exit exit_status, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* Gives the last error of cli_fail another type in JSON than that of its exit status. */
+void cli_set_problem_type(const char *type);
+
 /* Prints the document as JSON if --json was given, and with `print` otherwise. Deletes it. */
 enum hive_exit cli_print(const struct cli *cli, cJSON *json, enum hive_exit (*print)(const cJSON *json));
 

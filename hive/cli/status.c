@@ -578,6 +578,7 @@ struct wait {
     struct cli cli;
     int64_t queens, drones;
     int64_t begun_ms; /* monotonic */
+    bool has_leader;  /* at the last check */
 };
 
 const struct hive_option cli_wait_options[] = {
@@ -614,11 +615,13 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
     struct queens_status status = {0};
     char why[CLI_REASON_BYTES] = "";
     int64_t ready = 0, waited_ms = hive_clock_monotonic_ms() - wait->begun_ms;
+    wait->has_leader = false;
     if (exit_status != HIVE_EXIT_OK)
         return exit_status;
     query_queens(&wait->cli.target, SEEK_TIMEOUT_MS, &status);
     merge_addresses(&status);
     const struct cli_queen *leader = find_leader(&status);
+    wait->has_leader = leader != NULL;
     int64_t healthy = leader ? count_live_drones(&leader->health, waited_ms) : 0;
     for (size_t i = 0; i < status.count; i++)
         ready +=
@@ -656,6 +659,8 @@ int cli_wait(const struct hive_command *command, int argc, char **argv)
         cli_fail(result, "%s", reason.message);
     else if (wait.cli.json)
         puts("{\"result\":\"OK\"}");
+    if (result == HIVE_EXIT_UNAVAILABLE && wait.has_leader)
+        cli_set_problem_type("not-ready");
     cli_end(&wait.cli);
     return (int)result;
 }

@@ -282,6 +282,8 @@ def test_a_script_waits_for_queens_and_removes_all_keys(start_cluster):
     follower.kill()
     waiting = hive("wait", "--queens", "3", "--timeout", "0.1", *connect, environment=cluster.environment)
     assert waiting.returncode == UNAVAILABLE and b"2 of 3 queens are ready" in waiting.stderr
+    waiting = hive("wait", "--drones", "5", "--timeout", "0.1", "--json", *connect, environment=cluster.environment)
+    assert json.loads(waiting.stdout)["type"].endswith("/not-ready")
     follower.start()
     assert hive("wait", "--queens", "3", *connect, environment=cluster.environment).returncode == OK
     for key in "ab":
