@@ -135,7 +135,13 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
 
 static enum hive_exit print_members(const cJSON *json)
 {
-    return cli_print_rows("members", CLI_TABLE(columns), json, member_array(json), add_row);
+    const char *leader = NULL;
+    enum hive_exit exit_status =
+        cli_print_rows("members", CLI_TABLE(columns), json, member_array(json), add_row);
+    hive_json_string(json, "leader", &leader, NULL);
+    if (exit_status == HIVE_EXIT_OK && !leader)
+        cli_fail(HIVE_EXIT_OK, "no leader is known, so this list may be out of date: see 'hive status'");
+    return exit_status;
 }
 
 static enum hive_exit list(const struct members *members)

@@ -41,6 +41,15 @@ static void members_are_listed(void **state)
     assert_string_equal(out.data, GROUP("joining", "20") "\n");
 }
 
+static void a_list_without_a_leader_has_a_note(void **state)
+{
+    (void)state;
+    say(200, IDENTITY("5", "voter") "\"leader\":null,\"configuration\":{\"members\":[" MEMBER(
+                 "5", "q.example:9", "voter", "false") "}]}}");
+    assert_int_equal(RUN("members"), HIVE_EXIT_OK);
+    assert_non_null(strstr(err.data, "no leader is known"));
+}
+
 static void a_queen_without_a_group_reports_it(void **state)
 {
     (void)state;
@@ -190,6 +199,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_listed),
+        cmocka_unit_test(a_list_without_a_leader_has_a_note),
         cmocka_unit_test(a_queen_without_a_group_reports_it),
         cmocka_unit_test(an_invalid_list_is_reported),
         cmocka_unit_test(add_requests_the_id_of_the_new_queen),
