@@ -94,8 +94,8 @@ const struct hive_command cli_verbs[] = {
          "SIGKILL before that time is over, and the exit status is 125.\n\nThe lock is the key lock/NAME. If "
          "that is deleted, for example by 'hive del --all', the next holder starts at once. The first one "
          "notices only at its next renewal, up to a third of --ttl later, so both run for a "
-         "while.\n\nCOMMAND finds a number in "
-         "$HIVE_FENCE, which is higher for each holder of the lock. Storage that refuses lower numbers is "
+         "while.\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each holder of the lock. "
+         "Storage that refuses lower numbers is "
          "safe from a holder that was frozen.\n\nSignals are passed on to COMMAND, so send them to this "
          "process only, and not to its group (KillMode=mixed for systemd). Otherwise COMMAND gets them "
          "twice, which many programs take as the order to end at once. Only root can kill what sudo has "
@@ -172,8 +172,8 @@ const struct hive_command cli_verbs[] = {
          "signal N has ended it; and with 125 if the program was not accepted, if the result or a part of "
          "the output is lost, or if the program exited with 0 only because it was stopped. A wrong option, "
          "such as a bad --cwd, still gives 2. For a service, the exit statuses are the usual ones, such as 6 "
-         "if its name is taken. If there is no "
-         "leader meanwhile, it waits for one. Ctrl-C ends the waiting, not the task.\n\nThe output contains "
+         "if its name is taken. If there is no leader meanwhile, it waits for one. Ctrl-C ends the waiting, "
+         "not the task.\n\nThe output contains "
          "the program's standard error, too. To keep warnings out of a file, use sh -c 'PROGRAM "
          "2>/dev/null'.",
      .arguments_max = -1, .program_argument = 1,
@@ -233,8 +233,8 @@ const struct hive_command cli_verbs[] = {
                     "cluster may still run them. 'release' lets them start.",
      .arguments_max = -1,
      .examples = "hive tasks web\n    Show the service or the newest task with this name, and what has "
-                 "become of each "
-                 "attempt\nhive tasks --wait task-12\n    Wait until it is finished, then show it\nhive "
+                 "become of each attempt\nhive tasks --wait task-12\n    Wait until it is finished, then "
+                 "show it\nhive "
                  "tasks --wait\n    Follow the list; into a pipe or file, with a line for each change\nhive "
                  "tasks release --all\n    Start all tasks that are held after a restore\n"},
     {VERB(token), .completion = "rotate", .summary = "Show how other machines join the cluster",
@@ -288,8 +288,8 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Returns once there is a leader and, with --queens and --drones, enough of them are ready. The "
          "cluster need not have been started yet. The exit status is 3 if --timeout has passed; with --json, "
-         "the type is 'no-leader', or 'not-ready' if there is a leader. For the end "
-         "of a task, use 'hive tasks --wait ID'.",
+         "the type is 'no-leader', or 'not-ready' if there is a leader. For the end of a task, use 'hive "
+         "tasks --wait ID'.",
      .examples = "hive wait --drones 3 --timeout 30s\n    At the start of a script\n"},
     {VERB(watch), .text_argument = 1, .completion = "key -",
      .summary = "Print changes of keys as they happen, or run a program at each",

@@ -202,7 +202,8 @@ struct fsm_result {
     /* KV: the key's modification index, new (OK) or current (CONFLICT; 0: absent); ENTRY: its own; LEASE_:
      * the lease's id. */
     uint64_t index;
-    /* TASK_SUBMIT, TASK_CREATE, TASK_SPAWN: the new task's number; TASK_SCALE (CONFLICT): the failing instance that prevents it, if any. */
+    /* TASK_SUBMIT, TASK_CREATE, TASK_SPAWN: the new task's number; TASK_SCALE (CONFLICT): the failing
+     * instance that prevents it, if any. */
     uint64_t task;
     /* TASK_ASSIGN: number of this assignment, from 1; TASK_RELEASE: how many tasks were released; TXN: the
      * first comparison that did not hold, from 1, or 0: all did. */
