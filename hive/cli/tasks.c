@@ -100,7 +100,8 @@ int cli_task_running_instances(const cJSON *json, const char *service, int64_t u
 
 /* How well an entry of the list fits a name that several tasks have. Texts come last: users without the token
  * can submit them, and must not hide a program. A service and its instances share one name: it means the
- * service, unless a program is wanted. Then, a task that has not ended is preferred, and of these, a service. */
+ * service, unless a program is wanted. Then, a task that has not ended is preferred, and of these, a
+ * service. */
 static int rank_of(const cJSON *entry, bool is_program)
 {
     const char *state = "", *kind = "";
