@@ -17,20 +17,38 @@ void events_finish(struct events *events)
     *events = (struct events){0};
 }
 
+/* A leader that is back has recovered only if it leads this long: after a pause, it may step down at once. */
+#define RECOVERY_MS 300
+
 const struct event *events_cause(const struct events *events, const struct event *elected)
 {
     const struct event *before = elected;
     while (before > events->items && (before == elected || before->kind != EVENT_ELECTED))
         before--;
+    if (before->kind != EVENT_ELECTED)
+        return NULL;
+    const struct event *cause = NULL;
+    int64_t end_ms = elected->time_ms; /* from then on, it is known not to have led */
+    uint64_t terms_without_leader = 0;
+    bool may_have_other_leader = false;
     for (const struct event *event = elected; event > before; event--) {
-        if (event->kind != EVENT_LOST || before->kind != EVENT_ELECTED)
+        terms_without_leader += event->story_kind == HIVE_EVENT_NOBODY_WON;
+        if (strcmp(event->node, before->node) != 0) {
+            /* This queen may have led in between, and its events are lost with it. */
+            may_have_other_leader |=
+                event->kind == EVENT_LOST && elected->term > before->term + 1 + terms_without_leader;
             continue;
-        if (strcmp(event->node, before->node) == 0)
-            return event;
-        if (elected->term > before->term + 1)
-            return NULL; /* this queen may have led in between, and its events are lost with it */
+        }
+        if (event->kind == EVENT_BACK && end_ms - event->time_ms >= RECOVERY_MS)
+            break;
+        if (event->kind == EVENT_LOST && may_have_other_leader)
+            return NULL;
+        if (event->kind == EVENT_LOST)
+            cause = event;
+        if (event->kind == EVENT_LOST || event->story_kind == HIVE_EVENT_FOLLOWER)
+            end_ms = event->time_ms;
     }
-    return NULL;
+    return cause;
 }
 
 /* Makes room for an event. NULL: it is older than all others of a full list. */

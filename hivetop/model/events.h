@@ -20,6 +20,7 @@ enum event_kind {
     EVENT_STEP,    /* of an election; only the complete list shows it */
     EVENT_ELECTED, /* `node` became leader */
     EVENT_LOST,    /* `node` died, was paused or stopped answering */
+    EVENT_BACK,    /* the same process of `node` was resumed, or answers again */
     EVENT_NOTE,    /* of the user */
 };
 
@@ -65,7 +66,7 @@ void events_add_from_story(struct events *events, const struct hive_event *event
  * it. */
 void events_take_back(struct events *events, int64_t time_ms, const char *node);
 
-/* Why a leader was elected: the event at which the one before was lost. NULL: unknown. */
+/* Why a leader was elected: the first loss of the one before from which it did not recover. NULL: unknown. */
 const struct event *events_cause(const struct events *events, const struct event *elected);
 
 #endif

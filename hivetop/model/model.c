@@ -297,10 +297,12 @@ static void report_up(struct model *model, const struct node *node, enum conditi
     struct events *events = &model->events;
     bool is_another = node->up_pid != 0 && node->up_pid != node->health.pid;
     if (is_another || before == CONDITION_DOWN || before == CONDITION_STARTING)
-        events_add(events, node->since_ms, EVENT_GOOD, EVENT_OTHER, NULL, "%s %s (pid %lld)", node->name,
-                   node->up_pid != 0 ? "is up again" : "is up", (long long)node->health.pid);
+        events_add(events, node->since_ms, EVENT_GOOD, is_another ? EVENT_OTHER : EVENT_BACK, node->name,
+                   "%s %s (pid %lld)", node->name, node->up_pid != 0 ? "is up again" : "is up",
+                   (long long)node->health.pid);
     else if (before == CONDITION_SILENT || (before == CONDITION_PAUSED && node->action != ACTION_RESUME))
-        events_add(events, node->since_ms, EVENT_GOOD, EVENT_OTHER, NULL, "%s answers again", node->name);
+        events_add(events, node->since_ms, EVENT_GOOD, EVENT_BACK, node->name, "%s answers again",
+                   node->name);
 }
 
 /* The launcher reports that it has paused, resumed or ended the node. If the node has died, its last message
@@ -764,7 +766,7 @@ static const struct {
     [HIVE_EVENT_TERMINATED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_STOP},
     [HIVE_EVENT_DIED] = {true, EVENT_BAD, EVENT_LOST, ACTION_NONE},
     [HIVE_EVENT_PAUSED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_PAUSE},
-    [HIVE_EVENT_RESUMED] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_RESUME},
+    [HIVE_EVENT_RESUMED] = {true, EVENT_GOOD, EVENT_BACK, ACTION_RESUME},
     [HIVE_EVENT_RUN] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_NONE},
     [HIVE_EVENT_CUT] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_CUT},
     [HIVE_EVENT_DELAYED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
@@ -1005,12 +1007,13 @@ static void report_action(struct model *model, const struct action *action, int6
     if (model->has_launcher_events && is_launchers)
         return; /* the launcher reports it, with the time of the signal */
     bool is_loss = action->kind == ACTION_KILL || action->kind == ACTION_STOP || action->kind == ACTION_PAUSE;
+    enum event_kind kind = is_loss ? EVENT_LOST : action->kind == ACTION_RESUME ? EVENT_BACK : EVENT_OTHER;
     char object[3 * HIVE_NAME_BYTES], process[32] = "";
     action_object(action, object, sizeof object);
     if (action->process.pid > 0)
         snprintf(process, sizeof process, " (pid %ld)", (long)action->process.pid);
-    events_add(&model->events, time_ms, EVENT_WARNING, is_loss ? EVENT_LOST : EVENT_OTHER, action->node,
-               "%s %s by you%s", object, action_words[action->kind].done, process);
+    events_add(&model->events, time_ms, EVENT_WARNING, kind, action->node, "%s %s by you%s", object,
+               action_words[action->kind].done, process);
 }
 
 void model_take_action(struct model *model, const struct action *action)

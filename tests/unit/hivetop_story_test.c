@@ -88,6 +88,52 @@ TEST(events_of_the_launcher_are_taken_once_whatever_the_clock_says)
 
 #define LOST "lost contact with the majority"
 
+/* One event, so many milliseconds ago. */
+static void happen(struct scene *scene, int ago_ms, enum hive_event_kind kind, const char *node,
+                   uint64_t term)
+{
+    struct hive_event event = {.kind = kind, .time_us = AT_US(-ago_ms), .term = term};
+    snprintf(event.node, sizeof event.node, "%s", node);
+    snprintf(event.reason, sizeof event.reason, "%s", kind == HIVE_EVENT_FOLLOWER ? LOST : "");
+    take(scene, "q1", &event, 1);
+}
+
+TEST(an_outage_begins_with_the_pause_of_a_leader_that_steps_down_when_it_is_resumed)
+{
+    happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
+    happen(scene, 15000, HIVE_EVENT_PAUSED, "q1", 0); /* it still leads after this one */
+    happen(scene, 14950, HIVE_EVENT_RESUMED, "q1", 0);
+    happen(scene, 6000, HIVE_EVENT_PAUSED, "q1", 0);
+    happen(scene, 5999, HIVE_EVENT_PAUSED, "q2", 0);
+    happen(scene, 1000, HIVE_EVENT_RESUMED, "q1", 0);
+    happen(scene, 998, HIVE_EVENT_FOLLOWER, "q1", 3);
+    happen(scene, 751, HIVE_EVENT_NOBODY_WON, "", 4);
+    happen(scene, 750, HIVE_EVENT_LEADER, "q3", 5);
+    assert_shows(scene, "q3 became leader of term 5, 5s after q1 was lost");
+}
+
+TEST(an_outage_begins_with_the_first_of_several_losses)
+{
+    happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
+    happen(scene, 8000, HIVE_EVENT_FOLLOWER, "q1", 3);
+    happen(scene, 1000, HIVE_EVENT_KILLED, "q1", 0);
+    happen(scene, 750, HIVE_EVENT_LEADER, "q3", 4);
+    assert_shows(scene, "q3 became leader of term 4, 7s after q1 was lost");
+}
+
+TEST(a_loss_after_which_the_leader_went_on_explains_no_election)
+{
+    const struct events *events = &scene->model.events;
+    happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
+    fixture_fail(&scene->model, "q1", -ETIMEDOUT);
+    fixture_fail(&scene->model, "q1", -ETIMEDOUT);
+    fixture_answer_queen(&scene->model, 1, 5, 3,
+                         &(struct fixture_queen){.state = HIVE_RAFT_LEADER, .term = 3});
+    assert_int_equal(count_events(&scene->model, "q1 answers again"), 1);
+    happen(scene, -9000, HIVE_EVENT_LEADER, "q3", 4);
+    assert_null(events_cause(events, &events->items[events->count - 1]));
+}
+
 /* q1 leads term 3. */
 TEST(a_leader_that_returns_too_late_is_no_loss)
 {
