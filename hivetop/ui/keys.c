@@ -527,7 +527,7 @@ static const char *const legend[] = {
     "Beside a name:  *  leader      !  not well    .  starting",
     "                +  marked, for X and |",
     "~       the last known value of a node that is not up",
-    "BEHIND  log entries that the queen lacks",
+    "BEHIND  log entries that the queen has not acknowledged",
     "LOAD    tasks, reserved CPUs or memory: the fullest",
 };
 
