@@ -482,6 +482,9 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     if (view->ui->shown_ms)
         cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
                   "not recorded for the past");
+    else if (!tasks->is_complete && !tasks->shown_count && area.rows > 1)
+        cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
+                  find_reason(view, tasks));
     const struct task *rows[NEWEST_ROWS];
     int count = view->ui->shown_ms ? 0 : list_newest(view, area.rows - 1, rows), width = NAME_COLUMNS;
     for (int i = 0; i < count; i++) {

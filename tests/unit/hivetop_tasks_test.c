@@ -316,6 +316,18 @@ SCREEN_TEST(a_large_main_screen_has_the_newest_tasks)
     assert_null(strstr(screen_text(scene, 120, 30, false), "text of 98"));
 }
 
+SCREEN_TEST(the_main_screen_says_why_it_has_no_list_of_tasks)
+{
+    scene->ui.screen = UI_SCREEN_MAIN;
+    scene->ui.newest = &tasks;
+    tasks.is_tail = tasks.is_shown = true;
+    task_list_trim(&tasks.list, 0);
+    tasks_update(&tasks);
+    tasks.is_complete = false;
+    tasks.address[0] = '\0';
+    assert_shows_at(scene, 120, 36, "There is no leader to get the tasks from.");
+}
+
 SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
 {
     static const char *const cases[][2] = {
