@@ -29,24 +29,30 @@ static bool is_cut_off(const struct summary *summary, const struct node *node)
     return node && summary->leader && quorum_is_cut(summary->leader, node);
 }
 
-/* Slow motion delays all links between queens, which is no fault. */
-static bool has_own_delay(const struct model *model, const struct hive_fault *fault)
+/* The one node that all slow and lossy links lead to; of a single link, the end that is less important.
+ * NULL: there is none. */
+static const struct node *behind_slow_links(const struct summary *summary)
 {
-    return fault->jitter_ms > 0 || fault->delay_ms > HIVE_SLOW_MESSAGE_MS * model->slow;
+    const struct node *one = summary->slow_links.ends[0], *other = summary->slow_links.ends[1];
+    if (!one || !other)
+        return one ? one : other;
+    if (one == summary->leader || other->role == HIVE_ROLE_DRONE)
+        return other;
+    return other == summary->leader || one->role == HIVE_ROLE_DRONE ? one : NULL;
 }
 
 bool diagnosis_has_faults(const struct model *model, const struct node *node)
 {
     for (size_t i = 0; node->has_health && i < node->health.fault_count; i++) {
         const struct hive_fault *fault = &node->health.faults[i];
-        if (fault->cut || fault->loss_percent > 0 || has_own_delay(model, fault))
+        if (fault->cut || fault->loss_percent > 0 || summary_is_delayed(model, fault))
             return true;
     }
     return false;
 }
 
 /* "cut q2,q4 delay q3 50ms lose q3 10%": faults of the links from this queen, the cut ones first. `is_own`:
- * not those to nodes that are cut off from the leader, which are their problem. */
+ * not those that are the problem of another node, which is cut off from the leader or behind slow links. */
 static void append_faults(const struct model *model, const struct summary *summary,
                           const struct hive_health *health, bool is_own, char *text, size_t bytes)
 {
@@ -62,10 +68,12 @@ static void append_faults(const struct model *model, const struct summary *summa
             has_cut = true;
         }
     }
+    if (is_own && behind_slow_links(summary))
+        return;
     for (size_t i = 0; i < health->fault_count; i++) {
         const struct hive_fault *fault = &health->faults[i];
         const char *name = model_name(model, fault->to);
-        if (!fault->cut && has_own_delay(model, fault))
+        if (!fault->cut && summary_is_delayed(model, fault))
             format_append(text, bytes, "%sdelay %s %lldms", text[0] ? " " : "", name,
                           (long long)fault->delay_ms);
         if (!fault->cut && fault->loss_percent > 0)
@@ -155,7 +163,8 @@ bool diagnosis_of_node(const struct model *model, const struct summary *summary,
 bool diagnosis_is_unwell(const struct model *model, const struct summary *summary, const struct node *node)
 {
     char text[256];
-    return is_cut_off(summary, node) || explain(model, summary, node, true, text, sizeof text);
+    return is_cut_off(summary, node) || node == behind_slow_links(summary) ||
+           explain(model, summary, node, true, text, sizeof text);
 }
 
 /* ---- the causes ---- */
@@ -265,31 +274,32 @@ static bool append_links(const struct model *model, const struct summary *summar
     return true;
 }
 
-/* Delays and losses as one cause, if at least so many queens have them on their links. False: fewer do. */
-static bool append_slow_links(const struct model *model, int least, struct diagnosis *diagnosis)
+/* Delays and losses as one cause. False: no link has any. */
+static bool append_slow_links(const struct model *model, const struct summary *summary,
+                              struct diagnosis *diagnosis)
 {
-    const struct node *first = NULL;
-    bool has_delay = false, has_loss = false;
-    int count = 0;
-    for (size_t i = 0; i < model->queen_count; i++) {
-        const struct node *node = model->nodes[i];
-        bool is_affected = false;
-        for (size_t j = 0; node->condition == CONDITION_UP && j < node->health.fault_count; j++) {
-            const struct hive_fault *fault = &node->health.faults[j];
-            bool is_slow = !fault->cut && has_own_delay(model, fault);
-            bool is_lossy = !fault->cut && fault->loss_percent > 0;
-            has_delay |= is_slow;
-            has_loss |= is_lossy;
-            is_affected |= is_slow || is_lossy;
-        }
-        if (is_affected && count++ == 0)
-            first = node;
+    const struct slow_links *links = &summary->slow_links;
+    const struct node *behind = behind_slow_links(summary), *first = behind;
+    for (size_t i = 0; !first && (links->has_delay || links->has_loss) && i < model->node_count; i++) {
+        if (model->nodes[i]->condition == CONDITION_UP && diagnosis_has_faults(model, model->nodes[i]))
+            first = model->nodes[i];
     }
-    if (!first || count < least)
+    if (!first)
         return false;
+    char *text = diagnosis->text;
+    bool is_one = links->ends[0] && links->ends[1];
     begin_cause(diagnosis, first, ACTION_HEAL);
-    format_append(diagnosis->text, sizeof diagnosis->text, "links %s%s%s", has_delay ? "are slow" : "",
-                  has_delay && has_loss ? " and " : "", has_loss ? "lose packets" : "");
+    if (is_one)
+        format_append(text, sizeof diagnosis->text, "the link %s - %s", links->ends[0]->name,
+                      links->ends[1]->name);
+    else
+        format_append(text, sizeof diagnosis->text, "links%s%s", behind ? " of " : "",
+                      behind ? behind->name : "");
+    if (links->has_delay)
+        format_append(text, sizeof diagnosis->text, " %s slow%s", is_one ? "is" : "are",
+                      links->has_loss ? " and" : "");
+    if (links->has_loss)
+        format_append(text, sizeof diagnosis->text, " %s packets", is_one ? "loses" : "lose");
     return true;
 }
 
@@ -381,10 +391,10 @@ static void append_causes(const struct model *model, const struct summary *summa
         append_states(model, HIVE_ROLE_DRONE, diagnosis);
     append_states(model, HIVE_ROLE_QUEEN, diagnosis);
     bool has_links = append_links(model, summary, diagnosis);
-    if (summary->leader) /* the two ends of a single link are listed with their faults */
-        has_links |= append_slow_links(model, 3, diagnosis);
+    if (summary->leader)
+        has_links |= append_slow_links(model, summary, diagnosis);
     else if (!diagnosis->text[0])
-        append_slow_links(model, 1, diagnosis);
+        append_slow_links(model, summary, diagnosis);
     append_unwell(model, summary, HIVE_ROLE_QUEEN, has_links, diagnosis);
     if (!are_drones_first)
         append_states(model, HIVE_ROLE_DRONE, diagnosis);

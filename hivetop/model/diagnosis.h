@@ -38,7 +38,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
 bool diagnosis_of_node(const struct model *model, const struct summary *summary, const struct node *node,
                        char *text, size_t bytes);
 
-/* False also for a node that has lost only links to others that are cut off from the leader. */
+/* False also for a node whose faulty links are the problem of the nodes at their other ends. */
 bool diagnosis_is_unwell(const struct model *model, const struct summary *summary, const struct node *node);
 
 /* The queen is not well, but only because there is no leader: the cause is elsewhere. */

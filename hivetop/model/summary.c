@@ -150,10 +150,36 @@ static int count_votes(const struct hive_health *leader)
     return votes;
 }
 
+bool summary_is_delayed(const struct model *model, const struct hive_fault *fault)
+{
+    return fault->jitter_ms > 0 || fault->delay_ms > HIVE_SLOW_MESSAGE_MS * model->slow;
+}
+
+static void add_slow_links(const struct model *model, const struct node *node, struct slow_links *links)
+{
+    for (size_t i = 0; is_up(node) && i < node->health.fault_count; i++) {
+        const struct hive_fault *fault = &node->health.faults[i];
+        bool is_delayed = summary_is_delayed(model, fault), is_lossy = fault->loss_percent > 0;
+        if (fault->cut || (!is_delayed && !is_lossy))
+            continue;
+        if (!links->has_delay && !links->has_loss) { /* the first one */
+            links->ends[0] = node;
+            links->ends[1] = model_node(model, fault->to);
+        }
+        links->has_delay |= is_delayed;
+        links->has_loss |= is_lossy;
+        for (int j = 0; j < 2; j++) {
+            if (links->ends[j] && links->ends[j] != node && strcmp(links->ends[j]->address, fault->to) != 0)
+                links->ends[j] = NULL;
+        }
+    }
+}
+
 void summary_of(const struct model *model, struct summary *summary)
 {
     *summary = (struct summary){0};
     for (size_t i = 0; i < model->node_count; i++) {
+        add_slow_links(model, model->nodes[i], &summary->slow_links);
         if (model->nodes[i]->role == HIVE_ROLE_QUEEN)
             add_queen(summary, model->nodes[i]);
         else

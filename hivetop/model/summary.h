@@ -5,6 +5,13 @@
 #include "hive/buffer.h"
 #include "model/model.h"
 
+/* The links with a delay or a loss, as the nodes that are up report them. */
+struct slow_links {
+    bool has_delay, has_loss;
+    /* The nodes that are an end of all of them: two if it is a single link. The others are NULL. */
+    const struct node *ends[2];
+};
+
 struct summary {
     /* At least one queen was polled. */
     bool is_known;
@@ -26,9 +33,13 @@ struct summary {
     /* Drones that are not healthy for the leader, or get no more tasks. */
     int doubted;
     int64_t running, done, failed;
+    struct slow_links slow_links;
 };
 
 void summary_of(const struct model *model, struct summary *summary);
+
+/* Slow motion delays all links between queens, which is no fault. */
+bool summary_is_delayed(const struct model *model, const struct hive_fault *fault);
 
 /* The role of a queen in its last answer: "follower", "pre-vote", "CANDIDATE", "LEADER" or "learner". */
 const char *summary_role(const struct node *node);

@@ -1,4 +1,5 @@
 /* What the second line of the screen says, in each situation that a user should recognize at a glance. */
+#include "hivetop/format.h"
 #include "hivetop/model/diagnosis.h"
 #include "unit/hivetop_test.h"
 
@@ -645,6 +646,57 @@ TEST(links_that_lose_packets_are_no_problem_of_their_queens)
     health->warnings = hive_calloc(1, sizeof *health->warnings);
     health->warnings[health->warning_count++] = (struct hive_warning){"slow-disk", "90 ms"};
     assert_shows_at(scene, 160, 40, "links lose packets, q2: ");
+}
+
+static void add_fault(struct node *from, const struct node *to, struct hive_fault fault)
+{
+    struct hive_health *health = &from->health;
+    memcpy(fault.to, to->address, sizeof fault.to);
+    health->faults = hive_realloc(health->faults, health->fault_count + 1, sizeof *health->faults);
+    health->faults[health->fault_count++] = fault;
+}
+
+/* q1 leads. */
+TEST(slow_and_lossy_links_are_named_and_marked_like_cut_ones)
+{
+    static const struct {
+        const char *links;
+        struct hive_fault fault;
+        const char *cause, *marked;
+    } cases[] = {
+        {"q1q2 q2q1", {.loss_percent = 5}, "the link q1 - q2 loses packets", "q2"},
+        {"q2q1", {.delay_ms = 20}, "the link q2 - q1 is slow", "q2"},
+        {"q2q3 q3q2",
+         {.delay_ms = 20, .loss_percent = 5},
+         "the link q2 - q3 is slow and loses packets",
+         "q2q3"},
+        {"q2d1 d1q2", {.delay_ms = 20}, "the link q2 - d1 is slow", "d1"},
+        {"q1q2 q2q1 q2q3 q3q2 q2d1 d1q2", {.loss_percent = 40}, "links of q2 lose packets", "q2"},
+        {"q1d1 q2d1 q3d1", {.loss_percent = 100}, "links of d1 lose packets", "d1"},
+        {"q1q2 q2q1 q1q3 q3q1", {.delay_ms = 20}, "links of q1 are slow", "q1"},
+        {"q2q3 q3q2 q4q5 q5q4", {.delay_ms = 20}, "links are slow", "q2q3q4q5"},
+    };
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        struct model *model = calm_model(scene, 5, 2);
+        struct summary summary;
+        struct diagnosis diagnosis;
+        char marked[32] = "";
+        for (size_t at = 0; at < strlen(cases[i].links); at += 5) {
+            const char *link = cases[i].links + at;
+            add_fault(fixture_node(model, (char[]){link[0], link[1], 0}),
+                      fixture_node(model, (char[]){link[2], link[3], 0}), cases[i].fault);
+        }
+        summary_of(model, &summary);
+        diagnosis_make(model, &summary, &diagnosis);
+        assert_string_equal(diagnosis.text + diagnosis.causes_at, cases[i].cause);
+        assert_int_equal(diagnosis.remedy, ACTION_HEAL);
+        for (size_t j = 0; j < model->node_count; j++) {
+            if (diagnosis_is_unwell(model, &summary, model->nodes[j]))
+                format_append(marked, sizeof marked, "%s", model->nodes[j]->name);
+        }
+        assert_string_equal(marked, cases[i].marked);
+        assert_memory_equal(model_name(model, diagnosis.node), marked, 2);
+    }
 }
 
 TEST(causes_that_do_not_fit_without_the_effect_either_are_left_out)
