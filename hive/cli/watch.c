@@ -31,7 +31,7 @@
 
 #define SILENCE_MS      10000                 /* queens send a keep-alive every 5 s */
 #define UNREACHED_ID    "4611686018427387904" /* no cluster has it, so a queen answers with too-old */
-#define COMMAND_LOOK_MS 50                    /* for processes without a pidfd */
+#define COMMAND_LOOK_MS 50                    /* for the end of other processes than the first */
 
 struct watch {
     struct cli cli;
@@ -142,7 +142,7 @@ static int wait_for_command(struct watch *watch, pid_t child)
     bool has_ended = false, is_signalled = false;
     do {
         struct signalfd_siginfo signal;
-        poll(either, 2, either[0].fd < 0 ? COMMAND_LOOK_MS : -1);
+        poll(either, 2, COMMAND_LOOK_MS);
         has_ended |= cli_has_program_ended(child, &status);
         if (has_ended)
             either[0].fd = -1;
@@ -188,8 +188,13 @@ static void run_command(struct watch *watch, const char *type, const cJSON *json
     if (input < 0 || hive_file_write_all(input, value.data, value.size) || lseek(input, 0, SEEK_SET)) {
         fail(watch, cli_fail(HIVE_EXIT_FAILED, "cannot pass on the value: %s", strerror(errno)));
     } else {
+        signal(SIGCHLD, SIG_DFL);
         pid_t child = cli_start_program(watch->command, input);
         int status = child > 0 ? wait_for_command(watch, child) : CLI_CANNOT_RUN << 8;
+        /* Daemons of the command are children of this program now. They must not stay zombies. */
+        signal(SIGCHLD, SIG_IGN);
+        while (waitpid(-1, NULL, WNOHANG) > 0)
+            ;
         if (WIFEXITED(status) &&
             (WEXITSTATUS(status) == CLI_CANNOT_RUN || WEXITSTATUS(status) == CLI_MISSING))
             fail(watch, WEXITSTATUS(status));

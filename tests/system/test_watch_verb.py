@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -321,6 +322,21 @@ def test_a_signal_also_ends_orphans_of_the_program(shared, script, kill):
         pid = int(watch.stdout.readline())
         kill(watch.pid, signal.SIGTERM)
         assert watch.wait(PATIENCE_S) == 128 + signal.SIGTERM and not is_alive(pid)
+
+
+def test_daemons_of_the_program_do_not_stay_zombies(shared, tmp_path):
+    """Scripts wait for the end of a daemon with kill -0."""
+    shared.put("zombies/a", b"")
+    shared.put("zombies/b", b"")
+    stop = 'if [ -f "$0" ]; then kill $(cat "$0"); while kill -0 $(cat "$0") 2>&-; do sleep 0.01; done; fi'
+    verb = Verb(shared, "zombies/", "--list", "--", "sh", "-c", stop + '; sleep 60 >&- 2>&- & echo $! | tee "$0"', tmp_path / "pid")
+    first, second = int(verb.line()), int(verb.line())
+    assert not os.path.exists(f"/proc/{first}")
+    children = pathlib.Path(f"/proc/{verb.process.pid}/task/{verb.process.pid}/children")
+    await_(lambda: children.read_text().split() == [str(second)], "the program has ended")
+    os.kill(second, signal.SIGKILL)
+    await_(lambda: not os.path.exists(f"/proc/{second}"), "the daemon is gone")
+    assert verb.end(signal.SIGTERM)[0] == 128 + signal.SIGTERM
 
 
 def test_a_signal_does_not_end_what_an_older_child_has_started(shared, tmp_path):
