@@ -876,9 +876,15 @@ static enum hive_exit release_tasks(const struct tasks *tasks)
 /* Without anything to release, the word may be the name of a task. */
 static enum hive_exit release_or_show(const struct tasks *tasks)
 {
-    bool is_alone = !tasks->all && tasks->cli.arguments.count == 1;
-    enum hive_exit exit_status = is_alone ? find_and_show_task(tasks) : HIVE_EXIT_NOT_FOUND;
-    return exit_status == HIVE_EXIT_NOT_FOUND ? release_tasks(tasks) : exit_status;
+    enum hive_exit exit_status = HIVE_EXIT_OK;
+    if (tasks->all || tasks->cli.arguments.count > 1)
+        return release_tasks(tasks);
+    cJSON *json = cli_get_pages(&tasks->cli, "/tasks?name=release", "tasks", &exit_status);
+    bool is_name = cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(json, "tasks")) > 0;
+    cJSON_Delete(json);
+    return exit_status != HIVE_EXIT_OK ? exit_status
+           : is_name                   ? find_and_show_task(tasks)
+                                       : release_tasks(tasks);
 }
 
 int cli_tasks(const struct hive_command *command, int argc, char **argv)
