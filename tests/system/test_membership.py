@@ -430,7 +430,8 @@ def test_invalid_member_requests_are_refused(start_cluster):
         answer = follower.call(method, path, body)
         assert answer.status == 307 and answer.headers["location"] == f"http://{leader.address}{path}", answer
         assert cluster.drones[0].call(method, path, body).problem == "wrong-mode"
-    assert leader.call("DELETE", "/members/77").status == 404
+    # A new cluster first records the format that its queens can read, which is a change of the members.
+    await_(lambda: leader.call("DELETE", "/members/77").status == 404, "an unknown member is not found")
     assert leader.call("DELETE", "/members").status == 405
     assert leader.call("GET", "/members", token=None).status == 200
     # A learner that does not run has no effect, and can be removed again.
