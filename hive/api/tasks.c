@@ -200,8 +200,8 @@ static void on_changed(const struct queen_answer *answer, void *context)
         fsm_task_id(answer->result->task, id);
         hive_request_reply_problem(
             request, 409, "update-failing",
-            "the update of this service is halted because %s fails, and would go on without "
-            "it: first use 'hive update' with a program that stays up",
+            "cannot scale down while the new instance %s does not stay up, as a healthy one would be "
+            "replaced next: wait for it, or first use 'hive update' with a program that works",
             id);
     } else if (answer->result->status != FSM_OK) {
         const char *action = strrchr(hive_request_path(request), '/');

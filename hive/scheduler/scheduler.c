@@ -346,9 +346,7 @@ static bool add_instance(const struct fsm_task *task, void *context)
     struct instances *instances = context;
     if (task->service != instances->service->number || task->is_stopping)
         return true;
-    /* If it started in the future, the clock was set back. */
-    bool is_up = task->state == FSM_TASK_RUNNING &&
-                 llabs(instances->now_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
+    bool is_up = fsm_task_is_up(task, instances->now_ms);
     if (task->changed_index == instances->service->changed_index)
         instances->up_to_date += is_up;
     else if (is_up)

@@ -483,7 +483,14 @@ void tasks_stop(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     stop(fsm, row, command->time_ms);
 }
 
-/* An instance of the service's present program that has failed and has not stayed up since; 0: none. */
+/* If it started in the future, the clock was set back. */
+bool fsm_task_is_up(const struct fsm_task *task, int64_t time_ms)
+{
+    return task->state == FSM_TASK_RUNNING && llabs(time_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
+}
+
+/* An instance of the service's present program that has failed and has not stayed up since, or that is late
+ * with its first successful check; 0: none. */
 static uint64_t find_failing(const struct tasks *tasks, const struct fsm_task *service, int64_t time_ms)
 {
     const struct task_row *row;
@@ -491,9 +498,11 @@ static uint64_t find_failing(const struct tasks *tasks, const struct fsm_task *s
     TAILQ_FOREACH(row, &tasks->unfinished, link) {
         const struct fsm_task *task = &row->task;
         if (task->service != service->number || task->changed_index != service->changed_index ||
-            task->is_stopping || !task->restarts)
+            task->is_stopping)
             continue;
-        if (task->state != FSM_TASK_RUNNING || llabs(time_ms - task->started_at_ms) < HIVE_UPDATE_KNOWN_UP_MS)
+        bool is_late =
+            task->state == FSM_TASK_ASSIGNED && time_ms - task->submitted_at_ms >= HIVE_UPDATE_UP_MS;
+        if (is_late || (task->restarts && !fsm_task_is_up(task, time_ms)))
             return task->number;
     }
     return 0;

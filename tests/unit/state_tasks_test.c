@@ -476,6 +476,9 @@ TEST(a_service_is_not_scaled_down_while_its_update_fails)
     assert_int_equal(scale(2, 3).status, FSM_OK);
     uint64_t failing = spawn(2).task;
     assign(failing, "h:1");
+    struct fsm_command late = later;
+    late.time_ms = task_of(failing).submitted_at_ms + HIVE_UPDATE_UP_MS;
+    assert_true(apply(late).task == failing); /* its check has not succeeded yet */
     update(failing, "h:1", 1, FSM_TASK_FAILED);
     assert_int_equal(scale(2, 2).status, FSM_CONFLICT);
     assert_int_equal(scale(2, 4).status, FSM_OK);
