@@ -95,9 +95,9 @@ const struct hive_command cli_verbs[] = {
          "that is deleted, for example by 'hive del --all', the next holder starts at once. The first one "
          "notices only at its next renewal, up to a third of --ttl later, so both run for a "
          "while.\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each holder of the lock. "
-         "Storage that refuses lower numbers is "
-         "safe from a holder that was frozen.\n\nSignals are passed on to COMMAND, so send them to this "
-         "process only, and not to its group (KillMode=mixed for systemd). Otherwise COMMAND gets them "
+         "Storage that refuses lower numbers is safe from a holder that was frozen.\n\nSignals are passed "
+         "on to COMMAND, so send them to this process only, and not to its group (KillMode=mixed for "
+         "systemd). Otherwise COMMAND gets them "
          "twice, which many programs take as the order to end at once. Only root can kill what sudo has "
          "started: write 'sudo hive lock', and not 'hive lock NAME sudo'.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
@@ -234,9 +234,8 @@ const struct hive_command cli_verbs[] = {
      .arguments_max = -1,
      .examples = "hive tasks web\n    Show the service or the newest task with this name, and what has "
                  "become of each attempt\nhive tasks --wait task-12\n    Wait until it is finished, then "
-                 "show it\nhive "
-                 "tasks --wait\n    Follow the list; into a pipe or file, with a line for each change\nhive "
-                 "tasks release --all\n    Start all tasks that are held after a restore\n"},
+                 "show it\nhive tasks --wait\n    Follow the list; into a pipe or file, with a line for each "
+                 "change\nhive tasks release --all\n    Start all tasks that are held after a restore\n"},
     {VERB(token), .completion = "rotate", .summary = "Show how other machines join the cluster",
      .synopsis = "[rotate]",
      .description = "Prints a command for a machine that becomes a queen, and one for a drone. Their tokens "

@@ -1,7 +1,7 @@
 # A cluster of any size. The first queen starts the group; workers join it, and leave it when they are stopped. After
 # a power failure, all of them continue with their data.
 #
-#     HIVE_TOKEN=$(openssl rand -hex 16) WORKERS=4 podman-compose up --detach
+#     HIVE_TOKEN=$(head -c 18 /dev/urandom | base64) WORKERS=4 podman-compose up --detach
 #
 # Traffic between the containers is not encrypted: keep them on one machine, or on a network that you trust.
 services:
