@@ -21,7 +21,8 @@
 _Static_assert(sizeof DRONE_PREFIX + HIVE_NAME_BYTES + DRONE_KEY_DIGITS <= HIVE_TOKEN_BYTES,
                "a drone's key is a token");
 
-const char *const hive_signed_headers[HIVE_SIGNED_HEADERS] = {"Idempotency-Key", "If-Match", "If-None-Match"};
+const char *const hive_signed_headers[HIVE_SIGNED_HEADERS] = {"Idempotency-Key", "If-Match", "If-None-Match",
+                                                              "Last-Event-ID"};
 
 static void format_digest(const uint8_t raw[DIGEST_RAW_BYTES], char digest[HIVE_DIGEST_BYTES])
 {

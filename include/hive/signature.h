@@ -44,7 +44,7 @@ struct hive_signature {
 };
 
 /* Headers that change what a request does, and are therefore signed. */
-#define HIVE_SIGNED_HEADERS 3
+#define HIVE_SIGNED_HEADERS 4
 extern const char *const hive_signed_headers[HIVE_SIGNED_HEADERS];
 
 /* The request as its receiver sees it. */

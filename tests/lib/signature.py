@@ -4,7 +4,7 @@ import hashlib
 import hmac
 import secrets
 
-SIGNED_HEADERS = ("Idempotency-Key", "If-Match", "If-None-Match")
+SIGNED_HEADERS = ("Idempotency-Key", "If-Match", "If-None-Match", "Last-Event-ID")
 
 
 def _mac(key, *lines):

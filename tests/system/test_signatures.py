@@ -222,12 +222,13 @@ def test_a_process_on_a_dead_drones_port_learns_no_secret(start_cluster):
 
 class Relay(socketserver.ThreadingTCPServer):
     """An attacker between a queen and everybody else. It has the queen's address, and passes all connections on to the one
-    at which the queen listens from now on. `change` may replace what the queen sends."""
+    at which the queen listens from now on. `change` may replace what the queen sends, and `change_request` what it gets."""
 
     allow_reuse_address = daemon_threads = True
 
     def __init__(self, queen):
         self.seen, self.change, self.target = bytearray(), lambda data: data, ("127.0.0.1", free_port())
+        self.change_request = lambda data: data
         queen.kill()
         queen.arguments += ["--listen", f"127.0.0.1:{self.target[1]}", "--advertise", queen.address]
         super().__init__(("127.0.0.1", int(queen.address.rsplit(":", 1)[1])), None)
@@ -242,7 +243,7 @@ class Relay(socketserver.ThreadingTCPServer):
                         return
                     self.seen += data
                     if source is client:
-                        server.sendall(data)
+                        server.sendall(self.change_request(data))
                     else:
                         client.sendall(self.change(data))
 
@@ -298,3 +299,15 @@ def test_a_false_queen_cannot_choose_the_time_of_a_signature(start_cluster):
         relay.change = lambda data: time.sub(rb"\1 0001", data)
         assert verb(cluster, leader, "put", "--timeout", "1s", "a", "2").returncode != 0
         assert not re.search(rb"Hive-HMAC - \w+ 0001", relay.seen)
+
+
+def test_a_program_that_passes_connections_on_cannot_make_a_watch_skip_changes(start_cluster):
+    cluster = start_cluster(queens=1)
+    before, skipped, _ = (cluster.put(key, b"").json()["index"] for key in ("a", "b", "c"))
+    with Relay(cluster.queens[0]) as relay:
+        leader = cluster.await_leader()
+        watch = "watch", "--timeout", "1s", "--count", "1", "--after", str(before)
+        assert b"\tb\t" in verb(cluster, leader, *watch).stdout
+        relay.change_request = lambda data: re.sub(rb"(Last-Event-ID: .*\n)?\r\n$", b"Last-Event-ID: %d\r\n\r\n" % skipped, data)
+        attacked = verb(cluster, leader, *watch)
+        assert attacked.returncode != 0 and not attacked.stdout

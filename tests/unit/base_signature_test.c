@@ -60,6 +60,7 @@ static void a_signature_is_right_for_its_request_and_key_alone(void **state)
     CHANGED(headers[0], NULL);
     CHANGED(headers[1], "");
     CHANGED(headers[1], "*");
+    CHANGED(headers[3], "7");
     CHANGED(headers[2], "\"4\"");
 #undef CHANGED
 
