@@ -30,7 +30,7 @@ void format_age(int64_t ms, char text[FORMAT_BYTES])
         int64_t below_ms, unit_ms;
         char letter;
     } steps[] = {
-        {100000, 1000, 's'}, {6000000, 60000, 'm'}, {172800000, 3600000, 'h'}, {INT64_MAX, 86400000, 'd'}};
+        {60000, 1000, 's'}, {3600000, 60000, 'm'}, {172800000, 3600000, 'h'}, {INT64_MAX, 86400000, 'd'}};
     if (ms < 0) {
         snprintf(text, FORMAT_BYTES, "-");
         return;

@@ -617,7 +617,7 @@ SCREEN_TEST(long_lines_are_cut_shifted_or_wrapped)
 
 SCREEN_TEST(times_can_be_ages_or_hidden)
 {
-    static const char *const wanted[] = {"14:11:50.000 I something", "\n 90s I something", "\nI something"};
+    static const char *const wanted[] = {"14:11:50.000 I something", "\n  1m I something", "\nI something"};
     log_at("q1", -90000, "info something");
     for (int i = 0; i < 6; i++) {
         shows(scene, wanted[i % 3]);
