@@ -10,7 +10,7 @@
 
 #define COMMIT_GAP_MS      250   /* between samples */
 #define COMMIT_PATIENCE_MS 10000 /* longer gaps are not interpolated */
-#define ELECTION_GAP_MS    1000  /* candidates within this time belong to one election */
+#define ELECTION_GAP_MS    1000  /* candidates within this time belong to one election, until one wins */
 
 static void spans_cut(struct spans *spans, int64_t from_ms)
 {
@@ -339,10 +339,28 @@ static int64_t nearest_election(const struct timeline *timeline, int64_t unix_ms
     return nearest_ms;
 }
 
+bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms)
+{
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct spans *roles = &timeline->rows[i].roles;
+        for (size_t j = 0; j < roles->count && roles->items[j].from_ms < before_ms; j++) {
+            if (roles->items[j].state == TIMELINE_LEADER && roles->items[j].from_ms >= from_ms)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* The times are those of two consecutive candidacies. */
+static bool is_one_election(const struct timeline *timeline, int64_t earlier_ms, int64_t later_ms)
+{
+    return later_ms - earlier_ms <= ELECTION_GAP_MS && !timeline_has_win(timeline, earlier_ms, later_ms);
+}
+
 int64_t timeline_election_before(const struct timeline *timeline, int64_t unix_ms)
 {
     int64_t start_ms = nearest_election(timeline, unix_ms, true);
-    for (int64_t earlier_ms = start_ms; earlier_ms && start_ms - earlier_ms <= ELECTION_GAP_MS;
+    for (int64_t earlier_ms = start_ms; earlier_ms && is_one_election(timeline, earlier_ms, start_ms);
          earlier_ms = nearest_election(timeline, start_ms, true))
         start_ms = earlier_ms;
     return start_ms;
@@ -353,7 +371,7 @@ int64_t timeline_election_after(const struct timeline *timeline, int64_t unix_ms
     for (;;) {
         int64_t start_ms = nearest_election(timeline, unix_ms, false);
         int64_t before_ms = start_ms ? nearest_election(timeline, start_ms, true) : 0;
-        if (before_ms == 0 || start_ms - before_ms > ELECTION_GAP_MS)
+        if (before_ms == 0 || !is_one_election(timeline, before_ms, start_ms))
             return start_ms;
         unix_ms = start_ms; /* a later candidate of the same election */
     }

@@ -103,6 +103,9 @@ struct term_start {
 size_t timeline_terms(const struct timeline *timeline, int64_t until_ms, struct term_start *terms,
                       size_t capacity);
 
+/* A queen became leader at `from_ms` or later, and before `before_ms`. */
+bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms);
+
 /* The start of the nearest election before or after that time; 0: none is known. */
 int64_t timeline_election_before(const struct timeline *timeline, int64_t unix_ms);
 int64_t timeline_election_after(const struct timeline *timeline, int64_t unix_ms);

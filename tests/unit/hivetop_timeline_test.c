@@ -149,6 +149,23 @@ TEST(candidates_in_a_row_are_one_election)
     timeline_finish(&timeline);
 }
 
+TEST(a_win_ends_an_election)
+{
+    struct timeline timeline = {0};
+    answer(&timeline, Q1, 10000, 7, 10000,
+           TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, ""}, {1000, 1, HIVE_RAFT_LEADER, ""},
+                       {1400, 1, HIVE_RAFT_FOLLOWER, ""}, {2200, 4, HIVE_RAFT_CANDIDATE, ""}));
+    answer(&timeline, Q2, 10000, 8, 10000,
+           TRANSITIONS({1500, 2, HIVE_RAFT_CANDIDATE, ""}, {1700, 3, HIVE_RAFT_CANDIDATE, ""},
+                       {1700, 3, HIVE_RAFT_LEADER, ""}));
+    assert_int_equal(timeline_election_before(&timeline, START + 10000), START + 2200);
+    assert_int_equal(timeline_election_before(&timeline, START + 2200), START + 1500);
+    assert_int_equal(timeline_election_before(&timeline, START + 1500), START + 1000);
+    assert_int_equal(timeline_election_after(&timeline, START + 1000), START + 1500);
+    assert_int_equal(timeline_election_after(&timeline, START + 1500), START + 2200);
+    timeline_finish(&timeline);
+}
+
 TEST(the_commit_rate_is_known_for_every_moment)
 {
     struct timeline timeline = {0};
