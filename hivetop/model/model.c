@@ -667,6 +667,41 @@ static void check_links(struct model *model, const struct node *node, bool is_fi
     model->has_cut_links = is_cut;
 }
 
+/* The launcher has stopped it gracefully, or removed it. */
+static bool has_left(const struct model *model, const char *address)
+{
+    const struct node *node = model_node(model, address);
+    return node ? node->is_supervised && node->state == HIVE_NODE_STOPPED && !was_killed(node->exit_status)
+                : was_removed(model, address);
+}
+
+/* A leader removes a drone that has been suspect for too long, and its tasks are lost. Only two answers of
+ * one leader in one term are compared: followers are not asked for their drones. All drones of one answer
+ * are one event, as there may be thousands. */
+static void report_lost_drones(struct model *model, const struct hive_health *before,
+                               const struct hive_health *now)
+{
+    if (before->raft_state != HIVE_RAFT_LEADER || now->raft_state != HIVE_RAFT_LEADER ||
+        before->term != now->term || before->pid != now->pid)
+        return;
+    char who[HIVE_ADDRESS_BYTES];
+    long long drones = 0, tasks = 0;
+    for (size_t i = 0; i < before->drone_count; i++) {
+        const struct hive_drone_health *drone = &before->drones[i];
+        if (drone->state == HIVE_DRONE_HEALTHY || drone->running <= 0 || names(now, drone->address) ||
+            has_left(model, drone->address))
+            continue;
+        tasks += drone->running;
+        if (++drones == 1)
+            snprintf(who, sizeof who, "%s", model_name(model, drone->address));
+        else
+            snprintf(who, sizeof who, "%lld drones", drones);
+    }
+    if (drones > 0)
+        events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL,
+                   "the leader gave up %s, which ran %lld task%s", who, tasks, tasks == 1 ? "" : "s");
+}
+
 static void settle_story(struct model *model);
 
 void model_take_health(struct model *model, struct node *node, struct hive_health *health,
@@ -683,6 +718,7 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
     enum hive_role role_before = node->role;
     take_clock(model, node, health, round_trip_us);
     report_transitions(model, node, health);
+    report_lost_drones(model, &node->health, health);
     bool has_new_nodes = !node->has_health || !has_same_nodes(&node->health, health),
          begins_to_lead =
              health->raft_state == HIVE_RAFT_LEADER && node->health.raft_state != HIVE_RAFT_LEADER;

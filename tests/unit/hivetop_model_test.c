@@ -733,3 +733,45 @@ TEST(nodes_that_others_have_started_are_there_while_the_leader_names_them)
     model_take_cluster_file(model, &file);
     assert_int_equal(model->node_count, 5);
 }
+
+/* q1 leads term 3, and its drones from `first` on have not answered it, with 2 tasks each. */
+static struct model *model_with_suspects(struct scene *scene, int first)
+{
+    struct model *model = calm_model(scene, 3, 3);
+    for (int i = first; i <= 3; i++) {
+        fixture_node(model, "q1")->health.drones[i - 1].state = HIVE_DRONE_SUSPECT;
+        fixture_node(model, "q1")->health.drones[i - 1].running = 2;
+    }
+    return model;
+}
+
+TEST(drones_that_are_given_up_with_their_tasks_are_an_event)
+{
+    struct fixture_queen leader = {.state = HIVE_RAFT_LEADER, .term = 3, .last = 21, .commit = 21};
+    struct model *model = model_with_suspects(scene, 3);
+    fixture_answer_queen(model, 1, 3, 2, &leader);
+    fixture_answer_queen(model, 1, 3, 2, &leader);
+    assert_int_equal(count_events(model, "gave up"), 1);
+    assert_shows(scene, "the leader gave up d3, which ran 2 tasks");
+    fixture_answer_queen(model_with_suspects(scene, 1), 1, 3, 0, &leader);
+    assert_int_equal(count_events(model, "gave up"), 1);
+    assert_shows(scene, "the leader gave up 3 drones, which ran 6 tasks");
+}
+
+TEST(other_changes_of_the_list_of_drones_are_no_event)
+{
+    enum { ANSWERS_AGAIN, IDLE, STOPPED, REMOVED, STEPPED_DOWN, NEW_TERM, CASES };
+    for (int i = 0; i < CASES; i++) {
+        struct fixture_queen queen = {.term = 3 + (i == NEW_TERM), .last = 21, .commit = 21};
+        struct hive_cluster_file_node nodes[6];
+        struct hive_cluster_file file = fixture_cluster_file(nodes, 3, 3);
+        struct model *model = model_with_suspects(scene, 3);
+        queen.state = i == STEPPED_DOWN ? HIVE_RAFT_FOLLOWER : HIVE_RAFT_LEADER;
+        fixture_node(model, "q1")->health.drones[2].running = i == IDLE ? 0 : 2;
+        nodes[5].state = i == STOPPED ? HIVE_NODE_STOPPED : HIVE_NODE_RUNNING;
+        file.node_count -= i == REMOVED;
+        model_take_cluster_file(model, &file);
+        fixture_answer_queen(model, 1, 3, i == ANSWERS_AGAIN ? 3 : 2, &queen);
+        assert_int_equal(count_events(model, "gave up"), 0);
+    }
+}
