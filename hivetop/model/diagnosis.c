@@ -14,6 +14,7 @@
 #include "model/action.h"
 #include "model/model.h"
 #include "model/summary.h"
+#include "model/timeline.h"
 
 #define NAMES 3 /* of nodes in the same state; more are counted */
 
@@ -437,6 +438,21 @@ static bool has_failed_elections(const struct model *model)
     return false;
 }
 
+static int64_t election_ms(const struct model *model)
+{
+    return ELECTION_MS + ELECTION_SLOW_MS * (int64_t)model->slow;
+}
+
+/* One queen can be without a leader for long, while the others elect one after another. */
+static const char *describe_elections(const struct model *model)
+{
+    if (!has_failed_elections(model))
+        return "the queens are electing one";
+    return timeline_has_win(&model->timeline, model->unix_ms - election_ms(model), model->unix_ms)
+               ? "leaders do not last"
+               : "no election succeeds";
+}
+
 /* The queens that answer have no data yet. To form a group, they need all others once, and not only a
  * majority. */
 static bool is_unformed(const struct model *model)
@@ -456,12 +472,11 @@ static bool is_unformed(const struct model *model)
  * reach it, as through a tunnel to one queen, or a firewall protects it from everybody. */
 static bool is_leader_unseen(const struct model *model)
 {
-    int64_t election_ms = ELECTION_MS + ELECTION_SLOW_MS * (int64_t)model->slow;
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *node = model->nodes[i], *leader = model_node(model, node->health.leader);
         if (node->condition == CONDITION_UP && node->failures == 0 && node->health.ready && leader &&
             (leader->condition == CONDITION_DOWN || leader->condition == CONDITION_SILENT) &&
-            model->unix_ms - leader->since_ms > election_ms)
+            model->unix_ms - leader->since_ms > election_ms(model))
             return true;
     }
     return false;
@@ -540,8 +555,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     else if (!summary->leader && !quorum_exists(model, summary->needed))
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "no queen can reach a majority");
     else if (!summary->leader)
-        set(diagnosis, SEVERITY_BAD, "NO LEADER",
-            has_failed_elections(model) ? "no election succeeds" : "the queens are electing one");
+        set(diagnosis, SEVERITY_BAD, "NO LEADER", "%s", describe_elections(model));
     else if (model->cluster[0] && !model->has_launcher)
         set(diagnosis, SEVERITY_WARNING, "LAUNCHER GONE",
             "nodes can no longer be killed, paused or restarted from here");

@@ -243,6 +243,13 @@ static void write_sentence(const struct view *view, const struct diagnosis *diag
              is_new ? diagnosis->leader : "", is_new ? " leads now" : "");
 }
 
+/* The comma follows a name in a list, as in "q5 is down, d1, d2 and d3 are paused": no cause is one word. */
+static bool is_within_names(const char *causes, const char *comma)
+{
+    const char *space = memrchr(causes, ' ', (size_t)(comma - causes));
+    return !space || (space > causes && space[-1] == ',');
+}
+
 /* Leaves out the last causes, so that the text fits. False: not even the first one does, and the text is
  * no longer usable. */
 static bool fit_causes(char *text, size_t causes_at, int columns)
@@ -251,7 +258,7 @@ static bool fit_causes(char *text, size_t causes_at, int columns)
     if (cells_width(text) <= columns)
         return true;
     for (char *at = text + strlen(text); at > text + causes_at; at--) {
-        if (strncmp(at, ", ", 2) != 0)
+        if (strncmp(at, ", ", 2) != 0 || is_within_names(text + causes_at, at))
             continue;
         *at = '\0';
         if (cells_width(text) + (int)strlen(sign) <= columns) {

@@ -346,6 +346,20 @@ TEST(an_election_that_cannot_succeed_has_its_cause)
                         "no election succeeds: q2: stopped at entry 45, q3: stopped at entry 45");
 }
 
+TEST(elections_do_not_fail_while_some_are_won)
+{
+    struct model *model = calm_model(scene, 3, 1);
+    struct fixture_queen former = follower;
+    former.term = 4;
+    former.transitions[0] = (struct fixture_transition){900, 4, HIVE_RAFT_LEADER};
+    former.transitions[1] = (struct fixture_transition){300, 4, HIVE_RAFT_FOLLOWER};
+    fixture_answer_queen(model, 1, 3, 1, &former);
+    snprintf(fixture_node(model, "q2")->health.reason, HIVE_REASON_BYTES, "no contact with a quorum");
+    assert_shows(scene, "NO LEADER  leaders do not last");
+    model_set_time(model, FIXTURE_NOW_MS + 3000, FIXTURE_UNIX_MS + 3000);
+    assert_shows(scene, "NO LEADER  no election succeeds");
+}
+
 TEST(a_frozen_picture_names_the_leader_of_now)
 {
     struct model *model = calm_model(scene, 3, 0);
@@ -525,6 +539,17 @@ TEST(a_drone_that_is_cut_off_is_named_and_not_the_queens)
     expect_selected(scene, "p", "d3");
     fail_nodes(model, "q5");
     assert_shows_at(scene, 120, 40, "q5 is down, d3 is cut off from the leader ");
+}
+
+TEST(a_cause_is_not_cut_within_its_names)
+{
+    struct model *model = calm_model(scene, 3, 3);
+    cut_links(model, "q1", "123");
+    for (int i = 0; i < 3; i++)
+        fixture_address('d', i + 1, fixture_node(model, "q1")->health.faults[i].to);
+    assert_shows_at(scene, 80, 24, "NO DRONES  d1, d2 and d3 are cut off from the leader ");
+    assert_shows_at(scene, 100, 24, "NO DRONES  d1, d2 and d3 are cut off from the leader ");
+    assert_shows_at(scene, 120, 24, "none can run: d1, d2 and d3 are cut off from the leader ");
 }
 
 TEST(only_the_separated_end_of_a_link_has_a_problem)
