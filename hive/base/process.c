@@ -20,6 +20,7 @@
 
 #define ENVIRONMENT_BYTES (8L * 1024 * 1024) /* more than the kernel allows */
 #define CHILDREN_BYTES    (1024L * 1024)
+#define LINE_BYTES        100
 
 void hive_process_begin(void)
 {
@@ -303,4 +304,40 @@ size_t hive_process_signal_marked(const char *variable, int number)
     if (processes)
         closedir(processes);
     return count;
+}
+
+/* ---- sessions ---- */
+
+/* The id of a session is a pid, and is reused. But setsid() also creates an autogroup (see sched(7)), even if
+ * the scheduler does not use them, and their numbers only rise until the machine is restarted. */
+char *hive_process_session_name(pid_t pid)
+{
+    struct hive_buffer group = {0}, boot = {0};
+    char *path = hive_format("/proc/%d/autogroup", (int)pid), *name = NULL;
+    pid_t session = getsid(pid);
+    if (session > 0 && hive_file_read(path, LINE_BYTES, &group, NULL) == 0 && group.size &&
+        hive_file_read("/proc/sys/kernel/random/boot_id", LINE_BYTES, &boot, NULL) == 0 && boot.size)
+        name = hive_format("%d %.*s %s", (int)session, (int)strcspn(group.data, " "), group.data, boot.data);
+    hive_buffer_finish(&group);
+    hive_buffer_finish(&boot);
+    free(path);
+    return name;
+}
+
+size_t hive_process_signal_session(const char *name, int number)
+{
+    size_t count, found = 0;
+    pid_t session = (pid_t)strtol(name, NULL, 10);
+    struct process_row *rows = read_all(&count);
+    for (size_t i = 0; i < count; i++) {
+        pid_t pid = rows[i].process.pid;
+        char *other = getsid(pid) == session ? hive_process_session_name(pid) : NULL;
+        if (other && strcmp(other, name) == 0) {
+            hive_process_signal(rows[i].process, number);
+            found++;
+        }
+        free(other);
+    }
+    free(rows);
+    return found;
 }

@@ -220,6 +220,10 @@ static bool is_gone(struct program *program)
     char *mark = supervisor_mark(program->supervisor);
     size_t left = hive_process_signal_marked(mark, SIGKILL);
     free(mark);
+    /* A process loses the mark if it clears its environment, or overwrites it with a title, as nginx does. */
+    char *session = task_directory_read(program->directory, SUPERVISOR_SESSION_FILE);
+    left += hive_process_signal_session(session, SIGKILL);
+    free(session);
     return left == 0;
 }
 

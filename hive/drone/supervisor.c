@@ -782,6 +782,15 @@ static void check_limits(struct supervisor *supervisor, struct hive_error *error
                  "not limited to the CPUs and memory it has reserved: %.300s", error->message);
 }
 
+/* For the drone, in case this process is killed. If it cannot be written, the program runs nevertheless. */
+static void record_session(const struct supervisor *supervisor)
+{
+    char *name = hive_process_session_name(supervisor->program);
+    if (name)
+        task_directory_write(supervisor->directory, SUPERVISOR_SESSION_FILE, name, strlen(name));
+    free(name);
+}
+
 /* The disk is full, or the user's quota or limit is reached. */
 static bool lacks_room(int result)
 {
@@ -806,6 +815,7 @@ static int run(struct supervisor *supervisor)
         fail(supervisor, FSM_NO_EXIT_CODE, "choose ports for", supervisor->spec.argv[0], -chosen, "");
     bool is_running = !chosen && start_program(supervisor);
     if (is_running) {
+        record_session(supervisor);
         check_limits(supervisor, &error);
         supervisor->awaits_container = supervisor->is_container;
         supervisor->status.is_starting = supervisor->is_container || supervisor->spec.check;

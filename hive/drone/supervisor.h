@@ -29,6 +29,9 @@
 /* In the task's directory, unless it is a container: the path of its control group, or why it has none. */
 #define SUPERVISOR_GROUP_FILE "cgroup"
 
+/* In the task's directory: hive_process_session_name() of the program, if it has one. */
+#define SUPERVISOR_SESSION_FILE "session"
+
 /* An environment variable of the program, and so of all that it starts, by which they are found if their
  * supervisor was killed: "NAME=VALUE", owned by the caller. */
 char *supervisor_mark(struct hive_process supervisor);

@@ -6,6 +6,7 @@
  *     cluster       to which it belongs, as in the queen's order; missing if an older version has started it
  *     cgroup        its control group, or why it has none
  *     claimed       exists once a supervisor has begun
+ *     session       the name of the program's session
  *     status        how far it has come: struct task_status
  *     output-N      standard output and error, from byte N on; the last two of these files are kept
  *     work/         the program's working directory, unless it has another one. Removed at its end

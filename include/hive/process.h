@@ -80,4 +80,11 @@ bool hive_process_kill_children(pid_t session);
  * returns how many there are. Not found are those whose environment this process may not read. */
 size_t hive_process_signal_marked(const char *variable, int signal_number);
 
+/* A name for the session of this process that no other session gets, even if its id is reused or the machine
+ * is restarted. Owned by the caller. NULL if the process is gone, or the kernel has no autogroups. */
+char *hive_process_session_name(pid_t pid);
+
+/* Sends the signal to all processes of the session with this name, and returns how many there are. */
+size_t hive_process_signal_session(const char *name, int signal_number);
+
 #endif

@@ -1273,6 +1273,37 @@ def test_a_killed_supervisor_is_reported_once_nothing_of_its_task_runs(cluster, 
         os.rmdir(name)
 
 
+@pytest.mark.skipif(not os.path.exists("/proc/self/autogroup"), reason="the kernel has no autogroups")
+@pytest.mark.parametrize("case", ["drone runs", "drone is killed", "pid is reused", "machine is restarted"])
+def test_the_session_of_a_program_ends_with_its_supervisor(cluster, case):
+    """A worker of nginx overwrites its environment with its title. This one lacks only one variable."""
+    script = "env -u HIVE_SUPERVISOR sh -c 'sleep 600 &'; exec sleep 600"
+    identity, mark = run(cluster, "--", "sh", "-c", script)
+    await_program(cluster, identity, mark, 2)
+    process, directory = supervisor(cluster, identity)
+    group, session = pathlib.Path(directory, "cgroup"), pathlib.Path(directory, "session")
+    name = group.read_text(encoding="utf-8")
+    group.write_text("as if the drone could make none", encoding="utf-8")
+    other = {"pid is reused": r"(?<=autogroup-)\d+", "machine is restarted": r"[0-9a-f]{12}"}.get(case)
+    try:
+        if other:  # the task had another session with the same id
+            session.write_text(re.sub(other, "0", session.read_text(encoding="utf-8")), encoding="utf-8")
+        if case == "drone is killed":
+            cluster.drones[0].kill()
+        os.kill(process, signal.SIGKILL)
+        if case == "drone is killed":
+            cluster.drones[0].start()
+        status = pathlib.Path(directory, "status")
+        await_(lambda: '"lost"' in status.read_text(encoding="utf-8"), "it is lost")
+        assert len(alive(mark)) == (1 if other else 0)
+    finally:
+        for pid in alive(mark):
+            os.kill(pid, signal.SIGKILL)
+        await_(lambda: not alive(mark), "nothing is left")
+        if os.path.isdir(name):
+            os.rmdir(name)
+
+
 def test_a_container_whose_supervisor_was_killed_is_removed_before_another_one_begins(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     engine = tmp_path / "engine"
