@@ -431,6 +431,7 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
         close(spawn.listener); /* only the node has it, so connections are refused as soon as the node dies */
     words_free(argv);
     words_free(environment);
+    node->start_failure = result ? failure : (struct hive_error){0};
     if (result) {
         ports_lend(&nodes->cluster->ports, layout_port(file_node), false);
         plan_record_end(&node->plan);

@@ -86,6 +86,8 @@ struct node {
     bool must_wipe;
     /* Bytes in its log from earlier runs. */
     int64_t log_offset;
+    /* Why the last start has failed before there was a process; or empty. */
+    struct hive_error start_failure;
 
     enum readiness readiness;
     /* Why it is not ready, as it reports it; or empty. */

@@ -109,6 +109,18 @@ static void answer_replaced(struct operation *operation, const char *name)
     answer_problem(operation, 409, "conflict", "%s received another request in the meantime", name);
 }
 
+/* A node that could not be started has written nothing to its log. */
+static void answer_dead(struct operation *operation, size_t i, const char *when)
+{
+    const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
+    const char *failure = operation->nodes->items[i]->start_failure.message;
+    if (*failure)
+        answer_problem(operation, 500, "internal", "%s could not be started: %s", node->name, failure);
+    else
+        answer_problem(operation, 500, "internal", "%s died%s; its log: %s", node->name, when,
+                       node->log_path);
+}
+
 /* Finds the node's index. False: the node was removed, and the request is answered. */
 static bool find_name(struct operation *operation, const char *name, size_t *i)
 {
@@ -294,8 +306,7 @@ static void answer_node_operation(struct operation *operation, int64_t now_ms)
         if (operation->nodes->is_ending)
             answer_stopping(operation);
         else if (file_node->state == HIVE_NODE_DEAD)
-            answer_problem(operation, 500, "internal", "%s died in the meantime; its log: %s",
-                           file_node->name, file_node->log_path);
+            answer_dead(operation, i, " in the meantime");
         else
             answer_replaced(operation, file_node->name);
     } else if (plan_is_settled(&node->plan)) {
@@ -561,7 +572,7 @@ static bool has_joined(struct operation *operation, const char *name, struct hiv
     const struct node *node = operation->nodes->items[i];
     if (node->plan.wanted == RUN_DOWN) {
         if (file_node->state == HIVE_NODE_DEAD)
-            answer_problem(operation, 500, "internal", "%s died; its log: %s", name, file_node->log_path);
+            answer_dead(operation, i, "");
         else
             answer_replaced(operation, name);
         return false;

@@ -138,6 +138,18 @@ def test_a_node_that_dies_at_its_start_is_reported(state):
     await_(lambda: address(state, "q2") in voters(state), "q2 joins nevertheless")
 
 
+def test_the_reason_why_a_node_cannot_be_started_is_reported(state):
+    """It is not in the node's log, since no process has run."""
+    script = state.script(f'#!/bin/sh\n[ -e {state.home}/broken ] && exit 1\nexec {HIVE} "$@"\n')
+    start(state, "--hive", script, queens=1)
+    os.chmod(script, 0o600)
+    assert re.search("q2 could not be started: .*Permission denied", state.order("add", "queen", status=1))
+    assert re.search("q1 could not be started: .*Permission denied", state.order("restart", "q1", status=1))
+    os.chmod(script, 0o700)
+    pathlib.Path(state.home, "broken").touch()
+    assert "q1 died in the meantime; its log: " in state.order("restart", "q1", status=1)
+
+
 # ---- remove ----
 
 
