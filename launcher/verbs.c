@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "children.h"
 #include "control.h"
@@ -352,6 +353,15 @@ static void report_waiting(const char *cluster, int64_t waited_ms)
     hive_cluster_file_finish(&now);
 }
 
+/* After the end of the launcher, which may have failed to delete the data. */
+static const char *describe_data(const struct hive_cluster_file *cluster_file)
+{
+    bool is_there = access(cluster_file->directory, F_OK) == 0;
+    if (cluster_file->keep)
+        return is_there ? "; its data is kept" : "";
+    return is_there ? "" : "; its data was deleted (a cluster started with --name keeps its data)";
+}
+
 static enum hive_exit stop_cluster(const struct verb *verb)
 {
     const struct hive_cluster_file *cluster_file = &verb->cluster_file;
@@ -362,7 +372,7 @@ static enum hive_exit stop_cluster(const struct verb *verb)
         if (waited_ms > 0)
             report_waiting(cluster_file->name, waited_ms);
         if (await_end(cluster_file->launcher, END_REPORT_MS)) {
-            printf("%s has ended\n", cluster_file->name);
+            printf("%s has ended%s\n", cluster_file->name, describe_data(cluster_file));
             return HIVE_EXIT_OK;
         }
     }

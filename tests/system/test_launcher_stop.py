@@ -32,6 +32,19 @@ def test_ctrl_c_ends_drones_then_queens(state):
     assert not state.processes() and state.clusters() == []
 
 
+@pytest.mark.parametrize(
+    "options, said",
+    [
+        ([], "hive-a has ended; its data was deleted (a cluster started with --name keeps its data)"),
+        (["--name", "lab"], "lab has ended; its data is kept"),
+    ],
+)
+def test_stop_reports_what_has_become_of_the_data(state, options, said):
+    launcher = state.cluster(1, 0, *options)
+    assert said in state.order("stop")
+    assert launcher.await_end() == 0 and state.clusters() == options[1:]
+
+
 def test_an_empty_name_is_not_the_only_cluster(state):
     """launcher stop --cluster "$lab" ended another cluster, and deleted its data, if $lab was not set."""
     launcher = state.cluster(1)
