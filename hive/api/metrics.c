@@ -96,7 +96,7 @@ static void add_raft(struct hive_buffer *text, const struct node *node, const st
     if (status->role != RAFT_LEADER)
         return;
     begin(text, "hive_raft_peer_lag_entries", "gauge",
-          "On the leader: entries that a queen does not have yet.");
+          "On the leader: entries that a queen has not acknowledged.");
     for (size_t i = 0; i < status->peer_count; i++)
         add_labelled(text, "hive_raft_peer_lag_entries", "peer", status->peers[i].address,
                      (double)(status->last - status->peers[i].match));

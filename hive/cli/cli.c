@@ -116,7 +116,7 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "[add ADDRESS | promote ID | remove ID | transfer [ID]]",
      .description =
          "Without arguments, lists the members of the Raft group. BEHIND is the number of log entries that a "
-         "member does not have yet, SEEN the time since the leader last heard from it.\n\n'add' adds the "
+         "member has not acknowledged, SEEN the time since the leader last heard from it.\n\n'add' adds the "
          "queen at ADDRESS. It must be running and not belong to a group: start it with 'hive --queen "
          "--standby'. (A queen started with --join adds itself.) It becomes a voter once it has caught up "
          "or, with --learner, once it is promoted. 'remove' removes a member, running or not. 'transfer' "
