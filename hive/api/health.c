@@ -306,6 +306,12 @@ void handle_readyz(struct hive_request *request, void *context)
         return;
     }
     queen_status(node->queen, &status);
+    /* A rolling restart stops the next queen once this one is ready. Writes then depend on this one. */
+    if (node_queen_is_ready(&status) && !status.has_caught_up) {
+        reply_state(request, false, status.leader,
+                    "this queen has not caught up with the leader since its start");
+        return;
+    }
     reply_state(request, node_queen_is_ready(&status), status.leader,
                 *status.reason ? status.reason : "there is no leader that this queen can reach");
 }

@@ -176,6 +176,7 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
         .first = raft_first_index(raft),
         .last = raft_last_index(raft),
         .commit = raft_commit_index(raft),
+        .has_caught_up = raft_has_caught_up(raft),
         .applied = replica_applied(tracker->replica),
         .snapshot = replica_snapshot_index(tracker->replica),
         .group = fsm_log_hash(replica_machine(tracker->replica)).group,

@@ -46,6 +46,8 @@ struct queen_status {
     /* When there was a leader for this queen last, which may have been itself. Unix time; 0: never. */
     int64_t last_heartbeat_ms;
     raft_index first, last, commit, applied, snapshot;
+    /* Once since its start; see raft_has_caught_up. */
+    bool has_caught_up;
     /* Identifies the group; see fsm_log_hash. */
     uint64_t group;
     struct digests digests;

@@ -9,12 +9,25 @@
 #include "raft/read_index.h"
 #include "raft/role.h"
 
+static void record_first_leader(struct raft *raft, raft_index commit)
+{
+    if (!raft->has_seen_leader)
+        raft->first_leader_commit = commit;
+    raft->has_seen_leader = true;
+}
+
+bool raft_has_caught_up(const struct raft *raft)
+{
+    return raft->has_seen_leader && raft->commit >= raft->first_leader_commit;
+}
+
 /* ---- the leader: start, heartbeats, checks ---- */
 
 void raft_replication_become_leader(struct raft *raft)
 {
     raft_set_role(raft, RAFT_LEADER, "won the election");
     raft->leader = raft->config.id;
+    record_first_leader(raft, raft->commit);
     raft->lease_is_void = false;
     raft->fast_election = 0; /* the next election has another cause */
     raft_peers_update(raft);
@@ -323,6 +336,7 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
         return;
     }
     raft_follow(raft, message);
+    record_first_leader(raft, append->leader_commit);
 
     /* Compacted entries are committed, so they match, although their terms are no longer known. */
     raft_term own;

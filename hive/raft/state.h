@@ -147,6 +147,9 @@ struct raft {
      * the log lacks none. */
     raft_index acknowledged_index;
     raft_term acknowledged_term;
+    /* The commit index of the first leader since the start of this server: see raft_has_caught_up. */
+    raft_index first_leader_commit;
+    bool has_seen_leader;
 
     /* ---- candidate ---- */
 

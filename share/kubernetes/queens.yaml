@@ -35,7 +35,7 @@ spec:
   replicas: 3
   # A new cluster needs all three at once. Updates still replace one after the other.
   podManagementPolicy: Parallel
-  # In an update, a replaced queen has this time to catch up before the next one is stopped.
+  # In an update, a replaced queen must be ready for this time before the next one is stopped.
   minReadySeconds: 5
   selector:
     matchLabels: {app.kubernetes.io/name: hive, app.kubernetes.io/component: queen}
