@@ -574,11 +574,24 @@ int cli_open_signals(void)
 
 /* ---- wait ---- */
 
+#define CONFIRM_MS 300 /* for new answers to the leader's heartbeats, even if --timeout is shorter */
+#define JITTER_MS  2   /* a leader of version 0.3.0 rounds the time of the same answer differently */
+
+/* The state of the current leader when this command first saw it. A leader that has lost its majority, and a
+ * follower that is far behind, both report that they are ready: only progress beyond this state counts. */
+struct baseline {
+    char id[HIVE_NAME_BYTES]; /* the cluster may be replaced by one with the same term */
+    uint64_t term;
+    uint64_t log_last; /* not its commit index, which is too low just after an election */
+    int64_t ack_ms;    /* the latest answer of a peer, on the leader's clock */
+};
+
 struct wait {
     struct cli cli;
     int64_t queens, drones;
     int64_t begun_ms; /* monotonic */
     bool has_leader;  /* at the last check */
+    struct baseline baseline;
 };
 
 const struct hive_option cli_wait_options[] = {
@@ -586,7 +599,7 @@ const struct hive_option cli_wait_options[] = {
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct wait, queens),
      .argument = "N",
-     .help = "Until N queens are ready, too: before the next one is restarted",
+     .help = "Until N queens answer the leader and have caught up, too: before the next one is restarted",
      .max = HIVE_QUEENS},
     {.name = "drones",
      .type = HIVE_OPTION_INT,
@@ -608,33 +621,86 @@ static int64_t count_live_drones(const struct hive_health *leader, int64_t age_m
     return count;
 }
 
+static void update_baseline(struct baseline *baseline, const struct hive_health *leader)
+{
+    bool is_clock_set_back = leader->now_ms && leader->now_ms < baseline->ack_ms;
+    if (leader->term == baseline->term && strcmp(leader->id, baseline->id) == 0 && !is_clock_set_back)
+        return;
+    *baseline = (struct baseline){.term = leader->term, .log_last = leader->log_last};
+    snprintf(baseline->id, sizeof baseline->id, "%s", leader->id);
+    for (size_t i = 0; i < leader->peer_count; i++)
+        if (leader->peers[i].last_ack_ms > baseline->ack_ms)
+            baseline->ack_ms = leader->peers[i].last_ack_ms;
+}
+
+static bool has_answered(const struct hive_peer_health *peer, const struct baseline *baseline)
+{
+    return peer->last_ack_ms > baseline->ack_ms + JITTER_MS;
+}
+
+static bool has_majority(const struct cli_queen *leader, const struct baseline *baseline)
+{
+    const struct hive_health *health = &leader->health;
+    size_t answered = strcmp(health->standing, "voter") == 0;
+    for (size_t i = 0; i < health->peer_count; i++)
+        answered += strcmp(health->peers[i].kind, "voter") == 0 && has_answered(&health->peers[i], baseline);
+    return answered > voters_of(leader) / 2;
+}
+
+static bool has_caught_up(const struct cli_queen *queen, const struct baseline *baseline)
+{
+    return queen->is_answered && queen->health.ready && queen->health.log_commit >= baseline->log_last;
+}
+
+/* The leader knows what a peer has on its disk, and the peer whether it is ready. `status` has an entry for
+ * each address of a queen, since the leader may know it by another one than the queen itself. */
+static int64_t count_ready_queens(const struct queens_status *status, const struct cli_queen *leader,
+                                  const struct baseline *baseline)
+{
+    int64_t count = has_caught_up(leader, baseline);
+    for (size_t i = 0; i < leader->health.peer_count; i++) {
+        const struct hive_peer_health *peer = &leader->health.peers[i];
+        bool is_ready = false;
+        for (size_t j = 0; j < status->count; j++) {
+            const struct cli_queen *queen = status->queens[j];
+            if (strcmp(queen->address, peer->address) == 0 || is_known_address(queen, peer->address))
+                is_ready |= has_caught_up(queen, baseline);
+        }
+        count += is_ready && has_answered(peer, baseline) && peer->match >= baseline->log_last;
+    }
+    return count;
+}
+
 /* UNAVAILABLE: the cluster is not as wanted yet, and `reason` says what is missing. */
 static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason)
 {
     enum hive_exit exit_status = cli_look_up(&wait->cli, reason);
     struct queens_status status = {0};
     char why[CLI_REASON_BYTES] = "";
-    int64_t ready = 0, waited_ms = hive_clock_monotonic_ms() - wait->begun_ms;
+    int64_t waited_ms = hive_clock_monotonic_ms() - wait->begun_ms;
     wait->has_leader = false;
     if (exit_status != HIVE_EXIT_OK)
         return exit_status;
     query_queens(&wait->cli.target, SEEK_TIMEOUT_MS, &status);
-    merge_addresses(&status);
     const struct cli_queen *leader = find_leader(&status);
-    wait->has_leader = leader != NULL;
+    if (leader)
+        update_baseline(&wait->baseline, &leader->health);
+    wait->has_leader = leader && has_majority(leader, &wait->baseline);
+    int64_t ready = leader ? count_ready_queens(&status, leader, &wait->baseline) : 0;
     int64_t healthy = leader ? count_live_drones(&leader->health, waited_ms) : 0;
-    for (size_t i = 0; i < status.count; i++)
-        ready +=
-            status.queens[i]->is_answered && !status.queens[i]->is_drone && status.queens[i]->health.ready;
     explain(&status, why);
     if (!leader)
         hive_error_set(reason, 0, "there is no leader: %s", why);
+    else if (!wait->has_leader)
+        hive_error_set(reason, 0, "no majority has answered the leader %s since this command began",
+                       leader->address);
     else if (ready < wait->queens)
-        hive_error_set(reason, 0, "%lld of %lld queens are ready", (long long)ready, (long long)wait->queens);
+        hive_error_set(reason, 0, "%lld of %lld queens are ready and have caught up with the leader",
+                       (long long)ready, (long long)wait->queens);
     else if (healthy < wait->drones)
         hive_error_set(reason, 0, "%lld of %lld drones have answered the leader since this command began",
                        (long long)healthy, (long long)wait->drones);
-    bool is_ready = leader && ready >= wait->queens && healthy >= wait->drones;
+    bool is_ready = wait->has_leader && ready >= wait->queens && healthy >= wait->drones;
     release_queens(&status);
     hive_target_finish(&wait->cli.target);
     return is_ready ? HIVE_EXIT_OK : HIVE_EXIT_UNAVAILABLE;
@@ -649,10 +715,13 @@ int cli_wait(const struct hive_command *command, int argc, char **argv)
         return exit_status;
     wait.begun_ms = hive_clock_monotonic_ms();
     int64_t end_ms = wait.begun_ms + wait.cli.timeout_ms;
-    enum hive_exit result;
-    for (int pause_ms = 0; (result = check_cluster(&wait, &reason)) == HIVE_EXIT_UNAVAILABLE &&
-                           hive_clock_monotonic_ms() < end_ms;)
+    enum hive_exit result = check_cluster(&wait, &reason);
+    if (wait.baseline.term && end_ms < hive_clock_monotonic_ms() + CONFIRM_MS)
+        end_ms = hive_clock_monotonic_ms() + CONFIRM_MS;
+    for (int pause_ms = 0; result == HIVE_EXIT_UNAVAILABLE && hive_clock_monotonic_ms() < end_ms;) {
         cli_pause(pause_ms = cli_longer_pause(pause_ms));
+        result = check_cluster(&wait, &reason);
+    }
     if (result == HIVE_EXIT_UNAVAILABLE)
         cli_fail(result, "not ready after %g s: %s", (double)wait.cli.timeout_ms / 1000, reason.message);
     else if (result != HIVE_EXIT_OK)

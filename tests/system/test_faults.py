@@ -262,3 +262,50 @@ def test_fault_rules_need_the_token_and_are_checked(start_faulty):
     queen.restart()
     await_(queen.is_up, "the queen is back")
     assert queen.health()["faults"] == []
+
+
+def wait(cluster, *options):
+    return hive("wait", "--connect", ",".join(queen.address for queen in cluster.queens), *options,
+                environment=cluster.environment)  # fmt: skip
+
+
+@pytest.mark.parametrize("check", ["wait", "readyz"])
+def test_a_restarted_queen_is_awaited_until_it_has_caught_up(start_faulty, check):
+    """Only then may the next one be restarted. Constant writes do not prevent that."""
+    cluster = start_faulty(queen_options=Cluster.calm_timers())
+    leader, follower = cluster.await_leader(), cluster.followers()[0]
+    follower.kill()
+    cluster.fill((f"key-{i}", b"x" * 1000000) for i in range(20))
+    commit = leader.health()["log"]["commit"]
+    set_faults(leader, {"to": follower.address, "delay_ms": 400})
+    follower.start()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        if check == "wait":
+            ready = pool.submit(lambda: wait(cluster, "--queens", "3").returncode == 0)
+        else:
+            ready = pool.submit(await_, lambda: follower.call("GET", "/readyz").status == 200, "it is ready")
+        while not ready.done():
+            cluster.put("load", b"1", via=leader)
+    assert ready.result() and follower.health()["log"]["commit"] >= commit
+    for _ in range(20):  # it is always behind by the delay
+        cluster.put("load", b"1", via=leader)
+        assert follower.call("GET", "/readyz").status == 200
+
+
+def test_wait_counts_only_queens_that_answer_the_leader(start_faulty):
+    cluster = start_faulty(queen_options=Cluster.calm_timers())
+    leader, followers = cluster.await_leader(), cluster.followers()
+    assert wait(cluster, "--queens", "3").returncode == 0
+    assert wait(cluster, "--timeout", "1ms").returncode == 0
+    set_faults(followers[0], {"to": leader.address, "cut": True})
+    waiting = wait(cluster, "--queens", "3", "--timeout", "0.3")
+    assert waiting.returncode == 3 and b"2 of 3 queens" in waiting.stderr
+    assert wait(cluster, "--queens", "2").returncode == 0
+
+
+def test_wait_does_not_trust_a_leader_that_has_just_lost_its_majority(start_faulty):
+    cluster = start_faulty(queen_options=Cluster.calm_timers())
+    for follower in cluster.followers():
+        follower.kill()
+    waiting = wait(cluster, "--timeout", "0.1", "--json")
+    assert waiting.returncode == 3 and b"/no-leader" in waiting.stdout

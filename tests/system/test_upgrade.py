@@ -41,6 +41,9 @@ def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token,
     def upgrade_all():
         queens = [*cluster.followers(), cluster.await_leader()]
         for queen in reversed(queens) if leader_first else queens:
+            if not leader_first:  # as docs/upgrades.md describes it
+                waiting = hive("wait", "--queens", "3", "--connect", queen.address, environment=cluster.environment)
+                assert waiting.returncode == 0, waiting.stderr
             upgrade(queen)
             for via in cluster.queens:
                 assert cluster.put(f"via-{via.name}", b"1", via=via).status in (200, 201)
