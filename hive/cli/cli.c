@@ -199,7 +199,8 @@ const struct hive_command cli_verbs[] = {
          "written to standard output, unchecked. 'verify' checks a file and shows what it "
          "contains; it needs no cluster. Both also work on the data directory of a stopped queen, "
          "including all entries of its log: 'verify DIR' and 'save FILE --data-dir DIR', where FILE cannot "
-         "be \"-\".\n\nTo start a new cluster from a backup, use 'hive --queen --restore FILE'.",
+         "be \"-\".\n\nTo start a new cluster from a backup, use 'hive --queen --restore FILE'. Commands "
+         "reach it with --connect HOST:PORT. See docs/operations.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "
                  "  Check it, and show what it contains\n",
@@ -271,8 +272,9 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Changes what a service runs: its program, the options of 'hive run' that describe it, or both. "
          "What is not given stays as it is, unless --image turns a program into a container. --env and "
-         "--port add to what there is. To remove an option, describe the whole program in a --file.\n\nA "
-         "new instance starts while the old one is still being stopped. The next one is replaced once the "
+         "--port add to what there is. To remove an option, describe the whole program in a --file. "
+         "The instances are replaced even if nothing has changed.\n\n"
+         "A new instance starts while the old one is still being stopped. The next one is replaced once the "
          "new ones have run for 3 seconds. So if a new one does not stay up, the others go on as they were: "
          "update again, for example with the old program. --wait waits "
          "until all are replaced and stay up; if a new one has failed three times, the exit status is "
@@ -286,7 +288,10 @@ const struct hive_command cli_verbs[] = {
     {VERB(wait), .summary = "Wait until the cluster is ready", .synopsis = "",
      .description =
          "Returns once there is a leader and, with --queens and --drones, enough of them are ready. The "
-         "cluster need not have been started yet. The exit status is 3 if --timeout has passed; with --json, "
+         "leader counts once a majority has answered it since the command began. A queen counts once it has "
+         "answered, too, and has the entries that the leader had at that time.\n\n"
+         "The cluster need not have been started yet. The exit status is 3 if --timeout has passed; with "
+         "--json, "
          "the type is 'no-leader', or 'not-ready' if there is a leader. For the end of a task, use 'hive "
          "tasks --wait ID'.",
      .examples = "hive wait --drones 3 --timeout 30s\n    At the start of a script\n"},

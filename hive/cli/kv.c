@@ -159,7 +159,7 @@ int cli_get(const struct hive_command *command, int argc, char **argv)
 
 struct put {
     struct cli cli;
-    int64_t if_match; /* 0: without this condition */
+    int64_t if_match; /* -1: without this condition */
     bool if_absent;
     int64_t ttl_ms, lease; /* 0: none */
 };
@@ -170,7 +170,6 @@ const struct hive_option cli_put_options[] = {
      .offset = offsetof(struct put, if_match),
      .argument = "N",
      .help = "Write only if the key was last changed at index N",
-     .min = 1,
      .max = (int64_t)1 << 53},
     {.name = "if-absent",
      .type = HIVE_OPTION_FLAG,
@@ -238,9 +237,9 @@ static void print_change(const struct cli *cli, cJSON *json, const char *done)
 static enum hive_exit send_value(struct put *put, const struct hive_buffer *value)
 {
     char condition[64] = "If-None-Match: *";
-    if (put->if_match)
+    if (put->if_match > 0)
         snprintf(condition, sizeof condition, "If-Match: \"%lld\"", (long long)put->if_match);
-    const char *headers[] = {put->if_match || put->if_absent ? condition : NULL, NULL};
+    const char *headers[] = {put->if_match > 0 || put->if_absent ? condition : NULL, NULL};
     struct hive_call call = {.method = "PUT",
                              .content_type = "application/octet-stream",
                              .headers = headers,
@@ -263,12 +262,16 @@ static enum hive_exit send_value(struct put *put, const struct hive_buffer *valu
 
 int cli_put(const struct hive_command *command, int argc, char **argv)
 {
-    struct put put = {.cli.timeout_ms = CLI_TIMEOUT_MS};
+    struct put put = {.cli.timeout_ms = CLI_TIMEOUT_MS, .if_match = -1};
     int exit_status;
     if (!cli_begin(&put.cli, command, argc, argv, &exit_status))
         return exit_status;
     struct hive_buffer value = {0};
-    if (put.if_match && put.if_absent)
+    if (put.if_match == 0)
+        exit_status =
+            cli_fail(HIVE_EXIT_USAGE,
+                     "--if-match cannot be 0: to write only if the key does not exist, use --if-absent");
+    else if (put.if_match > 0 && put.if_absent)
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--if-match and --if-absent cannot be combined");
     else if (put.ttl_ms && put.lease)
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--ttl and --lease cannot be combined");

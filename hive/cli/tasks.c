@@ -586,11 +586,32 @@ static cJSON *get_tasks(const struct tasks *tasks, enum hive_exit *exit_status)
     return json;
 }
 
+/* The list has no column for reasons, and scripts rely on its columns. So a person gets the command that
+ * shows the reason, for the newest task that has one. */
+static enum hive_exit print_tasks_and_hint(const cJSON *json)
+{
+    enum hive_exit exit_status = print_tasks(json);
+    const char *id = "", *what = NULL;
+    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
+    cJSON_ArrayForEach(entry, entries) {
+        const char *state = "";
+        hive_json_string(entry, "state", &state, NULL);
+        bool has_failed = strcmp(state, "failed") == 0;
+        if (has_failed || strcmp(state, "pending") == 0) {
+            hive_json_string(entry, "id", &id, NULL);
+            what = has_failed ? "has failed" : "waits";
+        }
+    }
+    if (what && exit_status == HIVE_EXIT_OK && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO))
+        cli_fail(HIVE_EXIT_OK, "'hive tasks %s' shows why it %s", id, what);
+    return exit_status;
+}
+
 static enum hive_exit list_tasks(const struct tasks *tasks)
 {
     enum hive_exit exit_status;
     cJSON *json = get_tasks(tasks, &exit_status);
-    return json ? cli_print(&tasks->cli, json, print_tasks) : exit_status;
+    return json ? cli_print(&tasks->cli, json, print_tasks_and_hint) : exit_status;
 }
 
 /* ---- the list as it changes ---- */

@@ -135,6 +135,39 @@ def test_a_person_who_submits_a_text_learns_that_nothing_runs(shared):
     os.close(terminal)
 
 
+def test_a_person_who_lists_tasks_learns_how_to_see_why_one_has_failed(start_cluster):
+    cluster = start_cluster(queens=1, drones=1, drone_options=["--allow", "exec"])
+
+    def errors(*options):
+        master, terminal = pty.openpty()
+        subprocess.run([HIVE, "tasks", connect(cluster), *options], stdout=terminal, stderr=terminal, env=environment(), check=True)
+        os.write(terminal, b"end")
+        output = b""
+        while not output.endswith(b"end"):
+            output += os.read(master, 65536)
+        os.close(master)
+        os.close(terminal)
+        return re.findall(r"'hive tasks .*\w", output.decode())
+
+    def start(*arguments):
+        return hive("run", connect(cluster), *arguments, environment=environment()).stdout.decode().split()[0]
+
+    cluster.await_task(start("--", "true"))
+    assert not errors()
+    failed = start("--", "pyhton3")
+    cluster.await_task(failed, "failed")
+    assert errors() == [f"'hive tasks {failed}' shows why it has failed"]
+    waiting = start("--memory", "1000000", "--", "true")
+    assert errors() == [f"'hive tasks {waiting}' shows why it waits"]
+    assert not errors("--json") and not hive("tasks", connect(cluster), environment=environment()).stderr
+
+
+def test_index_0_as_a_condition_points_to_if_absent(run):
+    status, _, errors = run("put", "--if-match", "0", "v/zero", "1")
+    assert status == USAGE and "--if-absent" in errors
+    assert run("get", "v/zero")[0] == NOT_FOUND
+
+
 def test_a_value_that_is_too_large_is_refused_and_not_cut(shared, run):
     status, output, errors = run("put", "v/large", stdin=b"x" * (1024 * 1024 + 1))
     assert (status, output) == (FAILED, "") and "1048576" in errors
