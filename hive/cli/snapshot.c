@@ -447,7 +447,8 @@ int cli_snapshot(const struct hive_command *command, int argc, char **argv)
         exit_status = verify(&snapshot, path);
     } else {
         exit_status = cli_fail(HIVE_EXIT_USAGE, "'hive snapshot' saves or verifies a backup; to start a new "
-                                                "cluster from one, use 'hive --queen --restore FILE'");
+                                                "cluster from one, use 'hive --queen --restore FILE', and "
+                                                "reach it with --connect: see docs/operations.md");
     }
     cli_end(&snapshot.cli);
     return exit_status;
