@@ -496,8 +496,8 @@ uint64_t raft_dropped_messages(const struct raft *raft);
 /* True if the log lacks entries that this server has acknowledged to a leader: the disk has gone back to an
  * older state. Such a server does not become a candidate, and does not vote for logs that also lack them. */
 bool raft_lacks_acknowledged(const struct raft *raft);
-/* True once this server has led, or has committed what a leader had committed at their first contact since
- * the start of this server. It stays true, even if the server falls behind again. */
+/* True once this server has led, or has committed all that was committed at its first contact with a leader
+ * since its start. It stays true, even if the server falls behind again. */
 bool raft_has_caught_up(const struct raft *raft);
 
 /* The entry at `index`, or NULL outside of first…last. Valid until the next step. The later ones follow it in

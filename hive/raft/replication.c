@@ -9,25 +9,13 @@
 #include "raft/read_index.h"
 #include "raft/role.h"
 
-static void record_first_leader(struct raft *raft, raft_index commit)
-{
-    if (!raft->has_seen_leader)
-        raft->first_leader_commit = commit;
-    raft->has_seen_leader = true;
-}
-
-bool raft_has_caught_up(const struct raft *raft)
-{
-    return raft->has_seen_leader && raft->commit >= raft->first_leader_commit;
-}
-
 /* ---- the leader: start, heartbeats, checks ---- */
 
 void raft_replication_become_leader(struct raft *raft)
 {
     raft_set_role(raft, RAFT_LEADER, "won the election");
     raft->leader = raft->config.id;
-    record_first_leader(raft, raft->commit);
+    raft->has_caught_up = true;
     raft->lease_is_void = false;
     raft->fast_election = 0; /* the next election has another cause */
     raft_peers_update(raft);
@@ -336,7 +324,8 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
         return;
     }
     raft_follow(raft, message);
-    record_first_leader(raft, append->leader_commit);
+    if (!raft->first_leader_commit)
+        raft->first_leader_commit = append->leader_commit;
 
     /* Compacted entries are committed, so they match, although their terms are no longer known. */
     raft_term own;
@@ -361,6 +350,9 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
         assert(commit <= raft_log_last(&raft->log));
         raft->commit = commit;
     }
+    /* A new leader's commit index is too low until it has committed an entry of its own term (§8). */
+    raft->has_caught_up |=
+        raft->commit >= raft->first_leader_commit && raft_log_matches(&raft->log, raft->commit, raft->term);
     /* The log has all that this leader relies on. */
     if (append->entry_count == 0 && append->prev_log_index > 0)
         raft->acknowledged_index = raft->acknowledged_term = 0;
@@ -374,4 +366,9 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
         .format = raft->config.format,
     };
     raft_message_wait(raft, reply, raft_log_write_of(&raft->log, match));
+}
+
+bool raft_has_caught_up(const struct raft *raft)
+{
+    return raft->has_caught_up;
 }

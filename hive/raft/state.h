@@ -147,9 +147,9 @@ struct raft {
      * the log lacks none. */
     raft_index acknowledged_index;
     raft_term acknowledged_term;
-    /* The commit index of the first leader since the start of this server: see raft_has_caught_up. */
+    /* The first commit index above 0 that a leader has sent since the start: see raft_has_caught_up. */
     raft_index first_leader_commit;
-    bool has_seen_leader;
+    bool has_caught_up;
 
     /* ---- candidate ---- */
 

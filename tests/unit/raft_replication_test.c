@@ -541,3 +541,18 @@ TEST(a_follower_that_lost_unsynced_entries_gets_them_again)
     run(1000);
     assert_int_equal(commit_of(2), last_of(1));
 }
+
+/* After a restart of all servers, a new leader does not know yet what was committed. */
+TEST(a_follower_has_caught_up_only_with_a_committed_entry_of_the_leaders_term)
+{
+    NETWORK(.nodes = 3);
+    start_with(1, "1", 1);
+    append(2, 2, 0, 0, "", 0);
+    assert_false(raft_has_caught_up(node(1)->raft));
+    append(2, 2, 1, 1, "1", 4);
+    assert_false(raft_has_caught_up(node(1)->raft));
+    append(2, 2, 2, 1, "1 2", 9);
+    assert_true(raft_has_caught_up(node(1)->raft));
+    append(3, 3, 4, 2, "", 20);
+    assert_true(raft_has_caught_up(node(1)->raft));
+}
