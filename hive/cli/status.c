@@ -599,7 +599,8 @@ const struct hive_option cli_wait_options[] = {
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct wait, queens),
      .argument = "N",
-     .help = "Until N queens answer the leader and have caught up, too: before the next one is restarted",
+     .help = "Also wait until N voters have caught up with the leader, for example before you restart the "
+             "next one",
      .max = HIVE_QUEENS},
     {.name = "drones",
      .type = HIVE_OPTION_INT,
@@ -666,7 +667,8 @@ static int64_t count_ready_queens(const struct queens_status *status, const stru
             if (strcmp(queen->address, peer->address) == 0 || is_known_address(queen, peer->address))
                 is_ready |= has_caught_up(queen, baseline);
         }
-        count += is_ready && has_answered(peer, baseline) && peer->match >= baseline->log_last;
+        count += is_ready && strcmp(peer->kind, "voter") == 0 && has_answered(peer, baseline) &&
+                 peer->match >= baseline->log_last;
     }
     return count;
 }

@@ -303,6 +303,18 @@ def test_wait_counts_only_queens_that_answer_the_leader(start_faulty):
     assert wait(cluster, "--queens", "2").returncode == 0
 
 
+def test_wait_does_not_count_learners(start_faulty):
+    """They do not help if the next voter is restarted."""
+    cluster = start_faulty(queens=1)
+    leader, learner = cluster.await_leader(), cluster.add_queen("--standby")
+    await_(learner.is_up, "the new queen is up")
+    added = hive("members", "add", learner.address, "--learner", "--connect", leader.address, environment=cluster.environment)
+    assert added.returncode == 0, added.stderr
+    await_(lambda: learner.call("GET", "/readyz").status == 200, "it has caught up")
+    waiting = wait(cluster, "--queens", "2", "--timeout", "0.5")
+    assert waiting.returncode == 3 and b"1 of 2 queens" in waiting.stderr
+
+
 def test_wait_does_not_trust_a_leader_that_has_just_lost_its_majority(start_faulty):
     cluster = start_faulty(queen_options=Cluster.calm_timers())
     for follower in cluster.followers():
