@@ -105,8 +105,7 @@ static int parse_task(const cJSON *json, struct fsm_command *command, char **spe
     if (hive_json_string(json, "name", &name, error) == -EINVAL)
         return -EINVAL;
     if (*name && !hive_is_name(name))
-        return hive_error_set(error, -EINVAL,
-                              "\"name\" must be of up to %d letters, digits, '.', '_' and '-'",
+        return hive_error_set(error, -EINVAL, "\"name\" must have up to %d letters, digits, '.', '_' and '-'",
                               HIVE_NAME_BYTES - 1);
     if (fsm_task_number(name))
         return hive_error_set(error, -EINVAL, "\"name\" must not look like the id of a task: %s", name);
@@ -181,7 +180,8 @@ void handle_submit_task(struct hive_request *request, void *context)
 static void answer_no_task(struct hive_request *request)
 {
     hive_request_reply_problem(request, 404, "not-found",
-                               "no such task (only the last %d finished ones are kept)", HIVE_TASKS_FINISHED);
+                               "no task has this id (only the last %d finished ones are kept)",
+                               HIVE_TASKS_FINISHED);
 }
 
 /* A command for a task that exists was applied. Its answer names the task that a restart has begun. */

@@ -76,7 +76,8 @@ const struct hive_command cli_verbs[] = {
     {VERB(lease), .completion = "grant|renew|revoke renew:lease|revoke:lease -",
      .summary = "Grant, renew, revoke or list leases", .synopsis = "[grant TIME | renew ID | revoke ID]",
      .description = "Keys that are written with 'hive put --lease ID' are deleted once the lease has ended: "
-                    "TIME after it was granted or renewed. 'grant' prints the ID. Without arguments, lists "
+                    "TIME after it was granted or renewed, or later if the leader changes. 'grant' prints "
+                    "the ID. Without arguments, lists "
                     "the leases. For a single key, 'hive put --ttl TIME' is enough.",
      .arguments_max = 2,
      .examples = "hive put --lease $(hive lease grant 30s) nodes/$(hostname) up\n    A key that disappears "
@@ -291,8 +292,8 @@ const struct hive_command cli_verbs[] = {
          "leader counts once a majority has answered it since the command began. A queen counts once it has "
          "answered, too, and has the entries that the leader had at that time.\n\n"
          "The cluster need not have been started yet. The exit status is 3 if --timeout has passed; with "
-         "--json, the type is 'no-leader', or 'not-ready' if there is a leader. For the end of a task, use "
-         "'hive tasks --wait ID'.",
+         "--json, the type is 'no-leader', or 'not-ready' if a majority has answered a leader. That takes a "
+         "heartbeat, which can be seconds in slow motion. For the end of a task, use 'hive tasks --wait ID'.",
      .examples = "hive wait --drones 3 --timeout 30s\n    At the start of a script\n"},
     {VERB(watch), .text_argument = 1, .completion = "key -",
      .summary = "Print changes of keys as they happen, or run a program at each",

@@ -611,7 +611,8 @@ static enum hive_exit list_tasks(const struct tasks *tasks)
 {
     enum hive_exit exit_status;
     cJSON *json = get_tasks(tasks, &exit_status);
-    return json ? cli_print(&tasks->cli, json, print_tasks_and_hint) : exit_status;
+    return json ? cli_print(&tasks->cli, json, tasks->cli.quiet ? print_tasks : print_tasks_and_hint)
+                : exit_status;
 }
 
 /* ---- the list as it changes ---- */
