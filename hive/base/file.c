@@ -92,7 +92,30 @@ static int check_path(const char *path, struct hive_error *error)
 int hive_file_check_owner(const char *path, struct hive_error *error)
 {
     int result = check_path(path, error);
-    return result == -ENOENT ? 0 : result;
+    return result == -ENOENT ? hive_error_set(error, result, "cannot open %s: %s", path, strerror(ENOENT))
+                             : result;
+}
+
+/* The same for a file that may be created. Returns 1 if it is missing in a shared directory: then another
+ * user may create it at any moment, so nothing that has this name later may be used. */
+static int check_new(const char *path, struct hive_error *error)
+{
+    int result = check_path(path, error);
+    if (result != -ENOENT)
+        return result;
+    char *directory = parent_of(path);
+    result = hive_file_check_owner(directory, error);
+    free(directory);
+    return result ? result : 1;
+}
+
+int hive_file_create(const char *path, int flags, struct hive_error *error)
+{
+    int is_new = check_new(path, error);
+    if (is_new < 0)
+        return is_new;
+    int file = open(path, flags | O_WRONLY | O_CREAT | O_NOCTTY | O_CLOEXEC | (is_new ? O_EXCL : 0), 0600);
+    return file < 0 ? failed(error, "open", path) : file;
 }
 
 static int read_all(int file, const char *path, size_t max_bytes, struct hive_buffer *content,
@@ -122,11 +145,10 @@ static int read_all(int file, const char *path, size_t max_bytes, struct hive_bu
 int hive_file_read(const char *path, size_t max_bytes, struct hive_buffer *content, struct hive_error *error)
 {
     hive_buffer_clear(content);
-    int result = check_path(path, error);
-    if (result == -EPERM)
+    int result = hive_file_check_owner(path, error);
+    if (result)
         return result;
-    errno = -result; /* a missing file is not opened: another user could have created it by now */
-    int file = result ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
     if (file < 0)
         return failed(error, "open", path);
     result = read_all(file, path, max_bytes, content, error);
@@ -174,9 +196,11 @@ int hive_file_target(const char *path, char **target, struct stat *old, struct h
     *target = NULL;
     *old = (struct stat){0};
     struct stat link;
-    int refused = hive_file_check_owner(path, error);
-    if (refused)
-        return refused;
+    int is_new = check_new(path, error);
+    if (is_new > 0)
+        *target = hive_strdup(path);
+    if (is_new)
+        return is_new < 0 ? is_new : 0;
     if (stat(path, old) < 0) {
         *old = (struct stat){0};
         if (errno != ENOENT)
@@ -300,6 +324,10 @@ int hive_file_make_directories(const char *path, unsigned mode, struct hive_erro
         result = failed(error, "use the directory", path);
     else if (result == 0 && !S_ISDIR(status.st_mode))
         result = hive_error_set(error, -ENOTDIR, "%s exists and is not a directory", path);
+    else if (result == 0 && status.st_mode & S_IWOTH)
+        result = hive_error_set(error, -EPERM,
+                                "every user can put files into %s: use a new directory in it, or 'chmod o-w'",
+                                path);
     return result;
 }
 
@@ -495,7 +523,7 @@ char *hive_file_state_directory(struct hive_error *error)
     if (!path)
         hive_error_set(error, -ENOENT,
                        "neither $XDG_STATE_HOME nor $HOME is set to an absolute path: set one of them");
-    if (!path || hive_file_check_owner(path, error) == 0)
+    if (!path || check_path(path, error) != -EPERM)
         return path;
     free(path);
     return NULL;

@@ -51,12 +51,9 @@ void hive_log_toggle_debug(void)
 
 int hive_log_to_file(const char *path, struct hive_error *error)
 {
-    int result = hive_file_check_owner(path, error);
-    if (result)
-        return result;
-    int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int file = hive_file_create(path, O_APPEND, error);
     if (file < 0)
-        return hive_error_set(error, -errno, "cannot open the log %s: %s", path, strerror(errno));
+        return file;
     dup2(file, STDOUT_FILENO);
     dup2(file, STDERR_FILENO);
     close(file);

@@ -558,15 +558,18 @@ struct recorder {
 
 /* Readable by the user alone, since a recording has all answers of the cluster. Devices and pipes are
  * allowed, except disks. What is in a file is kept: it may be the recording of a crash. */
-static FILE *open_file(const char *path)
+static FILE *open_file(const char *path, struct hive_error *error)
 {
     struct stat status;
     bool exists = stat(path, &status) == 0;
     if (exists && (S_ISBLK(status.st_mode) || (S_ISREG(status.st_mode) && status.st_size > 0))) {
-        errno = S_ISREG(status.st_mode) ? EEXIST : EINVAL;
+        int code = S_ISREG(status.st_mode) ? EEXIST : EINVAL;
+        hive_error_set(error, -code, "cannot record to %s: %s", path, strerror(code));
         return NULL;
     }
-    int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOCTTY | O_CLOEXEC, 0600);
+    int file = hive_file_create(path, O_TRUNC, error);
+    if (file < 0)
+        hive_error_prefix(error, file, "cannot record");
     return file < 0 ? NULL : fdopen(file, "w");
 }
 
@@ -646,13 +649,9 @@ void recording_start_file(struct recording_writer *writer, const struct model *m
 struct recorder *recorder_open(const char *path, const struct model *model, struct hive_error *error)
 {
     signal(SIGXFSZ, SIG_IGN); /* so that write fails at the limit, as on a full disk */
-    if (hive_file_check_owner(path, error))
+    FILE *file = open_file(path, error);
+    if (!file)
         return NULL;
-    FILE *file = open_file(path);
-    if (!file) {
-        hive_error_set(error, -errno, "cannot record to %s: %s", path, strerror(errno));
-        return NULL;
-    }
     struct recorder *recorder = hive_calloc(1, sizeof *recorder);
     recorder->file = file;
     recorder->path = hive_strdup(path);

@@ -37,10 +37,15 @@ int hive_file_keep_owner(int file, const struct stat *old);
 /* Refuses what another user has made in a directory where everybody can make files, such as /tmp: they may
  * want to read what will be in it, or choose what is read from it. The same holds for each directory on
  * the way there, also from the working directory and behind links. Under sudo, its caller is no other user.
- * 0, also if it does not exist, or -EPERM. */
+ * Returns 0, -EPERM, or -ENOENT if it is missing in such a directory, where anybody could create it now. */
 int hive_file_check_owner(const char *path, struct hive_error *error);
 
-/* Creates the directory and its parents. They may exist, if hive_file_check_owner allows them. */
+/* Opens a file for writing, with further `flags` of open(2), unless it belongs to another user as above. A new
+ * one is readable by its owner only. Returns the descriptor, or a negative errno. */
+int hive_file_create(const char *path, int flags, struct hive_error *error);
+
+/* Creates the directory and its parents. They may exist, if hive_file_check_owner allows them. Returns -EPERM
+ * if everybody can make files in the directory itself. */
 int hive_file_make_directories(const char *path, unsigned mode, struct hive_error *error);
 
 /* Renames a file unless `to` exists: then -EEXIST. Returns 0 or a negative errno. */

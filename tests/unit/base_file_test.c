@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -405,6 +406,39 @@ static void what_others_have_made_in_a_shared_directory_is_refused(void **state)
     assert_int_equal(hive_file_make_directories(in_folder("shared/own/data"), 0700, &error), 0);
     assert_int_equal(hive_file_write(in_folder("shared/own/data/file"), "new", 3, 0600, &error), 0);
     assert_int_equal(hive_file_make_directories(in_folder("shared/own/data"), 0700, &error), 0);
+    assert_int_equal(hive_file_make_directories(in_folder("shared"), 0700, &error), -EPERM);
+    assert_non_null(strstr(error.message, "every user can put files into"));
+}
+
+/* Between the check and the use of a name. */
+static void a_link_that_another_user_makes_meanwhile_is_not_followed(void **state)
+{
+    (void)state;
+    if (geteuid() != 0)
+        skip();
+    assert_int_equal(hive_file_make_directories(in_folder("shared"), 0700, NULL), 0);
+    assert_int_equal(chmod(in_folder("shared"), 01777), 0);
+    pid_t attacker = fork();
+    if (attacker == 0) {
+        if (chdir(in_folder("shared")) || setuid(65534) || prctl(PR_SET_PDEATHSIG, SIGKILL))
+            _exit(1);
+        for (;;)
+            if (symlink("../victim", "file") == 0)
+                unlink("file");
+    }
+    for (int i = 0; i < 20000; i++) {
+        char *target;
+        int file = hive_file_create(in_folder("shared/file"), O_APPEND, NULL);
+        if (file >= 0)
+            close(file);
+        unlink(in_folder("shared/file"));
+        hive_file_target(in_folder("shared/file"), &target, &(struct stat){0}, NULL);
+        free(target);
+    }
+    assert_int_equal(waitpid(attacker, NULL, WNOHANG), 0);
+    kill(attacker, SIGKILL);
+    waitpid(attacker, NULL, 0);
+    assert_int_equal(access(in_folder("victim"), F_OK), -1);
 }
 
 /* Root ignores the modes of files, unless it gives up that right. */
@@ -575,6 +609,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_file_is_written_into_a_directory_that_cannot_be_read, make_folder,
                                         remove_folder),
         cmocka_unit_test_setup_teardown(what_others_have_made_in_a_shared_directory_is_refused, make_folder,
+                                        remove_folder),
+        cmocka_unit_test_setup_teardown(a_link_that_another_user_makes_meanwhile_is_not_followed, make_folder,
                                         remove_folder),
         cmocka_unit_test_setup_teardown(removing_a_tree_includes_what_is_write_protected, make_folder,
                                         remove_folder),
