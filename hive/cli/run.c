@@ -772,7 +772,8 @@ static bool find_broken(const struct service_wait *wait, const cJSON *json, cons
                    strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
                    task.attempt >= BROKEN_ATTEMPTS;
         if (is_found)
-            cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s", task.id, cli_task_failure(&task));
+            cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
+                     cli_task_failure(&task), task.id);
         cli_task_finish(&task);
     }
     return is_found;
