@@ -40,8 +40,8 @@ int hive_file_keep_owner(int file, const struct stat *old);
  * Returns 0, -EPERM, or -ENOENT if it is missing in such a directory, where anybody could create it now. */
 int hive_file_check_owner(const char *path, struct hive_error *error);
 
-/* Opens a file for writing, with further `flags` of open(2), unless it belongs to another user as above. A new
- * one is readable by its owner only. Returns the descriptor, or a negative errno. */
+/* Opens a file for writing, with further `flags` of open(2), unless it belongs to another user as above. A
+ * new one is readable by its owner only. Returns the descriptor, or a negative errno. */
 int hive_file_create(const char *path, int flags, struct hive_error *error);
 
 /* Creates the directory and its parents. They may exist, if hive_file_check_owner allows them. Returns -EPERM
