@@ -23,6 +23,10 @@
 #define ELECTION_MS      3000
 #define ELECTION_SLOW_MS 500
 
+/* Leaders do not last if there were this many new ones within this many times ELECTION_MS. */
+#define UNSTABLE_LEADERS   4
+#define UNSTABLE_ELECTIONS 4
+
 /* ---- one node ---- */
 
 static bool is_cut_off(const struct summary *summary, const struct node *node)
@@ -453,6 +457,31 @@ static const char *describe_elections(const struct model *model)
                : "no election succeeds";
 }
 
+/* Leaders keep changing although their processes run, so the current one is not expected to last either. That
+ * ends as soon as one has lasted, unless links are still slow or lose packets. */
+static bool is_unstable(const struct model *model, const struct summary *summary)
+{
+    const struct timeline *timeline = &model->timeline;
+    int64_t now_ms = model->unix_ms, from_ms = now_ms - UNSTABLE_ELECTIONS * election_ms(model);
+    return timeline_count_wins(timeline, from_ms, now_ms) >= UNSTABLE_LEADERS &&
+           (summary->slow_links.has_delay || summary->slow_links.has_loss ||
+            timeline_has_win(timeline, now_ms - election_ms(model), now_ms + 1));
+}
+
+/* What the queens that count for the majority have, and the others lack. */
+static const char *describe_counted(const struct model *model, const struct summary *summary)
+{
+    int running = 0;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        running += node->condition == CONDITION_UP && node->health.raft_state != HIVE_RAFT_LEARNER;
+    }
+    if (summary->leader && running > summary->queens_up)
+        return "are in contact";
+    /* A silent queen may be up, and this machine cut off from it. */
+    return is_any_queen(model, CONDITION_SILENT) ? "answer" : "are up";
+}
+
 /* The queens that answer have no data yet. To form a group, they need all others once, and not only a
  * majority. */
 static bool is_unformed(const struct model *model)
@@ -548,9 +577,11 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     }
     if (is_unformed(model))
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "a new cluster starts once all its queens are up");
-    else if (summary->spare < 0) /* a silent queen may be up, and this machine cut off from it */
+    else if (is_unstable(model, summary) && quorum_exists(model, summary->needed))
+        set(diagnosis, SEVERITY_BAD, "NO LEADER", "leaders do not last");
+    else if (summary->spare < 0)
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "%d of %d queens %s, but %d %s needed", summary->queens_up,
-            summary->queens, is_any_queen(model, CONDITION_SILENT) ? "answer" : "are up", summary->needed,
+            summary->queens, describe_counted(model, summary), summary->needed,
             summary->needed == 1 ? "is" : "are");
     else if (!summary->leader && !quorum_exists(model, summary->needed))
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "no queen can reach a majority");

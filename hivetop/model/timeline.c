@@ -351,6 +351,23 @@ bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t 
     return false;
 }
 
+int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_t until_ms)
+{
+    int count = 0;
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct spans *roles = &timeline->rows[i].roles;
+        const struct span *presence = spans_at(&timeline->rows[i].presence, until_ms);
+        if (!presence || presence->state != TIMELINE_FOLLOWER)
+            continue;
+        for (size_t j = 0; j < roles->count && roles->items[j].from_ms <= until_ms; j++) {
+            const struct span *role = &roles->items[j];
+            count += role->state == TIMELINE_LEADER && role->from_ms >= from_ms &&
+                     role->from_ms >= presence->from_ms;
+        }
+    }
+    return count;
+}
+
 /* The times are those of two consecutive candidacies. */
 static bool is_one_election(const struct timeline *timeline, int64_t earlier_ms, int64_t later_ms)
 {

@@ -106,6 +106,10 @@ size_t timeline_terms(const struct timeline *timeline, int64_t until_ms, struct 
 /* A queen became leader at `from_ms` or later, and before `before_ms`. */
 bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms);
 
+/* The elections from `from_ms` to `until_ms` that were won by queens that have answered ever since: not those
+ * of leaders that were then killed, paused or restarted. */
+int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_t until_ms);
+
 /* The start of the nearest election before or after that time; 0: none is known. */
 int64_t timeline_election_before(const struct timeline *timeline, int64_t unix_ms);
 int64_t timeline_election_after(const struct timeline *timeline, int64_t unix_ms);

@@ -360,6 +360,48 @@ TEST(elections_do_not_fail_while_some_are_won)
     assert_shows(scene, "NO LEADER  no election succeeds");
 }
 
+/* Of five queens, q4, q3, q2 and q1 have won one after another, a second apart; q1 leads. */
+static struct model *model_with_four_leaders(struct scene *scene)
+{
+    struct model *model = calm_model(scene, 5, 1);
+    for (int i = 4; i >= 1; i--) {
+        struct fixture_queen queen = follower;
+        uint64_t term = 8 - (uint64_t)i;
+        queen.term = 7;
+        queen.state = i == 1 ? HIVE_RAFT_LEADER : HIVE_RAFT_FOLLOWER;
+        queen.transitions[0] = (struct fixture_transition){1000 * i - 900, term, HIVE_RAFT_LEADER};
+        if (i > 1)
+            queen.transitions[1] = (struct fixture_transition){1000 * i - 1500, term, HIVE_RAFT_FOLLOWER};
+        fixture_answer_queen(model, i, 5, 1, &queen);
+    }
+    return model;
+}
+
+TEST(writes_do_not_work_while_leaders_keep_changing)
+{
+    struct model *model = model_with_four_leaders(scene);
+    assert_shows(scene, "NO LEADER  leaders do not last");
+    model_set_time(model, FIXTURE_NOW_MS + 3000, FIXTURE_UNIX_MS + 3000);
+    assert_shows(scene, "WELL");
+    delay_links(model, 200);
+    assert_shows(scene, "NO LEADER  leaders do not last");
+    model_set_time(model, FIXTURE_NOW_MS + 20000, FIXTURE_UNIX_MS + 20000);
+    assert_shows(scene, "DEGRADED  writes work");
+}
+
+TEST(leaders_that_were_killed_are_no_sign_that_the_next_will_not_last)
+{
+    struct model *model = model_with_four_leaders(scene);
+    fail_nodes(model, "q2");
+    assert_shows(scene, "DEGRADED  writes work");
+}
+
+TEST(queens_that_the_leader_does_not_reach_are_still_up)
+{
+    cut_links(calm_model(scene, 5, 1), "q1", "234");
+    assert_shows_at(scene, 160, 40, "NO WRITES  2 of 5 queens are in contact, but 3 are needed");
+}
+
 TEST(a_frozen_picture_names_the_leader_of_now)
 {
     struct model *model = calm_model(scene, 3, 0);
