@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "format.h"
 #include "hive/buffer.h"
@@ -243,7 +244,8 @@ static int write_file(const char *path, const struct hive_buffer *content, struc
     int result = 0;
     if (slash && slash != directory) {
         *slash = '\0';
-        result = hive_file_make_directories(directory, 0700, error);
+        if (access(directory, F_OK) != 0) /* an existing one may be shared, such as /tmp */
+            result = hive_file_make_directories(directory, 0700, error);
     }
     if (!result)
         result = hive_file_write(path, content->data, content->size, 0600, error);

@@ -61,6 +61,17 @@ CONFIG_TEST(the_first_change_creates_the_file)
     assert_file("sort = lag\n"); /* defaults are not written */
 }
 
+CONFIG_TEST(the_file_may_be_in_a_shared_directory)
+{
+    write_config("");
+    char *parent = hive_memdup(path, (size_t)(strrchr(path, '/') - path));
+    assert_int_equal(chmod(parent, 01777), 0);
+    free(parent);
+    assert_int_equal(config_load(&config, path, &error), 0);
+    assert_int_equal(save_sort(SORT_LAG), 0);
+    assert_file("sort = lag\n");
+}
+
 CONFIG_TEST(settings_are_read)
 {
     write_config(
