@@ -980,10 +980,10 @@ def test_a_script_waits_for_a_service(cluster):
     assert (result.returncode, result.stdout[:5]) == (1, b"task-") and b"does not stay up: exit code 1" in result.stderr
     result = verb(cluster, "update", "--wait", "one", "--", "sh", "-c", "sleep 0.5; exit 3")  # it runs, but not for long
     assert result.returncode == 1 and b"does not stay up: exit code 3; see 'hive logs task-" in result.stderr
-    for script, reason in [("exit 0", b"exit code 0;"), ("sleep 600 &", b"exit code 0, but what it left in the background was stopped\n")]:
+    for script, reason in [("exit 0", b"exit code 0"), ("sleep 600 &", b"exit code 0, but what it left in the background was stopped")]:
         result = verb(cluster, "update", "--wait", "one", "--", "sh", "-c", script)
-        assert result.returncode == 1 and b"does not stay up: " + reason in result.stderr
-        await_(lambda reason=reason: reason in verb(cluster, "tasks", "one").stdout, "its list of instances says why, too")
+        assert result.returncode == 1 and b"does not stay up: " + reason + b";" in result.stderr
+        await_(lambda reason=reason: reason + b"\n" in verb(cluster, "tasks", "one").stdout, "its list of instances says why, too")
 
 
 def test_a_program_runs_once_it_is_healthy_and_fails_when_it_no_longer_is(cluster):
