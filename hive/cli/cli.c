@@ -292,8 +292,9 @@ const struct hive_command cli_verbs[] = {
          "leader counts once a majority has answered it since the command began. A queen counts once it has "
          "answered, too, and has the entries that the leader had at that time.\n\n"
          "The cluster need not have been started yet. The exit status is 3 if --timeout has passed; with "
-         "--json, the type is 'no-leader', or 'not-ready' if a majority has answered a leader. That takes a "
-         "heartbeat, which can be seconds in slow motion. For the end of a task, use 'hive tasks --wait ID'.",
+         "--json, the type is 'no-leader', or 'not-ready' if only queens or drones are missing. In slow "
+         "motion, allow some seconds even for a healthy cluster. For the end of a task, use 'hive tasks "
+         "--wait ID'.",
      .examples = "hive wait --drones 3 --timeout 30s\n    At the start of a script\n"},
     {VERB(watch), .text_argument = 1, .completion = "key -",
      .summary = "Print changes of keys as they happen, or run a program at each",
