@@ -712,7 +712,7 @@ static int exit_status_of(const struct cli_task *task)
 {
     char plain[32];
     const char *detail = task->detail ? task->detail : "";
-    if (strcmp(task->state, "succeeded") == 0)
+    if (strcmp(task->state, "succeeded") == 0 && !strstr(detail, FSM_OUTPUT_LOST))
         return HIVE_EXIT_OK;
     snprintf(plain, sizeof plain, "exit code %d", task->exit_code);
     if (strcmp(detail, plain) != 0)

@@ -531,20 +531,6 @@ static void adopt_all(struct exec *exec)
 
 /* ---- start and stop ---- */
 
-/* On a full disk, the file of the last drone is replaced in place, as it always has the same size. Otherwise
- * a drone could not start again, and its programs, which still run, would be stopped. */
-static int overwrite_drone_file(const struct exec *exec, const char *text, size_t bytes)
-{
-    char *path = hive_format("%s/" SUPERVISOR_DRONE_FILE, exec->directory);
-    int file = open(path, O_WRONLY | O_CLOEXEC);
-    ssize_t written = file < 0 ? -1 : pwrite(file, text, bytes, 0);
-    int result = written == (ssize_t)bytes ? 0 : -ENOSPC;
-    if (file >= 0)
-        close(file);
-    free(path);
-    return result;
-}
-
 /* Supervisors look there for their drone. */
 static int write_drone_file(const struct exec *exec, struct hive_error *error)
 {
@@ -555,8 +541,6 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
     memset(text + used, ' ', sizeof text - (size_t)used);
     text[sizeof text - 1] = '\n';
     int result = task_directory_write(exec->directory, SUPERVISOR_DRONE_FILE, text, sizeof text);
-    if (result == -ENOSPC || result == -EDQUOT)
-        result = overwrite_drone_file(exec, text, sizeof text);
     return result
                ? hive_error_set(error, result, "cannot write to %s: %s", exec->directory, strerror(-result))
                : 0;

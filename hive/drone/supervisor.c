@@ -707,7 +707,7 @@ static void describe_end(struct supervisor *supervisor)
     }
     snprintf(status->detail, sizeof status->detail, "%s%s%s%s", detail,
              *detail && supervisor->output_error ? "; " : "",
-             supervisor->output_error ? "a part of its output is lost: " : "",
+             supervisor->output_error ? FSM_OUTPUT_LOST ": " : "",
              supervisor->output_error ? strerror(-supervisor->output_error) : "");
 }
 

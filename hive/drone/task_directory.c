@@ -43,6 +43,18 @@ static int write_all(int file, const char *data, size_t bytes, size_t *written)
     return 0;
 }
 
+/* Not atomic, but on most file systems it needs no new block, as the files are small. */
+static bool overwrite(const char *path, const void *data, size_t bytes)
+{
+    size_t written;
+    int file = open(path, O_WRONLY | O_CLOEXEC);
+    if (file < 0)
+        return false;
+    bool is_done = write_all(file, data, bytes, &written) == 0 && ftruncate(file, (off_t)bytes) == 0;
+    close(file);
+    return is_done;
+}
+
 int task_directory_write(const char *directory, const char *name, const void *data, size_t bytes)
 {
     char *path = hive_format("%s/%s", directory, name), *new_path = hive_format("%s/%s.new", directory, name);
@@ -53,6 +65,8 @@ int task_directory_write(const char *directory, const char *name, const void *da
         close(file);
     if (!result && rename(new_path, path) < 0)
         result = -errno;
+    if ((result == -ENOSPC || result == -EDQUOT) && overwrite(path, data, bytes))
+        result = 0;
     free(path);
     free(new_path);
     return result;

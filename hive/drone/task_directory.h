@@ -43,7 +43,8 @@ struct task_status {
 char *task_directory_path(const char *parent, const char *id, uint32_t attempt);
 bool task_directory_parse(const char *name, char id[HIVE_ID_BYTES], uint32_t *attempt);
 
-/* Replaces a file of the directory. 0 or a negative errno. */
+/* Replaces a file of the directory; on a full disk in place, so that the end of a program is still reported,
+ * and a drone can still start. 0 or a negative errno. */
 int task_directory_write(const char *directory, const char *name, const void *data, size_t bytes);
 
 /* The text in a file of the directory, owned by the caller; empty if it is missing. */

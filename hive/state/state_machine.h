@@ -105,6 +105,9 @@ enum fsm_restart {
 /* The exit code of a program that has none, because it never ran or was ended by a signal. */
 #define FSM_NO_EXIT_CODE UINT32_MAX
 
+/* In the detail of a task whose drone could not store all output. */
+#define FSM_OUTPUT_LOST "a part of its output is lost"
+
 /* Bytes owned by the caller. */
 struct fsm_bytes {
     const char *data;

@@ -1200,6 +1200,8 @@ def test_a_program_continues_if_its_output_cannot_be_written(cluster):
     identity, _ = run(cluster, "--", "sh", "-c", "yes | head -c 300000; exit 0")
     task = cluster.await_task(identity)
     assert task["exit_code"] == 0 and "a part of its output is lost" in task["detail"]
+    waited = verb(cluster, "run", "--wait", "--", "sh", "-c", "yes | head -c 300000; exit 0")
+    assert waited.returncode == 125 and b"a part of its output is lost" in waited.stderr
 
 
 def supervisor(cluster, identity):
@@ -1243,6 +1245,25 @@ def test_a_supervisor_that_is_stopped_while_it_starts_reports_that(tmp_path):
 
     subprocess.run([HIVE, "supervise", directory], stdout=subprocess.PIPE, preexec_fn=send_signal, check=True)
     assert json.loads((directory / "status").read_text(encoding="utf-8"))["state"] == "stopped"
+
+
+def test_the_end_of_a_program_is_reported_while_the_disk_is_full(start_cluster, tmp_path):
+    """Otherwise a dead instance of a service would not be replaced."""
+    disk = tmp_path / "disk"
+    disk.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m,mode=700", "tmpfs", disk], check=False, capture_output=True).returncode:
+        pytest.skip("cannot mount a small disk here")
+    try:
+        cluster = start_cluster(queens=1)
+        cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
+        identity, mark = run(cluster, "sleep", "600")
+        [program] = await_program(cluster, identity, mark)
+        with pytest.raises(OSError):
+            (disk / "filler").write_bytes(bytes(2 << 20))
+        os.kill(program, signal.SIGKILL)
+        assert cluster.await_task(identity, "failed")["signal"] == signal.SIGKILL
+    finally:
+        subprocess.run(["umount", "--lazy", disk], check=True)
 
 
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):
