@@ -277,6 +277,7 @@ const struct node *ui_selected(const struct ui *ui, const struct model *model, s
 
 void ui_select(struct ui *ui, const struct node *node)
 {
+    ui->visited_cause[0] = '\0';
     snprintf(ui->selected, sizeof ui->selected, "%s", node->address);
     ui->panel = node->role == HIVE_ROLE_QUEEN ? UI_PANEL_QUEENS : UI_PANEL_DRONES;
     ui->picture = node->role == HIVE_ROLE_QUEEN ? ui->picture : UI_PICTURE_NONE;
@@ -336,30 +337,43 @@ static bool is_problem(const struct model *model, const struct summary *summary,
            !(diagnosis->node[0] && diagnosis_only_lacks_leader(model, summary, node));
 }
 
-/* From a node that is well, goes to the one that the second line of the screen is about. */
-void ui_next_problem(struct ui *ui, const struct model *model)
+const struct node *ui_problem_ahead(const struct ui *ui, const struct model *model,
+                                    const struct summary *summary, const struct diagnosis *diagnosis)
 {
-    struct summary summary;
-    struct diagnosis diagnosis;
     const struct node **rows, *selected = ui_selected(ui, model, NULL), *found = NULL;
+    const struct node *cause = model_node(model, diagnosis->node);
+    if (!selected)
+        return NULL;
+    bool is_visited =
+        strcmp(ui->visited_cause, diagnosis->node) == 0 && is_problem(model, summary, diagnosis, selected);
+    if (cause && cause != selected && !is_visited)
+        return cause;
     size_t count = all_rows(ui, model, &rows), at = 0;
-    summary_of(model, &summary);
-    diagnosis_make(model, &summary, &diagnosis);
-    if (selected && !is_problem(model, &summary, &diagnosis, selected))
-        found = model_node(model, diagnosis.node);
     while (at < count && rows[at] != selected)
         at++;
     for (size_t i = 1; i < count && !found; i++) {
         const struct node *node = rows[(at + i) % count];
-        if (is_problem(model, &summary, &diagnosis, node))
+        if (node == cause || is_problem(model, summary, diagnosis, node))
             found = node;
     }
     free(rows);
-    if (found)
-        ui_select(ui, found);
-    else
+    return found;
+}
+
+void ui_next_problem(struct ui *ui, const struct model *model)
+{
+    struct summary summary;
+    struct diagnosis diagnosis;
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    const struct node *found = ui_problem_ahead(ui, model, &summary, &diagnosis);
+    if (!found) {
         ui_set_status(ui, model, EVENT_INFO, "no %snode has a problem",
-                      selected && diagnosis.node[0] ? "other " : "");
+                      ui_selected(ui, model, NULL) && diagnosis.node[0] ? "other " : "");
+        return;
+    }
+    ui_select(ui, found);
+    snprintf(ui->visited_cause, sizeof ui->visited_cause, "%s", diagnosis.node);
 }
 
 /* ---- panels ---- */

@@ -144,6 +144,8 @@ struct ui {
     enum ui_panel panel;
     /* The address of the selected node; empty: the first one. */
     char selected[HIVE_ADDRESS_BYTES];
+    /* The address of the node that the second line was about when p made the selection; else empty. */
+    char visited_cause[HIVE_ADDRESS_BYTES];
     /* The last selection in each panel of nodes. */
     char left[2][HIVE_ADDRESS_BYTES];
     /* What render() has found: the screen is wide, and the rows of the help and of each panel. */
@@ -281,7 +283,11 @@ bool ui_is_marked(const struct ui *ui, const struct node *node);
 /* The details of the selected node are open. */
 bool ui_shows_details(const struct ui *ui);
 
-/* Selects the next node that is not well. */
+/* The node that `diagnosis` is about; once that was visited, the next one that is not well. NULL: none. */
+const struct node *ui_problem_ahead(const struct ui *ui, const struct model *model,
+                                    const struct summary *summary, const struct diagnosis *diagnosis);
+
+/* Selects the node of ui_problem_ahead. */
 void ui_next_problem(struct ui *ui, const struct model *model);
 
 /* Opens or closes a picture of the queens. If a drone was selected, selects a queen. */

@@ -208,7 +208,9 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
     } else if (!node && diagnosis->has_task_problem && !ui->replay[0]) {
         *hint = (struct hint){{'t'}, "tasks"};
     }
-    if (hint->codes[0] && !is_main_key(ui, hint->codes[0]))
+    bool leads_elsewhere =
+        hint->codes[0] == 'p' && ui_problem_ahead(ui, view->model, &view->summary, diagnosis) != node;
+    if (leads_elsewhere || (hint->codes[0] && !is_main_key(ui, hint->codes[0])))
         *hint = (struct hint){0};
 }
 

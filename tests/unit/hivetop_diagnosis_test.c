@@ -461,6 +461,27 @@ TEST(without_a_majority_the_keys_lead_to_a_queen_that_is_down)
     expect_selected(scene, "jjjp", "q1");
 }
 
+TEST(p_selects_the_node_of_the_hint_also_from_another_problem)
+{
+    struct model *model = calm_model(scene, 5, 0);
+    stop_nodes(model, "q2q3");
+    fail_nodes(model, "q5");
+    expect_selected(scene, "j", "q2");
+    assert_shows(scene, "p, R restart q5");
+    expect_selected(scene, "p", "q5");
+    expect_selected(scene, "p", "q2");
+    assert_null(strstr(screen_text(scene, 80, 24, false), "p, R"));
+    expect_selected(scene, "p", "q3");
+    assert_shows(scene, "p, R restart q5");
+    expect_selected(scene, "p", "q5");
+    expect_selected(scene, "pkj", "q2"); /* selected by hand: p starts again */
+    expect_selected(scene, "p", "q5");
+    expect_selected(scene, "p", "q2");
+    fail_nodes(model, "q4"); /* so it does if the second line is about another node */
+    assert_shows(scene, "p, R restart q4");
+    expect_selected(scene, "p", "q4");
+}
+
 /* The queens' own warnings, which 'hive status' shows, too. */
 TEST(warnings_of_queens_are_problems)
 {
