@@ -293,6 +293,16 @@ static void a_new_leader_does_not_know_what_drones_offer(void **state)
     assert_non_null(strstr(drone_health_explain(&health, &program), "--allow exec"));
 }
 
+static void without_any_drone_the_reason_says_so_first(void **state)
+{
+    (void)state;
+    start(0, 0);
+    assert_string_equal(drone_health_explain(&health, &(struct resources){.exec = true}),
+                        "there is no drone: start one with --allow exec");
+    assert_string_equal(drone_health_explain(&health, &(struct resources){.container = true}),
+                        "there is no drone: start one with --allow container");
+}
+
 /* So that the leader's load has a limit. */
 static void with_many_drones_there_is_more_time_between_heartbeats_and_until_one_is_lost(void **state)
 {
@@ -681,6 +691,7 @@ int main(void)
         TEST(instances_of_a_service_are_kept_apart),
         TEST(a_drone_that_refuses_tasks_gets_none_for_a_while),
         TEST(a_new_leader_does_not_know_what_drones_offer),
+        TEST(without_any_drone_the_reason_says_so_first),
         TEST(with_many_drones_there_is_more_time_between_heartbeats_and_until_one_is_lost),
         TEST(a_task_takes_one_step_at_a_time),
         TEST(a_failed_step_is_repeated_at_its_time),
