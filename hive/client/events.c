@@ -508,6 +508,16 @@ static bool is_between(const struct hive_event *links, const char *one, const ch
            (has_name(links->node, other) && has_name(links->peer, one));
 }
 
+/* A restarted queen is no leader, so its start does not help a queen that last followed it before. */
+static bool is_start_of_lost_leader(const struct hive_story *story, const struct hive_event *event,
+                                    const struct hive_event *effect)
+{
+    if (event->kind != HIVE_EVENT_RUN || strcmp(event->node, effect->peer) != 0)
+        return false;
+    const struct hive_event *follows = find(story, effect, HIVE_EVENT_FOLLOWS, effect->node, 0);
+    return follows && follows < event;
+}
+
 /* What the launcher, or somebody else, did last to the leader or to the way to it, if that did harm. */
 static const struct hive_event *loss_of_leader(const struct hive_story *story,
                                                const struct hive_event *effect)
@@ -523,7 +533,7 @@ static const struct hive_event *loss_of_leader(const struct hive_story *story,
                       : strcmp(event->node, effect->peer) == 0;
         bool is_harm = event->kind != HIVE_EVENT_RESUMED && event->kind != HIVE_EVENT_RUN &&
                        event->kind != HIVE_EVENT_HEALED;
-        if (concerns)
+        if (concerns && (is_any || !is_start_of_lost_leader(story, event, effect)))
             return is_harm ? event : NULL;
     }
     return NULL;

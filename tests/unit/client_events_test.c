@@ -239,6 +239,19 @@ TEST(a_fault_that_is_over_is_no_cause)
     assert_chain(&story.items[2], "q2 starts a pre-vote for term 8: no heartbeat from its leader q1\n");
 }
 
+TEST(a_restart_does_not_undo_the_loss_of_a_leader)
+{
+    ADD(.time_us = 4, .kind = HIVE_EVENT_FOLLOWS, .node = "q2", .peer = "q1", .term = 7);
+    ADD(.time_us = 5, .kind = HIVE_EVENT_KILLED, .node = "q1");
+    ADD(.time_us = 6, .kind = HIVE_EVENT_RUN, .node = "q1");
+    ADD(.time_us = 9, .kind = HIVE_EVENT_PRE_VOTE, .node = "q2", .peer = "q1", .term = 8);
+    ADD(.time_us = 20, .kind = HIVE_EVENT_FOLLOWS, .node = "q2", .peer = "q1", .term = 8); /* elected again */
+    ADD(.time_us = 90, .kind = HIVE_EVENT_PRE_VOTE, .node = "q2", .peer = "q1", .term = 9);
+    assert_chain(&story.items[3], "q1 was killed\n"
+                                  "q2 starts a pre-vote for term 8: no heartbeat from its leader q1\n");
+    assert_chain(&story.items[5], "q2 starts a pre-vote for term 9: no heartbeat from its leader q1\n");
+}
+
 TEST(a_replaced_entry_is_traced_to_the_new_leader)
 {
     ADD(.time_us = 5, .kind = HIVE_EVENT_LEADER, .node = "q2", .term = 13);
