@@ -508,6 +508,8 @@ static void answer_backups(struct queen *queen, raft_index up_to, enum queen_out
         TAILQ_REMOVE(&queen->backups, backup, link);
         if (failure)
             backup->done(outcome, NULL, failure, backup->context);
+        else if (up_to == 0)
+            backup->done(QUEEN_UNKNOWN, NULL, "nothing was written yet", backup->context);
         else
             snapshots_open_newest(queen->snapshots, backup->done, backup->context);
         free(backup);

@@ -619,11 +619,9 @@ static void finish_open(struct snapshots *snapshots, struct job *job)
 {
     if (job->is_refused) {
         job->open_done(QUEEN_STOPPING, NULL, "this queen is stopping", job->context);
-    } else if (job->code == -ENOENT) {
-        job->open_done(QUEEN_UNKNOWN, NULL, "nothing was written yet", job->context);
     } else if (job->code) {
         report_lost(snapshots, "cannot send a backup", &job->error);
-        job->open_done(QUEEN_BUSY, NULL, NULL, job->context); /* the client retries */
+        job->open_done(QUEEN_BUSY, NULL, job->error.message, job->context); /* the client retries */
     } else {
         job->open_done(QUEEN_DONE, job->reader, NULL, job->context);
     }

@@ -104,6 +104,7 @@ void snapshots_take_piece(struct snapshots *snapshots, const struct snapshot_pie
 void snapshots_read_part(struct snapshots *snapshots, raft_id peer, raft_index needed, uint64_t offset,
                          size_t size, snapshot_part_done *done, void *context);
 
+/* For a backup, once a snapshot was taken. If it is damaged or missing, calls `lost` and answers BUSY. */
 void snapshots_open_newest(struct snapshots *snapshots, snapshot_open_done *done, void *context);
 
 /* Why snapshots fail, or "". Valid until the loop runs. */

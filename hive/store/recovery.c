@@ -449,6 +449,7 @@ static int choose_snapshot(const struct disk *disk, const char *directory,
         result = refuse(&choice, end, index + 1, error);
         goto out;
     }
+    recovery->snapshot_damage = choice.damage;
     if (index && (index > last || term != end->good[1])) {
         recovery_drop_from(recovery, 0);
         end->is_replaced = true;

@@ -32,6 +32,8 @@ struct store_recovery {
     size_t entry_count;
     /* The size of an incomplete last write that was removed. */
     uint64_t truncated_bytes;
+    /* Name and damage of the newest snapshot, if it was removed because the other files suffice; or "". */
+    struct hive_error snapshot_damage;
 };
 void store_recovery_finish(struct store_recovery *recovery);
 

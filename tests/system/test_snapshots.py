@@ -120,6 +120,33 @@ def test_a_damaged_snapshot_is_replaced_at_once(start_cluster):
     assert await_(lambda: leader.call("GET", "/snapshot").status == 200, "there is a good backup")
 
 
+def test_a_missing_snapshot_is_replaced_for_a_backup(start_cluster):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    fill(cluster, 1)
+    assert queen.call("GET", "/snapshot").status == 200
+    for path in glob.glob(os.path.join(data_of(queen), "snapshot-*")):
+        os.remove(path)
+    await_(lambda: queen.call("GET", "/snapshot").status == 200, "there is a backup")
+    assert "a new snapshot is being taken" in queen.log_text()
+
+
+@pytest.mark.parametrize("size", [0, 40])
+def test_a_damaged_snapshot_is_reported_at_the_start(start_cluster, size):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    for prefix in "ab":
+        fill(cluster, 5, prefix=prefix)
+        assert queen.call("GET", "/snapshot").status == 200
+    queen.kill()
+    newest = max(glob.glob(os.path.join(data_of(queen), "snapshot-*[0-9]")))
+    os.truncate(newest, size)
+    queen.start()
+    cluster.await_leader()
+    assert len(cluster.entries()) == 10
+    assert queen.log_text().count(f"{newest} is damaged") == 1
+
+
 def test_a_group_restarts_from_its_snapshots_and_keeps_two(start_cluster):
     cluster = start_cluster(queens=3, queen_options=TINY)
     fill(cluster, 500)
