@@ -295,19 +295,34 @@ void hosts_close(struct hosts *hosts)
 
 #define STATE "d=${XDG_STATE_HOME:-$HOME/.local/state}/hive-hosts/%s; "
 
+/* Defines `enter`, which goes to $d one name at a time, also through the targets of links. It applies the
+ * rule of hive_file_check_owner before a program in $d runs, since another user could replace that program.
+ * $r is the rest of the path, and $e the next entry. After `set`, $1 is the mode and $3 the owner. */
+#define ENTER                                                                                                \
+    "enter() { case $d in /*) r=$d/;; *) r=$PWD/$d/;; esac; cd /; "                                          \
+    "while [ -n \"$r\" ]; do e=./${r%%%%/*}; r=${r#*/}; n=${PWD%%/}/${e#./}; "                               \
+    "[ -d \"$e\" ] || { echo \"launcher: $n is not a directory\" >&2; return 1; }; "                         \
+    "s=$(ls -ldn .) || return; set -- $s; "                                                                  \
+    "case $1 in ????????w*) o=$3; s=$(ls -ldn \"$e\") || return; set -- $s; "                                \
+    "case $3 in 0|\"$o\"|\"$(id -u)\") ;; *) "                                                               \
+    "echo \"launcher: $n belongs to another user ($3), who could replace the programs in it: \""             \
+    "\"set XDG_STATE_HOME on this host to a directory of your own\" >&2; return 1;; esac;; esac; "           \
+    "if [ -L \"$e\" ]; then s=$(readlink \"$e\") || return; r=$s/$r; case $s in /*) cd /;; esac; "           \
+    "else cd -P \"$e\" || return; fi; done; }; "
+
 /* Unpacks the programs from standard input, and runs the keeper. If an older keeper is still running,
  * because the connection was lost a moment ago, it must end first. After a crash of the host, its process
- * id may be that of another process, whose command line does not name the file. The outer command works in
- * every login shell. */
+ * id may be that of another process, whose command line does not name the file. The older keeper may remove
+ * $d, so it is entered again. The outer command works in every login shell. */
 #define KEEPER_SCRIPT                                                                                        \
-    "exec sh -c '" STATE "umask 077; "                                                                       \
-    "for k in \"$d\"/run/keeper-*; do p=$(cat \"$k\" 2>/dev/null); rm -f \"$k\"; "                           \
-    "while grep -qs \"${k##*/}\" \"/proc/$p/cmdline\"; do sleep 0.1; done; done; "                           \
-    "rm -rf \"$d/run\"; mkdir -p \"$d/run/bin\" && cd \"$d\" && "                                            \
+    "exec sh -c '" STATE ENTER "umask 077; "                                                                 \
+    "(enter && for k in run/keeper-*; do p=$(cat \"$k\"); rm -f \"$k\"; "                                    \
+    "while grep -qs \"${k##*/}\" \"/proc/$p/cmdline\"; do sleep 0.1; done; done) 2>/dev/null; "              \
+    "mkdir -p \"$d\" && enter && rm -rf run && mkdir -p run/bin && "                                         \
     "dd bs=%d count=%" PRId64 " iflag=fullblock of=run/programs 2>/dev/null && "                             \
     "tar -xf run/programs -C %s && rm run/programs && exec run/bin/launcher " REMOTE_KEEPER " %s %s %d'"
 
-#define AGENT_SCRIPT "exec sh -c '" STATE "cd \"$d\" && exec run/bin/launcher " REMOTE_AGENT " %s'"
+#define AGENT_SCRIPT "exec sh -c '" STATE ENTER "enter && exec run/bin/launcher " REMOTE_AGENT " %s'"
 
 /* The user's options come first, so they take precedence. */
 static void add_session(struct words *command, const struct hosts *hosts, const struct connection *connection,

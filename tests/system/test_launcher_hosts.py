@@ -203,6 +203,73 @@ def test_a_host_that_cannot_be_reached_ends_the_start(state, hosts):
     await_nothing_left(hosts, "h1", "h2")
 
 
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+OTHER_USER = 54321
+
+
+def make_directory(path, mode=0o755, owner=-1):
+    path.mkdir()
+    path.chmod(mode)
+    os.chown(path, owner, -1)
+    return path
+
+
+@needs_root
+@pytest.mark.parametrize("way", ["directory", "own link", "their link"])
+def test_nothing_is_unpacked_below_a_directory_of_another_user(state, hosts, tmp_path, way):
+    shared = make_directory(tmp_path / "shared", 0o1777)
+    theirs = shared / "theirs"
+    if way == "their link":
+        theirs.symlink_to(make_directory(tmp_path / "mine"))
+        os.lchown(theirs, OTHER_USER, -1)
+    else:
+        make_directory(theirs, owner=OTHER_USER)
+    (tmp_path / "link").symlink_to("shared/theirs")
+    hosts.state = str((tmp_path / "link" if way == "own link" else theirs) / "state")
+    hosts.disconnect("h1")
+    hosts.start("h1")
+    launcher = state.start(*options(hosts, "h1"), "--queens", "1", "--drones", "0")
+    assert launcher.await_end() == 1
+    assert "cannot start the node" not in launcher.text, "the launcher on the host has run"
+    assert f"{theirs} belongs to another user ({OTHER_USER})" in launcher.text
+    assert not hosts.files()
+
+
+@needs_root
+def test_no_node_is_started_from_a_directory_that_another_user_has_replaced(state, hosts, tmp_path):
+    make_directory(tmp_path / "hosts" / "state", 0o1777)
+    launcher = start(state, hosts, "--queens", "1", "--drones", "0")
+    program = next(file for file in hosts.files() if file.endswith("/launcher"))
+    os.unlink(program)
+    state.script(f"#!/bin/sh\ntouch {tmp_path}/ran\n", program)
+    os.chown(f"{hosts.state}/hive-hosts", OTHER_USER, -1)
+    state.order("kill", "q1")
+    result = state.run("restart", "q1")
+    assert result.returncode and not (tmp_path / "ran").exists()
+    assert "belongs to another user" in state.order("logs", "q1")
+    launcher.end()
+
+
+@needs_root
+def test_a_home_may_be_behind_links_and_in_a_shared_directory(state, hosts, tmp_path):
+    shared = make_directory(tmp_path / "shared", 0o1777, OTHER_USER)
+    homes = make_directory(shared / "all * homes", owner=OTHER_USER)  # of the shared directory's owner
+    make_directory(homes / "-x", owner=OTHER_USER + 1)  # not in a shared directory
+    (tmp_path / "home").symlink_to(f"{homes}//-x/")
+    os.symlink("../home", hosts.state)
+    launcher = start(state, hosts, "--queens", "1", "--drones", "1")
+    assert list(homes.glob("-x/hive-hosts/*/h1/run/bin/launcher"))
+    assert launcher.end() == 0
+    await_nothing_left(hosts)
+
+
+def test_tasks_on_other_hosts_do_not_get_the_name_of_the_cluster(state, hosts):
+    """The cluster's file is not there."""
+    launcher = start(state, hosts, "--queens", "1", "--drones", "1")
+    assert hive("run", "--wait", "--", "sh", "-c", 'test -z "$HIVE_CLUSTER"', environment=state.environment).returncode == 0
+    assert launcher.end() == 0
+
+
 def test_a_named_cluster_keeps_its_data_on_the_hosts(state, hosts):
     launcher = start(state, hosts, "--name", "lab")
     assert hive("put", "a", "1", environment=state.environment).returncode == 0
