@@ -396,7 +396,7 @@ static int make_relay(struct nodes *nodes, size_t i, char ***argv, struct hive_e
     char key[HIVE_TOKEN_BYTES], *none[] = {NULL};
     if (!node->host)
         return 0;
-    char **environment = node_command_environment(none, nodes->command);
+    char **environment = node_command_environment(none, NULL, nodes->command);
     hive_cluster_file_node_key(node, nodes->token, key);
     char **relay = hosts_make_relay(nodes->hosts, node, key, node->is_wiping, environment, *argv, error);
     words_free(environment);
@@ -410,7 +410,8 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
     struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
     struct node *node = nodes->items[i];
     char **argv = node_command_make(nodes->cluster_file, file_node, nodes->command);
-    char **environment = node_command_environment(environ, nodes->command);
+    const char *cluster = file_node->host ? NULL : nodes->cluster_file->name;
+    char **environment = node_command_environment(environ, cluster, nodes->command);
     struct spawn spawn = {
         .environment = environment, .log_path = file_node->log_path, .death_signal = SIGKILL};
     struct hive_error failure = {0};

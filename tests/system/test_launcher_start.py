@@ -11,7 +11,7 @@ import stat
 import subprocess
 
 import pytest
-from cluster import PATIENCE_S, hive
+from cluster import HIVE, PATIENCE_S, hive
 from launched import LAUNCHER
 from processes import free_ports, is_alive, listener
 
@@ -63,6 +63,19 @@ def test_clusters_get_names_and_ports_of_their_own(state):
     leader = next(row["leader_name"] for row in json.loads(state.order("ps", "--json")) if row["name"] == "hive-b")
     assert "cluster hive-b is running" in shown and re.findall(r"^(\S+) +leader ", shown, re.MULTILINE) == [leader]
     assert state.cluster(1).text.startswith("cluster hive-a ")
+
+
+@pytest.mark.parametrize("variable", [None, "HIVE_CLUSTER", "HIVE_CONNECT"])
+def test_a_task_that_calls_hive_uses_its_own_cluster(state, variable):
+    state.cluster(1)
+    clean = dict(state.environment)
+    if variable:
+        state.environment[variable] = "hive-a" if variable == "HIVE_CLUSTER" else state.node("q1")["address"]
+    state.cluster(1, 1)
+    result = hive("run", "--cluster", "hive-b", "--wait", "--", HIVE, "put", "a", "1", environment=clean)
+    assert result.returncode == 0, result
+    values = [hive("get", "a", "--cluster", name, environment=clean).stdout for name in ("hive-a", "hive-b")]
+    assert values == [b"", b"1"]
 
 
 def test_hive_status_has_the_names_of_the_queens(state):

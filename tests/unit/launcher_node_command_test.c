@@ -158,7 +158,7 @@ static void variables_replace_those_of_the_same_name(void **state)
     static const char *given[] = {"A=x", "D=", "A=y=z"};
     const struct node_command_options options = {.environment = {given, 3}};
     static const char *const expected[] = {"AB=2", "C=3", "D=", "A=y=z", NULL};
-    char **environment = node_command_environment(inherited, &options);
+    char **environment = node_command_environment(inherited, NULL, &options);
     for (size_t i = 0; i < sizeof expected / sizeof *expected - 1; i++)
         assert_string_equal(environment[i], expected[i]);
     assert_null(environment[4]);
