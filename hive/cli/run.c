@@ -1140,6 +1140,8 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
                 "%s is a service: 'hive tasks %s' lists its instances, which have the output", id, id);
         else if (exit_status == HIVE_EXIT_OK && !reader.from)
             explain_silence(&task);
+        else if (task.detail && strstr(task.detail, FSM_OUTPUT_LOST))
+            cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);
         cli_task_finish(&task);
         cJSON_Delete(json);
     }

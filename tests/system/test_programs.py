@@ -1200,6 +1200,7 @@ def test_a_program_continues_if_its_output_cannot_be_written(cluster):
     identity, _ = run(cluster, "--", "sh", "-c", "yes | head -c 300000; exit 0")
     task = cluster.await_task(identity)
     assert task["exit_code"] == 0 and "a part of its output is lost" in task["detail"]
+    assert b"a part of its output is lost" in verb(cluster, "logs", identity).stderr
     waited = verb(cluster, "run", "--wait", "--", "sh", "-c", "yes | head -c 300000; exit 0")
     assert waited.returncode == 125 and b"a part of its output is lost" in waited.stderr
 
