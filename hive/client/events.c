@@ -508,7 +508,7 @@ static bool is_between(const struct hive_event *links, const char *one, const ch
            (has_name(links->node, other) && has_name(links->peer, one));
 }
 
-/* A restarted queen is no leader, so its start does not help a queen that last followed it before. */
+/* A restarted leader comes back as a follower, so its old followers still time out. */
 static bool is_start_of_lost_leader(const struct hive_story *story, const struct hive_event *event,
                                     const struct hive_event *effect)
 {

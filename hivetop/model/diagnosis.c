@@ -457,13 +457,15 @@ static const char *describe_elections(const struct model *model)
                : "no election succeeds";
 }
 
-/* Leaders keep changing while links between queens are slow or lose packets, so the current one is not
- * expected to last either. Without such links, the changes may have been requested. */
+/* Leaders keep changing although their processes run, so the current one is not expected to last either. That
+ * ends as soon as one has lasted, unless links are still slow or lose packets. */
 static bool is_unstable(const struct model *model, const struct summary *summary)
 {
+    const struct timeline *timeline = &model->timeline;
     int64_t now_ms = model->unix_ms, from_ms = now_ms - UNSTABLE_WINDOW * election_ms(model);
-    return summary->slow_links.is_between_queens &&
-           timeline_count_wins(&model->timeline, from_ms, now_ms) >= UNSTABLE_LEADERS;
+    return timeline_count_wins(timeline, from_ms, now_ms) >= UNSTABLE_LEADERS &&
+           (summary->slow_links.has_delay || summary->slow_links.has_loss ||
+            timeline_has_win(timeline, now_ms - election_ms(model), now_ms + 1));
 }
 
 /* The verb in "2 of 5 queens are up, but 3 are needed". */

@@ -166,9 +166,6 @@ static void add_slow_links(const struct model *model, const struct node *node, s
             links->ends[0] = node;
             links->ends[1] = model_node(model, fault->to);
         }
-        const struct node *other = model_node(model, fault->to);
-        links->is_between_queens |=
-            node->role == HIVE_ROLE_QUEEN && (!other || other->role == HIVE_ROLE_QUEEN);
         links->has_delay |= is_delayed;
         links->has_loss |= is_lossy;
         for (int j = 0; j < 2; j++) {

@@ -8,8 +8,6 @@
 /* The links with a delay or a loss, as the nodes that are up report them. */
 struct slow_links {
     bool has_delay, has_loss;
-    /* One of them can disturb elections: it leads from a queen to a node that is not a drone. */
-    bool is_between_queens;
     /* The nodes that are an end of all of them: two if it is a single link. The others are NULL. */
     const struct node *ends[2];
 };

@@ -42,7 +42,7 @@ static void spans_add(struct spans *spans, int64_t from_ms, enum timeline_state 
         spans->capacity = 2 * spans->capacity + 8;
         spans->items = hive_realloc(spans->items, spans->capacity, sizeof *spans->items);
     }
-    spans->items[spans->count++] = (struct span){from_ms, term, state};
+    spans->items[spans->count++] = (struct span){.from_ms = from_ms, .term = term, .state = state};
 }
 
 static const struct span *spans_at(const struct spans *spans, int64_t unix_ms)
@@ -134,6 +134,9 @@ static void take_roles(struct timeline_row *row, const struct hive_health *healt
         enum timeline_state state =
             hive_health_is_pre_vote(health, i) ? TIMELINE_PRE_VOTE : state_of(transition->state);
         spans_add(&row->roles, transition->time_ms - clock_ms, state, transition->term);
+        if (state == TIMELINE_LEADER && i > 0 && strstr(transition[-1].reason, "leadership transfer"))
+            row->roles.items[row->roles.count - 1].is_handed_over =
+                transition[-1].state == HIVE_RAFT_CANDIDATE;
     }
 }
 
@@ -361,7 +364,7 @@ int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_
             continue;
         for (size_t j = 0; j < roles->count && roles->items[j].from_ms <= until_ms; j++) {
             const struct span *role = &roles->items[j];
-            count += role->state == TIMELINE_LEADER && role->from_ms >= from_ms &&
+            count += role->state == TIMELINE_LEADER && !role->is_handed_over && role->from_ms >= from_ms &&
                      role->from_ms >= presence->from_ms;
         }
     }

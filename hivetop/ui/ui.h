@@ -144,7 +144,7 @@ struct ui {
     enum ui_panel panel;
     /* The address of the selected node; empty: the first one. */
     char selected[HIVE_ADDRESS_BYTES];
-    /* The address of the node that the second line was about when p made the selection; else empty. */
+    /* The address of the diagnosed node at the last press of p; else empty. */
     char visited_cause[HIVE_ADDRESS_BYTES];
     /* The last selection in each panel of nodes. */
     char left[2][HIVE_ADDRESS_BYTES];

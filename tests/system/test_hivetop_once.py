@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from cluster import PATIENCE_S
+from cluster import PATIENCE_S, hive
 from terminal import HIVETOP, run_hivetop
 
 
@@ -35,6 +35,14 @@ def test_what_happened_before_the_start_is_listed_once(start_local):
     text = cluster.hivetop("--once").stdout.decode()
     assert re.search(r"! q1 was killed$", text, re.MULTILINE)
     assert "went down" not in text
+
+
+def test_transfers_are_no_sign_that_leaders_do_not_last(start_local):
+    cluster = start_local(queens=3, drones=0)
+    cluster.launcher("delay", "q1", "q2", "1ms")
+    for _ in range(5):
+        assert hive("members", "transfer", environment=cluster.environment).returncode == 0
+    assert "do not last" not in cluster.hivetop("--once").stdout.decode()
 
 
 def test_json_output_for_scripts(start_local):

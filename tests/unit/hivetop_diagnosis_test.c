@@ -380,16 +380,11 @@ static struct model *model_with_four_leaders(struct scene *scene)
 TEST(writes_do_not_work_while_leaders_keep_changing)
 {
     struct model *model = model_with_four_leaders(scene);
-    assert_shows(scene, "WELL"); /* as after four transfers */
+    assert_shows(scene, "NO LEADER  leaders do not last");
     model_set_time(model, FIXTURE_NOW_MS + 3000, FIXTURE_UNIX_MS + 3000);
+    assert_shows(scene, "WELL");
     delay_links(model, 200);
     assert_shows(scene, "NO LEADER  leaders do not last");
-    for (size_t i = 0; i < model->queen_count; i++)
-        memcpy(model->nodes[i]->health.faults[0].to, model->nodes[model->queen_count]->address,
-               HIVE_ADDRESS_BYTES);
-    assert_shows(scene, "DEGRADED  links of d1 are slow"); /* they cause no election */
-    for (size_t i = 0; i < model->queen_count; i++)
-        model->nodes[i]->health.faults[0].to[0] = '\0';
     model_set_time(model, FIXTURE_NOW_MS + 20000, FIXTURE_UNIX_MS + 20000);
     assert_shows(scene, "DEGRADED  writes work");
 }
@@ -397,9 +392,8 @@ TEST(writes_do_not_work_while_leaders_keep_changing)
 TEST(leaders_that_were_killed_are_no_sign_that_the_next_will_not_last)
 {
     struct model *model = model_with_four_leaders(scene);
-    delay_links(model, 200);
     fail_nodes(model, "q2");
-    assert_shows(scene, "DEGRADED  q2 is down");
+    assert_shows(scene, "DEGRADED  writes work");
 }
 
 TEST(queens_that_the_leader_does_not_reach_are_still_up)
