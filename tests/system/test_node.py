@@ -402,7 +402,7 @@ def test_constant_health_checks_change_nothing(tmp_path):
         before = [p.polls for p in pollers]
         new = cluster.await_leader(other_than=leader)
         assert new.health()["term"] > term
-        assert sum(p.polls for p in pollers) > sum(before)
+        await_(lambda: sum(p.polls for p in pollers) > sum(before), "the health checks have gone on")
         for poller in pollers:
             poller.ended.set()
             poller.join()
