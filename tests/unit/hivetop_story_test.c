@@ -88,7 +88,7 @@ TEST(events_of_the_launcher_are_taken_once_whatever_the_clock_says)
 
 #define LOST "lost contact with the majority"
 
-/* One event, so many milliseconds ago. */
+/* An event and its age in milliseconds. */
 static void happen(struct scene *scene, int ago_ms, enum hive_event_kind kind, const char *node,
                    uint64_t term)
 {
