@@ -133,17 +133,19 @@ int hive_address_toward(const struct hive_address *remote, char host[HIVE_ADDRES
 
 int hive_address_of_socket(int descriptor, struct hive_address *address)
 {
-    struct sockaddr_storage bound = {0};
+    union {
+        struct sockaddr_in6 ipv6;
+        struct sockaddr_in ipv4;
+        struct sockaddr any;
+    } bound = {0};
     socklen_t bytes = sizeof bound;
-    if (getsockname(descriptor, (struct sockaddr *)&bound, &bytes))
+    if (getsockname(descriptor, &bound.any, &bytes))
         return -errno;
-    const struct sockaddr_in *ipv4 = (const struct sockaddr_in *)&bound;
-    const struct sockaddr_in6 *ipv6 = (const struct sockaddr_in6 *)&bound;
-    bool is_ipv6 = bound.ss_family == AF_INET6;
-    const void *host = is_ipv6 ? (const void *)&ipv6->sin6_addr : &ipv4->sin_addr;
-    if (!inet_ntop(bound.ss_family, host, address->host, sizeof address->host))
+    bool is_ipv6 = bound.any.sa_family == AF_INET6;
+    const void *host = is_ipv6 ? (const void *)&bound.ipv6.sin6_addr : &bound.ipv4.sin_addr;
+    if (!inet_ntop(bound.any.sa_family, host, address->host, sizeof address->host))
         return -errno;
-    address->port = ntohs(is_ipv6 ? ipv6->sin6_port : ipv4->sin_port);
+    address->port = ntohs(is_ipv6 ? bound.ipv6.sin6_port : bound.ipv4.sin_port);
     return 0;
 }
 

@@ -2,6 +2,7 @@
  * the directory is synced. Only regular files are replaced; a rename would turn a device into a file. */
 #include "hive/file.h"
 
+#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -269,6 +270,7 @@ int hive_file_write(const char *path, const void *data, size_t bytes, unsigned m
     int result = hive_file_target(path, &target, &old, error);
     if (result < 0)
         return result;
+    assert(target);
     hive_random_hex(suffix, sizeof suffix - 1);
     char *temporary = hive_format("%s.%s.tmp", target, suffix);
     result = write_temporary(temporary, false, data, bytes, mode, &old, error);

@@ -28,7 +28,7 @@ static void rules_append(const struct hive_fault *rules, size_t count, struct hi
 
 /* Probabilities are in millionths. */
 #define WHOLE       1000000
-#define ONE_PERCENT (WHOLE / 100)
+#define ONE_PERCENT (WHOLE / 100.0)
 
 #define RESENT_AFTER_MS 200 /* Linux's minimum retransmission timeout */
 #define RESENT_MAX_MS   60000

@@ -2,6 +2,7 @@
  * fdatasync into a preallocated segment; the next segment is prepared in the background. */
 #include "store/store.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <sys/statvfs.h>
@@ -303,6 +304,7 @@ static int install(struct store *store, struct store_recovery *recovery, struct 
 {
     struct hive_buffer batch = {0};
     const struct raft_snapshot *snapshot = recovery->snapshot;
+    assert(snapshot);
     store_encode_install(&batch, snapshot->index, snapshot->term);
     if (snapshot->term > recovery->term) {
         recovery->term = snapshot->term;

@@ -515,7 +515,7 @@ static bool is_leader_unseen(const struct model *model)
 static void judge_working(const struct summary *summary, bool has_cause, struct diagnosis *diagnosis)
 {
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
-    long long waiting = (long long)(tasks->pending + tasks->assigned);
+    long long waiting = tasks->pending + tasks->assigned;
     const char *queens = summary->spare == 1 ? "queen" : "queens";
     const char *all = summary->drones > 0 ? "queens and drones" : "queens";
     /* Lost drones are soon no longer listed, and a key-value store needs none. */

@@ -2,6 +2,7 @@
  * process answers is only seen from here. Both are stored as they come, and combined when they are read. */
 #include "model/timeline.h"
 
+#include <assert.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -14,6 +15,7 @@
 
 static void spans_cut(struct spans *spans, int64_t from_ms)
 {
+    assert(spans->items || spans->count == 0);
     while (spans->count > 0 && spans->items[spans->count - 1].from_ms >= from_ms)
         spans->count--;
 }
@@ -33,6 +35,7 @@ static void spans_trim(struct spans *spans, int64_t kept_from_ms)
 
 static void spans_add(struct spans *spans, int64_t from_ms, enum timeline_state state, uint64_t term)
 {
+    assert(spans->items || spans->count == 0);
     const struct span *last = spans->count ? &spans->items[spans->count - 1] : NULL;
     if (last && last->state == state && last->term == term)
         return;
@@ -169,6 +172,7 @@ static void take_commit(struct timeline *timeline, const struct hive_health *hea
 {
     if (!timeline->commits)
         timeline->commits = hive_calloc(TIMELINE_COMMITS, sizeof *timeline->commits);
+    assert(timeline->commits);
     struct commit_sample *last =
         timeline->commit_count ? &timeline->commits[timeline->commit_count - 1] : NULL;
     bool leads = health->raft_state == HIVE_RAFT_LEADER;

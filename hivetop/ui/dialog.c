@@ -71,7 +71,7 @@ static unsigned confirm(struct ui *ui, const struct model *model)
     if (action->kind == ACTION_RESTART && node && node->process.pid <= 0)
         action->process = node->process; /* it has ended by itself, and is still to be started */
     if ((!node && action->node[0] && !action_is_on_task(action) && action->kind != ACTION_PARTITION) ||
-        (action_is_on_process(action) && (node->process.pid != action->process.pid ||
+        (action_is_on_process(action) && (!node || node->process.pid != action->process.pid ||
                                           node->process.started_at != action->process.started_at))) {
         ui_set_status(ui, model, EVENT_WARNING, "the process of %s has ended meanwhile; nothing was done",
                       action->node);

@@ -288,7 +288,7 @@ void line_insert(char *text, size_t capacity, size_t behind, const char *more)
             bytes--;
     }
     memmove(text + used - behind + bytes, text + used - behind, behind + 1);
-    memcpy(text + used - behind, more, bytes);
+    memmove(text + used - behind, more, bytes);
 }
 
 static void insert_character(char *text, size_t capacity, size_t behind, unsigned rune)

@@ -93,7 +93,7 @@ static void draw_messages(const struct view *view, const struct place_in_ring *p
     for (size_t i = queen ? queen->motion.count : 0; i-- > 0;) {
         const struct hive_sent_message *message = &queen->motion.messages[i];
         const struct place_in_ring *to = find(places, count, message->to);
-        double part = (double)(shown_ms - message->time_us / 1000) / (double)travel_ms;
+        double part = ((double)shown_ms - (double)message->time_us / 1000) / (double)travel_ms;
         bool is_lost = to && part > 0.5 && quorum_is_cut(from->node, to->node);
         if (!to || part < 0 || part > 1)
             continue;

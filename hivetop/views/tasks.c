@@ -147,7 +147,8 @@ static const struct task *find_task(const struct tasks *tasks)
 int view_task_last(const struct tasks *tasks, int columns, int rows)
 {
     struct page page = {.area = {0, 0, columns, 0}}; /* without rows, lines are only counted */
-    int lines = find_task(tasks) ? draw_task(tasks, find_task(tasks), &page) : 0;
+    const struct task *task = find_task(tasks);
+    int lines = task ? draw_task(tasks, task, &page) : 0;
     return lines > rows ? lines - rows : 0;
 }
 
@@ -474,7 +475,7 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     if (view->summary.leader) {
         const struct hive_task_counts *counts = &view->summary.leader->health.tasks;
         snprintf(title, sizeof title, "TASKS %lld done, %lld failed", (long long)counts->succeeded,
-                 (long long)(counts->failed + counts->lost));
+                 (long long)counts->failed + counts->lost);
     }
     view_heading(cells, area, &(struct heading){title, false, "t all", STYLE_DIM});
     for (int i = 0; i < area.rows; i++) /* a click opens the list */
