@@ -200,7 +200,9 @@ const struct hive_command cli_verbs[] = {
          "written to standard output, unchecked. 'verify' checks a file and shows what it "
          "contains; it needs no cluster. Both also work on the data directory of a stopped queen, "
          "including all entries of its log: 'verify DIR' and 'save FILE --data-dir DIR', where FILE cannot "
-         "be \"-\".\n\nTo start a new cluster from a backup, use 'hive --queen --restore FILE'. Commands "
+         "be \"-\". They open DIR as a starting queen does, which removes an incomplete last write, and a "
+         "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'hive --queen "
+         "--restore FILE'. Commands "
          "reach it with --connect HOST:PORT. See docs/operations.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "

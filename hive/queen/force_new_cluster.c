@@ -89,7 +89,6 @@ int queen_data_load(const char *directory, struct queen_data *data, struct hive_
             error, result, "%s is on a read-only disk: copy it to another disk, and use the copy", directory);
     if (result)
         return result;
-    queen_report_damage(&found);
     data->id = found.id;
     if (found.bootstrap)
         data->end.configuration = *found.bootstrap;

@@ -29,13 +29,6 @@ static int feed(struct store_snapshot_reader *reader, struct fsm_loader *loader,
     return code;
 }
 
-void queen_report_damage(const struct store_recovery *recovery)
-{
-    if (recovery->snapshot_damage.message[0])
-        hive_log_warning("damaged snapshot removed", LOG_S("error", recovery->snapshot_damage.message),
-                         LOG_S("advice", "no data is lost, but check the disk"));
-}
-
 int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error *error)
 {
     struct store_snapshot_reader *reader;
@@ -144,7 +137,6 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
     int code = store_open(&store, &recovered->store, &recovery, error);
     if (code)
         return code;
-    queen_report_damage(&recovery);
     code = check_numbers(config, &recovery, error);
     if (!code && recovery.snapshot)
         code = queen_load_machine(recovered->store, &fsm, error);

@@ -25,7 +25,4 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
 /* Loads the newest snapshot. The caller owns the state machine. */
 int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error *error);
 
-/* Logs a warning if store_open has removed a damaged snapshot. */
-void queen_report_damage(const struct store_recovery *recovery);
-
 #endif

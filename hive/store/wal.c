@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <sys/statvfs.h>
 
+#include "hive/log.h"
 #include "hive/memory.h"
 #include "store/directory.h"
 #include "store/identity.h"
@@ -463,6 +464,9 @@ int store_open(const struct store_config *config, struct store **store, struct s
         store_close(made);
         return result;
     }
+    if (recovery->snapshot_damage.message[0])
+        hive_log_warning("damaged snapshot removed", LOG_S("error", recovery->snapshot_damage.message),
+                         LOG_S("advice", "no data is lost, but check the disk"));
     *store = made;
     return 0;
 }

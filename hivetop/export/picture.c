@@ -38,7 +38,8 @@ static void take_piece(struct animation *animation, struct piece *piece)
     for (size_t i = animation->gone_count; i < animation->piece_count; i++) {
         struct piece *old = &animation->pieces[i];
         if (old->to == animation->count && old->row == piece->row && old->column == piece->column &&
-            old->columns == piece->columns && old->style == piece->style && (old->text && piece->text ? strcmp(old->text, piece->text) == 0 : old->text == piece->text)) {
+            old->columns == piece->columns && old->style == piece->style &&
+            (old->text && piece->text ? strcmp(old->text, piece->text) == 0 : old->text == piece->text)) {
             old->to = ON_SCREEN;
             free(piece->text);
             return;
