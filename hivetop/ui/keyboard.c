@@ -281,14 +281,14 @@ static size_t word_after(const char *text, size_t at)
 
 void line_insert(char *text, size_t capacity, size_t behind, const char *more)
 {
-    size_t used = strlen(text), room = capacity - used - 1, bytes = strlen(more);
+    size_t used = strlen(text), room = capacity - used - 1, bytes = strnlen(more, capacity);
     if (bytes > room) {
         bytes = room;
         while (bytes > 0 && is_inside_character(more[bytes]))
             bytes--;
     }
     memmove(text + used - behind + bytes, text + used - behind, behind + 1);
-    memmove(text + used - behind, more, bytes);
+    memcpy(text + used - behind, more, bytes);
 }
 
 static void insert_character(char *text, size_t capacity, size_t behind, unsigned rune)

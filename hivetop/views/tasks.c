@@ -157,8 +157,9 @@ static void draw_details(const struct view *view, struct cells *cells, struct ar
     const struct tasks *tasks = view->ui->tasks;
     int last = view_task_last(tasks, area.columns, area.rows);
     struct page page = {cells, area, 0, tasks->details_first < last ? tasks->details_first : last};
-    if (find_task(tasks))
-        draw_task(tasks, find_task(tasks), &page);
+    const struct task *task = find_task(tasks);
+    if (task)
+        draw_task(tasks, task, &page);
 }
 
 /* ---- the table ---- */
