@@ -297,14 +297,15 @@ static int run(struct chaos *chaos)
     report.keys = (int)chaos_clients_keys(chaos->clients);
     chaos_report_check(&report);
     print_report(chaos, &report);
-    if (report.is_ok && !chaos->temporary.launcher.pid)
+    bool has_found_nothing = report.is_ok || report.is_untested;
+    if (has_found_nothing && !chaos->temporary.launcher.pid)
         chaos_clients_delete_keys(chaos->clients);
     int status = report.status;
     chaos_report_finish(&report);
     hive_buffer_finish(&trouble);
     chaos_clients_finish(chaos->clients);
     observer_destroy(chaos->observer);
-    return !status && interrupted_by ? 128 + interrupted_by : status;
+    return has_found_nothing && interrupted_by ? 128 + interrupted_by : status;
 }
 
 int chaos_run(const struct hive_command *command, int argc, char **argv)

@@ -132,6 +132,14 @@ static void check_key(struct chaos_report *report, const struct hive_history *hi
     hive_buffer_finish(&why);
 }
 
+static int count_faults(const struct chaos_report *report)
+{
+    int all = 0;
+    for (int kind = 0; kind < CHAOS_KINDS; kind++)
+        all += report->faults[kind];
+    return all;
+}
+
 void chaos_report_check(struct chaos_report *report)
 {
     const struct hive_buffer *difference = &report->observation.difference;
@@ -148,6 +156,12 @@ void chaos_report_check(struct chaos_report *report)
         hive_buffer_format(&report->findings, "%s\n", difference->data);
     if (!report->has_recovered)
         hive_buffer_format(&report->findings, "the cluster did not recover: %s\n", report->trouble);
+    report->is_untested = !report->findings.size && (!count_faults(report) || !report->acknowledged);
+    if (report->is_untested)
+        hive_buffer_append_text(&report->findings,
+                                report->acknowledged
+                                    ? "no fault was injected: try a longer --for, or a shorter --every\n"
+                                    : "no write was acknowledged, so there was nothing to check\n");
     bool is_broken = report->keys_wrong || report->lost || difference->size;
     report->status = is_broken                ? HIVE_EXIT_BROKEN
                      : !report->has_recovered ? HIVE_EXIT_FAILED
@@ -167,10 +181,7 @@ void chaos_report_finish(struct chaos_report *report)
 static void describe_faults(const struct chaos_report *report, struct hive_buffer *text)
 {
     const char *separator = ": ";
-    int all = 0;
-    for (int kind = 0; kind < CHAOS_KINDS; kind++)
-        all += report->faults[kind];
-    hive_buffer_format(text, "  faults      %d", all);
+    hive_buffer_format(text, "  faults      %d", count_faults(report));
     for (int kind = 0; kind < CHAOS_KINDS; kind++) {
         if (!report->faults[kind])
             continue;

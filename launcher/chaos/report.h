@@ -47,6 +47,8 @@ struct chaos_report {
     /* OK, FAILED, or UNKNOWN if it could not be decided. */
     enum hive_exit status;
     bool is_ok;
+    /* The checks found nothing, but there was no fault or no acknowledged write. */
+    bool is_untested;
 };
 
 /* Fills the result. */

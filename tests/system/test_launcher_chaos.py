@@ -70,6 +70,19 @@ def test_a_running_cluster_gets_the_same_faults_with_the_same_seed_and_is_restor
     assert (keys.returncode, keys.stdout.count("\n")) == (0, 1), "its keys are deleted"
 
 
+def test_a_run_without_a_fault_does_not_pass(state):
+    start(state)
+    said = state.order("chaos", "--for", "1s", status=8)
+    assert "the checks could not decide" in said and "no fault was injected" in said
+    chaos = state.start("chaos", "--for", "1h", "--every", "30m")
+    chaos.await_text("chaos on cluster")
+    chaos.signal(signal.SIGINT)
+    finish(chaos, status=-signal.SIGINT)  # so that a loop in a shell ends
+    assert "all checks passed" not in chaos.text
+    keys = state.run("get", "--prefix", "chaos/", "--cluster", "hive-a", program=HIVE)
+    assert (keys.returncode, keys.stdout.count("\n")) == (0, 1), "its keys are deleted"
+
+
 def test_stale_reads_are_detected(state):
     start(state)
     others = {}

@@ -154,6 +154,7 @@ static int begin_case(void **state)
     (void)state;
     report = (struct chaos_report){
         .history = &history, .keys = 2, .has_recovered = true, .observation = {.hashes_compared = 1}};
+    report.faults[CHAOS_KILL] = 1;
     return 0;
 }
 
@@ -270,6 +271,15 @@ static void a_missing_key_is_lost_unless_it_may_have_been_deleted(void **state)
     end(begin(HIVE_HISTORY_DELETE, 1), HIVE_HISTORY_UNKNOWN, (struct hive_history_op){0});
     read_returns(1, 0, 0);
     expect(HIVE_EXIT_BROKEN, 1, 1);
+}
+
+static void a_run_without_an_acknowledged_write_decides_nothing(void **state)
+{
+    (void)state;
+    end(begin(HIVE_HISTORY_PUT, 0), HIVE_HISTORY_REFUSED, (struct hive_history_op){0});
+    read_returns(0, 0, 0);
+    expect(HIVE_EXIT_INCOMPLETE, 0, 0);
+    assert_non_null(strstr(report.findings.data, "no write was acknowledged"));
 }
 
 static void a_stale_read_is_found(void **state)
@@ -408,6 +418,7 @@ int main(void)
         CASE(only_acknowledged_writes_end_a_gap),
         CASE(a_lost_write_is_found),
         CASE(a_missing_key_is_lost_unless_it_may_have_been_deleted),
+        CASE(a_run_without_an_acknowledged_write_decides_nothing),
         CASE(a_stale_read_is_found),
         CASE(different_logs_and_queens_that_stay_away_are_failures),
         CASE(the_report_is_printed_as_text_and_json),
