@@ -68,7 +68,7 @@ TEST(times_of_another_machine_are_converted_to_the_own_clock)
     assert_in_range(offset_us + 3600000000 + 500, 0, 1000000);
 }
 
-TEST(an_election_is_traced_to_what_was_done_to_the_leader)
+TEST(an_election_is_traced_to_what_was_done_to_the_leader_and_includes_rivals)
 {
     add_election();
     voted(50, "q5", "q2", 4);
@@ -79,12 +79,34 @@ TEST(an_election_is_traced_to_what_was_done_to_the_leader)
     assert_null(hive_story_election(&story, 3));
     assert_chain(leader, "q1 was killed\n"
                          "q2 starts a pre-vote for term 4: no heartbeat from its leader q1\n"
+                         "q3 starts a pre-vote for term 4: the process of its leader q1 has ended\n"
                          "q2 is a candidate in term 4, and votes for itself\n"
+                         "q3 is a candidate in term 4, and votes for itself\n"
                          "q4 votes for q2 in term 4\n"
                          "q2 has 2 of 5 votes\n"
                          "q5 votes for q2 in term 4\n"
                          "q2 has 3 of 5 votes\n"
                          "q2 became leader of term 4\n");
+}
+
+TEST(the_votes_for_a_rival_are_part_of_an_election)
+{
+    ADD(.time_us = 5, .kind = HIVE_EVENT_CANDIDATE, .node = "q4", .term = 3, .voters = 5);
+    ADD(.time_us = 10, .kind = HIVE_EVENT_CANDIDATE, .node = "q1", .term = 4, .voters = 5);
+    ADD(.time_us = 11, .kind = HIVE_EVENT_CANDIDATE, .node = "q2", .term = 4, .voters = 5);
+    voted(20, "q3", "q1", 4);
+    voted(30, "q4", "q2", 4);
+    voted(40, "q5", "q2", 4);
+    ADD(.time_us = 50, .kind = HIVE_EVENT_LEADER, .node = "q2", .term = 4);
+    assert_chain(hive_story_election(&story, 4), "q1 is a candidate in term 4, and votes for itself\n"
+                                                 "q2 is a candidate in term 4, and votes for itself\n"
+                                                 "q3 votes for q1 in term 4\n"
+                                                 "q1 has 2 of 5 votes\n"
+                                                 "q4 votes for q2 in term 4\n"
+                                                 "q2 has 2 of 5 votes\n"
+                                                 "q5 votes for q2 in term 4\n"
+                                                 "q2 has 3 of 5 votes\n"
+                                                 "q2 became leader of term 4\n");
 }
 
 TEST(nobody_has_won_once_all_candidates_have_given_up)
