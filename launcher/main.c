@@ -288,6 +288,19 @@ static int start_cluster(const struct start *start, struct node_command_options 
     return status;
 }
 
+/* Backups are restored by hive, but users look for that here first. */
+static int usage_error(const struct hive_command *command, int argc, char **argv, struct hive_error *error)
+{
+    bool wants_restore = argc > 1 && strcmp(argv[1], "restore") == 0;
+    for (int i = 1; i < argc; i++)
+        wants_restore |= strcmp(argv[i], "--restore") == 0 || strstr(argv[i], "--restore=") == argv[i];
+    if (wants_restore)
+        hive_error_set(error, -EINVAL,
+                       "cannot restore a backup into its clusters: 'hive --queen --port 9000 --data-dir new "
+                       "--restore FILE' starts a new cluster from one (see docs/operations.md)");
+    return hive_options_usage_error(command, error);
+}
+
 static int start_run(const struct hive_command *command, int argc, char **argv)
 {
     struct start start = {.queens = NOT_GIVEN, .drones = NOT_GIVEN, .log_level = HIVE_LOG_INFO};
@@ -295,7 +308,7 @@ static int start_run(const struct hive_command *command, int argc, char **argv)
     struct hive_error error = {0};
     int result = hive_options_parse(command, argc, argv, &start, NULL, &error);
     if (result)
-        return result < 0 ? hive_options_usage_error(command, &error)
+        return result < 0 ? usage_error(command, argc, argv, &error)
                           : hive_options_check_output(command, HIVE_EXIT_OK);
     int status = prepare(&start, &node, &error) ? hive_options_usage_error(command, &error)
                                                 : start_cluster(&start, &node, argv[0]);
@@ -603,7 +616,7 @@ int main(int argc, char **argv)
         return start_run(&launcher, argc, argv);
     const struct hive_command *verb = hive_options_find_verb(&launcher, argv[1], &error);
     if (!verb)
-        return hive_options_usage_error(&launcher, &error);
+        return usage_error(&launcher, argc, argv, &error);
     status = hive_options_check_output(verb, verb->run(verb, argc - 1, argv + 1));
     if (status == 128 + SIGINT)
         hive_process_end_by_interrupt();
