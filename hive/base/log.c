@@ -108,9 +108,12 @@ static void append_text_field(struct hive_buffer *line, const struct hive_log_fi
 
 static void append_json_text(struct hive_buffer *line, const char *key, const char *text)
 {
+    struct hive_buffer value = {0};
     hive_json_append_string(line, key, strlen(key));
     hive_buffer_append_text(line, ":");
-    hive_json_append_string(line, text, strlen(text));
+    hive_json_append_string(&value, text, strlen(text));
+    hive_terminal_escape_json(line, value.data);
+    hive_buffer_finish(&value);
 }
 
 static void append_json_field(struct hive_buffer *line, const struct hive_log_field *field)

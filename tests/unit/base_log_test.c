@@ -163,6 +163,14 @@ static void json_lines_parse_and_carry_the_same(void **state)
     cJSON_Delete(object);
 }
 
+static void json_lines_escape_what_a_terminal_would_obey(void **state)
+{
+    (void)state;
+    hive_log_configure(HIVE_LOG_DEBUG, HIVE_LOG_JSON);
+    hive_log_debug("an event", LOG_S("text", "\xe2\x80\xae \xe2\x80\xac \xc2\x9b \x7f \x1b é"));
+    assert_non_null(strstr(lines(), "\"text\":\"\\u202e \\u202c \\u009b \\u007f \\u001b é\"}\n"));
+}
+
 static void logging_leaves_errno_alone(void **state)
 {
     (void)state;
@@ -212,6 +220,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_reader_that_stops_does_not_stop_the_program, capture, release),
         cmocka_unit_test_setup_teardown(levels_below_the_configured_one_are_not_logged, capture, release),
         cmocka_unit_test_setup_teardown(json_lines_parse_and_carry_the_same, capture, release),
+        cmocka_unit_test_setup_teardown(json_lines_escape_what_a_terminal_would_obey, capture, release),
         cmocka_unit_test_setup_teardown(logging_leaves_errno_alone, capture, release),
         cmocka_unit_test_setup_teardown(lines_of_several_threads_do_not_mix, capture, release),
     };
