@@ -142,6 +142,10 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
                                                               : node_state_word(node),
                node->address, pid, age, node->starts);
     }
+    if (is_running && cluster_file->slow > 1)
+        printf("\nslow motion: %d times as slow ('launcher slow off' ends it)\n", cluster_file->slow);
+    if (is_running && cluster_file->can_fault)
+        print_link_faults(cluster_file);
 }
 
 int status_run(const struct hive_command *command, int argc, char **argv)

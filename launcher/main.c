@@ -535,7 +535,7 @@ static const struct hive_command verbs[] = {
      .options = verb_options,
      .run = split_vote_run},
     {.name = "status",
-     .summary = "Show a cluster and its nodes",
+     .summary = "Show a cluster, its nodes, and the faults on links",
      .synopsis = "",
      .description = "Also works on a cluster that has ended or whose launcher died: it then shows the last "
                     "known state of each node, and exits with status 3.",

@@ -439,6 +439,23 @@ static void print_links(const struct links *links)
         puts("no faults on any link");
 }
 
+void print_link_faults(const struct hive_cluster_file *cluster_file)
+{
+    struct hive_buffer answer = {0};
+    struct hive_error error;
+    struct links links = {0};
+    const struct control_request request = {.verb = CONTROL_SHOW_LINKS};
+    if (control_send(cluster_file, &request, &answer, &error) != HIVE_EXIT_OK ||
+        hive_json_parse(answer.data, answer.size, links_fields, &links, &error)) {
+        printf("\nfaults on links are unknown: %s\n", error.message);
+    } else if (links.count) {
+        puts("\nfaults on links ('launcher heal' removes them):");
+        print_links(&links);
+    }
+    hive_json_finish(links_fields, &links);
+    hive_buffer_finish(&answer);
+}
+
 static void print_pending(const struct hive_buffer *answer)
 {
     cJSON *json = hive_json_parse_object(answer->data, answer->size, NULL);

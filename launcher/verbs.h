@@ -28,6 +28,9 @@ int link_run(const struct hive_command *command, int argc, char **argv);
 int heal_run(const struct hive_command *command, int argc, char **argv);
 int links_run(const struct hive_command *command, int argc, char **argv);
 
+/* For the status of a running cluster. Prints nothing if no link has a fault. */
+void print_link_faults(const struct hive_cluster_file *cluster_file);
+
 extern const struct hive_option status_options[], ps_options[], prune_options[];
 int status_run(const struct hive_command *command, int argc, char **argv);
 int ps_run(const struct hive_command *command, int argc, char **argv);
