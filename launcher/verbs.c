@@ -26,6 +26,10 @@
     {                                                                                                        \
         "json", 'j', HIVE_OPTION_FLAG, AT(is_json), .help = "Print one JSON object"                          \
     }
+#define QUIET                                                                                                \
+    {                                                                                                        \
+        "quiet", 'q', HIVE_OPTION_FLAG, AT(is_quiet), .help = "Print only errors and warnings"               \
+    }
 #define CLUSTER(defaults)                                                                                    \
     {                                                                                                        \
         "cluster", 'c', HIVE_OPTION_STRING, AT(cluster),                                                     \
@@ -33,12 +37,13 @@
             .help = "The cluster to use; default: the only running one" defaults                             \
     }
 
-const struct hive_option verb_options[] = {CLUSTER(""), {0}};
+const struct hive_option verb_options[] = {CLUSTER(""), QUIET, {0}};
 
 const struct hive_option force_options[] = {
     {"force", 'f', HIVE_OPTION_FLAG, AT(is_forced),
      .help = "Do it even if the queens lose their majority, or have already lost it"},
     CLUSTER(""),
+    QUIET,
     {0},
 };
 
@@ -46,6 +51,7 @@ const struct hive_option link_options[] = {
     {"one-way", '1', HIVE_OPTION_FLAG, AT(is_one_way),
      .help = "Only the direction from A to B: A's requests, and its answers to B"},
     CLUSTER(""),
+    QUIET,
     {0},
 };
 
@@ -127,7 +133,9 @@ bool verb_begin(struct verb *verb, const struct hive_command *command, int argc,
         *status = hive_options_usage_error(command, &error);
     if (result)
         return false;
-    if (need != NEEDS_NO_CLUSTER)
+    if (verb->is_quiet && !freopen("/dev/null", "w", stdout))
+        result = hive_error_set(&error, -errno, "cannot open /dev/null: %s", strerror(errno));
+    else if (need != NEEDS_NO_CLUSTER)
         result = find_cluster(verb, need == NEEDS_CLUSTER, &error);
     if (result)
         *status = hive_options_fail(

@@ -54,7 +54,7 @@ int attach_run(const struct hive_command *command, int argc, char **argv);
 /* What the command line says; each verb has some of these options. */
 struct verb {
     const char *cluster;
-    bool is_forced, is_one_way, is_json, does_follow, has_all, is_sure;
+    bool is_forced, is_one_way, is_json, is_quiet, does_follow, has_all, is_sure;
     int64_t lines;    /* VERB_ALL_LINES: not given */
     int64_t since_ms; /* 0: not given */
     struct hive_strings words;

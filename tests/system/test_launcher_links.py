@@ -80,6 +80,23 @@ def test_faults_are_combined_until_they_are_healed(lab):
     assert described == ["delayed", "no longer delayed", "no longer lossy"]
 
 
+def test_the_status_shows_faults_on_links_and_slow_motion(lab):
+    assert "links" not in lab.order("status") and "slow motion" not in lab.order("status")
+    for fault in ("cut", "q1", "q2", "--one-way"), ("delay", "q1", "d1", "50ms"), ("lose", "q2", "q3", "5%"), ("partition", "d2"):
+        lab.order(*fault)
+        assert lab.order("status").endswith("('launcher heal' removes them):\n" + lab.order("links"))
+        lab.order("heal")
+    lab.order("slow", "5")
+    assert "slow motion: 5 times" in lab.order("status") and "links" not in lab.order("status")
+
+
+def test_quiet_verbs_print_only_errors(lab):
+    for verb in ("kill", "d1"), ("restart", "d1"), ("wipe", "d1"), ("cut", "q1", "q2"), ("partition", "q3"), ("heal",):
+        assert lab.order(*verb, "-q") == ""
+    assert lab.order("cut", "--quiet", "q1", "q2") == "" and lab.rules == {"q1": {"q2": CUT}, "q2": {"q1": CUT}}
+    assert "q9" in lab.order("kill", "-q", "q9", status=5)
+
+
 def test_nodes_can_be_named_by_role(lab):
     lab.order("cut", "leader", "queens")
     assert lab.rules == {"q1": {"q2": CUT, "q3": CUT}, "q2": {"q1": CUT}, "q3": {"q1": CUT}}
