@@ -579,11 +579,11 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "a new cluster starts once all its queens are up");
     else if (is_unstable(model, summary) && quorum_exists(model, summary->needed))
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "leaders do not last");
-    else if (summary->spare < 0)
+    else if (summary->spare < 0 && !summary->is_divided)
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "%d of %d queens %s, but %d %s needed", summary->queens_up,
             summary->queens, describe_counted(model, summary), summary->needed,
             summary->needed == 1 ? "is" : "are");
-    else if (!summary->leader && !quorum_exists(model, summary->needed))
+    else if (!summary->leader && (summary->spare < 0 || !quorum_exists(model, summary->needed)))
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "no queen can reach a majority");
     else if (!summary->leader)
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "%s", describe_elections(model));

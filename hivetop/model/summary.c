@@ -175,6 +175,24 @@ static void add_slow_links(const struct model *model, const struct node *node, s
     }
 }
 
+/* Without a leader: the most voters that one of them reaches, itself included, as it would as the leader. */
+static int count_reachable(const struct model *model, const struct summary *summary)
+{
+    int most = 0;
+    for (size_t i = 0; i < model->queen_count && most < summary->queens_up; i++) {
+        const struct node *one = model->nodes[i];
+        int reached = 0;
+        if (!is_up(one) || !has_vote(summary, one))
+            continue;
+        for (size_t j = 0; j < model->queen_count; j++) {
+            const struct node *other = model->nodes[j];
+            reached += is_up(other) && has_vote(summary, other) && (j == i || !quorum_is_cut(one, other));
+        }
+        most = reached > most ? reached : most;
+    }
+    return most;
+}
+
 void summary_of(const struct model *model, struct summary *summary)
 {
     *summary = (struct summary){0};
@@ -199,6 +217,10 @@ void summary_of(const struct model *model, struct summary *summary)
         for (size_t i = 0; i < summary->leader->health.drone_count; i++)
             summary->doubted += summary->leader->health.drones[i].state != HIVE_DRONE_HEALTHY ||
                                 summary->leader->health.drones[i].is_draining;
+    } else {
+        int reachable = count_reachable(model, summary);
+        summary->is_divided = reachable < summary->queens_up;
+        summary->queens_up = reachable;
     }
     summary->is_old = !is_up_any && summary->term > 0;
     summary->needed = summary->queens / 2 + 1;

@@ -22,8 +22,10 @@ struct summary {
     /* No queen answers: term and commit are the last known values. */
     bool is_old;
     uint64_t commit;
-    /* Voters that answer us and, if there is a leader, the leader; and all voters. */
+    /* Voters that answer us and the leader (if none, the queen that reaches the most); and all voters. */
     int queens_up, queens;
+    /* There is no leader, and cut links keep voters that answer us out of `queens_up`. */
+    bool is_divided;
     /* For a majority. */
     int needed;
     /* How many more voters may fail; negative if the majority is lost. */

@@ -677,6 +677,17 @@ TEST(queens_beyond_a_partition_do_not_count)
     assert_int_equal(summary.queens_up, 3);
 }
 
+TEST(the_count_of_queens_does_not_rise_if_one_dies_during_a_partition)
+{
+    struct model *model = calm_model(scene, 5, 1);
+    cut_links(model, "q4", "123");
+    cut_links(model, "q5", "123");
+    assert_shows(scene, "queens 3/5");
+    fail_nodes(model, "q1");
+    assert_shows(scene, "queens 2/5");
+    assert_shows_at(scene, 120, 40, "NO WRITES  no queen can reach a majority: q1 is down");
+}
+
 TEST(an_election_has_the_time_without_a_leader)
 {
     struct events *events = &scene->model.events;
