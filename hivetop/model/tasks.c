@@ -21,6 +21,8 @@
 #define ID_PREFIX "task-"
 #define DIGITS    19 /* that always fit into 64 bits */
 
+#define MANY_RESTARTS 3 /* then the queens warn, too */
+
 const char *const task_state_names[TASK_STATES] = {"pending", "assigned", "running", "succeeded", "failed",
                                                    "stopped", "lost",     "other",   "held",      "service"};
 const char *const task_filter_names[TASK_FILTERS] = {"all", "waiting", "running", "failed", "done"};
@@ -165,6 +167,10 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
     task->replicas = (int)replicas;
     task->outdated = (int)outdated;
     task->running = -1;
+    if (task->state == TASK_RUNNING && task->attempt > MANY_RESTARTS) {
+        task->restarts = task->attempt - 1;
+        task->restarted_ms = task->started_ms;
+    }
     task->service = task_number(service);
     task->is_stopping = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "stopping"));
     task->name = copy_text(json, "name", text_bytes);
@@ -237,6 +243,10 @@ static void put(struct task_list *list, struct task *task)
     task->pass = list->pass;
     if (at < list->count && list->items[at]->number == task->number) {
         task->running = list->items[at]->running; /* until the last page is there */
+        if (task->state == TASK_SERVICE) {
+            task->restarts = list->items[at]->restarts;
+            task->restarted_ms = list->items[at]->restarted_ms;
+        }
         task_finish(list->items[at]);
         *list->items[at] = *task;
         return;
@@ -276,14 +286,24 @@ static void drop_unlisted(struct task_list *list)
 
 static void count_instances(struct task_list *list)
 {
-    for (size_t i = 0; i < list->count; i++) /* those that were only kept have ended */
-        list->items[i]->running = list->items[i]->pass == list->pass ? 0 : -1;
+    for (size_t i = 0; i < list->count; i++) {
+        struct task *task = list->items[i];
+        task->running = task->pass == list->pass ? 0 : -1; /* those that were only kept have ended */
+        if (task->state == TASK_SERVICE)
+            task->restarts = task->restarted_ms = 0;
+    }
     for (size_t i = 0; i < list->count; i++) {
         const struct task *task = list->items[i];
         bool runs = task->state == TASK_RUNNING && !task->is_stopping && task->pass == list->pass;
         size_t at = task->service && runs ? place_of(list, task->service) : list->count;
-        if (at < list->count && list->items[at]->number == task->service)
-            list->items[at]->running++;
+        if (at == list->count || list->items[at]->number != task->service)
+            continue;
+        struct task *service = list->items[at];
+        service->running++;
+        if (task->restarted_ms > service->restarted_ms) {
+            service->restarts = task->restarts;
+            service->restarted_ms = task->restarted_ms;
+        }
     }
 }
 
@@ -340,6 +360,11 @@ static bool is_plain(const struct task *task)
     return strcmp(task->detail, plain) == 0;
 }
 
+bool task_is_unstable(const struct task *task, int64_t now_ms)
+{
+    return task->restarted_ms && now_ms - task->restarted_ms < HIVE_RESTART_STABLE_MS;
+}
+
 void task_reason(const struct task *task, int64_t now_ms, char *text, size_t bytes)
 {
     const char *detail = task->state == TASK_SUCCEEDED || is_plain(task) ? "" : task->detail;
@@ -349,10 +374,16 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
     else if (task->state == TASK_SERVICE && task->outdated)
         snprintf(text, bytes, "%d outdated, %d of %d instances run", task->outdated, task->running,
                  task->replicas);
+    else if (task->state == TASK_SERVICE && task_is_unstable(task, now_ms))
+        snprintf(text, bytes, "%lld restarts, %d of %d instances run", (long long)task->restarts,
+                 task->running, task->replicas);
     else if (task->state == TASK_SERVICE)
         snprintf(text, bytes, "%d of %d instances run", task->running, task->replicas);
     else if (task->is_stopping && !task_is_finished(task->state))
         snprintf(text, bytes, "being stopped");
+    else if (task_is_unstable(task, now_ms))
+        snprintf(text, bytes, "%lld restarts, the last one %llds ago", (long long)task->restarts,
+                 (long long)(now_ms > task->restarted_ms ? now_ms - task->restarted_ms : 0) / 1000);
     else if (task->state == TASK_PENDING && task->restart_ms && left_ms > 0)
         snprintf(text, bytes, "%s%snext attempt in %llds", detail, *detail ? ", " : "",
                  (long long)(left_ms + 999) / 1000);

@@ -65,6 +65,9 @@ struct task {
     /* Of a service: instances that an update has not replaced yet. */
     int outdated;
     uint64_t service;
+    /* If it runs after many restarts: their number, and the unix time of the last one; else 0. A service has
+     * those of the instance that was restarted last. */
+    int64_t restarts, restarted_ms;
     /* Unix times; 0: not yet. `restart_ms`: when the next attempt begins. */
     int64_t submitted_ms, assigned_ms, started_ms, finished_ms, restart_ms;
     /* Owned; may be empty. `detail` explains the end of the last attempt, and `waiting_for` why the
@@ -116,6 +119,10 @@ const struct task *task_list_find(const struct task_list *list, uint64_t number)
 
 /* How the last attempt has ended: "3", "SIGKILL"; empty: it has not, or was no program. */
 void task_result(const struct task *task, char text[TASK_RESULT_BYTES]);
+
+/* It runs after many restarts, and not yet for long enough to count as stable. `now_ms` is by the leader's
+ * clock. */
+bool task_is_unstable(const struct task *task, int64_t now_ms);
 
 /* Why the task is in its state, in plain words, unless state and result say it all; or empty. `now_ms` is
  * by the leader's clock. */

@@ -395,6 +395,16 @@ static bool is_troubled(const struct task *task, int64_t age_ms)
            (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
 }
 
+/* Only the queens know whether restarts were failures: draining a drone restarts programs, too. */
+static bool are_tasks_failing(const struct node *leader)
+{
+    for (size_t i = 0; leader && i < leader->health.warning_count; i++) {
+        if (strcmp(leader->health.warnings[i].type, "tasks-failing") == 0)
+            return true;
+    }
+    return false;
+}
+
 static void draw_newest(const struct view *view, const struct task *task, int drone_columns,
                         struct cells *cells, struct area area)
 {
@@ -402,7 +412,8 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
     task = with_instances(view->ui->unfinished, task); /* `newest` does not have all of them */
     char age[FORMAT_BYTES], reason[TASK_TEXT_BYTES + 64], text[2 * TASK_TEXT_BYTES + 80];
     int64_t unix_ms = tasks->model->unix_ms + tasks_clock_ms(tasks), since_ms = unix_ms - task->submitted_ms;
-    bool is_bad = is_troubled(task, since_ms);
+    bool is_bad = is_troubled(task, since_ms) ||
+                  (task_is_unstable(task, unix_ms) && are_tasks_failing(view->summary.leader));
     int drone = AGE_COLUMNS + 4, left = drone + drone_columns + 1;
     format_age(since_ms > 0 ? since_ms : 0, age);
     cells_put_right(cells, area.column + 1, area.row, AGE_COLUMNS, STYLE_DIM, age);

@@ -368,6 +368,32 @@ SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
     }
 }
 
+SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
+{
+    char json[] = "{'tasks':[{'id':'task-200','name':'web','state':'service','replicas':1},"
+                  "{'id':'task-201','name':'web','state':'running','service':'task-200','attempt':5,"
+                  "'started_at_ms':1789999998000}],'next':null}";
+    struct hive_health *leader = &fixture_node(&scene->model, "q1")->health;
+    uint64_t next;
+    for (char *at = json; *at; at++)
+        *at = *at == '\'' ? '"' : *at;
+    begin(&tasks.list, true);
+    assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
+    tasks_update(&tasks);
+    assert_shows_at(scene, 120, 40, "web: 4 restarts, the last one 2s ago");
+    assert_shows_at(scene, 120, 40, "web: 4 restarts, 1 of 1 instances run");
+    scene->ui.screen = UI_SCREEN_MAIN;
+    scene->ui.newest = scene->ui.unfinished = &tasks;
+    tasks.is_tail = tasks.is_shown = true;
+    assert_shows_at(scene, 120, 40, "   -      web: 4 restarts"); /* as after its drone was drained */
+    leader->warnings = hive_calloc(1, sizeof *leader->warnings);
+    leader->warnings[leader->warning_count++] =
+        (struct hive_warning){"tasks-failing", "web does not stay up"};
+    assert_shows_at(scene, 120, 40, " ! -      web: 4 restarts");
+    model_set_time(&scene->model, FIXTURE_NOW_MS + 60000, FIXTURE_UNIX_MS + 60000);
+    assert_shows_at(scene, 120, 40, "   -      web: 1 of 1 instances run");
+}
+
 SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
 {
     static const char json[] =
