@@ -57,7 +57,8 @@ bool diagnosis_has_faults(const struct model *model, const struct node *node)
 }
 
 /* "cut q2,q4 delay q3 50ms lose q3 10%": faults of the links from this queen, the cut ones first. `is_own`:
- * not those that are the problem of another node, which is cut off from the leader or behind slow links. */
+ * not those that are the problem of another node, which is cut off from the leader or behind slow links, or
+ * is a drone. */
 static void append_faults(const struct model *model, const struct summary *summary,
                           const struct hive_health *health, bool is_own, char *text, size_t bytes)
 {
@@ -77,7 +78,10 @@ static void append_faults(const struct model *model, const struct summary *summa
         return;
     for (size_t i = 0; i < health->fault_count; i++) {
         const struct hive_fault *fault = &health->faults[i];
+        const struct node *to = model_node(model, fault->to);
         const char *name = model_name(model, fault->to);
+        if (is_own && to && to->role == HIVE_ROLE_DRONE)
+            continue;
         if (!fault->cut && summary_is_delayed(model, fault))
             format_append(text, bytes, "%sdelay %s %lldms", text[0] ? " " : "", name,
                           (long long)fault->delay_ms);
@@ -165,11 +169,24 @@ bool diagnosis_of_node(const struct model *model, const struct summary *summary,
     return explain(model, summary, node, false, text, bytes);
 }
 
+/* Unless all slow and lossy links lead to one node, those of a drone are the drone's problem. */
+static bool is_slow_drone(const struct model *model, const struct summary *summary, const struct node *node)
+{
+    if (node->role != HIVE_ROLE_DRONE || node->condition != CONDITION_UP || behind_slow_links(summary))
+        return false;
+    for (size_t i = 0; i < node->health.fault_count; i++) {
+        const struct hive_fault *fault = &node->health.faults[i];
+        if (!fault->cut && (fault->loss_percent > 0 || summary_is_delayed(model, fault)))
+            return true;
+    }
+    return false;
+}
+
 bool diagnosis_is_unwell(const struct model *model, const struct summary *summary, const struct node *node)
 {
     char text[256];
     return is_cut_off(summary, node) || node == behind_slow_links(summary) ||
-           explain(model, summary, node, true, text, sizeof text);
+           is_slow_drone(model, summary, node) || explain(model, summary, node, true, text, sizeof text);
 }
 
 /* ---- the causes ---- */
@@ -285,9 +302,14 @@ static bool append_slow_links(const struct model *model, const struct summary *s
 {
     const struct slow_links *links = &summary->slow_links;
     const struct node *behind = behind_slow_links(summary), *first = behind;
-    for (size_t i = 0; !first && (links->has_delay || links->has_loss) && i < model->node_count; i++) {
-        if (model->nodes[i]->condition == CONDITION_UP && diagnosis_has_faults(model, model->nodes[i]))
-            first = model->nodes[i];
+    for (size_t i = 0; !behind && (links->has_delay || links->has_loss) && i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (node->condition != CONDITION_UP || !diagnosis_has_faults(model, node))
+            continue;
+        bool is_marked = diagnosis_is_unwell(model, summary, node);
+        first = is_marked || !first ? node : first;
+        if (is_marked)
+            break;
     }
     if (!first)
         return false;

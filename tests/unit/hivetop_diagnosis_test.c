@@ -774,6 +774,7 @@ TEST(slow_and_lossy_links_are_named_and_marked_like_cut_ones)
         {"q1d1 q2d1 q3d1", {.loss_percent = 100}, "links of d1 lose packets", "d1"},
         {"q1q2 q2q1 q1q3 q3q1", {.delay_ms = 20}, "links of q1 are slow", "q1"},
         {"q2q3 q3q2 q4q5 q5q4", {.delay_ms = 20}, "links are slow", "q2q3q4q5"},
+        {"q1d1 d1q1 q2d1 d1q2 q1d2 d2q1 q2d2 d2q2", {.loss_percent = 30}, "links lose packets", "d1d2"},
     };
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct model *model = calm_model(scene, 5, 2);
