@@ -56,6 +56,16 @@ bool diagnosis_has_faults(const struct model *model, const struct node *node)
     return false;
 }
 
+/* In the order of importance. */
+enum { TO_LEADER, TO_QUEEN, TO_DRONE };
+
+static int rank_link(const struct summary *summary, const struct node *to)
+{
+    if (to && to->role == HIVE_ROLE_DRONE)
+        return TO_DRONE;
+    return to && to == summary->leader ? TO_LEADER : TO_QUEEN;
+}
+
 /* "cut q2,q4 delay q3 50ms lose q3 10%": faults of the links from this queen, the cut ones first. `is_own`:
  * not those that are the problem of another node, which is cut off from the leader or behind slow links, or
  * is a drone. */
@@ -76,17 +86,19 @@ static void append_faults(const struct model *model, const struct summary *summa
     }
     if (is_own && behind_slow_links(summary))
         return;
-    for (size_t i = 0; i < health->fault_count; i++) {
-        const struct hive_fault *fault = &health->faults[i];
-        const struct node *to = model_node(model, fault->to);
-        const char *name = model_name(model, fault->to);
-        if (is_own && to && to->role == HIVE_ROLE_DRONE)
-            continue;
-        if (!fault->cut && summary_is_delayed(model, fault))
-            format_append(text, bytes, "%sdelay %s %lldms", text[0] ? " " : "", name,
-                          (long long)fault->delay_ms);
-        if (!fault->cut && fault->loss_percent > 0)
-            format_append(text, bytes, "%slose %s %g%%", text[0] ? " " : "", name, fault->loss_percent);
+    for (int rank = TO_LEADER; rank <= (is_own ? TO_QUEEN : TO_DRONE); rank++) {
+        for (size_t i = 0; i < health->fault_count; i++) {
+            const struct hive_fault *fault = &health->faults[i];
+            const struct node *to = model_node(model, fault->to);
+            const char *name = model_name(model, fault->to);
+            if (rank_link(summary, to) != rank)
+                continue;
+            if (!fault->cut && summary_is_delayed(model, fault))
+                format_append(text, bytes, "%sdelay %s %lldms", text[0] ? " " : "", name,
+                              (long long)fault->delay_ms);
+            if (!fault->cut && fault->loss_percent > 0)
+                format_append(text, bytes, "%slose %s %g%%", text[0] ? " " : "", name, fault->loss_percent);
+        }
     }
 }
 

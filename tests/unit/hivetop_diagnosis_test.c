@@ -799,6 +799,16 @@ TEST(slow_and_lossy_links_are_named_and_marked_like_cut_ones)
     }
 }
 
+TEST(a_note_begins_with_the_link_that_matters_most)
+{
+    static const char *const others[] = {"d1", "q3", "q1"};
+    struct model *model = calm_model(scene, 3, 1);
+    for (size_t i = 0; i < LENGTH(others); i++)
+        add_fault(fixture_node(model, "q2"), fixture_node(model, others[i]),
+                  (struct hive_fault){.loss_percent = 5});
+    assert_shows_at(scene, 300, 24, "lose q1 5% lose q3 5% lose d1 5%");
+}
+
 TEST(causes_that_do_not_fit_without_the_effect_either_are_left_out)
 {
     struct hive_health *health = &fixture_node(calm_model(scene, 3, 1), "q1")->health;
