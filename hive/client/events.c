@@ -329,7 +329,10 @@ static void describe_follower(const struct hive_story *story, const struct hive_
         snprintf(text, bytes, "%s is a follower in term %llu", event->node, term);
 }
 
-/* "the link q1 - q2 was cut", "q1, q2 cut off from q3, q4, q5": the end of a long list may not fit. */
+#define SHORT_LIST_BYTES 16 /* "q1, q2, q3, q4" */
+
+/* "the link q1 - q2 was cut", "q1, q2 were cut off from q3, q4, q5". The verb comes before long lists, as the
+ * end of the text may not fit. */
 static void describe_links(const struct hive_event *event, const char *done, char *text, size_t bytes)
 {
     bool is_one = !strchr(event->node, ',') && !strchr(event->peer, ',');
@@ -338,12 +341,13 @@ static void describe_links(const struct hive_event *event, const char *done, cha
     else if (is_one)
         snprintf(text, bytes, "the link %s - %s was %s", event->node, event->peer, done);
     else if (strcmp(event->node, event->peer) == 0) /* 'launcher delay queens queens 50ms' */
-        snprintf(text, bytes, "the links between %s were %s", event->node, done);
-    else if (event->kind == HIVE_EVENT_CUT)
+        snprintf(text, bytes, "links were %s between %s", done, event->node);
+    else if (event->kind == HIVE_EVENT_CUT &&
+             (!strchr(event->node, ',') || strlen(event->node) <= SHORT_LIST_BYTES))
         snprintf(text, bytes, "%s %s cut off from %s", event->node, strchr(event->node, ',') ? "were" : "was",
                  event->peer);
     else
-        snprintf(text, bytes, "the links between %s and %s were %s", event->node, event->peer, done);
+        snprintf(text, bytes, "links were %s between %s and %s", done, event->node, event->peer);
 }
 
 void hive_story_describe(const struct hive_story *story, const struct hive_event *event, char *text,

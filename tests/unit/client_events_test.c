@@ -163,7 +163,18 @@ TEST(links_among_the_same_nodes_name_them_once)
     char text[256];
     ADD(.time_us = 3, .kind = HIVE_EVENT_DELAYED, .node = "q1, q2, q3", .peer = "q1, q2, q3");
     hive_story_describe(&story, &story.items[0], text, sizeof text);
-    assert_string_equal(text, "the links between q1, q2, q3 were delayed");
+    assert_string_equal(text, "links were delayed between q1, q2, q3");
+}
+
+TEST(the_verb_comes_before_long_lists_of_nodes)
+{
+    char text[256];
+    ADD(.time_us = 3, .kind = HIVE_EVENT_LOSSY, .node = "d1, d2", .peer = "q1, q2, q3");
+    ADD(.time_us = 4, .kind = HIVE_EVENT_CUT, .node = "d1, d2, d3, d4, d5", .peer = "q1");
+    hive_story_describe(&story, &story.items[0], text, sizeof text);
+    assert_string_equal(text, "links were made lossy between d1, d2 and q1, q2, q3");
+    hive_story_describe(&story, &story.items[1], text, sizeof text);
+    assert_string_equal(text, "links were cut between d1, d2, d3, d4, d5 and q1");
 }
 
 TEST(a_queen_that_is_cut_off_does_not_become_a_candidate)
