@@ -68,6 +68,8 @@ static unsigned mark(struct ui *ui, const struct model *model, int argument)
     const struct node *node = ui_selected(ui, model, NULL);
     if (node)
         ui_mark(ui, node);
+    if (ui->panel != UI_PANEL_EVENTS)
+        ui_move(ui, model, 1);
     return REACTION_NONE;
 }
 
@@ -417,7 +419,7 @@ const struct key keys_table[] = {
     {{'>', F(6)},   "> F6",  "Sort next", "sort by the next column", LOOK, sort, 1},
     {{'<'},         "<",     "Sort before", "sort by the previous column", LOOK, sort, -1},
     {{'I'},         "I",     "Invert",    "reverse the order", LOOK, sort, 0},
-    {{' '},         "Space", "Mark",      "mark or unmark the node for X and |", LOOK, mark, 0},
+    {{' '},         "Space", "Mark",      "(un)mark the node for X and |, and move down", LOOK, mark, 0},
     {{'y'},         "y",     "Copy",      "copy the node's address, or its open details", LOOK, copy, 0},
 
     {{'z'},         "z",     "Freeze",    "freeze the picture (on/off)", TIME, seek, SEEK_FREEZE},

@@ -44,7 +44,7 @@ def test_marks_menus_palette_and_clipboard(start_local, open_terminal):
 
     terminal.press("X")
     terminal.await_text(r"mark both with the space bar \(0 marked\)")
-    terminal.press("g", "Space", "j", "Space")
+    terminal.press("g", "Space", "Space", "k")
     terminal.await_text(r"^>.\+q2 ")
     assert re.match(r" .\+q1 ", terminal.row("q1"))
     terminal.press("X")
@@ -324,7 +324,7 @@ def test_a_link_is_cut_and_healed(state, open_terminal):
     terminal = open_terminal(state.environment)
     terminal.start()
     terminal.await_queens(3)
-    terminal.press("Space", "j", "Space", "X")
+    terminal.press("Space", "Space", "X")
     terminal.await_text(r"Cut the link q1 - q2\?")
     terminal.press("y")
     terminal.await_text("the link q1 - q2 was cut by you")

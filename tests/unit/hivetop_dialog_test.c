@@ -182,7 +182,7 @@ TEST(the_link_between_marked_nodes_is_cut_and_healed)
 {
     expect_status(scene, "X", "mark both with the space bar (0 marked)");
     expect_status(scene, " X", "(1 marked)");
-    expect_status(scene, "jj X", "--enable-faults");
+    expect_status(scene, "j X", "--enable-faults");
     for (size_t i = 0; i < scene->model.node_count; i++)
         scene->model.nodes[i]->health.can_fault = true;
     expect_mode(scene, "X", UI_DIALOG);
@@ -206,13 +206,13 @@ TEST(marked_nodes_are_separated_from_all_others)
         scene->model.nodes[i]->health.can_fault = true;
     press(scene, "|");
     assert_shows(scene, "Separate q1?");
-    press(scene, "\033 j |");
+    press(scene, "\033  |");
     assert_shows(scene, "Separate q1,q2?");
     assert_false(scene->ui.needs_name); /* three others are left */
     assert_int_equal(press(scene, "y"), REACTION_ACT);
     assert_int_equal(scene->ui.action.kind, ACTION_PARTITION);
     fixture_fail(&scene->model, "q5", -ECONNREFUSED);
-    press(scene, " k |");
+    press(scene, "k kk |");
     assert_true(scene->ui.needs_name);
     assert_shows(scene, "no queen reaches 3 of 5");
 }
@@ -233,14 +233,14 @@ TEST(after_a_partition_x_heals_the_links)
 {
     for (size_t i = 0; i < scene->model.node_count; i++)
         scene->model.nodes[i]->health.can_fault = true;
-    assert_int_equal(press(scene, " j |y"), REACTION_ACT);
+    assert_int_equal(press(scene, "  |y"), REACTION_ACT);
     cut(scene, "q1", "q3");
     cut(scene, "q2", "q3");
     assert_shows(scene, "X heal the links");
     press(scene, "X");
     assert_shows(scene, "Heal all links?");
     expect_status(scene, "\033", "canceled: no link was changed");
-    press(scene, " k ");
+    press(scene, "k kk ");
     assert_null(strstr(screen_text(scene, 80, 24, false), "heal the links"));
     press(scene, "X");
     assert_shows(scene, "Cut the link q2 - q1?");
@@ -253,9 +253,9 @@ TEST(cutting_the_last_link_to_a_majority_needs_the_name)
     fixture_fail(&scene->model, "q4", -ECONNREFUSED);
     fixture_fail(&scene->model, "q5", -ECONNREFUSED);
     cut(scene, "q1", "q2"); /* only q3 reaches both others */
-    expect_mode(scene, "jj j X", UI_DIALOG);
+    expect_mode(scene, "jj  X", UI_DIALOG);
     assert_false(scene->ui.needs_name); /* q4 is down */
-    press(scene, "\033\033g jj X");
+    press(scene, "\033\033g j X");
     assert_true(scene->ui.needs_name);
     assert_shows(scene, "no queen reaches 3 of 5");
     assert_int_equal(press(scene, "q1\r"), REACTION_ACT);

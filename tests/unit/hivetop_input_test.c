@@ -372,10 +372,11 @@ static void expect_marked(struct scene *scene, const char *keys, const char *nam
 
 TEST(nodes_are_marked_and_unmarked)
 {
-    expect_marked(scene, " j ", "q1q2");
-    expect_marked(scene, "j ", "q1q2q3");
+    expect_marked(scene, "  ", "q1q2"); /* the selection moves down, as in htop */
+    expect_marked(scene, " k", "q1q2q3");
     assert_shows(scene, "> +q3 ");
     expect_marked(scene, "k ", "q1q3");
+    expect_selected(scene, "G ", "d3");
     expect_marked(scene, "\033", "");
 }
 
@@ -496,7 +497,7 @@ TEST(tab_goes_through_the_panels)
 /* Otherwise, K would ask about the node that was selected before. */
 TEST(escape_leads_from_the_events_back_to_the_nodes)
 {
-    expect_selected(scene, "\t \t\033j", "d2");
+    expect_selected(scene, "\t k\t\033j", "d2");
     assert_true(ui_is_marked(&scene->ui, fixture_node(&scene->model, "d1"))); /* the next Esc removes marks */
 }
 

@@ -51,7 +51,7 @@ TEST(rows_are_sorted_found_and_marked)
     troubled_model(scene);
     scene->ui.sort = SORT_COMMIT;
     scene->ui.is_sort_reversed = true;
-    press(scene, "j j ");
+    press(scene, "j  k");
     snprintf(scene->ui.find, sizeof scene->ui.find, "q5");
     compare_screen(scene, "sorted", 80, 24, false);
 }
@@ -253,7 +253,7 @@ TEST(wide_characters_are_never_cut)
     struct model *model = calm_model(scene, 5, 5);
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
         skip();
-    press(scene, "j k\r");
+    press(scene, "j kk\r");
     snprintf(scene->ui.find, sizeof scene->ui.find, "\u8702");
     for (size_t i = 0; i < model->node_count; i++)
         snprintf(model->nodes[i]->name, sizeof model->nodes[i]->name, "%s", names[i % 5]);
