@@ -208,6 +208,9 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
     ui->room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
     ui->room[UI_PANEL_DRONES] = panels->drones.rows - 1;
     ui->room[UI_PANEL_EVENTS] = panels->events.rows - 1;
+    if (ui->repeated_move && ui->panel != UI_PANEL_EVENTS)
+        ui_move(ui, model, ui->repeated_move);
+    ui->repeated_move = 0;
 }
 
 static void draw_panels(const struct view *view, struct cells *cells, const struct panels *panels)

@@ -49,6 +49,13 @@ static unsigned move(struct ui *ui, const struct model *model, int rows)
     return REACTION_NONE;
 }
 
+static unsigned move_to_end(struct ui *ui, const struct model *model, int rows)
+{
+    ui_move(ui, model, rows);
+    ui->repeated_move = ui->panel == UI_PANEL_EVENTS ? 0 : rows;
+    return REACTION_NONE;
+}
+
 static unsigned move_page(struct ui *ui, const struct model *model, int pages)
 {
     int rows = ui->room[ui->panel] - 1; /* one row stays */
@@ -433,8 +440,8 @@ const struct key keys_table[] = {
 
     {{'j', KEYS_DOWN}, "j Down", "Down",  "next node; in the events, next line", MOVE, move, 1},
     {{'k', KEYS_UP},   "k Up",   "Up",    "previous node", MOVE, move, -1},
-    {{'g', KEYS_HOME}, "g Home", "First", "first node", MOVE, move, INT_MIN / 2},
-    {{'G', KEYS_END},  "G End",  "Last",  "last node", MOVE, move, INT_MAX / 2},
+    {{'g', KEYS_HOME}, "g Home", "First", "first node", MOVE, move_to_end, INT_MIN / 2},
+    {{'G', KEYS_END},  "G End",  "Last",  "last node", MOVE, move_to_end, INT_MAX / 2},
     {{KEYS_PAGE_DOWN, KEYS_CONTROL_D}, "PgDn ^D", "Page down", "one page down", MOVE, move_page, 1},
     {{KEYS_PAGE_UP, KEYS_CONTROL_U},   "PgUp ^U", "Page up",   "one page up", MOVE, move_page, -1},
     {{KEYS_TAB, KEYS_RIGHT},     "Tab",   "Panel",      "next panel; also the right arrow", MOVE, next_panel, 1},

@@ -278,6 +278,7 @@ const struct node *ui_selected(const struct ui *ui, const struct model *model, s
 void ui_select(struct ui *ui, const struct node *node)
 {
     ui->visited_cause[0] = '\0';
+    ui->repeated_move = 0;
     snprintf(ui->selected, sizeof ui->selected, "%s", node->address);
     ui->panel = node->role == HIVE_ROLE_QUEEN ? UI_PANEL_QUEENS : UI_PANEL_DRONES;
     ui->picture = node->role == HIVE_ROLE_QUEEN ? ui->picture : UI_PICTURE_NONE;

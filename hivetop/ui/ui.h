@@ -146,6 +146,9 @@ struct ui {
     char selected[HIVE_ADDRESS_BYTES];
     /* The address of the diagnosed node at the last press of p; else empty. */
     char visited_cause[HIVE_ADDRESS_BYTES];
+    /* The distance of a move to the first or last node, or 0. The next frame repeats it, as the order of the
+     * rows depends on the size of their panel, and that on the selection. */
+    int repeated_move;
     /* The last selection in each panel of nodes. */
     char left[2][HIVE_ADDRESS_BYTES];
     /* What render() has found: the screen is wide, and the rows of the help and of each panel. */

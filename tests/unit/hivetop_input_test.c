@@ -477,6 +477,20 @@ TEST(rows_are_sorted_by_the_chosen_column)
     assert_int_equal(scene->ui.sort, SORT_NAME);
 }
 
+/* The panel with the selection gets more rows, and its nodes are in another order if all of them fit. */
+TEST(g_selects_the_top_row_after_the_panels_have_changed_their_size)
+{
+    fixture_fail(calm_model(scene, 5, 20), "q5", -ECONNREFUSED);
+    for (int rows = 15; rows <= 24; rows++) {
+        press(scene, "G");
+        screen_text(scene, 80, rows, false);
+        press(scene, "g");
+        assert_shows_at(scene, 80, rows, ">* q1 ");
+    }
+    expect_selected(scene, "gj", "q2");
+    assert_shows_at(scene, 80, 24, ">  q2 ");
+}
+
 /* ---- panels and events ---- */
 
 TEST(tab_goes_through_the_panels)
