@@ -203,10 +203,18 @@ bool diagnosis_is_unwell(const struct model *model, const struct summary *summar
 
 /* ---- the causes ---- */
 
+static void separate_causes(struct diagnosis *diagnosis)
+{
+    size_t used = strlen(diagnosis->text);
+    if (used)
+        diagnosis->ends_cause[used - strlen(": ")] = true;
+    format_append(diagnosis->text, sizeof diagnosis->text, "%s", used ? ", " : ": ");
+}
+
 /* Starts the next cause. The first one decides what to look at. */
 static void begin_cause(struct diagnosis *diagnosis, const struct node *node, enum action_kind remedy)
 {
-    format_append(diagnosis->text, sizeof diagnosis->text, "%s", diagnosis->text[0] ? ", " : ": ");
+    separate_causes(diagnosis);
     if (diagnosis->node[0])
         return;
     snprintf(diagnosis->node, sizeof diagnosis->node, "%s", node->address);
@@ -374,7 +382,6 @@ static void append_unwell(const struct model *model, const struct summary *summa
 {
     char text[256];
     size_t before = strlen(diagnosis->text);
-    bool has_cause = diagnosis->text[0];
     int count = 0;
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
@@ -390,8 +397,11 @@ static void append_unwell(const struct model *model, const struct summary *summa
     }
     if (count > NAMES) {
         diagnosis->text[before] = '\0';
-        format_append(diagnosis->text, sizeof diagnosis->text, "%s%d %ss have problems",
-                      has_cause ? ", " : ": ", count, hive_role_names[role]);
+        size_t kept = before ? before - strlen(": ") : 0;
+        memset(diagnosis->ends_cause + kept, 0, sizeof diagnosis->ends_cause - kept);
+        separate_causes(diagnosis);
+        format_append(diagnosis->text, sizeof diagnosis->text, "%d %ss have problems", count,
+                      hive_role_names[role]);
     }
 }
 
@@ -403,14 +413,14 @@ static void append_tasks(const struct summary *summary, struct diagnosis *diagno
         if (!is_about_tasks(&health->warnings[i]))
             continue;
         diagnosis->has_task_problem = true;
-        format_append(diagnosis->text, sizeof diagnosis->text, "%s%s", diagnosis->text[0] ? ", " : ": ",
-                      health->warnings[i].detail);
+        separate_causes(diagnosis);
+        format_append(diagnosis->text, sizeof diagnosis->text, "%s", health->warnings[i].detail);
     }
     if (health && health->tasks.held > 0) { /* all services of the backup are down until then */
         diagnosis->has_task_problem = true;
+        separate_causes(diagnosis);
         format_append(diagnosis->text, sizeof diagnosis->text,
-                      "%stasks from a backup wait for 'hive tasks release --all'",
-                      diagnosis->text[0] ? ", " : ": ");
+                      "tasks from a backup wait for 'hive tasks release --all'");
     }
 }
 
@@ -628,6 +638,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         judge_working(summary, causes.text[0], diagnosis);
     diagnosis->causes_at = causes.text[0] ? strlen(diagnosis->text) + 2 : 0;
     format_append(diagnosis->text, sizeof diagnosis->text, "%s", causes.text);
+    memcpy(diagnosis->ends_cause, causes.ends_cause, sizeof diagnosis->ends_cause);
     memcpy(diagnosis->node, causes.node, sizeof diagnosis->node);
     diagnosis->remedy = causes.remedy;
     diagnosis->has_task_problem = causes.has_task_problem;

@@ -21,6 +21,8 @@ struct diagnosis {
     char text[DIAGNOSIS_TEXT_BYTES];
     /* Where its causes begin, which are enough on a narrow screen; 0: there are none. */
     size_t causes_at;
+    /* The places between two causes, counted from `causes_at`. */
+    bool ends_cause[DIAGNOSIS_TEXT_BYTES];
     /* The node to look at first; empty: none. */
     char node[HIVE_ADDRESS_BYTES];
     /* One of its causes is about tasks: one finds no drone, fails again and again, or is held. */

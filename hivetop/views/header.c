@@ -245,26 +245,20 @@ static void write_sentence(const struct view *view, const struct diagnosis *diag
              is_new ? diagnosis->leader : "", is_new ? " leads now" : "");
 }
 
-/* The comma follows a name in a list, as in "q5 is down, d1, d2 and d3 are paused": no cause is one word. */
-static bool is_within_names(const char *causes, const char *comma)
-{
-    const char *space = memrchr(causes, ' ', (size_t)(comma - causes));
-    return !space || (space > causes && space[-1] == ',');
-}
-
 /* Leaves out the last causes, so that the text fits. False: not even the first one does, and the text is
  * no longer usable. */
-static bool fit_causes(char *text, size_t causes_at, int columns)
+static bool fit_causes(const struct diagnosis *diagnosis, char *text, size_t causes_at, int columns)
 {
     static const char sign[] = " ...";
     if (cells_width(text) <= columns)
         return true;
-    for (char *at = text + strlen(text); at > text + causes_at; at--) {
-        if (strncmp(at, ", ", 2) != 0 || is_within_names(text + causes_at, at))
+    for (size_t end = strlen(diagnosis->text + diagnosis->causes_at); end-- > 0;) {
+        char *at = text + causes_at + end;
+        if (!diagnosis->ends_cause[end])
             continue;
         *at = '\0';
         if (cells_width(text) + (int)strlen(sign) <= columns) {
-            memcpy(at, sign, sizeof sign); /* at least ", q2" was there */
+            memcpy(at, sign, sizeof sign); /* `text` is larger than that of the diagnosis */
             return true;
         }
     }
@@ -299,9 +293,9 @@ void view_alert(const struct view *view, struct cells *cells, struct area area)
     write_sentence(view, diagnosis, 0, text, sizeof text);
     /* If not even the first cause fits behind the effect, the effect is left out. */
     size_t causes_at = diagnosis->causes_at;
-    if (causes_at && !fit_causes(text, causes_at, right - used - 1)) {
+    if (causes_at && !fit_causes(diagnosis, text, causes_at, right - used - 1)) {
         write_sentence(view, diagnosis, causes_at, text, sizeof text);
-        if (!fit_causes(text, 0, right - used - 1))
+        if (!fit_causes(diagnosis, text, 0, right - used - 1))
             write_sentence(view, diagnosis, causes_at, text, sizeof text);
     }
     if (used + 1 < right)

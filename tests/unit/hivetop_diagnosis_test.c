@@ -615,6 +615,15 @@ TEST(a_cause_is_not_cut_within_its_names)
     assert_shows_at(scene, 120, 24, "none can run: d1, d2 and d3 are cut off from the leader ");
 }
 
+TEST(a_cause_is_not_cut_at_a_comma_of_its_own)
+{
+    struct hive_health *health = &fixture_node(calm_model(scene, 3, 1), "q1")->health;
+    health->warnings = hive_calloc(1, sizeof *health->warnings);
+    health->warnings[health->warning_count++] =
+        (struct hive_warning){"tasks-failing", "2 programs do not stay up, such as crashing-web"};
+    assert_shows_at(scene, 90, 24, "DEGRADED  2 programs do not stay up, such as crashing-web");
+}
+
 TEST(only_the_separated_end_of_a_link_has_a_problem)
 {
     cut_links(calm_model(scene, 3, 0), "q1", "2");
