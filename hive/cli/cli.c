@@ -630,10 +630,28 @@ bool cli_has_program_ended(pid_t program, int *status)
     return has_ended;
 }
 
+void cli_add_ending_signals(sigset_t *signals)
+{
+    /* SIGPIPE belongs to a failed write, and libraries ignore it for a while. */
+    static const int others[] = {SIGCHLD, SIGCONT, SIGKILL, SIGPIPE, SIGSTOP,
+                                 SIGTSTP, SIGTTIN, SIGTTOU, SIGURG,  SIGWINCH};
+    for (int number = 1; number <= SIGRTMAX; number++) {
+        struct sigaction action;
+        /* If it is ignored, as under nohup or in the background of a script, it must not be blocked: blocked
+         * signals are queued all the same. */
+        bool is_ending = sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_DFL;
+        for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+            is_ending &= number != others[i];
+        if (is_ending)
+            sigaddset(signals, number);
+    }
+}
+
 bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender)
 {
-    /* A terminal sends signals to a process group, but its hangup only to the leader of the session. */
-    if (code == SI_KERNEL)
+    /* A terminal sends signals to a process group, but its hangup only to the leader of the session.
+     * Timers and limits are for this process alone. */
+    if (code == SI_KERNEL && (number == SIGINT || number == SIGQUIT || number == SIGHUP))
         return getpgid(program) == getpgrp() && !(number == SIGHUP && getsid(0) == getpid());
     const char *supervisor = getenv("HIVE_SUPERVISOR"); /* of a task: it signals all its processes */
     return supervisor && strtol(supervisor, NULL, 10) == sender;

@@ -3,6 +3,7 @@
 #define CLI_CLI_H
 
 #include <cjson/cJSON.h>
+#include <signal.h>
 #include <sys/types.h>
 
 #include "cli/output.h"
@@ -140,6 +141,9 @@ pid_t cli_start_program(char **argv, int input);
 
 /* True, once, if that program has ended; `status` is as of waitpid. Also reaps its orphans. Never blocks. */
 bool cli_has_program_ended(pid_t program, int *status);
+
+/* Adds the signals that would end this program and can be blocked, except SIGPIPE. */
+void cli_add_ending_signals(sigset_t *signals);
 
 /* True if that program has got this signal, too, so that it must not be passed on. `code` and `sender` are
  * si_code and si_pid. */

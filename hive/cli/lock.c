@@ -321,7 +321,6 @@ static int run_command(struct lock *lock, bool *is_lost)
 
 static int run(const struct hive_command *command, int argc, char **argv, bool is_election)
 {
-    static const int ends[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
     struct lock lock = {.ttl_ms = 10000};
     int exit_status;
     bool is_lost, is_patient;
@@ -334,13 +333,7 @@ static int run(const struct hive_command *command, int argc, char **argv, bool i
         lock.cli.timeout_ms = CLI_TIMEOUT_MS;
     sigemptyset(&lock.signals);
     sigaddset(&lock.signals, SIGCHLD);
-    for (size_t i = 0; i < sizeof ends / sizeof *ends; i++) {
-        struct sigaction action;
-        /* If it is ignored, as under nohup or in the background of a script, it must not be blocked: blocked
-         * signals are queued all the same. */
-        if (sigaction(ends[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
-            sigaddset(&lock.signals, ends[i]);
-    }
+    cli_add_ending_signals(&lock.signals);
     sigprocmask(SIG_BLOCK, &lock.signals, NULL);
     lock.key = hive_format("%s/%s", command->name, lock.cli.arguments.items[0]);
     lock.path = cli_path("/kv/", lock.key, "");

@@ -568,6 +568,7 @@ int cli_open_signals(void)
     sigaddset(&ends, SIGTERM);
     if (hive_process_hangup() != HIVE_HANGUP_IGNORED) /* else it is under nohup */
         sigaddset(&ends, SIGHUP);
+    cli_add_ending_signals(&ends);
     sigprocmask(SIG_BLOCK, &ends, NULL);
     return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
 }

@@ -34,7 +34,7 @@ bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[
  * them. */
 bool cli_seek_is_refused(struct cli_seek *seek, int status);
 
-/* Blocks SIGINT, SIGTERM and SIGHUP. Returns a descriptor that is readable once one of them has arrived; the
+/* Blocks the signals that end a verb. Returns a descriptor that is readable once one of them has arrived; the
  * caller closes it. */
 int cli_open_signals(void);
 

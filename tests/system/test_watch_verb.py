@@ -398,3 +398,20 @@ def test_watch_lists_all_keys_if_the_cluster_was_made_anew(start_cluster):
     verb.process.send_signal(signal.SIGCONT)
     assert verb.line().endswith("entry\ta\tnewer\n")
     assert "all current keys follow" in verb.end()[2]
+
+
+@pytest.mark.parametrize("number", [signal.SIGQUIT, signal.SIGUSR1, signal.SIGALRM, signal.SIGRTMIN])
+@pytest.mark.parametrize("verb", [["watch", "any/", "--list"], ["lock", "any"]], ids=["watch", "lock"])
+def test_no_signal_leaves_processes_of_the_program_behind(shared, verb, number, tmp_path):
+    shared.put("any/a", b"")
+    command = ["env", "--default-signal", HIVE, *verb, "--", "sh", "-c", "sleep 30 & echo $!; wait"]
+    with subprocess.Popen(command, env=environment(shared), cwd=tmp_path, stdout=subprocess.PIPE) as process:
+        pid = int(process.stdout.readline())
+        process.send_signal(number)
+        assert process.wait(PATIENCE_S) == 128 + number and not is_alive(pid)
+
+
+def test_an_inherited_alarm_is_not_taken_for_a_signal_of_the_terminal(shared):
+    command = [HIVE, "lock", "alarm", "--", "sleep", "30"]
+    result = subprocess.run(command, env=environment(shared), preexec_fn=lambda: signal.alarm(1), check=False)
+    assert result.returncode == 128 + signal.SIGALRM
