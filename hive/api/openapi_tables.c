@@ -394,6 +394,7 @@ const struct api_parameter api_parameters[] = {
     {"ttl_s", "query", "number", "Delete the key after this time, unless its new lease is renewed"},
     {"unfinished", "query", "int", "1: only tasks that have not ended"},
     {"name", "query", "text", "Only tasks with this name"},
+    {"state", "query", "text", "Only tasks in this state"},
     {"attempt", "query", "int", "Asks a drone about this attempt of the task"},
     {"from", "query", "int",
      "The first entry, or byte of the output. Of a stream: the id of the queen that asks"},
@@ -491,7 +492,7 @@ const struct api_operation api_operations[] = {
 
     {OPERATION(submit_task), .parameters = WRITE, .body = "NewTask", .answer = "Submitted",
      .problems = "409 " WRITE_PROBLEMS},
-    {OPERATION(list_tasks), .parameters = "unfinished name " PAGE, .answer = "TaskPage",
+    {OPERATION(list_tasks), .parameters = "unfinished name state " PAGE, .answer = "TaskPage",
      .problems = READ_PROBLEMS},
     {OPERATION(get_task), .parameters = "attempt " READ, .answer = "TaskDetails|Outcome",
      .problems = "404 " READ_PROBLEMS},

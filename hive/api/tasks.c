@@ -502,7 +502,8 @@ struct page {
     int explained;
     /* Bytes of specifications: reading them takes time, even if the page shows little of them. */
     size_t read;
-    const char *name; /* of the tasks to list; NULL: any */
+    const char *name;          /* of the tasks to list; NULL: any */
+    enum fsm_task_state state; /* the same; 0: any */
     uint64_t after;
     uint64_t last; /* number of the last task on the page */
     bool has_more;
@@ -511,7 +512,8 @@ struct page {
 static bool add_task(const struct fsm_task *task, void *context)
 {
     struct page *page = context;
-    if (task->number <= page->after || (page->name && strcmp(task->name, page->name) != 0))
+    if (task->number <= page->after || (page->name && strcmp(task->name, page->name) != 0) ||
+        (page->state && task->state != page->state))
         return true;
     if (page->left == 0 || page->json.size + page->read > HIVE_BODY_BYTES) {
         page->has_more = true;
@@ -543,6 +545,13 @@ static void list_tasks(struct hive_request *request, const struct node *node, co
     page.after = after ? fsm_task_number(after) : 0;
     if (after && page.after == 0) {
         hive_request_reply_problem(request, 400, "bad-request", "after must be a task's id, such as task-12");
+        return;
+    }
+    const char *state = hive_request_query(request, "state");
+    if (state && !(page.state = fsm_task_state_of(state))) {
+        hive_request_reply_problem(
+            request, 400, "bad-request",
+            "state must be held, pending, assigned, running, succeeded, failed, stopped, lost or service");
         return;
     }
     hive_buffer_format(&page.json, "{\"now_ms\":%" PRId64 ",\"tasks\":[", clock->now_ms);

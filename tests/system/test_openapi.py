@@ -280,7 +280,7 @@ def tasks(api, cluster, queen):
     api.call(queen, "POST", "/tasks/all/release")
     api.call(queen, "POST", f"/tasks/{text}/release", status=409)
     api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["true"], "cpus": 1000000}})
-    api.call(queen, "GET", "/tasks?limit=2&unfinished=1&name=none")
+    api.call(queen, "GET", "/tasks?limit=2&unfinished=1&name=none&state=running")
     api.call(queen, "GET", "/tasks")
     order = {"text": "by hand", "id": "task-4711", "attempt": 1, "queen": queen.address}
     api.call(drone, "POST", "/do_task", order)
