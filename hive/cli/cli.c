@@ -175,7 +175,8 @@ const struct hive_command cli_verbs[] = {
          "such as a bad --cwd, still gives 2. For a service, the exit statuses are the usual ones, such as 6 "
          "if its name is taken. If there is no leader meanwhile, it waits for one. Ctrl-C ends the waiting, "
          "not the task.\n\nThe output contains "
-         "the program's standard error, too. To keep warnings out of a file, use sh -c 'PROGRAM "
+         "the program's standard error, too, so --quiet hides both. To keep warnings out of a file, use sh "
+         "-c 'PROGRAM "
          "2>/dev/null'.",
      .arguments_max = -1, .program_argument = 1,
      .examples =
@@ -214,8 +215,8 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "ID|NAME...",
      .description =
          "A program gets SIGTERM, with all processes that it has started, and SIGKILL if it still "
-         "runs after its grace period ('hive run --grace'). A stopped task is not restarted. The command "
-         "does not wait for its end: 'hive tasks --wait ID' does.",
+         "runs after its grace period ('hive run --grace'). A stopped task is not restarted. Without "
+         "--wait, the command returns before its end.",
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive stop web\n    Stop the service with this name, or else the newest such task\n"},
     {VERB(submit), .text_argument = 1, .summary = "Submit a text that a drone prints; 'run' is for programs",

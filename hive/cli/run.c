@@ -418,6 +418,8 @@ const struct hive_option cli_run_options[] = {
     {0},
 };
 
+#define WAIT_LIMIT_HELP "There is no limit unless --timeout is given: after that time, the exit status is 9"
+
 #define OPTION(option_name, option_type, member, value)                                                      \
     .name = option_name, .type = HIVE_OPTION_##option_type, .offset = offsetof(struct run, member),          \
     .argument = value
@@ -425,7 +427,8 @@ const struct hive_option cli_run_options[] = {
 /* clang-format off */
 const struct hive_option cli_update_options[] = {
     {OPTION("wait", FLAG, wait, NULL), .letter = 'w',
-     .help = "Wait until all instances are replaced and have run for 3 seconds, or one does not stay up"},
+     .help = "Wait until all instances are replaced and have run for 3 seconds, or one does not stay up. "
+             WAIT_LIMIT_HELP},
     {OPTION("file", STRING, file, "FILE"), .letter = 'f', .completion = "file",
      .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
     {OPTION("env", TEXTS, env, "NAME=VALUE"), .letter = 'e',
@@ -438,8 +441,6 @@ const struct hive_option cli_update_options[] = {
      .help = "A shell command that succeeds while an instance is healthy, as for 'hive run'"},
     {OPTION("grace", MS, grace_ms, "TIME"), .max = GRACE_MAX_MS,
      .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
-    {OPTION("timeout", MS, timeout_ms, "TIME"), .min = 1, .max = TIMEOUT_MAX_MS,
-     .help = "Not accepted, as a service has no end. To limit --wait, use timeout(1)"},
     {OPTION("image", STRING, image, "IMAGE"), .group = "Container",
      .help = "Run containers of this image"},
     {OPTION("rootfs", STRING, rootfs, "DIR"), .group = "Container",
@@ -459,10 +460,7 @@ const struct hive_option cli_update_options[] = {
     {OPTION("placement", CHOICE, placement, NULL), .choices = placement_names, .group = "Drone",
      .help = "Use the drone with the fewest tasks, or with 'binpack', fill one drone after the other"},
     CLI_KEY_OPTION,
-    CLI_TARGET_OPTIONS,
-    CLI_JSON_OPTION,
-    CLI_QUIET_OPTION,
-    {0},
+    CLI_OPTIONS,
 };
 /* clang-format on */
 
@@ -636,7 +634,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
     if (run->replicas && !is_restarted_always)
         wrong = "--replicas cannot be combined with --restart on-failure: a service always runs";
     /* Elsewhere, --timeout limits how long a command waits. A service would stop its instances repeatedly. */
-    if (run->timeout_ms && (run->replicas || service))
+    if (run->timeout_ms && run->replicas)
         wrong = "--timeout is how long a program may run, and a service has no end: to wait no longer than "
                 "that, use timeout(1), as in 'timeout 60 hive ...'";
     if (run->check && !*run->check)
@@ -722,21 +720,37 @@ static int exit_status_of(const struct cli_task *task)
     return task->exit_code > 0 ? task->exit_code : EXIT_NO_RESULT;
 }
 
-/* ---- waiting for a service ---- */
+/* ---- waiting for a service, or for a change ---- */
 
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
 #define BROKEN_ATTEMPTS 3  /* of a new instance, which all have failed */
 
-struct service_wait {
+enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
+
+struct wait {
     const struct cli *cli;
-    uint64_t after; /* instances up to this task number are older than what is waited for */
+    enum goal goal;
+    uint64_t after;      /* instances up to this task number are older than what is waited for */
+    const cJSON *update; /* the body of the request that has chosen the program, or NULL */
+    int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
     char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
 };
 
+/* For verbs whose --timeout has no default while they wait: call it before the first request. */
+static struct wait prepare_wait(struct cli *cli, enum goal goal)
+{
+    struct wait wait = {.cli = cli, .goal = goal};
+    if (cli->timeout_ms)
+        wait.deadline_ms = hive_clock_monotonic_ms() + cli->timeout_ms;
+    else
+        cli->timeout_ms = CLI_TIMEOUT_MS;
+    return wait;
+}
+
 /* Reports why a new instance of the service does not run, unless that was the last thing to be reported. */
-static void explain_instance(struct service_wait *wait, const cJSON *json, const char *service)
+static void explain_instance(struct wait *wait, const cJSON *json, const char *service)
 {
     const cJSON *entry;
     bool is_explained = false;
@@ -758,7 +772,7 @@ static void explain_instance(struct service_wait *wait, const cJSON *json, const
 }
 
 /* Reports a new instance that ends again and again. */
-static bool find_broken(const struct service_wait *wait, const cJSON *json, const char *service)
+static bool find_broken(const struct wait *wait, const cJSON *json, const char *service)
 {
     const cJSON *entry;
     bool is_found = false;
@@ -780,7 +794,7 @@ static bool find_broken(const struct service_wait *wait, const cJSON *json, cons
 }
 
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error. */
-static bool is_settled(struct service_wait *wait, const struct cli_task *service, enum hive_exit *result)
+static bool is_settled(struct wait *wait, const struct cli_task *service, enum hive_exit *result)
 {
     bool must_look = ++wait->polls % LOOK_POLLS == 0;
     if (cli_task_is_finished(service)) {
@@ -790,8 +804,9 @@ static bool is_settled(struct service_wait *wait, const struct cli_task *service
     if (service->outdated && !must_look)
         return false;
     cJSON *all = cli_task_unfinished(wait->cli, result);
+    bool has_surplus = wait->goal == GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
     bool is_over =
-        !all || (!service->outdated &&
+        !all || (!service->outdated && !has_surplus &&
                  cli_task_running_instances(all, service->id, HIVE_UPDATE_KNOWN_UP_MS) >= service->replicas);
     if (!is_over && must_look && find_broken(wait, all, service->id)) {
         *result = HIVE_EXIT_FAILED;
@@ -803,6 +818,38 @@ static bool is_settled(struct service_wait *wait, const struct cli_task *service
     return is_over;
 }
 
+/* The same for a task that was restarted. Its old attempt is being stopped from the request on, and is
+ * followed by no pause, so it cannot be mistaken for the new one. */
+static bool is_restarted(struct wait *wait, const struct cli_task *task, int64_t now_ms,
+                         enum hive_exit *result)
+{
+    if (cli_task_is_finished(task)) {
+        if (strcmp(task->state, "succeeded") != 0)
+            *result = cli_fail(HIVE_EXIT_FAILED, "%s %s%s%s", task->id, task->state,
+                               task->detail && *task->detail ? ": " : "", task->detail ? task->detail : "");
+        return true;
+    }
+    if (strcmp(task->state, "pending") == 0 && task->restart_at_ms) {
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task->id,
+                           cli_task_failure(task), task->id);
+        return true;
+    }
+    if (++wait->polls % LOOK_POLLS == 0 && !task->is_stopping)
+        explain(task, wait->explained);
+    return strcmp(task->state, "running") == 0 && !task->is_stopping &&
+           llabs(now_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
+}
+
+static bool is_reached(struct wait *wait, const struct cli_task *task, int64_t now_ms, enum hive_exit *result)
+{
+    if (wait->goal == GOAL_ENDED && strcmp(task->state, "lost") == 0)
+        *result =
+            cli_fail(HIVE_EXIT_FAILED, "the drone of %s was lost, so its program may still run", task->id);
+    if (wait->goal == GOAL_ENDED)
+        return cli_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
+    return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, now_ms, result);
+}
+
 /* True if the service runs something else than an update has asked for: the body of its request. */
 static bool is_replaced(const cJSON *service, const cJSON *update)
 {
@@ -811,26 +858,30 @@ static bool is_replaced(const cJSON *service, const cJSON *update)
                                     cJSON_GetObjectItemCaseSensitive(update, kind), true);
 }
 
-/* Waits until all instances of the service run its present program. With --json, prints the service. `update`
- * is the body of the request that has chosen the program, or NULL. */
-static enum hive_exit wait_for_service(const struct cli *cli, const char *id, uint64_t after,
-                                       const cJSON *update)
+/* Waits until the task or service has reached the goal. With --json, prints it, unless it was stopped. */
+static enum hive_exit wait_for_goal(struct wait wait, const char *id)
 {
-    struct service_wait wait = {.cli = cli, .after = after};
+    const struct cli *cli = wait.cli;
     for (;;) {
         struct cli_task task;
         cJSON *json;
         enum hive_exit result = get_task(cli, id, &task, &json);
-        if (result == HIVE_EXIT_OK && is_replaced(json, update))
+        if (result == HIVE_EXIT_OK && is_replaced(json, wait.update))
             result = cli_fail(HIVE_EXIT_FAILED, "another update of %s has replaced this one", id);
-        bool is_over = result != HIVE_EXIT_OK || is_settled(&wait, &task, &result);
+        bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, cli_now_ms(json), &result);
         cli_task_finish(&task);
-        if (is_over && result == HIVE_EXIT_OK && cli->json)
+        if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != GOAL_ENDED)
             cli_print_json(json);
         else
             cJSON_Delete(json);
-        if (is_over)
+        /* The change was made, so no exit status may suggest that it was not. */
+        if (is_over && result != HIVE_EXIT_UNAVAILABLE)
             return result;
+        if (wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms)
+            return cli_fail(
+                HIVE_EXIT_PENDING,
+                "the change of %s was accepted, but is not complete after %g s: see 'hive tasks %s'", id,
+                (double)cli->timeout_ms / 1000, id);
         cli_pause(SERVICE_POLL_MS);
     }
 }
@@ -874,7 +925,7 @@ static int wait_for_program(const struct run *run, const char *id)
         if (!run->cli.json)
             puts(id);
         fflush(stdout);
-        return (int)wait_for_service(&run->cli, id, 0, NULL);
+        return (int)wait_for_goal((struct wait){.cli = &run->cli, .goal = GOAL_UP}, id);
     }
     if (run->cli.json)
         cli_print_json(json);
@@ -948,11 +999,10 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
 
 /* ---- update ---- */
 
-static uint64_t newest_task(const struct cli *cli)
+static uint64_t newest_task(const struct cli *cli, enum hive_exit *result)
 {
-    enum hive_exit exit_status;
     const char *id = "";
-    cJSON *json = cli_task_unfinished(cli, &exit_status);
+    cJSON *json = cli_task_unfinished(cli, result);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
     cJSON_ArrayForEach(entry, entries) {
         hive_json_string(entry, "id", &id, NULL);
@@ -993,8 +1043,7 @@ static enum hive_exit set_replicas(const struct cli *cli, const char *id, int64_
 
 int cli_update(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {
-        .cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
+    struct run run = {.cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
     char id[HIVE_ID_BYTES], *body = NULL;
     int exit_status;
     if (!cli_begin(&run.cli, command, argc, argv, &exit_status)) {
@@ -1002,6 +1051,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         return exit_status;
     }
     enum hive_exit result = HIVE_EXIT_USAGE;
+    struct wait wait = prepare_wait(&run.cli, GOAL_UP);
     cJSON *service = NULL, *update = NULL;
     struct cli_task task = {0};
     if (!run.file && !has_description(&run, 1))
@@ -1012,7 +1062,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         result = HIVE_EXIT_USAGE;
     cli_task_finish(&task);
     cJSON_Delete(service);
-    uint64_t newest = body && result == HIVE_EXIT_OK && run.wait ? newest_task(&run.cli) : 0;
+    wait.after = body && result == HIVE_EXIT_OK && run.wait ? newest_task(&run.cli, &result) : 0;
     if (body && result == HIVE_EXIT_OK) {
         update = hive_json_parse_object(body, strlen(body), NULL);
         body = seal_program(&run.cli, body);
@@ -1024,9 +1074,10 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         run.cli.key = NULL; /* it was for the update */
         result = set_replicas(&run.cli, id, replicas, false);
     }
-    run.cli.is_patient = true;
+    run.cli.is_patient = !wait.deadline_ms;
+    wait.update = update;
     if (body && result == HIVE_EXIT_OK && run.wait)
-        result = wait_for_service(&run.cli, id, newest, update);
+        result = wait_for_goal(wait, id);
     cJSON_Delete(update);
     free(body);
     finish(&run);
@@ -1102,11 +1153,13 @@ static enum hive_exit print_attempt(const struct cli *cli, const char *id, int a
 }
 
 /* Otherwise, a program that could not be started looks like one that has nothing to say. */
-static void explain_silence(const struct cli_task *task)
+static void explain_silence(const struct cli *cli, const struct cli_task *task)
 {
     const char *reason = task->waiting_for ? task->waiting_for : task->detail;
     if (reason && *reason)
         cli_fail(HIVE_EXIT_OK, "%s has no output: %s", task->id, reason);
+    else if (!cli->quiet && isatty(STDERR_FILENO))
+        cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, cli_task_is_finished(task) ? "" : " yet");
 }
 
 int cli_logs(const struct hive_command *command, int argc, char **argv)
@@ -1139,7 +1192,7 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
                 HIVE_EXIT_FAILED,
                 "%s is a service: 'hive tasks %s' lists its instances, which have the output", id, id);
         else if (exit_status == HIVE_EXIT_OK && !reader.from)
-            explain_silence(&task);
+            explain_silence(&logs.cli, &task);
         else if (task.detail && strstr(task.detail, FSM_OUTPUT_LOST))
             cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);
         cli_task_finish(&task);
@@ -1151,88 +1204,127 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
 
 /* ---- stop, restart ---- */
 
-const struct hive_option cli_stop_options[] = {CLI_OPTIONS};
-const struct hive_option cli_restart_options[] = {CLI_OPTIONS};
+struct change {
+    struct cli cli;
+    bool wait;
+};
 
-/* Sends POST /tasks/ID/`verb` for the task that was named. With `prints_id`, prints the id in the answer. */
-static enum hive_exit change_task(const struct cli *cli, const char *name, const char *verb, bool prints_id)
+#define WAIT_OPTION(text)                                                                                    \
+    {                                                                                                        \
+        .name = "wait", .letter = 'w', .type = HIVE_OPTION_FLAG, .offset = offsetof(struct change, wait),    \
+        .help = text ". " WAIT_LIMIT_HELP                                                                    \
+    }
+
+const struct hive_option cli_stop_options[] = {
+    WAIT_OPTION("Wait until the programs have ended. If a drone is lost first, the exit status is 1 for a "
+                "task, but 0 for a service"),
+    CLI_OPTIONS,
+};
+const struct hive_option cli_restart_options[] = {
+    WAIT_OPTION("Wait until the new attempt or all new instances have run for 3 seconds, or the task has "
+                "succeeded. If it fails or does not stay up, the exit status is 1"),
+    CLI_OPTIONS,
+};
+
+/* Sends POST /tasks/ID/stop or /restart for the task that was named. `id` becomes the task to wait for. */
+static enum hive_exit change_task(const struct change *change, const char *name, bool is_restart,
+                                  char id[HIVE_ID_BYTES])
 {
-    char id[HIVE_ID_BYTES];
+    const struct cli *cli = &change->cli;
     enum hive_exit result = cli_task_find(cli, name, false, id);
     if (result != HIVE_EXIT_OK)
         return result;
-    char *path = hive_format("/tasks/%s/%s", id, verb);
+    char *path = cli_path("/tasks/", id, is_restart ? "/restart" : "/stop");
     cJSON *answer = cli_call_json(cli, (struct hive_call){.method = "POST", .path = path, .is_keyed = true},
                                   NULL, &result);
-    if (answer && prints_id)
-        result = cli_task_print_id(cli, false, answer, id);
+    if (answer && is_restart)
+        result = cli_task_print_id(cli, change->wait, answer, id);
     else
         cJSON_Delete(answer);
     free(path);
     return result;
 }
 
-/* Changes all tasks that were named, also after one that has ended already, for example. */
-static int change_tasks(const struct hive_command *command, int argc, char **argv, const char *verb,
-                        bool prints_ids)
+/* Changes all tasks that were named, also after one that has ended already, for example. It waits only after
+ * that, so that their grace periods overlap. */
+static int change_tasks(const struct hive_command *command, int argc, char **argv, bool is_restart)
 {
-    struct cli cli = {.timeout_ms = CLI_TIMEOUT_MS, .check_with = "hive tasks"};
+    struct change change = {.cli.check_with = "hive tasks"};
+    struct cli *cli = &change.cli;
     enum hive_exit result = HIVE_EXIT_OK, failure = HIVE_EXIT_OK;
     struct hive_buffer others = {0};
     size_t done = 0;
     int exit_status;
-    if (!cli_begin(&cli, command, argc, argv, &exit_status))
+    if (!cli_begin(cli, command, argc, argv, &exit_status))
         return exit_status;
-    for (size_t i = 0; i < cli.arguments.count; i++) {
-        const char *name = cli.arguments.items[i];
+    struct wait wait = prepare_wait(cli, is_restart ? GOAL_UP : GOAL_ENDED);
+    char(*ids)[HIVE_ID_BYTES] = hive_calloc(cli->arguments.count, sizeof *ids);
+    wait.after = change.wait && is_restart ? newest_task(cli, &result) : 0;
+    for (size_t i = 0; i < cli->arguments.count; i++) {
+        const char *name = cli->arguments.items[i];
         if (result != HIVE_EXIT_UNAVAILABLE)
-            result = change_task(&cli, name, verb, prints_ids);
+            result = change_task(&change, name, is_restart, ids[done]);
         if (result == HIVE_EXIT_OK)
             done++;
         else
             hive_buffer_format(&others, "%s%s", others.size ? ", " : "", name);
         failure = failure == HIVE_EXIT_OK ? result : failure;
     }
-    if (failure != HIVE_EXIT_OK && done)
+    cli->is_patient = !wait.deadline_ms;
+    for (size_t i = 0; change.wait && i < done && failure != HIVE_EXIT_PENDING; i++) {
+        result = wait_for_goal(wait, ids[i]);
+        failure = failure == HIVE_EXIT_OK ? result : failure;
+    }
+    if (others.size && done)
         failure = cli_fail(HIVE_EXIT_INCOMPLETE, "this was done for %zu of %zu tasks; the others: %s", done,
-                           cli.arguments.count, others.data);
+                           cli->arguments.count, others.data);
     hive_buffer_finish(&others);
-    if (cli.json && !prints_ids && failure == HIVE_EXIT_OK)
+    if (cli->json && !is_restart && failure == HIVE_EXIT_OK)
         printf("{\"stopped\":%zu}\n", done);
-    cli_end(&cli);
+    free(ids);
+    cli_end(cli);
     return (int)failure;
 }
 
 int cli_stop(const struct hive_command *command, int argc, char **argv)
 {
-    return change_tasks(command, argc, argv, "stop", false);
+    return change_tasks(command, argc, argv, false);
 }
 
 int cli_restart(const struct hive_command *command, int argc, char **argv)
 {
-    return change_tasks(command, argc, argv, "restart", true);
+    return change_tasks(command, argc, argv, true);
 }
 
 /* ---- scale ---- */
 
-const struct hive_option cli_scale_options[] = {CLI_OPTIONS};
+const struct hive_option cli_scale_options[] = {
+    WAIT_OPTION("Wait until N instances have run for 3 seconds, and all others have ended. If one does not "
+                "stay up, the exit status is 1"),
+    CLI_OPTIONS,
+};
 
 int cli_scale(const struct hive_command *command, int argc, char **argv)
 {
-    struct cli cli = {.timeout_ms = CLI_TIMEOUT_MS, .check_with = "hive tasks"};
+    struct change change = {.cli.check_with = "hive tasks"};
+    struct cli *cli = &change.cli;
     char id[HIVE_ID_BYTES], *end;
     int exit_status;
-    if (!cli_begin(&cli, command, argc, argv, &exit_status))
+    if (!cli_begin(cli, command, argc, argv, &exit_status))
         return exit_status;
-    const char *number = cli.arguments.items[1];
+    struct wait wait = prepare_wait(cli, GOAL_SCALED);
+    const char *number = cli->arguments.items[1];
     long replicas = strtol(number, &end, 10);
     enum hive_exit result = HIVE_EXIT_USAGE;
     if (*number < '0' || *number > '9' || *end || replicas > HIVE_REPLICAS)
         cli_fail(result, "'%s' must be a number of instances, from 0 to %d", number, HIVE_REPLICAS);
     else
-        result = cli_task_find(&cli, cli.arguments.items[0], false, id);
+        result = cli_task_find(cli, cli->arguments.items[0], false, id);
     if (result == HIVE_EXIT_OK)
-        result = set_replicas(&cli, id, replicas, true);
-    cli_end(&cli);
+        result = set_replicas(cli, id, replicas, !change.wait);
+    cli->is_patient = !wait.deadline_ms;
+    if (result == HIVE_EXIT_OK && change.wait)
+        result = wait_for_goal(wait, id);
+    cli_end(cli);
     return result;
 }

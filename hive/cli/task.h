@@ -39,6 +39,14 @@ const char *cli_task_failure(const struct cli_task *task);
  * `*exit_status`. Prints errors. */
 cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status);
 
+/* How many entries of `json`, a list of tasks, are instances of the service with this id. */
+int cli_task_instances(const cJSON *json, const char *service);
+
+/* True if the task is a service with instances that have not ended. One that was stopped has ended at once,
+ * but its instances have their grace period. Prints errors, and sets `*exit_status` then. */
+bool cli_task_has_instances(const struct cli *cli, const struct cli_task *service,
+                            enum hive_exit *exit_status);
+
 /* How many instances of the service with this id have run for `up_ms`, and are not being stopped. `json` is a
  * list of tasks. */
 int cli_task_running_instances(const cJSON *json, const char *service, int64_t up_ms);

@@ -173,18 +173,23 @@ enum hive_exit cli_task_find(const struct cli *cli, const char *word, bool is_pr
 
 /* ---- waiting for a task ---- */
 
-/* A service that was stopped has ended at once, but its instances have their grace period. */
-static bool has_unfinished_instances(const struct cli *cli, const struct cli_task *service,
-                                     enum hive_exit *exit_status)
+int cli_task_instances(const cJSON *json, const char *service)
 {
-    bool is_found = false;
-    cJSON *json = service->replicas >= 0 ? cli_task_unfinished(cli, exit_status) : NULL;
-    const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
+    int count = 0;
+    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
     cJSON_ArrayForEach(entry, entries) {
         const char *of = "";
         hive_json_string(entry, "service", &of, NULL);
-        is_found = is_found || strcmp(of, service->id) == 0;
+        count += strcmp(of, service) == 0;
     }
+    return count;
+}
+
+bool cli_task_has_instances(const struct cli *cli, const struct cli_task *service,
+                            enum hive_exit *exit_status)
+{
+    cJSON *json = service->replicas >= 0 ? cli_task_unfinished(cli, exit_status) : NULL;
+    bool is_found = cli_task_instances(json, service->id) > 0;
     cJSON_Delete(json);
     return is_found;
 }
@@ -204,7 +209,7 @@ static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enu
         *exit_status = cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message);
         cJSON_Delete(found);
         *json = NULL;
-    } else if (!cli_task_is_finished(&task) || has_unfinished_instances(cli, &task, exit_status)) {
+    } else if (!cli_task_is_finished(&task) || cli_task_has_instances(cli, &task, exit_status)) {
         is_done = false;
     } else if (*exit_status != HIVE_EXIT_OK) { /* the instances could not be read */
         cJSON_Delete(found);
@@ -728,8 +733,20 @@ static enum hive_exit follow_tasks(struct tasks *tasks)
 }
 
 static const struct cli_table_column instance_columns[] = {
-    {"INSTANCE", false}, {"STATE", false}, {"ATTEMPT", true}, {"DRONE", false}, {"DETAIL", false},
+    {"INSTANCE", false}, {"STATE", false}, {"ATTEMPT", true},
+    {"DRONE", false},    {"PORTS", false}, {"DETAIL", false},
 };
+
+static void add_ports(struct cli_table *table, const cJSON *entry)
+{
+    struct hive_buffer text = {0};
+    const cJSON *port, *ports = cJSON_GetObjectItemCaseSensitive(entry, "ports");
+    cJSON_ArrayForEach(port, ports) {
+        hive_buffer_format(&text, "%s%s=%d", text.size ? "," : "", port->string, port->valueint);
+    }
+    cli_table_add(table, "%s", or_dash(text.data));
+    hive_buffer_finish(&text);
+}
 
 static int add_instance(struct cli_table *table, const cJSON *json, const cJSON *entry,
                         struct hive_error *error)
@@ -745,6 +762,7 @@ static int add_instance(struct cli_table *table, const cJSON *json, const cJSON 
         cli_table_add(table, "%s", state_of(&task));
         cli_table_add(table, "%d", task.attempt);
         cli_table_add(table, "%s", drone_of(&task));
+        add_ports(table, entry);
         cli_table_add(table, "%s", has_ended ? cli_task_failure(&task) : or_dash(task.detail));
     }
     cli_task_finish(&task);
@@ -757,7 +775,13 @@ static enum hive_exit print_instances(const cJSON *json)
     int64_t replicas = 0;
     hive_json_string(json, "service", &service, NULL);
     hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL);
-    printf("\n%d of %d instances run\n", cli_task_running_instances(json, service, 0), (int)replicas);
+    int count = cli_task_instances(json, service);
+    if (cJSON_HasObjectItem(json, "replicas"))
+        printf("\n%d of %d instances run\n", cli_task_running_instances(json, service, 0), (int)replicas);
+    else if (count)
+        puts("");
+    if (!count)
+        return HIVE_EXIT_OK;
     return cli_print_rows("tasks", CLI_TABLE_WITH_REASONS(instance_columns), json,
                           cJSON_GetObjectItemCaseSensitive(json, "tasks"), add_instance);
 }
@@ -794,7 +818,7 @@ static void explain_waiting(const struct cli *cli, cJSON *json, const char *serv
     }
 }
 
-/* How the instances of a service are. */
+/* How the instances of a service are. `replicas` is -1 if it was stopped. */
 static enum hive_exit list_instances(const struct cli *cli, const char *service, int replicas)
 {
     enum hive_exit exit_status;
@@ -803,7 +827,8 @@ static enum hive_exit list_instances(const struct cli *cli, const char *service,
         return exit_status;
     explain_waiting(cli, json, service);
     cJSON_AddStringToObject(json, "service", service);
-    cJSON_AddNumberToObject(json, "replicas", replicas);
+    if (replicas >= 0)
+        cJSON_AddNumberToObject(json, "replicas", replicas);
     return cli_print(cli, json, print_instances);
 }
 
@@ -820,6 +845,9 @@ static enum hive_exit show_task(const struct tasks *tasks, const char *id)
     int64_t replicas = 0;
     bool has_instances =
         json && !tasks->cli.json && hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL) == 0;
+    const char *state = "";
+    if (has_instances && hive_json_string(json, "state", &state, NULL) == 0 && is_finished(state))
+        replicas = -1;
     enum hive_exit printed = json ? cli_print(&tasks->cli, json, print_task) : HIVE_EXIT_OK;
     if (has_instances && printed == HIVE_EXIT_OK)
         printed = list_instances(&tasks->cli, id, (int)replicas);

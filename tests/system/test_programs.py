@@ -889,9 +889,8 @@ def test_an_update_replaces_one_instance_after_the_other_and_stops_if_one_fails(
     assert verb(cluster, "update", service, "--name", "x", "--", "true").returncode == 2
     for placement in "binpack", "spread":  # also back to the default
         assert verb(cluster, "update", "--wait", service, "--placement", placement).returncode == 0
-    for start in (["update", service], ["run", "--replicas", "2"]):  # it does not limit how long --wait waits
-        limited = verb(cluster, *start, "--wait", "--timeout", "1m", "--", "sleep", "600")
-        assert b"timeout(1)" in limited.stderr and b"Try" in limited.stderr
+    limited = verb(cluster, "run", "--replicas", "2", "--wait", "--timeout", "1m", "--", "sleep", "600")
+    assert b"timeout(1)" in limited.stderr and b"Try" in limited.stderr  # it does not limit the wait
 
 
 def test_an_update_does_not_go_on_after_an_instance_that_ends_just_before_it_counts_as_up(start_cluster):
@@ -1495,3 +1494,98 @@ def test_a_program_is_limited_to_what_it_reserves_or_its_task_says_that_it_is_no
     # 'tail' keeps the last line, which has 200 MB.
     result = verb(cluster, "run", "--wait", "--memory", "50", "--", "sh", "-c", "head -c 200000000 /dev/zero | tail; true")
     assert result.returncode == 137 and b"out of memory" in result.stderr, result
+
+
+SLOW_END = "trap 'sleep 0.7; exit' TERM; echo ready; while :; do sleep 0.05; done"
+
+
+def await_trap(cluster, identity):
+    await_(lambda: verb(cluster, "logs", identity).stdout == b"ready\n", f"{identity} handles SIGTERM")
+
+
+def test_stop_waits_until_the_programs_have_ended(cluster):
+    task, task_mark = run(cluster, "sh", "-c", SLOW_END)
+    await_trap(cluster, task)
+    assert verb(cluster, "stop", "-w", task).returncode == 0 and not alive(task_mark)
+    service, mark = run(cluster, "--replicas", "2", "sh", "-c", SLOW_END)
+    await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
+    for instance in instances_of(cluster, service):
+        await_trap(cluster, instance["id"])
+    result = verb(cluster, "stop", "--wait", "--json", service)
+    assert (result.returncode, result.stdout, result.stderr) == (0, b'{"stopped":1}\n', b"")
+    assert not alive(mark)
+
+
+def test_timeout_limits_the_wait_for_a_change(cluster):
+    stubborn, _ = run(cluster, "--grace", "3s", "sh", "-c", "trap '' TERM; echo ready; sleep 600")
+    await_trap(cluster, stubborn)
+    service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
+    changes = [["stop", stubborn], ["scale", service, "2"], ["restart", service], ["update", service, "true"]]
+    for name, *arguments in changes:
+        result = verb(cluster, name, "--wait", "--timeout", "1s", *arguments)
+        assert result.returncode == 9 and b"is not complete after 1 s" in result.stderr, (name, result)
+
+
+def test_scale_and_restart_wait_for_the_instances(cluster):
+    service, mark = run(cluster, "--replicas", "1", "sh", "-c", SLOW_END)
+    assert verb(cluster, "scale", "-w", service, "2").returncode == 0
+    old = {task["id"] for task in instances_of(cluster, service)}
+    assert len(old) == 2
+    result = verb(cluster, "restart", "-w", service)
+    assert (result.returncode, result.stdout.decode()) == (0, service + "\n")
+    new = {task["id"] for task in instances_of(cluster, service)}
+    assert len(new) == 2 and not new & old
+    result = verb(cluster, "scale", "-w", "--json", service, "0")
+    assert result.returncode == 0 and json.loads(result.stdout)["replicas"] == 0 and not alive(mark)
+
+
+def test_restart_waits_for_the_new_attempt(cluster, tmp_path):
+    script = f"[ -e {tmp_path}/broken ] && exit 3; {SLOW_END}"
+    task, _ = run(cluster, "--restart", "always", "sh", "-c", script)
+    await_trap(cluster, task)
+    result = verb(cluster, "restart", "-w", "--json", task)
+    shown = json.loads(result.stdout)
+    assert (result.returncode, shown["attempt"], shown["state"]) == (0, 2, "running")
+    (tmp_path / "broken").touch()
+    result = verb(cluster, "restart", "-w", task)
+    assert result.returncode == 1 and b"does not stay up: exit code 3" in result.stderr
+    for program, status in (("true", 0), ("false", 1)):
+        ended, _ = run(cluster, program)
+        verb(cluster, "tasks", "--wait", ended)
+        assert verb(cluster, "restart", "-w", ended).returncode == status
+
+
+def test_the_list_of_tasks_can_be_filtered_by_state(cluster):
+    first, (running, _), second = run_to_end(cluster), run(cluster, "sleep", "600"), run_to_end(cluster)
+    cluster.await_task(running, "running")
+
+    def listed(query):
+        page = call(cluster.queens[0].address, "GET", "/tasks?" + query).json()
+        return [task["id"] for task in page["tasks"]], page["next"]
+
+    assert listed("state=running") == ([running], None)
+    assert listed("state=succeeded&limit=1") == ([first], first)
+    assert listed(f"state=succeeded&after={first}") == ([second], None)
+    assert call(cluster.queens[0].address, "GET", "/tasks?state=done").status == 400
+
+
+def test_a_service_is_shown_with_its_ports_and_without_instances_once_stopped(cluster):
+    service, _ = run(cluster, "--replicas", "1", "--port", "http", "sleep", "600")
+    (instance,) = await_(lambda: instances_of(cluster, service), "the instance runs")
+    assert f"http={instance['ports']['http']}" in verb(cluster, "tasks", service).stdout.decode()
+    verb(cluster, "stop", service)
+    shown = verb(cluster, "tasks", "--wait", service).stdout
+    assert b"stopped" in shown and b"instances run" not in shown and b"INSTANCE" not in shown
+
+
+def test_logs_says_on_a_terminal_that_there_is_no_output_yet(cluster):
+    identity, mark = run(cluster, "sleep", "600")
+    await_program(cluster, identity, mark)
+    assert verb(cluster, "logs", identity).stderr == b""
+    screen, terminal = os.openpty()
+    command = [HIVE, "logs", "--connect", cluster.queens[0].address, identity]
+    subprocess.run(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stderr=terminal, check=True)
+    os.write(terminal, b".")  # so that there is something to read in any case
+    assert b"has no output yet" in os.read(screen, 1000)
+    os.close(screen)
+    os.close(terminal)
