@@ -238,13 +238,19 @@ bool answer_unless_applied(struct hive_request *request, const struct queen_answ
     return false;
 }
 
+static bool is_crowded(const struct node *node, const struct fsm_command *command)
+{
+    return command->idempotency_key.size > 0 &&
+           fsm_sessions_are_crowded(queen_state(node->queen), command,
+                                    hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen));
+}
+
 bool answer_if_crowded(struct hive_request *request, enum fsm_command_type type, struct fsm_bytes key)
 {
     const struct node *node = hive_request_context(request);
     struct fsm_command command = {.type = type, .idempotency_key = key};
-    if (key.size == 0 || !node->queen || hive_request_has_token(request) || hive_request_drone(request) ||
-        !fsm_sessions_are_crowded(queen_state(node->queen), &command,
-                                  hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen)))
+    if (!node->queen || hive_request_has_token(request) || hive_request_drone(request) ||
+        !is_crowded(node, &command))
         return false;
     hive_request_set_header(request, "Retry-After", "1");
     hive_request_reply_problem(request, 429, "full",
@@ -356,7 +362,9 @@ static void propose_readings(struct node *node)
     struct reading *reading;
     while ((reading = node->first_reading) && node->proposed_readings < READINGS_AT_ONCE) {
         node->first_reading = reading->next;
-        if (hive_clock_monotonic_ms() - reading->since_ms > READING_WAIT_MS) {
+        /* There was room for its result when it arrived, but those before it may have used that up. */
+        if (hive_clock_monotonic_ms() - reading->since_ms > READING_WAIT_MS ||
+            is_crowded(node, &reading->command)) {
             reading->done(&(struct queen_answer){.outcome = QUEEN_BUSY}, reading->context);
             free(reading);
         } else {

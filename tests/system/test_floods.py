@@ -206,6 +206,31 @@ def test_transactions_without_the_token_leave_room_for_those_of_others(start_clu
     assert hive("txn", "put", "a", "1", environment=environment).returncode == 0
 
 
+def send_at_once(address, transactions):
+    """The statuses of transactions without the token, which all arrive before the first one is applied."""
+    host, port = address.split(":")
+    bodies = [json.dumps(transaction).encode() for transaction in transactions]
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(socket.create_connection((host, port), PATIENCE_S)) for _ in bodies]
+        for client, body in zip(clients, bodies):
+            head = f"POST /txn HTTP/1.1\r\nHost: {host}\r\nIdempotency-Key: {os.urandom(8).hex()}\r\n"
+            client.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body[:-1])
+        for client in clients:
+            client.sendall(b"}")
+        return [int(client.recv(12).split()[1]) for client in clients]
+
+
+def test_a_burst_of_transactions_without_the_token_leaves_room_too(start_cluster):
+    """The limit was only checked when they arrived."""
+    cluster = start_cluster(queens=1)
+    cluster.fill([("large", b"x" * 1_000_000)])
+    address = cluster.await_leader().address
+    transaction = {"success": [{"op": "get", "key": "large"}], "failure": [{"op": "delete", "key": "large"}]}
+    assert 0 < send_at_once(address, [transaction] * 200).count(200) <= 50
+    environment = {**os.environ, "HIVE_CONNECT": address, "HIVE_TOKEN": cluster.token}
+    assert hive("txn", "put", "a", "1", environment=environment).returncode == 0
+
+
 @pytest.mark.parametrize("path, body", [("/entries", b"GET large"), ("/entries", b"PUT other " + b"\1" * 17_000),
                                         ("/txn", b'{"success":[{"op":"get","key":"large"}]}')], ids=["get", "put", "txn"])  # fmt: skip
 def test_reads_in_the_log_without_the_token_do_not_delay_the_writes_of_others(start_cluster, path, body):
