@@ -81,8 +81,8 @@ bool answer_flag(struct hive_request *request, const char *name, bool *flag);
  * answers 400 and returns false. It does the same if answer_if_too_many_leases has answered. */
 int answer_read_ttl(double ttl_s, uint32_t *ttl_ms, struct hive_error *error);
 bool answer_ttl(struct hive_request *request, double ttl_s, uint32_t *ttl_ms);
-/* Clients without the cluster's token get half of all leases, so that others can still take locks. Answers
- * 429 and returns true if that many exist. */
+/* Clients without the cluster's token get HIVE_LEASES_PUBLIC leases, so that others can still take locks.
+ * Answers 429 and returns true if that many exist. */
 bool answer_if_too_many_leases(struct hive_request *request);
 /* Reads the id of a lease. Answers 404 and returns false if it is none. */
 bool answer_lease_id(struct hive_request *request, const char *text, uint64_t *id);

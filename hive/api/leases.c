@@ -36,12 +36,12 @@ bool answer_if_too_many_leases(struct hive_request *request)
 {
     const struct node *node = hive_request_context(request);
     const struct fsm *fsm = queen_state(node->queen);
-    if (hive_request_has_token(request) || fsm_lease_count(fsm) < HIVE_LEASES / 2)
+    if (hive_request_has_token(request) || fsm_lease_count(fsm) < HIVE_LEASES_PUBLIC)
         return false;
     const char *key = hive_request_header(request, "Idempotency-Key");
     if (key && fsm_has_session(fsm, (struct fsm_bytes){key, strlen(key)}))
         return false; /* a repeated write gets its first answer */
-    answer_full(request, HIVE_LEASES / 2,
+    answer_full(request, HIVE_LEASES_PUBLIC,
                 "leases exist, which is the limit for clients without the cluster's token");
     return true;
 }

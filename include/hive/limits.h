@@ -69,7 +69,10 @@
 #define HIVE_KEY_BYTES   512   /* longest key, without NUL */
 #define HIVE_LEASE_MAX_S 86400 /* longest time without renewal */
 #define HIVE_LEASES      100000
-#define HIVE_VALUE_BYTES HIVE_BODY_BYTES
+/* With this many leases, clients without the token get no more. With twice as many, nobody gets one without
+ * a key. */
+#define HIVE_LEASES_PUBLIC (HIVE_LEASES / 4)
+#define HIVE_VALUE_BYTES   HIVE_BODY_BYTES
 /* Limits of a transaction: the number of elements in each of its lists, and the bytes that its operations
  * read, so that one value always fits. The size of the request limits everything else. */
 #define HIVE_TXN_STEPS        128

@@ -293,7 +293,7 @@ static void a_drone_that_is_registered_uses_no_key_up(void **state)
 }
 
 /* 'hive lock' and 'hive elect' need a lease. */
-static void half_of_the_leases_are_for_clients_with_the_token(void **state)
+static void most_leases_are_for_clients_with_the_token(void **state)
 {
     static const char txn[] = "{\"success\":[{\"op\":\"put\",\"key\":\"a\",\"value\":\"1\",\"ttl_s\":9}]}";
     struct hive_server *open = server;
@@ -302,8 +302,8 @@ static void half_of_the_leases_are_for_clients_with_the_token(void **state)
     (void)state;
     server = serve_start(routes, &node, "token", false);
     fsm_command_encode(&(struct fsm_command){.type = FSM_LEASE_GRANT, .ttl_ms = 9000}, &bytes);
-    for (int i = 0; i < HIVE_LEASES / 2; i++) {
-        if (i == HIVE_LEASES / 2 - 1) {
+    for (int i = 0; i < HIVE_LEASES_PUBLIC; i++) {
+        if (i == HIVE_LEASES_PUBLIC - 1) {
             say(FSM_OK);
             assert_int_equal(ask("PUT /kv/a?ttl_s=9", "", "x"), 200);
         }
@@ -311,12 +311,15 @@ static void half_of_the_leases_are_for_clients_with_the_token(void **state)
     }
     say(FSM_OK);
     assert_int_equal(ask("PUT /kv/a?ttl_s=9", "", "x"), 429);
-    assert_true(answer_says("50000 leases exist"));
+    assert_true(answer_says("25000 leases exist"));
     assert_int_equal(ask("POST /txn", "", txn), 429);
     assert_int_equal(proposed.count, 0);
     assert_int_equal(ask("PUT /kv/a", "", "x"), 200);
     assert_int_equal(ask("PUT /kv/a?ttl_s=9", "Authorization: Bearer token", "x"), 200);
     assert_int_equal(ask("POST /txn", "Authorization: Bearer token", txn), 200);
+
+    fsm_apply(fsm, fsm_applied_index(fsm) + 1, bytes.data, bytes.size, &applied);
+    assert_int_equal(applied.status, FSM_OK); /* a lease without a key, as for 'hive lease grant' */
 
     /* A repeated write needs no other lease, and must get its first answer. */
     assert_int_equal(ask("PUT /kv/a?ttl_s=9", "Idempotency-Key: first", "x"), 429);
@@ -394,7 +397,7 @@ int main(void)
         cmocka_unit_test(a_key_of_another_write_is_a_mistake),
         cmocka_unit_test(the_exceeded_limit_is_named),
         cmocka_unit_test(a_drone_that_is_registered_uses_no_key_up),
-        cmocka_unit_test(half_of_the_leases_are_for_clients_with_the_token),
+        cmocka_unit_test(most_leases_are_for_clients_with_the_token),
         cmocka_unit_test(a_stale_read_has_a_maximum_age),
         cmocka_unit_test(a_refused_change_is_reported_with_advice),
     };
