@@ -204,14 +204,14 @@ static void on_changed(const struct queen_answer *answer, void *context)
             "replaced next: wait for it, or first use 'hive update' with a program that works",
             id);
     } else if (answer->result->status != FSM_OK) {
-        const char *action = strrchr(hive_request_path(request), '/');
+        const char *id = hive_request_path(request) + strlen("/tasks/"), *action = strrchr(id, '/');
         hive_request_reply_problem(
-            request, 409, "finished", "%s",
-            !strcmp(action, "/stop") ? "this task has already ended"
+            request, 409, "finished", "%.*s %s", (int)(action - id), id,
+            !strcmp(action, "/stop") ? "has already ended"
             : !strcmp(action, "/restart")
-                ? "this task is being stopped ('hive tasks --wait' waits for its end), is held, or was a "
+                ? "is being stopped ('hive tasks --wait' waits for its end), is held, or was a "
                   "part of a service; or another service has its name now"
-                : "this task has ended, is held ('hive tasks release' begins it), or is no service: "
+                : "has ended, is held ('hive tasks release' begins it), or is no service: "
                   "'hive run --replicas' starts one");
     } else {
         struct hive_buffer json = {0};

@@ -100,7 +100,8 @@ const struct hive_command cli_verbs[] = {
          "on to COMMAND, so send them to this process only, and not to its group (KillMode=mixed for "
          "systemd). Otherwise COMMAND gets them "
          "twice, which many programs take as the order to end at once. Only root can kill what sudo has "
-         "started: write 'sudo hive lock', and not 'hive lock NAME sudo'.",
+         "started: write 'sudo hive lock', and not 'hive lock NAME sudo'.\n\nOptions such as --cluster are "
+         "not passed on. If COMMAND uses hive, too, choose the cluster with $HIVE_CLUSTER or $HIVE_CONNECT.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive lock deploy -- ./deploy.sh\n    Only one deployment at a time, on whatever machine\n"},
     {VERB(logs), .known_as = "attach tail", .completion = "task -",

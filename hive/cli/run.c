@@ -1195,6 +1195,11 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
             explain_silence(&logs.cli, &task);
         else if (task.detail && strstr(task.detail, FSM_OUTPUT_LOST))
             cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);
+        const char *service;
+        if (logs.follow && !logs.cli.quiet && hive_json_string(json, "service", &service, NULL) == 0 &&
+            cli_task_is_finished(&task))
+            cli_fail(HIVE_EXIT_OK, "the instance %s has ended; 'hive tasks %s' shows its service", id,
+                     service);
         cli_task_finish(&task);
         cJSON_Delete(json);
     }

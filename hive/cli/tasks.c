@@ -127,7 +127,7 @@ static void report_siblings(const cJSON *entries, const cJSON *chosen, const cha
         count += *service && strcmp(of, service) == 0 && !is_finished(state);
     }
     if (count > 1)
-        cli_fail(HIVE_EXIT_OK, "this is the output of %s, one of %d instances of %s: 'hive tasks' lists them",
+        cli_fail(HIVE_EXIT_OK, "this is the output of %s, one of %d instances: 'hive tasks %s' lists them",
                  id, count, name);
 }
 

@@ -885,7 +885,7 @@ def test_an_update_replaces_one_instance_after_the_other_and_stops_if_one_fails(
     for wait in [], ["--wait"]:
         again = verb(cluster, "run", "--name", "web", "--replicas", "2", *wait, "--", "sleep", "600")  # not a second one
         assert again.returncode == 6 and b"'hive update' changes" in again.stderr
-    assert b"one of 2 instances of web" in verb(cluster, "logs", "web").stderr  # each has its own output
+    assert b"one of 2 instances: 'hive tasks web'" in verb(cluster, "logs", "web").stderr  # each has its own output
     assert verb(cluster, "update", service, "--name", "x", "--", "true").returncode == 2
     for placement in "binpack", "spread":  # also back to the default
         assert verb(cluster, "update", "--wait", service, "--placement", placement).returncode == 0
@@ -1576,6 +1576,17 @@ def test_a_service_is_shown_with_its_ports_and_without_instances_once_stopped(cl
     verb(cluster, "stop", service)
     shown = verb(cluster, "tasks", "--wait", service).stdout
     assert b"stopped" in shown and b"instances run" not in shown and b"INSTANCE" not in shown
+
+
+def test_following_a_service_says_that_its_instance_has_ended(cluster):
+    service, _ = run(cluster, "--name", "up", "--replicas", "1", "--", "sh", "-c", "echo up; exec sleep 600")
+    await_(lambda: verb(cluster, "logs", "up").stdout == b"up\n", "the instance runs")
+    command = [HIVE, "logs", "--connect", cluster.queens[0].address, "-f", "up"]
+    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as follower:
+        assert follower.stdout.readline() == b"up\n"
+        verb(cluster, "restart", service)
+        assert f"has ended; 'hive tasks {service}' shows" in follower.stderr.read().decode()
 
 
 def test_logs_says_on_a_terminal_that_there_is_no_output_yet(cluster):

@@ -136,9 +136,10 @@ def test_a_quiet_task_has_no_id(cluster):
 
 
 def test_a_refusal_says_what_is_wrong_with_this_task(cluster):
-    run(cluster, "hive run --name ended --wait -- true")
-    assert "this task has already ended\n" in run(cluster, "hive stop ended").stderr
-    assert "this task has ended, is held" in run(cluster, "hive scale ended 3").stderr
+    task = run(cluster, "hive run --name ended -- true").stdout.strip()
+    run(cluster, "hive tasks --wait ended")
+    assert f"{task} has already ended\n" in run(cluster, "hive stop ended").stderr
+    assert f"{task} has ended, is held" in run(cluster, "hive scale ended 3").stderr
 
 
 def test_of_several_tasks_those_that_were_not_stopped_are_named(cluster):
