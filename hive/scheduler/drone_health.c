@@ -419,6 +419,7 @@ const char *drone_health_explain(struct drone_health *health, const struct resou
         "no drone that runs such tasks has all of its labels",
         "no drone offers as many CPUs or as much memory",
         "all drones that could run it are full, drained or do not answer",
+        "the leader waits for the first heartbeat of a drone",
         "a drone with room cannot start tasks now: its log says why",
     };
     size_t reason = 0;
@@ -429,12 +430,12 @@ const char *drone_health_explain(struct drone_health *health, const struct resou
         bool has_room = i < health->open_count && fits(drone, needs);
         if (has_room && !drone->avoid_until_ms)
             return NULL;
-        size_t passed = !drone->was_seen                                  ? 3 /* its offer is unknown */
-                        : !runs(drone, needs)                             ? 0
+        size_t passed = !drone->was_seen      ? (drone->missed ? 3 : 4) /* its offer is unknown */
+                        : !runs(drone, needs) ? 0
                         : !has_labels(drone->offer.labels, needs->labels) ? 1
                         : !is_large_enough                                ? 2
                         : !has_room                                       ? 3
-                                                                          : 4;
+                                                                          : 5;
         reason = passed > reason ? passed : reason;
     }
     return reasons[reason];

@@ -288,6 +288,8 @@ static void a_new_leader_does_not_know_what_drones_offer(void **state)
     const struct resources program = {.exec = true};
     (void)state;
     start(1, 0);
+    assert_non_null(strstr(drone_health_explain(&health, &program), "first heartbeat"));
+    drone_health_missed(&health, drone_health_ask(&health, 0), 0);
     assert_non_null(strstr(drone_health_explain(&health, &program), "do not answer"));
     all_answer(0); /* this one only prints texts */
     assert_non_null(strstr(drone_health_explain(&health, &program), "--allow exec"));
