@@ -242,7 +242,8 @@ int output_turn(struct output *output, bool is_shown)
         return (int)(output->next_ms - output->model->now_ms);
     summary_of(output->model, &summary);
     if (!summary.leader) {
-        rest(output, "There is no leader, which knows the drone of this task.");
+        output->state[0] = '\0';
+        rest(output, "There is no leader, and only the leader knows which drone runs this task.");
         return PAUSE_MS;
     }
     snprintf(path, sizeof path, "/tasks/%s?consistency=stale", output->opened);

@@ -21,7 +21,7 @@ struct output {
     char task[HIVE_ID_BYTES];
     char name[HIVE_NAME_BYTES];
 
-    /* The task whose output is in the file; and its state, empty: not known yet. */
+    /* The task whose output is in the file; and its state, empty: unknown. */
     char opened[HIVE_ID_BYTES];
     char state[16];
     /* -1: there is no file. */
