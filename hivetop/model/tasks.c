@@ -21,7 +21,8 @@
 #define ID_PREFIX "task-"
 #define DIGITS    19 /* that always fit into 64 bits */
 
-#define MANY_RESTARTS 3 /* then the queens warn, too */
+#define MANY_RESTARTS   3     /* then the queens warn, too */
+#define LONG_WAITING_MS 60000 /* likewise */
 
 const char *const task_state_names[TASK_STATES] = {"pending", "assigned", "running", "succeeded", "failed",
                                                    "stopped", "lost",     "other",   "held",      "service"};
@@ -337,6 +338,40 @@ int task_list_take(struct task_list *list, const char *json, size_t bytes, uint6
     return result ? -EINVAL : 0;
 }
 
+void task_list_merge(struct task_list *list, const struct task_list *newer, bool adds_finished,
+                     bool has_all_instances)
+{
+    for (size_t i = 0; i < newer->count; i++) {
+        const struct task *from = newer->items[i], *old = task_list_find(list, from->number);
+        /* A list of unfinished tasks keeps those that have ended, in their last unfinished state. */
+        bool is_gone = !task_is_finished(from->state) && from->running < 0 && from->pass != newer->pass;
+        if (old ? task_is_finished(old->state) : is_gone || (!adds_finished && task_is_finished(from->state)))
+            continue;
+        struct task task = *from;
+        task.name = hive_strdup(from->name);
+        task.text = hive_strdup(from->text);
+        task.detail = hive_strdup(is_gone ? "result unknown" : from->detail);
+        task.waiting_for = hive_strdup(is_gone ? "" : from->waiting_for);
+        task.events = NULL;
+        task.event_count = 0;
+        if (is_gone) {
+            task.state = TASK_OTHER;
+            snprintf(task.state_name, sizeof task.state_name, "ended");
+            task.exit_code = -1;
+            task.signal = 0;
+            task.assigned_ms = task.restarted_ms = 0;
+            task.is_stopping = false;
+        }
+        if (old && old->state == TASK_SERVICE && has_all_instances) {
+            struct task *service = list->items[place_of(list, old->number)]; /* `put` keeps these */
+            service->running = from->running;
+            service->restarts = from->restarts;
+            service->restarted_ms = from->restarted_ms;
+        }
+        put(list, &task);
+    }
+}
+
 /* ---- words ---- */
 
 void task_result(const struct task *task, char text[TASK_RESULT_BYTES])
@@ -358,6 +393,11 @@ static bool is_plain(const struct task *task)
     task_result(task, result);
     snprintf(plain, sizeof plain, "%s %s", task->signal ? "ended by" : "exit code", result);
     return strcmp(task->detail, plain) == 0;
+}
+
+bool task_is_overdue(const struct task *task, int64_t now_ms)
+{
+    return task->state == TASK_PENDING && (task->restart_ms || now_ms - task->submitted_ms > LONG_WAITING_MS);
 }
 
 bool task_is_unstable(const struct task *task, int64_t now_ms)

@@ -21,7 +21,7 @@ enum task_state {
     TASK_FAILED,
     TASK_STOPPED,
     TASK_LOST,
-    TASK_OTHER, /* of a newer version */
+    TASK_OTHER, /* of a newer version; or it has ended, with an unknown result */
     TASK_HELD,  /* restored from a backup, and not released yet */
     TASK_SERVICE,
     TASK_STATES
@@ -102,6 +102,11 @@ void task_list_begin(struct task_list *list, bool of_all, uint64_t *after);
 int task_list_take(struct task_list *list, const char *json, size_t bytes, uint64_t *next,
                    struct hive_error *error);
 
+/* Takes copies of the tasks of a list that is more recent. Without `adds_finished`, finished tasks are only
+ * updated. Without `has_all_instances`, services keep their number of instances. */
+void task_list_merge(struct task_list *list, const struct task_list *newer, bool adds_finished,
+                     bool has_all_instances);
+
 /* Drops the oldest tasks beyond `most`. */
 void task_list_trim(struct task_list *list, size_t most);
 
@@ -114,6 +119,9 @@ uint64_t task_number(const char *id);
 
 /* The task with that number, or NULL. */
 const struct task *task_list_find(const struct task_list *list, uint64_t number);
+
+/* It does not run although it should. `now_ms` is by the leader's clock. */
+bool task_is_overdue(const struct task *task, int64_t now_ms);
 
 #define TASK_RESULT_BYTES 16
 

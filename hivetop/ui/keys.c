@@ -6,6 +6,8 @@
 
 #include "format.h"
 #include "hive/buffer.h"
+#include "model/diagnosis.h"
+#include "model/summary.h"
 #include "ui/dialog.h"
 #include "ui/program_output.h"
 #include "ui/tasks.h"
@@ -161,6 +163,15 @@ static unsigned go_back(struct ui *ui, const struct model *model, int argument)
     return ui_go_back(ui);
 }
 
+static bool has_task_problem(const struct model *model)
+{
+    struct summary summary;
+    struct diagnosis diagnosis;
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    return diagnosis.has_task_problem;
+}
+
 static unsigned open_screen(struct ui *ui, const struct model *model, int screen)
 {
     bool is_there = screen == UI_SCREEN_MESSAGES ? ui->messages != NULL : ui->tasks != NULL;
@@ -169,6 +180,10 @@ static unsigned open_screen(struct ui *ui, const struct model *model, int screen
         output_open(ui->output, "", "");
     if (screen == UI_SCREEN_TASKS && is_there)
         tasks_close_details(ui->tasks);
+    /* The second line refers to the tasks, where the cause may be far down. */
+    if (screen == UI_SCREEN_TASKS && is_there && ui->screen == UI_SCREEN_MAIN && !ui->tasks->selected &&
+        ui->unfinished && has_task_problem(model))
+        tasks_go_to_troubled(ui->tasks, ui->unfinished);
     if (ui->screen == (enum ui_screen)screen && !is_output)
         ui->screen = UI_SCREEN_MAIN;
     else if (is_there)

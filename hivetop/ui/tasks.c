@@ -79,6 +79,16 @@ int64_t tasks_clock_ms(const struct tasks *tasks)
     return leader ? leader->clock_ms : 0;
 }
 
+bool tasks_is_stale(const struct tasks *tasks)
+{
+    return tasks->listed_unix_ms && (!tasks->address[0] || tasks->problem[0]);
+}
+
+int64_t tasks_now_ms(const struct tasks *tasks)
+{
+    return tasks_is_stale(tasks) ? tasks->listed_unix_ms : tasks->model->unix_ms + tasks_clock_ms(tasks);
+}
+
 /* If the selected task is gone, the next older one is selected. */
 size_t tasks_selected(const struct tasks *tasks)
 {
@@ -90,7 +100,7 @@ size_t tasks_selected(const struct tasks *tasks)
 
 bool tasks_has_text(const struct tasks *tasks, const struct task *task, const char *text)
 {
-    return task_has(task, tasks->model->unix_ms + tasks_clock_ms(tasks), text) ||
+    return task_has(task, tasks_now_ms(tasks), text) ||
            strcasestr(model_name(tasks->model, task->drone), text);
 }
 
@@ -118,6 +128,12 @@ static void take_problem(struct tasks *tasks, const struct hive_http_response *r
     snprintf(tasks->problem, sizeof tasks->problem, "%s", problem.detail);
 }
 
+static void set_listed(struct tasks *tasks, int64_t now_ms)
+{
+    tasks->listed_ms = now_ms;
+    tasks->listed_unix_ms = tasks->model->unix_ms + tasks_clock_ms(tasks);
+}
+
 static void end_listing(struct tasks *tasks, bool is_complete)
 {
     int64_t now_ms = hive_clock_monotonic_ms(),
@@ -127,7 +143,7 @@ static void end_listing(struct tasks *tasks, bool is_complete)
     if (is_complete) {
         tasks->problem[0] = '\0';
         tasks->is_complete = true;
-        tasks->listed_ms = now_ms;
+        set_listed(tasks, now_ms);
     } else {
         tasks->all_ms = 0; /* some tasks may be missing */
         tasks->applied = 0;
@@ -229,6 +245,35 @@ static bool are_reasons_due(const struct tasks *tasks)
     return false;
 }
 
+static void take_if_newer(struct tasks *tasks, const struct tasks *other, int64_t since_ms)
+{
+    if (!other->is_complete || other->listed_ms <= since_ms)
+        return;
+    task_list_merge(&tasks->list, &other->list, !tasks->is_unfinished, !other->is_tail);
+    if (tasks->is_tail)
+        task_list_trim(&tasks->list, TASKS_TAIL_MOST);
+    tasks->is_complete = !other->is_tail && !other->is_unfinished;
+    tasks->listed_ms = other->listed_ms;
+    tasks->listed_unix_ms = other->listed_unix_ms;
+    tasks->all_ms = 0;
+    tasks->applied = 0;
+    tasks->has_news = true;
+    tasks_update(tasks);
+}
+
+/* A list is only updated while its screen is open, so the other screen may have a later state. */
+static void take_last_known(struct tasks *tasks, const struct ui *ui)
+{
+    int64_t since_ms = tasks->listed_ms;
+    if (tasks == ui->tasks) {
+        bool is_tail_later = ui->newest->listed_ms > ui->unfinished->listed_ms;
+        take_if_newer(tasks, is_tail_later ? ui->unfinished : ui->newest, since_ms);
+        take_if_newer(tasks, is_tail_later ? ui->newest : ui->unfinished, since_ms);
+    } else {
+        take_if_newer(tasks, ui->tasks, since_ms);
+    }
+}
+
 int tasks_turn(struct tasks *tasks, const struct ui *ui)
 {
     int64_t now_ms = tasks->model->now_ms;
@@ -237,14 +282,19 @@ int tasks_turn(struct tasks *tasks, const struct ui *ui)
                                         : ui->screen == UI_SCREEN_TASKS;
     tasks->is_wanted = is_open && !ui->shown_ms && tasks->client;
     tasks->pause_ms = tasks->is_tail && ui->interval_ms < TAIL_PAUSE_MS ? TAIL_PAUSE_MS : ui->interval_ms;
-    if (!tasks->is_wanted || !find_leader(tasks) || tasks->is_under_way)
+    if (!tasks->is_wanted)
+        return -1;
+    bool has_leader = find_leader(tasks);
+    if (!tasks->is_under_way && (!has_leader || tasks->problem[0]))
+        take_last_known(tasks, ui);
+    if (!has_leader || tasks->is_under_way)
         return -1;
     if (now_ms < tasks->next_ms)
         return (int)(tasks->next_ms - now_ms);
     uint64_t after, applied = model_node(tasks->model, tasks->address)->health.log_applied;
     request_details(tasks);
     if (tasks->applied == applied && !are_reasons_due(tasks)) { /* no task has changed */
-        tasks->listed_ms = now_ms;
+        set_listed(tasks, now_ms);
         tasks->next_ms = now_ms + tasks->pause_ms;
         return (int)tasks->pause_ms;
     }
@@ -361,6 +411,19 @@ void tasks_go_to(struct tasks *tasks, const struct task *task)
 {
     change_filter(tasks, TASKS_ALL);
     tasks->selected = task->service ? task->service : task->number;
+}
+
+void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished)
+{
+    int64_t now_ms = tasks_now_ms(unfinished);
+    for (size_t i = unfinished->list.count; i-- > 0;) {
+        const struct task *task = unfinished->list.items[i];
+        bool is_listed = task->running >= 0; /* the others have ended */
+        if (is_listed && (task_is_overdue(task, now_ms) || task_is_unstable(task, now_ms))) {
+            tasks_go_to(tasks, task);
+            return;
+        }
+    }
 }
 
 static unsigned go_back(struct tasks *tasks)

@@ -46,11 +46,13 @@ struct tasks {
     uint64_t applied;
     /* A page, or the details, were requested. */
     bool is_under_way, is_detail_under_way;
-    /* All tasks were listed at least once. */
+    /* All tasks were listed at least once, and none were taken from a partial list since. */
     bool is_complete;
     /* Monotonic times: the start of this listing, the earliest start of the next one, the start of the
      * last one of all tasks (0: never), and the end of the last one. */
     int64_t begun_ms, next_ms, all_ms, listed_ms;
+    /* `listed_ms` as a unix time, by the leader's clock. */
+    int64_t listed_unix_ms;
     /* Between two listings, at least. */
     int64_t pause_ms;
     /* The leader; empty: there is none. */
@@ -96,6 +98,9 @@ void tasks_click(struct tasks *tasks, size_t index);
 /* Selects this task, or the service that it is an instance of, also before it is listed. */
 void tasks_go_to(struct tasks *tasks, const struct task *task);
 
+/* Selects the newest task of `unfinished` that does not run or does not stay up, if there is one. */
+void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished);
+
 void tasks_close_details(struct tasks *tasks);
 
 /* Applies the filter again. */
@@ -112,6 +117,12 @@ bool tasks_has_text(const struct tasks *tasks, const struct task *task, const ch
 
 /* How far the leader's clock, which the times of tasks are from, is ahead of ours. */
 int64_t tasks_clock_ms(const struct tasks *tasks);
+
+/* The list cannot be updated: there is no leader, or the last request has failed. */
+bool tasks_is_stale(const struct tasks *tasks);
+
+/* The unix time of the list, by the leader's clock. It stands still while the list is stale. */
+int64_t tasks_now_ms(const struct tasks *tasks);
 
 /* The place of the tasks on their screen: below the header, a heading and titles, above the keys. */
 struct area tasks_area(int columns, int rows);

@@ -76,7 +76,7 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
         char text[HIVE_ADDRESS_BYTES + 64 + HIVE_ERROR_BYTES], reason[HIVE_ERROR_BYTES];
         if (task->service != service->number || task_is_finished(task->state))
             continue;
-        task_reason(task, tasks->model->unix_ms + tasks_clock_ms(tasks), reason, sizeof reason);
+        task_reason(task, tasks_now_ms(tasks), reason, sizeof reason);
         snprintf(text, sizeof text, "%s %s%s%s, attempt %lld%s%s", task->id, task->state_name,
                  task->drone[0] ? " on " : "", drone_of(tasks, task), (long long)task->attempt,
                  reason[0] ? ": " : "", reason);
@@ -105,8 +105,7 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
 {
     char text[HIVE_ADDRESS_BYTES + 64], reason[HIVE_ERROR_BYTES + 64], result[TASK_RESULT_BYTES];
     bool is_text = strcmp(task->kind, "text") == 0;
-    task_reason(with_instances(tasks, task), tasks->model->unix_ms + tasks_clock_ms(tasks), reason,
-                sizeof reason);
+    task_reason(with_instances(tasks, task), tasks_now_ms(tasks), reason, sizeof reason);
     task_result(task, result);
     snprintf(text, sizeof text, "%s%s%.200s", task->state_name, reason[0] ? ": " : "", reason);
     draw_field(page, "state", task_style(task->state), text);
@@ -189,7 +188,7 @@ static int64_t took_ms(const struct task *task, int64_t unix_ms)
 static void format_field(const struct tasks *tasks, const struct task *task, int column, char *text,
                          size_t bytes)
 {
-    int64_t unix_ms = tasks->model->unix_ms + tasks_clock_ms(tasks);
+    int64_t unix_ms = tasks_now_ms(tasks);
     char word[FORMAT_BYTES] = "";
     switch (column) {
     case ID:
@@ -312,7 +311,7 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     struct heading heading = {title, true, tail, STYLE_BAD};
     if (tasks->has_details && tasks->shown_count)
         snprintf(title, sizeof title, "TASK %s", tasks->shown[tasks_selected(tasks)]->id);
-    else if (view->ui->shown_ms || !tasks->is_complete)
+    else if (view->ui->shown_ms || (!tasks->is_complete && tasks->filter == TASKS_ALL))
         snprintf(title, sizeof title, "TASKS");
     else if (tasks->filter != TASKS_ALL)
         snprintf(title, sizeof title, "TASKS %s: %zu of %zu%s", task_filter_names[tasks->filter],
@@ -320,12 +319,12 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     else
         snprintf(title, sizeof title, "TASKS %zu%s", tasks->list.count,
                  tasks->list.is_cut ? ", the newest" : "");
-    format_age(tasks->is_complete ? view->model->now_ms - tasks->listed_ms : -1, age);
+    format_age(tasks->listed_ms ? view->model->now_ms - tasks->listed_ms : -1, age);
     if (view->ui->shown_ms)
         snprintf(tail, sizeof tail, "live only");
     else if (!tasks->address[0])
-        snprintf(tail, sizeof tail, "NO LEADER%s%s%s", tasks->is_complete ? ", list is from " : "",
-                 tasks->is_complete ? age : "", tasks->is_complete ? " ago" : "");
+        snprintf(tail, sizeof tail, "NO LEADER%s%s%s", tasks->listed_ms ? ", list is from " : "",
+                 tasks->listed_ms ? age : "", tasks->listed_ms ? " ago" : "");
     else if (tasks->problem[0])
         snprintf(tail, sizeof tail, "%.60s", tasks->problem);
     else if (tasks->is_complete && view->model->now_ms - tasks->listed_ms > 10000)
@@ -369,8 +368,6 @@ void view_tasks(const struct view *view, struct cells *cells, struct area area)
 
 /* ---- on the main screen ---- */
 
-#define LONG_WAITING_MS 60000 /* then the queens warn, too */
-
 const struct task *view_running_task(const struct view *view, const char *id, char label[HIVE_NAME_BYTES],
                                      char age[FORMAT_BYTES])
 {
@@ -388,10 +385,9 @@ const struct task *view_running_task(const struct view *view, const char *id, ch
 }
 
 /* It has failed, or does not run although it should. If it was stopped, somebody wanted that. */
-static bool is_troubled(const struct task *task, int64_t age_ms)
+static bool is_troubled(const struct task *task, int64_t now_ms)
 {
-    return task->state == TASK_FAILED || task->state == TASK_LOST ||
-           (task->state == TASK_PENDING && (task->restart_ms || age_ms > LONG_WAITING_MS)) ||
+    return task->state == TASK_FAILED || task->state == TASK_LOST || task_is_overdue(task, now_ms) ||
            (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
 }
 
@@ -411,8 +407,8 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
     const struct tasks *tasks = view->ui->newest;
     task = with_instances(view->ui->unfinished, task); /* `newest` does not have all of them */
     char age[FORMAT_BYTES], reason[TASK_TEXT_BYTES + 64], text[2 * TASK_TEXT_BYTES + 80];
-    int64_t unix_ms = tasks->model->unix_ms + tasks_clock_ms(tasks), since_ms = unix_ms - task->submitted_ms;
-    bool is_bad = is_troubled(task, since_ms) ||
+    int64_t unix_ms = tasks_now_ms(tasks), since_ms = unix_ms - task->submitted_ms;
+    bool is_bad = is_troubled(task, unix_ms) ||
                   (task_is_unstable(task, unix_ms) && are_tasks_failing(view->summary.leader));
     int drone = AGE_COLUMNS + 4, left = drone + drone_columns + 1;
     format_age(since_ms > 0 ? since_ms : 0, age);
@@ -489,7 +485,13 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
         snprintf(title, sizeof title, "TASKS %lld done, %lld failed", (long long)counts->succeeded,
                  (long long)counts->failed + counts->lost);
     }
-    view_heading(cells, area, &(struct heading){title, false, "t all", STYLE_DIM});
+    char age[FORMAT_BYTES], tail[FORMAT_BYTES + 16] = "t all";
+    bool is_stale = !view->ui->shown_ms && tasks_is_stale(tasks);
+    if (is_stale) {
+        format_age(view->model->now_ms - tasks->listed_ms, age);
+        snprintf(tail, sizeof tail, "from %s ago", age);
+    }
+    view_heading(cells, area, &(struct heading){title, false, tail, is_stale ? STYLE_BAD : STYLE_DIM});
     for (int i = 0; i < area.rows; i++) /* a click opens the list */
         cells_tag(cells, area.column, area.row + i, area.columns, TAG(TAG_KEY, 't'));
     if (view->ui->shown_ms)

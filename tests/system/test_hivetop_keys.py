@@ -363,6 +363,53 @@ def test_mouse_reports_are_off_while_it_is_stopped(open_terminal):
     assert not terminal.takes_mouse()
 
 
+@pytest.mark.parametrize("watched", ["panel", "small", "list"])
+def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local, open_terminal):
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment, columns=120, rows=24 if watched == "small" else 36)
+
+    def run(name, *program):
+        assert hive("run", "--name", name, "--", *program, environment=cluster.environment).returncode == 0
+
+    def line(text):
+        return next((line for line in terminal.lines() if text in line), "")
+
+    run("old", "sleep", "500")
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("t")
+    terminal.await_text(r"running .* old: sleep")
+    terminal.press("q")
+    terminal.await_text(r"busy .* old \d+s")
+    if watched == "list":
+        terminal.press("t")
+    assert hive("stop", "old", environment=cluster.environment).returncode == 0
+    await_(lambda: b"stopped" in hive("tasks", environment=cluster.environment).stdout, "it has stopped")
+    run("new", "sleep", "501")
+    terminal.await_text(r"running .* new: sleep" if watched == "list" else r"busy .* new \d+s")
+    if watched == "panel":
+        terminal.await_text(r"d1 +new\b")
+    cluster.launcher("kill", "q1")
+    terminal.await_text("NO WRITES")
+    if watched == "list":
+        terminal.press("q")
+    if watched != "small":
+        terminal.await_text(r"TASKS .* from \d+s ago")
+        terminal.await_text("old: stopped")
+    terminal.press("t")
+    terminal.await_text(r"ended .* old: result unknown" if watched == "small" else r"stopped .* old: sleep")
+    row = line("new: sleep")
+    assert " running " in row
+    age = int(re.search(r"list is from (\d+)s", terminal.text())[1])
+    terminal.await_text(f"list is from ({age + 2}|{age + 3})s")
+    assert line("new: sleep") == row
+
+    cluster.launcher("restart", "q1")
+    terminal.await_text("TASKS 2 ")
+    terminal.await_text(r"stopped .* old: sleep")
+    await_(lambda: line("new: sleep") != row, "the times count again")
+
+
 def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment, columns=120)

@@ -685,6 +685,29 @@ SCREEN_TEST(drones_name_what_they_run_and_how_full_they_are)
     assert_shows(scene, "runs      web, task-100: nginx -g x\n"); /* it may run elsewhere */
 }
 
+SCREEN_TEST(the_list_opens_at_the_task_that_the_queens_warn_about)
+{
+    static const char json[] =
+        "{\"tasks\":[{\"id\":\"task-3\",\"state\":\"service\",\"replicas\":1},"
+        "{\"id\":\"task-4\",\"state\":\"pending\",\"service\":\"task-3\",\"restart_at_ms\":1},"
+        "{\"id\":\"task-50\",\"state\":\"running\"}],\"next\":null}";
+    struct hive_health *leader = &fixture_node(&scene->model, "q1")->health;
+    struct tasks unfinished;
+    uint64_t next;
+    tasks_init(&unfinished, NULL, NULL, &scene->model);
+    scene->ui.unfinished = &unfinished;
+    begin(&unfinished.list, true);
+    assert_int_equal(task_list_take(&unfinished.list, json, strlen(json), &next, NULL), 0);
+    expect_task(scene, "tt", 100); /* there is no warning */
+    leader->warnings = hive_calloc(1, sizeof *leader->warnings);
+    leader->warnings[leader->warning_count++] =
+        (struct hive_warning){"tasks-failing", "bad does not stay up"};
+    expect_task(scene, "tt", 3);
+    expect_task(scene, "gjtt", 99); /* the user's selection stays */
+    scene->ui.unfinished = NULL;
+    tasks_finish(&unfinished);
+}
+
 /* ---- every size ---- */
 
 static void list_all_states(void)
