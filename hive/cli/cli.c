@@ -513,11 +513,21 @@ static enum hive_exit fail_call(enum hive_exit exit_status, const struct hive_an
     return exit_status;
 }
 
+#define LAST_REQUEST_MS 500 /* at least, so that a healthy cluster can answer the last request of a wait */
+
+static int64_t request_ms(const struct cli *cli)
+{
+    if (!cli->deadline_ms)
+        return cli->timeout_ms;
+    int64_t left_ms = cli->deadline_ms - hive_clock_monotonic_ms();
+    return left_ms > LAST_REQUEST_MS ? left_ms : LAST_REQUEST_MS;
+}
+
 enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hive_answer *answer)
 {
     struct hive_error error = {{0}};
     call.key = cli->key;
-    call.timeout_ms = cli->timeout_ms;
+    call.timeout_ms = request_ms(cli);
     enum hive_exit exit_status = hive_call(&cli->target, &call, answer, &error);
     for (bool is_told = false; exit_status == HIVE_EXIT_UNAVAILABLE && cli->is_patient; is_told = true) {
         if (!is_told)

@@ -26,6 +26,8 @@ struct cli {
     const char *check_with;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */
     bool is_patient;
+    /* When a wait ends (monotonic): requests get the time until then instead of `timeout_ms`. 0: none. */
+    int64_t deadline_ms;
 };
 
 #define CLI_TIMEOUT_MS 10000

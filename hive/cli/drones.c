@@ -145,7 +145,7 @@ static enum hive_exit find_drone(const struct cli *cli, const char *word, struct
 }
 
 /* Prints how many tasks are left, whenever that changes. */
-static enum hive_exit wait_until_empty(const struct cli *cli, const char *address, int64_t end_ms)
+static enum hive_exit wait_until_empty(const struct cli *cli, const char *address)
 {
     struct drone_row drone;
     enum hive_exit exit_status;
@@ -157,7 +157,7 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
         printed = drone.assigned;
         if (drone.assigned == 0)
             break;
-        if (hive_clock_monotonic_ms() >= end_ms)
+        if (hive_clock_monotonic_ms() >= cli->deadline_ms)
             return cli_fail(
                 HIVE_EXIT_PENDING,
                 "%s still has %d task%s after %g s: 'hive tasks' shows which, and 'hive restart ID' "
@@ -229,12 +229,12 @@ static enum hive_exit find_moving(const struct drones *drones, char id[HIVE_ID_B
 
 /* Until others run what the drones have run. Otherwise a script that restarts one machine after the other
  * could stop all instances of a service. */
-static enum hive_exit wait_until_moved(const struct drones *drones, int64_t end_ms)
+static enum hive_exit wait_until_moved(const struct drones *drones)
 {
     char id[HIVE_ID_BYTES];
     enum hive_exit exit_status;
     for (int pause_ms = 0; (exit_status = find_moving(drones, id)) == HIVE_EXIT_OK && *id;) {
-        if (hive_clock_monotonic_ms() >= end_ms)
+        if (hive_clock_monotonic_ms() >= drones->cli.deadline_ms)
             return cli_fail(HIVE_EXIT_PENDING,
                             "no other drone runs %s after %g s: 'hive tasks %s' shows why; to keep waiting, "
                             "repeat the command; to give up, use --undo",
@@ -260,6 +260,23 @@ static enum hive_exit drain(const struct drones *drones, const char *word)
     return exit_status;
 }
 
+/* The drones are draining, so no exit status may suggest that they are not. */
+static enum hive_exit wait_until_drained(const struct drones *drones)
+{
+    const struct cli *cli = &drones->cli;
+    enum hive_exit exit_status = HIVE_EXIT_OK;
+    for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++)
+        exit_status = wait_until_empty(cli, cli->arguments.items[i]);
+    if (exit_status == HIVE_EXIT_OK)
+        exit_status = wait_until_moved(drones);
+    if (exit_status == HIVE_EXIT_UNAVAILABLE)
+        return cli_fail(
+            HIVE_EXIT_PENDING,
+            "draining has begun, but may not be complete after %g s: to keep waiting, repeat the command",
+            (double)cli->timeout_ms / 1000);
+    return exit_status;
+}
+
 /* Waiting begins after all drones are marked as draining. Otherwise tasks could move from one of them to the
  * next. */
 static enum hive_exit drain_all(struct drones *drones)
@@ -269,17 +286,16 @@ static enum hive_exit drain_all(struct drones *drones)
     if (drones->wait && drones->undo)
         return cli_fail(HIVE_EXIT_USAGE, "--wait and --undo cannot be combined");
     enum hive_exit exit_status = HIVE_EXIT_OK;
+    int64_t deadline_ms = hive_clock_monotonic_ms() + drones->cli.timeout_ms;
     drones->moved = cJSON_CreateObject();
     struct drone_row drone;
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
         exit_status = find_drone(&drones->cli, words[i], &drone); /* a wrong name changes nothing */
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
         exit_status = drain(drones, words[i]);
-    int64_t end_ms = hive_clock_monotonic_ms() + drones->cli.timeout_ms;
-    for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK && drones->wait; i++)
-        exit_status = wait_until_empty(&drones->cli, words[i], end_ms);
+    drones->cli.deadline_ms = deadline_ms;
     if (exit_status == HIVE_EXIT_OK && drones->wait)
-        exit_status = wait_until_moved(drones, end_ms);
+        exit_status = wait_until_drained(drones);
     if (exit_status == HIVE_EXIT_OK && drones->cli.json)
         printf("{\"result\":\"OK\"}\n");
     cJSON_Delete(drones->moved);

@@ -749,6 +749,13 @@ static struct wait prepare_wait(struct cli *cli, enum goal goal)
     return wait;
 }
 
+/* Call it after the change was sent, which gets the whole --timeout so that its outcome is known. */
+static void begin_wait(struct cli *cli, const struct wait *wait)
+{
+    cli->deadline_ms = wait->deadline_ms;
+    cli->is_patient = !wait->deadline_ms;
+}
+
 /* Reports why a new instance of the service does not run, unless that was the last thing to be reported. */
 static void explain_instance(struct wait *wait, const cJSON *json, const char *service)
 {
@@ -1074,7 +1081,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         run.cli.key = NULL; /* it was for the update */
         result = set_replicas(&run.cli, id, replicas, false);
     }
-    run.cli.is_patient = !wait.deadline_ms;
+    begin_wait(&run.cli, &wait);
     wait.update = update;
     if (body && result == HIVE_EXIT_OK && run.wait)
         result = wait_for_goal(wait, id);
@@ -1275,10 +1282,12 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
             hive_buffer_format(&others, "%s%s", others.size ? ", " : "", name);
         failure = failure == HIVE_EXIT_OK ? result : failure;
     }
-    cli->is_patient = !wait.deadline_ms;
-    for (size_t i = 0; change.wait && i < done && failure != HIVE_EXIT_PENDING; i++) {
+    begin_wait(cli, &wait);
+    for (size_t i = 0; change.wait && i < done; i++) {
         result = wait_for_goal(wait, ids[i]);
         failure = failure == HIVE_EXIT_OK ? result : failure;
+        if (result == HIVE_EXIT_PENDING)
+            break;
     }
     if (others.size && done)
         failure = cli_fail(HIVE_EXIT_INCOMPLETE, "this was done for %zu of %zu tasks; the others: %s", done,
@@ -1327,7 +1336,7 @@ int cli_scale(const struct hive_command *command, int argc, char **argv)
         result = cli_task_find(cli, cli->arguments.items[0], false, id);
     if (result == HIVE_EXIT_OK)
         result = set_replicas(cli, id, replicas, !change.wait);
-    cli->is_patient = !wait.deadline_ms;
+    begin_wait(cli, &wait);
     if (result == HIVE_EXIT_OK && change.wait)
         result = wait_for_goal(wait, id);
     cli_end(cli);

@@ -12,8 +12,6 @@
 #include "hive/terminal.h"
 #include "state/state_machine.h"
 
-#define LAST_REQUEST_MS 100 /* at least, for the last request before the timeout */
-
 static const struct hive_json_field task_fields[] = {
     {"id", HIVE_JSON_TEXT, HIVE_JSON_AT(struct cli_task, id), .is_required = true},
     {"name", HIVE_JSON_TEXT, HIVE_JSON_AT(struct cli_task, name)},
@@ -225,18 +223,14 @@ static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enu
 /* Waits until the task is finished. Returns HIVE_EXIT_OK if it succeeded, HIVE_EXIT_FAILED with `*json` if it
  * failed, and HIVE_EXIT_PENDING if it is not finished; otherwise, it could not be read. `*json` is its last
  * known state, for the caller to delete, or NULL. */
-static enum hive_exit wait_for_task(const struct cli *cli, const char *id, int64_t timeout_ms, cJSON **json)
+static enum hive_exit wait_for_task(const struct cli *cli, const char *id, cJSON **json)
 {
     char *path = cli_path("/tasks/", id, "");
-    int64_t deadline_ms = hive_clock_monotonic_ms() + timeout_ms, left_ms = timeout_ms;
-    struct cli request = *cli; /* with less time for each request */
     enum hive_exit exit_status;
     int pause_ms = 0;
     *json = NULL;
-    for (;;) {
-        request.timeout_ms = left_ms > LAST_REQUEST_MS ? left_ms : LAST_REQUEST_MS;
-        if (poll_task(&request, path, json, &exit_status))
-            break;
+    while (!poll_task(cli, path, json, &exit_status)) {
+        int64_t left_ms = cli->deadline_ms - hive_clock_monotonic_ms();
         if (left_ms <= 0) {
             exit_status =
                 cli_fail(HIVE_EXIT_PENDING,
@@ -246,7 +240,6 @@ static enum hive_exit wait_for_task(const struct cli *cli, const char *id, int64
         }
         pause_ms = cli_longer_pause(pause_ms);
         cli_pause((int)(pause_ms < left_ms ? pause_ms : left_ms));
-        left_ms = deadline_ms - hive_clock_monotonic_ms();
     }
     free(path);
     return exit_status;
@@ -304,11 +297,10 @@ static bool build_body(const struct submit *submit, struct hive_buffer *body)
 }
 
 /* The task exists, so no exit status may suggest that it was not accepted. */
-static enum hive_exit wait_for_result(const struct submit *submit, const char *id, int64_t deadline_ms)
+static enum hive_exit wait_for_result(const struct submit *submit, const char *id)
 {
     cJSON *json;
-    int64_t left_ms = deadline_ms - hive_clock_monotonic_ms();
-    enum hive_exit exit_status = wait_for_task(&submit->cli, id, left_ms > 0 ? left_ms : 0, &json);
+    enum hive_exit exit_status = wait_for_task(&submit->cli, id, &json);
     bool is_known = exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_PENDING ||
                     (exit_status == HIVE_EXIT_FAILED && json);
     if (json && submit->cli.json)
@@ -370,8 +362,9 @@ int cli_submit(const struct hive_command *command, int argc, char **argv)
         fputs("hive: a drone prints this text into its log; to run a program, use 'hive run'\n", stderr);
     if (json)
         result = cli_task_print_id(&submit.cli, submit.wait, json, id);
+    submit.cli.deadline_ms = deadline_ms;
     if (result == HIVE_EXIT_OK && submit.wait)
-        result = wait_for_result(&submit, id, deadline_ms);
+        result = wait_for_result(&submit, id);
     hive_buffer_finish(&body);
     cli_end(&submit.cli);
     return result;
@@ -838,7 +831,7 @@ static enum hive_exit show_task(const struct tasks *tasks, const char *id)
     cJSON *json = NULL;
     char *path = cli_path("/tasks/", id, "");
     if (tasks->wait)
-        exit_status = wait_for_task(&tasks->cli, id, tasks->cli.timeout_ms, &json);
+        exit_status = wait_for_task(&tasks->cli, id, &json);
     else
         json = cli_get_json(&tasks->cli, path, &exit_status);
     free(path);
@@ -944,6 +937,8 @@ int cli_tasks(const struct hive_command *command, int argc, char **argv)
     int exit_status;
     if (!cli_begin(&tasks.cli, command, argc, argv, &exit_status))
         return exit_status;
+    if (tasks.wait && arguments->count == 1)
+        tasks.cli.deadline_ms = hive_clock_monotonic_ms() + tasks.cli.timeout_ms;
     if (tasks.state >= 0 && arguments->count)
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--state is for the list of tasks");
     else if (arguments->count && strcmp(arguments->items[0], "release") == 0)
