@@ -733,6 +733,7 @@ struct wait {
     enum goal goal;
     uint64_t after;      /* instances up to this task number are older than what is waited for */
     const cJSON *update; /* the body of the request that has chosen the program, or NULL */
+    int replicas;        /* of GOAL_SCALED */
     int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
     char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
@@ -806,6 +807,11 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
     bool must_look = ++wait->polls % LOOK_POLLS == 0;
     if (cli_task_is_finished(service)) {
         *result = cli_fail(HIVE_EXIT_FAILED, "%s is %s", service->id, service->state);
+        return true;
+    }
+    if (wait->goal == GOAL_SCALED && service->replicas != wait->replicas) {
+        *result =
+            cli_fail(HIVE_EXIT_FAILED, "%s was scaled to %d in the meantime", service->id, service->replicas);
         return true;
     }
     if (service->outdated && !must_look)
@@ -1228,8 +1234,8 @@ struct change {
     }
 
 const struct hive_option cli_stop_options[] = {
-    WAIT_OPTION("Wait until the programs have ended. If a drone is lost first, the exit status is 1 for a "
-                "task, but 0 for a service"),
+    WAIT_OPTION("Wait until the programs have ended; it is no error if they already have. If a drone is lost "
+                "first, the exit status is 1 for a task, but 0 for a service"),
     CLI_OPTIONS,
 };
 const struct hive_option cli_restart_options[] = {
@@ -1266,10 +1272,13 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     enum hive_exit result = HIVE_EXIT_OK, failure = HIVE_EXIT_OK;
     struct hive_buffer others = {0};
     size_t done = 0;
+    bool is_complete = true;
     int exit_status;
     if (!cli_begin(cli, command, argc, argv, &exit_status))
         return exit_status;
     struct wait wait = prepare_wait(cli, is_restart ? GOAL_UP : GOAL_ENDED);
+    if (change.wait && !is_restart) /* the wait finds remaining instances, and a task that was lost */
+        cli->harmless_problem = "finished";
     char(*ids)[HIVE_ID_BYTES] = hive_calloc(cli->arguments.count, sizeof *ids);
     wait.after = change.wait && is_restart ? newest_task(cli, &result) : 0;
     for (size_t i = 0; i < cli->arguments.count; i++) {
@@ -1286,11 +1295,13 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     for (size_t i = 0; change.wait && i < done; i++) {
         result = wait_for_goal(wait, ids[i]);
         failure = failure == HIVE_EXIT_OK ? result : failure;
+        is_complete &= result == HIVE_EXIT_OK;
         if (result == HIVE_EXIT_PENDING)
             break;
     }
     if (others.size && done)
-        failure = cli_fail(HIVE_EXIT_INCOMPLETE, "this was done for %zu of %zu tasks; the others: %s", done,
+        failure = cli_fail(HIVE_EXIT_INCOMPLETE, "%s for %zu of %zu tasks; the others: %s",
+                           is_complete ? "this was done" : "the change was accepted", done,
                            cli->arguments.count, others.data);
     hive_buffer_finish(&others);
     if (cli->json && !is_restart && failure == HIVE_EXIT_OK)
@@ -1314,7 +1325,7 @@ int cli_restart(const struct hive_command *command, int argc, char **argv)
 
 const struct hive_option cli_scale_options[] = {
     WAIT_OPTION("Wait until N instances have run for 3 seconds, and all others have ended. If one does not "
-                "stay up, the exit status is 1"),
+                "stay up, or N is changed meanwhile, the exit status is 1"),
     CLI_OPTIONS,
 };
 
@@ -1336,6 +1347,7 @@ int cli_scale(const struct hive_command *command, int argc, char **argv)
         result = cli_task_find(cli, cli->arguments.items[0], false, id);
     if (result == HIVE_EXIT_OK)
         result = set_replicas(cli, id, replicas, !change.wait);
+    wait.replicas = (int)replicas;
     begin_wait(cli, &wait);
     if (result == HIVE_EXIT_OK && change.wait)
         result = wait_for_goal(wait, id);

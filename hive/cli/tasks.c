@@ -378,7 +378,7 @@ struct tasks {
     int state; /* of the tasks to list: index into `states`; -1: any */
 };
 
-static const char *const states[] = {"held",   "pending", "assigned", "running", "succeeded",
+static const char *const states[] = {"held",   "pending", "assigned", "running", "stopping", "succeeded",
                                      "failed", "stopped", "lost",     "service", NULL};
 
 const struct hive_option cli_tasks_options[] = {
@@ -387,7 +387,8 @@ const struct hive_option cli_tasks_options[] = {
      .type = HIVE_OPTION_CHOICE,
      .offset = offsetof(struct tasks, state),
      .argument = "STATE",
-     .help = "List only tasks in this state: pending, running, succeeded, failed …",
+     .help = "List only tasks in this state: pending, running, succeeded, failed … A task that is 'stopping' "
+             "is also in the state 'assigned' or 'running'",
      .choices = states},
     {.name = "all",
      .type = HIVE_OPTION_FLAG,
@@ -576,8 +577,12 @@ static cJSON *get_tasks(const struct tasks *tasks, enum hive_exit *exit_status)
     cJSON *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
     for (cJSON *entry = entries && tasks->state >= 0 ? entries->child : NULL, *next; entry; entry = next) {
         const char *state = "";
+        bool is_stopping = false;
         next = entry->next;
         hive_json_string(entry, "state", &state, NULL);
+        hive_json_bool(entry, "stopping", &is_stopping, NULL);
+        if (is_stopping && !is_finished(state) && strcmp(states[tasks->state], "stopping") == 0)
+            continue;
         if (strcmp(state, states[tasks->state]) != 0)
             cJSON_Delete(cJSON_DetachItemViaPointer(entries, entry));
     }

@@ -1600,3 +1600,69 @@ def test_logs_says_on_a_terminal_that_there_is_no_output_yet(cluster):
     assert b"has no output yet" in os.read(screen, 1000)
     os.close(screen)
     os.close(terminal)
+
+
+def start_stubborn(cluster, *options):
+    """Starts a task or a service whose program ignores SIGTERM."""
+    identity, mark = run(cluster, *options, "sh", "-c", "trap '' TERM; exec sleep 600")
+
+    def sleeps():
+        with contextlib.suppress(OSError):
+            return any(pathlib.Path(f"/proc/{pid}/comm").read_text() == "sleep\n" for pid in alive(mark))
+
+    await_(sleeps, "the program ignores SIGTERM")
+    return identity, mark
+
+
+def test_stop_with_wait_can_be_repeated(cluster):
+    ended = run_to_end(cluster)
+    _, mark = start_stubborn(cluster, "--name", "web", "--replicas", "1", "--grace", "2s")
+    assert verb(cluster, "stop", "web").returncode == 0
+    for names in ["web"], ["web"], [ended, run(cluster, "sleep", "600")[0], "web"]:
+        result = verb(cluster, "stop", "--wait", *names)
+        assert (result.returncode, result.stderr) == (0, b"") and not alive(mark)
+    assert verb(cluster, "stop", ended).returncode == 6
+    assert verb(cluster, "stop", "--wait", "task-999").returncode == 5
+
+
+def test_stop_with_wait_fails_for_a_task_that_was_lost(cluster):
+    task, mark = run(cluster, "sleep", "600")
+    await_program(cluster, task, mark)
+    cluster.drones[0].pause()
+    cluster.await_task(task, "lost")
+    result = verb(cluster, "stop", "--wait", task)
+    cluster.drones[0].resume()
+    assert result.returncode == 1 and b"may still run" in result.stderr
+
+
+def test_a_stop_that_goes_on_is_listed_and_not_reported_as_done(cluster):
+    task, _ = start_stubborn(cluster, "--grace", "5s")
+    cluster.await_task(run(cluster, "sleep", "600")[0], "running")
+    result = verb(cluster, "stop", "--wait", "--timeout", "500ms", task, "nosuch")
+    assert result.returncode == 8 and b"accepted for 1 of 2" in result.stderr and b"done" not in result.stderr
+    listed = json.loads(verb(cluster, "tasks", "--json", "--state", "stopping").stdout)["tasks"]
+    assert [entry["id"] for entry in listed] == [task]
+
+
+def test_scale_with_wait_fails_if_another_one_replaces_it(cluster):
+    service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(verb, cluster, "scale", "--wait", service, "3")
+        await_(lambda: b'"replicas":3' in verb(cluster, "tasks", "--json", service).stdout, "it is scaled")
+        assert verb(cluster, "scale", service, "0").returncode == 0
+    assert waiting.result().returncode == 1 and b"was scaled to 0" in waiting.result().stderr
+
+
+@pytest.mark.parametrize("name, status", [("scale", 9), ("drain", 9), ("tasks", 3)])
+def test_timeout_also_holds_if_the_queens_hang_just_before_it(cluster, name, status):
+    await_program(cluster, *run(cluster, "sleep", "600"))
+    service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
+    arguments = {"scale": [service, "2"], "drain": [cluster.drones[0].address], "tasks": [service]}[name]
+    hang = threading.Timer(2.5 * SLOWNESS, cluster.queens[0].pause)
+    begun = time.monotonic()
+    hang.start()
+    result = verb(cluster, name, "--wait", "--timeout", f"{3 * SLOWNESS}s", *arguments)
+    took = time.monotonic() - begun
+    hang.join()
+    cluster.queens[0].resume()
+    assert took < 5 * SLOWNESS and result.returncode == status, result
