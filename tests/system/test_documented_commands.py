@@ -64,7 +64,7 @@ REPLACED = {
     r"make sim SEED=(\d+) SIM_OPTIONS='(.*)'": r"simulator --seed \1 --trace - \2",
     r"/var/lib/": "",
     r"/srv/project": "$PWD",
-    r"--for 60s": "--for 1s",
+    r"--for 60s": "--for 2s --every 500ms",
     r"why 15": "why $(launcher events | sed -n 's/.*became leader of term //p' | tail -1)",
     r"--if-match 12": "--if-match $(hive get greeting --json | grep -Eo '[0-9]+')",
     r"task-12": "$(hive submit hello)",
