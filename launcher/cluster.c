@@ -361,6 +361,8 @@ static int fill_directory(struct cluster *cluster, const struct cluster_options 
         cluster_file->keep = options->name != NULL;
     }
     cluster_file->launcher = hive_process_of(getpid());
+    free(cluster_file->supervisor);
+    cluster_file->supervisor = hive_strdup(getenv("HIVE_SUPERVISOR"));
     cluster_file->can_fault = options->can_fault;
     if (has_no_data(cluster_file))
         cluster_file->founded = false;

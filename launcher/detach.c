@@ -9,12 +9,14 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "children.h"
+#include "hive/api.h"
 #include "hive/log.h"
 #include "hive/options.h"
 
@@ -95,11 +97,37 @@ void detach_release(struct detach *detach)
     detach->line = -1;
 }
 
+/* True if $HIVE_CONNECT, which must be set, begins with a node of the cluster. */
+static bool is_connected(const char *cluster)
+{
+    struct hive_cluster_file cluster_file;
+    struct hive_target target = {0};
+    bool is_found = false;
+    if (!hive_cluster_file_load(cluster, &cluster_file, NULL) && !hive_target_find(NULL, NULL, &target, NULL))
+        for (size_t i = 0; i < cluster_file.node_count; i++)
+            is_found |= strcmp(cluster_file.nodes[i].address, target.addresses[0]) == 0;
+    hive_target_finish(&target);
+    hive_cluster_file_finish(&cluster_file);
+    return is_found;
+}
+
+static void warn_of_variable(const char *variable, const char *cluster)
+{
+    fflush(stdout);
+    fprintf(stderr, "launcher: warning: $%s does not choose %s: unset it, or give commands --cluster %s\n",
+            variable, cluster, cluster);
+}
+
 void detach_print(const char *cluster)
 {
     printf(
         "%s runs in the background: 'launcher stop --cluster %s' ends it, 'hivetop --cluster %s' shows it\n",
         cluster, cluster, cluster);
+    const char *chosen = getenv("HIVE_CLUSTER"), *connect = getenv("HIVE_CONNECT");
+    if (chosen && *chosen && strcmp(chosen, cluster) != 0)
+        warn_of_variable("HIVE_CLUSTER", cluster);
+    if (connect && *connect && !is_connected(cluster))
+        warn_of_variable("HIVE_CONNECT", cluster);
 }
 
 /* Sends everything that this process prints to logs/launcher.log; if that fails, nowhere. */

@@ -131,22 +131,23 @@ static bool is_set(const struct hive_strings *texts, size_t first, const char *v
 /* Nodes read their secret from a file, and their tasks must not use the cluster of the launcher's shell. */
 static bool is_withheld(const char *variable)
 {
-    static const char *const names[] = {"HIVE_TOKEN=", "HIVE_CLUSTER=", "HIVE_CONNECT="};
+    static const char *const names[] = {
+        "HIVE_TOKEN=", "HIVE_CLUSTER=", "HIVE_CONNECT=", "HIVE_TASK_CLUSTER="};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strncmp(variable, names[i], strlen(names[i])) == 0)
             return true;
     return false;
 }
 
-char **node_command_environment(char *const *inherited, const char *cluster,
+char **node_command_environment(char *const *inherited, const char *directory,
                                 const struct node_command_options *options)
 {
     struct words environment = {.items = hive_calloc(1, sizeof *environment.items)};
     for (; *inherited; inherited++)
         if (!is_withheld(*inherited) && !is_set(&options->environment, 0, *inherited))
             words_copy(&environment, *inherited);
-    if (cluster && !is_set(&options->environment, 0, "HIVE_CLUSTER="))
-        words_add(&environment, hive_format("HIVE_CLUSTER=%s", cluster));
+    if (directory && !is_set(&options->environment, 0, "HIVE_TASK_CLUSTER="))
+        words_add(&environment, hive_format("HIVE_TASK_CLUSTER=%s", directory));
     for (size_t i = 0; i < options->environment.count; i++)
         if (!is_set(&options->environment, i + 1, options->environment.items[i]))
             words_copy(&environment, options->environment.items[i]);

@@ -47,9 +47,9 @@ char **node_command_make(const struct hive_cluster_file *cluster_file,
                          const struct node_command_options *options);
 
 /* `inherited`, in the format of environ, with the variables of the options; release with
- * words_free. Nodes on other hosts inherit nothing from here. `cluster` is the value of HIVE_CLUSTER, or
- * NULL for such a node: the cluster's file is not on its host. */
-char **node_command_environment(char *const *inherited, const char *cluster,
+ * words_free. Nodes on other hosts inherit nothing from here. `directory` is that of the cluster, for
+ * HIVE_TASK_CLUSTER, or NULL for such a node: the cluster's file is not on its host. */
+char **node_command_environment(char *const *inherited, const char *directory,
                                 const struct node_command_options *options);
 
 #endif

@@ -410,8 +410,8 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
     struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
     struct node *node = nodes->items[i];
     char **argv = node_command_make(nodes->cluster_file, file_node, nodes->command);
-    const char *cluster = file_node->host ? NULL : nodes->cluster_file->name;
-    char **environment = node_command_environment(environ, cluster, nodes->command);
+    const char *directory = file_node->host ? NULL : nodes->cluster_file->directory;
+    char **environment = node_command_environment(environ, directory, nodes->command);
     struct spawn spawn = {
         .environment = environment, .log_path = file_node->log_path, .death_signal = SIGKILL};
     struct hive_error failure = {0};

@@ -196,7 +196,7 @@ static bool name_queens(struct queens_status *status, const char *cluster)
 {
     struct hive_cluster_file cluster_file;
     bool has_names = false;
-    if (hive_cluster_file_find_running(cluster, &cluster_file, NULL))
+    if (hive_cluster_file_find_running(cluster ? cluster : hive_cluster_file_of_task(), &cluster_file, NULL))
         return false;
     for (size_t i = 0; i < status->count; i++) {
         struct cli_queen *queen = status->queens[i];

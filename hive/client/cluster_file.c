@@ -66,6 +66,7 @@ static const struct hive_json_field cluster_fields[] = {
     {"can_fault",     HIVE_JSON_FLAG,   CLUSTER(can_fault)},
     {"slow",          HIVE_JSON_INT,    CLUSTER(slow)},
     {"launcher",      HIVE_JSON_OBJECT, CLUSTER(launcher), .is_required = true, .fields = process_fields},
+    {"supervisor",    HIVE_JSON_STRING, CLUSTER(supervisor)},
     {"nodes",         HIVE_JSON_LIST,   HIVE_JSON_LIST_AT(struct hive_cluster_file, nodes, node_count),
                                         .is_required = true, .fields = node_fields},
     {"events",        HIVE_JSON_LIST,   HIVE_JSON_LIST_AT(struct hive_cluster_file, events, event_count),
@@ -438,6 +439,37 @@ int hive_cluster_file_find_running(const char *name, struct hive_cluster_file *c
     return result;
 }
 
+static bool has_task_started_cluster(void)
+{
+    const char *supervisor = getenv("HIVE_SUPERVISOR");
+    char **names;
+    size_t count;
+    bool is_found = false;
+    if (!supervisor || hive_cluster_file_names(&names, &count, NULL))
+        return false;
+    for (size_t i = 0; i < count && !is_found; i++) {
+        struct hive_cluster_file file;
+        is_found = !hive_cluster_file_load(names[i], &file, NULL) && file.supervisor &&
+                   strcmp(file.supervisor, supervisor) == 0 && hive_cluster_file_is_running(&file);
+        hive_cluster_file_finish(&file);
+    }
+    free_names(names, count);
+    return is_found;
+}
+
+const char *hive_cluster_file_of_task(void)
+{
+    const char *directory = getenv("HIVE_TASK_CLUSTER"), *chosen = getenv("HIVE_CLUSTER");
+    const char *slash = directory ? strrchr(directory, '/') : NULL;
+    if (!slash || (chosen && *chosen))
+        return NULL;
+    char *state = hive_file_state_directory(NULL), *expected = hive_format("%s%s", state ? state : "", slash);
+    bool is_in_state = state && strcmp(directory, expected) == 0;
+    free(expected);
+    free(state);
+    return is_in_state && !has_task_started_cluster() ? slash + 1 : NULL;
+}
+
 /* ---- target ---- */
 
 /* Finds the cluster by the command line, the environment, or the local cluster that is running: in this
@@ -612,9 +644,11 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
         result = take_environment(target, environment, error);
 
     bool is_local = is_named || !target->count;
+    if (is_local && !is_named)
+        cluster = hive_cluster_file_of_task();
     if (!result && is_local)
         result = take_cluster_file(target, cluster, error);
-    if (result == -ENOENT && !is_named && !getenv("HIVE_CLUSTER")) {
+    if (result == -ENOENT && !cluster && !getenv("HIVE_CLUSTER")) {
         result = take_joined_addresses(target, error);
         is_local = result;
         is_joined = !result;

@@ -252,10 +252,10 @@ struct hive_target {
     char token[HIVE_TOKEN_BYTES];
 };
 
-/* Finds the cluster: by the addresses of --connect, the name of --cluster, $HIVE_CONNECT, or the only
- * local cluster that is running. `connect` may be empty or NULL, `cluster` only NULL. The token is that of
- * the local cluster, or $HIVE_TOKEN. Returns 0, -EINVAL (invalid addresses), -EEXIST (several
- * clusters), or another negative errno. */
+/* Finds the cluster: by the addresses of --connect, the name of --cluster, $HIVE_CONNECT, $HIVE_CLUSTER,
+ * hive_cluster_file_of_task, or the only local cluster that is running. `connect` may be empty or NULL,
+ * `cluster` only NULL. The token is that of the local cluster, or $HIVE_TOKEN. Returns 0, -EINVAL (invalid
+ * addresses), -EEXIST (several clusters), or another negative errno. */
 int hive_target_find(const struct hive_strings *connect, const char *cluster, struct hive_target *target,
                      struct hive_error *error);
 void hive_target_finish(struct hive_target *target);

@@ -63,6 +63,8 @@ struct hive_cluster_file {
     /* The cluster is kept after a clean end (--name). */
     bool keep;
     struct hive_process launcher;
+    /* $HIVE_SUPERVISOR of the launcher, which identifies the task that has started it; or NULL. Owned. */
+    char *supervisor;
     int64_t created_at_ms;
     /* The queens have had a leader. From then on, a queen with an empty data directory joins them. */
     bool founded;
@@ -105,6 +107,11 @@ int hive_cluster_file_save(const struct hive_cluster_file *cluster_file, struct 
  * several are running and none was named. */
 int hive_cluster_file_find_running(const char *name, struct hive_cluster_file *cluster_file,
                                    struct hive_error *error);
+
+/* The name of the cluster that runs this process as a task, by $HIVE_TASK_CLUSTER; it points into the
+ * environment. NULL if there is none, or if the task may mean another one: it has set $HIVE_CLUSTER, has
+ * another state directory, or has started a cluster that is still running. */
+const char *hive_cluster_file_of_task(void);
 
 /* True while its launcher runs. */
 bool hive_cluster_file_is_running(const struct hive_cluster_file *cluster_file);

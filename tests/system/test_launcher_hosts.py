@@ -266,7 +266,7 @@ def test_a_home_may_be_behind_links_and_in_a_shared_directory(state, hosts, tmp_
 def test_tasks_on_other_hosts_do_not_get_the_name_of_the_cluster(state, hosts):
     """The cluster's file is not there."""
     launcher = start(state, hosts, "--queens", "1", "--drones", "1")
-    command = ["sh", "-c", 'test -z "$HIVE_CLUSTER"']
+    command = ["sh", "-c", 'test -z "$HIVE_CLUSTER$HIVE_TASK_CLUSTER"']
     assert hive("run", "--wait", "--", *command, environment=state.environment).returncode == 0
     assert launcher.end() == 0
 

@@ -78,6 +78,44 @@ def test_a_task_that_calls_hive_uses_its_own_cluster(state, variable):
     assert values == [b"", b"1"]
 
 
+def run_as_task(state, script, *options):
+    """The output of a script on a drone of hive-a."""
+    script = f"PATH={os.path.dirname(HIVE)}:$PATH; exec 2>&1; {script}"
+    result = hive("run", "--cluster", "hive-a", "--wait", *options, "--", "sh", "-c", script, environment=state.environment)
+    assert result.returncode == 0, result
+    return result.stdout.decode()
+
+
+def test_a_task_that_starts_a_cluster_has_to_choose_one(state):
+    state.cluster(1, 1)
+    other_task = f"hive run --cluster hive-a --wait -- sh -c '{HIVE} put other 1 && {HIVE} status'"
+    output = run_as_task(state, f"""launcher --detach --queens 1 --drones 0; hive put a 1; echo put $?; launcher stop;
+        echo stop $?; {other_task}; launcher stop --cluster hive-b; hive put later 1""".replace("\n", ""))  # fmt: skip
+    assert "put 2\n" in output and "stop 2\n" in output and output.count("several clusters are running") == 2
+    assert re.search(r"^127.* q1\b", output, re.MULTILINE), "hive status has the names of its queens"
+    values = [hive("get", key, environment=state.environment).stdout for key in ("a", "other", "later")]
+    assert values == [b"", b"1", b"1"]
+
+
+def test_a_task_can_have_a_state_directory_of_its_own(state):
+    state.cluster(1, 1)
+    script = "launcher --detach --name lab --queens 1 --drones 0 && hive put a 1 && launcher stop"
+    run_as_task(state, script, "--env", f"XDG_STATE_HOME={state.home}/private")
+    assert hive("get", "a", environment=state.environment).returncode == 5
+
+
+@pytest.mark.parametrize("variable, value, warns", [
+    ("HIVE_CLUSTER", "other", True), ("HIVE_CLUSTER", "hive-a", False), ("HIVE_CLUSTER", "", False),
+    ("HIVE_CONNECT", "127.0.0.1:1", True), ("HIVE_CONNECT", "localhost:{port}", False), ("HIVE_CONNECT", "", False),
+])  # fmt: skip
+def test_detach_warns_if_the_environment_chooses_another_cluster(state, variable, value, warns):
+    port = free_ports(1)
+    state.environment[variable] = value.format(port=port)
+    result = state.run("--detach", "--queens", "1", "--drones", "0", "--port-queens", str(port))
+    state.order("stop", "--cluster", "hive-a")
+    assert (f"warning: ${variable}" in result.stderr) == warns, result
+
+
 def test_hive_status_has_the_names_of_the_queens(state):
     state.cluster(3)
     state.order("kill", "q2")

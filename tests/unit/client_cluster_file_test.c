@@ -94,7 +94,8 @@ static void the_format_of_the_file_is_stable(void **state)
 {
     static const char expected[] =
         "{\"version\":1,\"name\":\"alpha\",\"keep\":true,\"created_at_ms\":1790000000000,\"founded\":true,"
-        "\"can_fault\":true,\"slow\":0,\"launcher\":{\"pid\":4700,\"started_at\":42},\"nodes\":[{\"name\":"
+        "\"can_fault\":true,\"slow\":0,\"launcher\":{\"pid\":4700,\"started_at\":42},\"supervisor\":null,"
+        "\"nodes\":[{\"name\":"
         "\"q1\","
         "\"role\":"
         "\"queen\",\"state\":\"running\",\"address\":\"127.0.0.1:8080\",\"pid\":4711,\"started_at\":"
