@@ -12,6 +12,7 @@
 
 #include "cluster.h"
 #include "cluster_status.h"
+#include "control.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/file.h"
@@ -82,6 +83,23 @@ static struct queen_status find_leader(const struct hive_cluster_file *cluster_f
     return found;
 }
 
+/* The field "links" of 'launcher links --json'; null if the launcher does not answer. */
+static cJSON *link_faults_json(const struct hive_cluster_file *cluster_file)
+{
+    if (!hive_cluster_file_is_running(cluster_file) || !cluster_file->can_fault)
+        return cJSON_CreateArray();
+    const struct control_request request = {.verb = CONTROL_SHOW_LINKS};
+    struct hive_buffer answer = {0};
+    struct hive_error ignored;
+    cJSON *json = control_send(cluster_file, &request, &answer, &ignored) == HIVE_EXIT_OK
+                      ? hive_json_parse_object(answer.data, answer.size, NULL)
+                      : NULL;
+    cJSON *links = cJSON_DetachItemFromObjectCaseSensitive(json, "links");
+    cJSON_Delete(json);
+    hive_buffer_finish(&answer);
+    return links ? links : cJSON_CreateNull();
+}
+
 static void print_status_json(const struct hive_cluster_file *cluster_file, const enum hive_node_state *was,
                               const struct queen_status *leader)
 {
@@ -91,6 +109,7 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
     free(text);
     cJSON_DeleteItemFromObjectCaseSensitive(json,
                                             "version"); /* of the file; elsewhere it is that of a program */
+    cJSON_DeleteItemFromObjectCaseSensitive(json, "supervisor");
     cJSON_ArrayForEach(node, cJSON_GetObjectItemCaseSensitive(json, "nodes")) {
         replace_exit_status(&cluster_file->nodes[i], node);
         if (is_dead(cluster_file))
@@ -102,6 +121,7 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
         cJSON_AddStringToObject(json, "leader", leader->address);
         cJSON_AddStringToObject(json, "leader_name", leader->name);
     }
+    cJSON_AddItemToObject(json, "links", link_faults_json(cluster_file));
     cJSON_AddStringToObject(json, "directory", cluster_file->directory);
     text = hive_json_print_and_delete(json);
     puts(text);

@@ -185,8 +185,10 @@ def test_links_over_the_control_socket(lab):
     link = {"from": "q1", "to": "q2", "cut": False, "delay_ms": 20, "jitter_ms": 5, "loss_percent": 0, "in_force": True}
     assert status == 200 and answer["links"] == [link] and answer["changed"] == ["q1"] and answer["pending"] == []
     assert control(lab.state, "GET", "/links")[1]["links"] == json.loads(lab.order("links", "--json"))["links"] == [link]
+    assert json.loads(lab.order("status", "--json"))["links"] == [link]
     assert control(lab.state, "GET", "/cluster")[1]["can_fault"]
     assert control(lab.state, "DELETE", "/links?from=q1&to=q2")[1]["links"] == []
+    assert json.loads(lab.order("status", "--json"))["links"] == []
 
 
 # ---- with real nodes ----

@@ -344,6 +344,7 @@ def test_a_request_to_a_suspended_launcher_fails_at_once(state):
         begin = time.monotonic()
         for order in (("kill", "q1"), ("add", "queen"), ("stop",), ("links",)):
             assert f"(process {launcher.process.pid}) is suspended" in state.order(*order, status=3)
+        assert state.ledger()["links"] is None
         assert time.monotonic() - begin < PATIENCE_S / 2
     finally:
         launcher.signal(signal.SIGCONT)
