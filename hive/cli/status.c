@@ -517,7 +517,7 @@ static void explain(const struct queens_status *status, char reason[CLI_REASON_B
         const struct cli_queen *queen = status->queens[i];
         if (queen->is_answered)
             snprintf(reason, CLI_REASON_BYTES, "%s %s", queen->address,
-                     queen->is_drone ? "is not a queen" : "knows no leader");
+                     queen->is_drone ? "is not a queen" : hive_health_why_no_leader(&queen->health));
         else if (i == 0)
             snprintf(reason, CLI_REASON_BYTES, "%s: %s", queen->address, queen->failure);
     }

@@ -289,6 +289,11 @@ const char *hive_health_role(const struct hive_health *health)
     return hive_health_is_pre_voting(health) ? HIVE_PRE_VOTE_NAME : hive_raft_state_names[health->raft_state];
 }
 
+const char *hive_health_why_no_leader(const struct hive_health *health)
+{
+    return strcmp(health->standing, "removed") == 0 ? "was removed from the cluster" : "knows no leader";
+}
+
 int64_t hive_health_age_ms(const struct hive_health *health, int64_t time_ms)
 {
     if (time_ms == 0 || health->now_ms == 0)

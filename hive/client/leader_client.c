@@ -324,7 +324,7 @@ static bool is_suitable(struct hive_pending_call *pending, const struct hive_hea
         return true;
     snprintf(pending->hint, sizeof pending->hint, "%s", is_queen ? health->leader : health->queen);
     if (!*pending->hint) {
-        hive_error_set(&reason, 0, "%s knows no leader", pending->address);
+        hive_error_set(&reason, 0, "%s %s", pending->address, hive_health_why_no_leader(health));
         set_reason(pending, true, reason.message);
     }
     return false;

@@ -239,6 +239,9 @@ bool hive_health_is_pre_voting(const struct hive_health *health);
 /* The role for people to read: the name of `raft_state`, or HIVE_PRE_VOTE_NAME. */
 const char *hive_health_role(const struct hive_health *health);
 
+/* For a message about a node that names no leader: the words after its address. */
+const char *hive_health_why_no_leader(const struct hive_health *health);
+
 /* Age of `time_ms`, a time in this answer, when the node answered; -1: unknown (0 means never). Never
  * subtract such a time from your own clock, because the clocks of two machines differ. */
 int64_t hive_health_age_ms(const struct hive_health *health, int64_t time_ms);

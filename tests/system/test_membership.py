@@ -171,6 +171,13 @@ def test_a_removed_leader_steps_down_and_does_not_disturb_the_others(start_clust
             removed.restart()
             await_(says_so, "it still knows")
     assert cluster.put("b", b"1").status == 201
+    await_(says_so, "it still says that it was removed")
+    for queen in cluster.queens:
+        if queen is not removed:
+            queen.kill()  # else `wait` finds the leader through them
+    for command in ("put", "a", "1"), ("wait",):
+        result = hive(*command, "--connect", removed.address, "--timeout", "1s", environment=cluster.environment)
+        assert result.returncode == 3 and f"{removed.address} was removed from the cluster" in result.stderr.decode(), result
 
 
 def test_a_queen_removed_while_it_was_down_is_notified_by_the_others(start_cluster):
