@@ -330,6 +330,8 @@ static enum hive_exit keep(struct snapshot *snapshot)
     enum hive_exit exit_status = HIVE_EXIT_OK;
     int old = snapshot->force ? open_old(snapshot->target) : -1;
     bool is_replaced = false;
+    if (snapshot->old.st_mode & S_IRWXO) /* such a mode was not chosen for secrets, which a backup can hold */
+        snapshot->old.st_mode &= ~(mode_t)(S_IRWXG | S_IRWXO);
     if (fsync(snapshot->file))
         exit_status = cli_fail(HIVE_EXIT_FAILED, "cannot write %s: %s", snapshot->temporary, strerror(errno));
     else if (store_snapshot_verify(snapshot->temporary, content, &error))

@@ -350,6 +350,9 @@ def test_force_replaces_regular_files_only(shared, tmp_path):
     assert save(shared, link, "--force").returncode == 0
     assert link.is_symlink() and verify(path).returncode == 0
     assert stat.S_IMODE(path.stat().st_mode) == 0o640
+    path.chmod(0o644)  # as after touch
+    assert save(shared, link, "--force").returncode == 0
+    assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
 
 @pytest.mark.parametrize("kept_by", ["hard link", "reader"])
