@@ -232,10 +232,10 @@ static enum hive_exit wait_for_task(const struct cli *cli, const char *id, cJSON
     while (!poll_task(cli, path, json, &exit_status)) {
         int64_t left_ms = cli->deadline_ms - hive_clock_monotonic_ms();
         if (left_ms <= 0) {
-            exit_status =
-                cli_fail(HIVE_EXIT_PENDING,
-                         "%s is not finished after %g s: to keep waiting, run 'hive tasks %s --wait'", id,
-                         (double)cli->timeout_ms / 1000, id);
+            exit_status = cli_fail(
+                HIVE_EXIT_PENDING,
+                "%s is not finished after %g s: to keep waiting, run 'hive tasks %s --wait --timeout 1h'", id,
+                (double)cli->timeout_ms / 1000, id);
             break;
         }
         pause_ms = cli_longer_pause(pause_ms);
@@ -309,10 +309,10 @@ static enum hive_exit wait_for_result(const struct submit *submit, const char *i
         cJSON_Delete(json);
     if (is_known)
         return exit_status;
-    return cli_fail(
-        HIVE_EXIT_PENDING,
-        "%s was accepted, but its result is not known yet: to keep waiting, run 'hive tasks %s --wait'", id,
-        id);
+    return cli_fail(HIVE_EXIT_PENDING,
+                    "%s was accepted, but its result is not known yet: to keep waiting, run 'hive tasks %s "
+                    "--wait --timeout 1h'",
+                    id, id);
 }
 
 enum hive_exit cli_task_print_id(const struct cli *cli, bool is_waiting, cJSON *json, char id[HIVE_ID_BYTES])
