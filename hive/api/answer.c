@@ -240,9 +240,11 @@ bool answer_unless_applied(struct hive_request *request, const struct queen_answ
 
 static bool is_crowded(const struct node *node, const struct fsm_command *command)
 {
+    /* One command is accepted after a pause. A proposed one has ended the pause, even if it is not applied. */
+    int64_t stamp_ms =
+        node->proposed_readings ? 0 : hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen);
     return command->idempotency_key.size > 0 &&
-           fsm_sessions_are_crowded(queen_state(node->queen), command,
-                                    hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen));
+           fsm_sessions_are_crowded(queen_state(node->queen), command, stamp_ms);
 }
 
 bool answer_if_crowded(struct hive_request *request, enum fsm_command_type type, struct fsm_bytes key)

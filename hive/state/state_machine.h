@@ -254,7 +254,8 @@ size_t fsm_session_count(const struct fsm *fsm);
 /* True if there is a result for this key, which may be empty. */
 bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key);
 /* True if half of the places for these results are taken, and this command would need another one. Clients
- * without the cluster's token get no more, so that others can write. `stamp_ms`: the current time stamp. */
+ * without the cluster's token get no more, so that others can write. `stamp_ms`: the current time stamp; 0:
+ * that of the last command. */
 bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *command, int64_t stamp_ms);
 
 /* The log hash: a hash over all applied entries, in order, including those that are not commands. It is part

@@ -37,7 +37,7 @@ void queen_propose(struct queen *queen, const struct fsm_command *command, queen
 int64_t queen_clock_offset_ms(struct queen *queen)
 {
     (void)queen;
-    return 0;
+    return HIVE_SESSION_STEP_MS; /* so that there was a pause since commands without a time stamp */
 }
 
 void queen_read(struct queen *queen, bool stale, queen_done *done, void *context)
@@ -333,6 +333,31 @@ static void most_leases_are_for_clients_with_the_token(void **state)
     server = open;
 }
 
+static void only_one_command_without_the_token_is_accepted_after_a_pause(void **state)
+{
+    struct hive_server *open = server;
+    struct hive_buffer bytes = {0};
+    struct fsm_result applied;
+    char key[16];
+    (void)state;
+    server = serve_start(routes, &node, "token", false);
+    for (int i = 0; i < HIVE_SESSIONS / 2; i++) {
+        struct fsm_command command = {.type = FSM_KV_PUT, .key = {"a", 1}};
+        command.idempotency_key = (struct fsm_bytes){key, (size_t)snprintf(key, sizeof key, "%d", i)};
+        hive_buffer_clear(&bytes);
+        fsm_command_encode(&command, &bytes);
+        fsm_apply(fsm, fsm_applied_index(fsm) + 1, bytes.data, bytes.size, &applied);
+    }
+    say(FSM_OK);
+    assert_int_equal(ask("PUT /kv/a", "Idempotency-Key: new", "x"), 200);
+    node.proposed_readings = 1;
+    assert_int_equal(ask("PUT /kv/a", "Idempotency-Key: new", "x"), 429);
+    node.proposed_readings = 0;
+    hive_buffer_finish(&bytes);
+    hive_server_destroy(server);
+    server = open;
+}
+
 static void a_stale_read_has_a_maximum_age(void **state)
 {
     (void)state;
@@ -398,6 +423,7 @@ int main(void)
         cmocka_unit_test(the_exceeded_limit_is_named),
         cmocka_unit_test(a_drone_that_is_registered_uses_no_key_up),
         cmocka_unit_test(most_leases_are_for_clients_with_the_token),
+        cmocka_unit_test(only_one_command_without_the_token_is_accepted_after_a_pause),
         cmocka_unit_test(a_stale_read_has_a_maximum_age),
         cmocka_unit_test(a_refused_change_is_reported_with_advice),
     };
