@@ -67,7 +67,8 @@ static const struct hive_option options[] = {
      .offset = OPTION(export),
      .argument = "FILE",
      .help = "With --replay: write the recording to FILE, to watch it without hivetop: a terminal recording "
-             "(.cast), an animated picture (.svg) or a page for browsers (.html)",
+             "(.cast), an animated picture (.svg) or a page for browsers (.html). Periods without events are "
+             "shortened",
      .completion = "file"},
     {.name = "size",
      .type = HIVE_OPTION_STRING,
