@@ -350,7 +350,7 @@ void task_list_merge(struct task_list *list, const struct task_list *newer, bool
         struct task task = *from;
         task.name = hive_strdup(from->name);
         task.text = hive_strdup(from->text);
-        task.detail = hive_strdup(is_gone ? "result unknown" : from->detail);
+        task.detail = hive_strdup(is_gone ? "result not fetched, hivetop needs a leader" : from->detail);
         task.waiting_for = hive_strdup(is_gone ? "" : from->waiting_for);
         task.events = NULL;
         task.event_count = 0;

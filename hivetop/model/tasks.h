@@ -21,7 +21,7 @@ enum task_state {
     TASK_FAILED,
     TASK_STOPPED,
     TASK_LOST,
-    TASK_OTHER, /* of a newer version; or it has ended, with an unknown result */
+    TASK_OTHER, /* of a newer version; or it has ended, and its result was not fetched */
     TASK_HELD,  /* restored from a backup, and not released yet */
     TASK_SERVICE,
     TASK_STATES

@@ -397,7 +397,8 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
         terminal.await_text(r"TASKS .* from \d+s ago")
         terminal.await_text("old: stopped")
     terminal.press("t")
-    terminal.await_text(r"ended .* old: result unknown" if watched == "small" else r"stopped .* old: sleep")
+    not_fetched = r"ended .* old: result not fetched, hivetop needs a leader"
+    terminal.await_text(not_fetched if watched == "small" else r"stopped .* old: sleep")
     row = line("new: sleep")
     assert " running " in row
     age = int(re.search(r"list is from (\d+)s", terminal.text())[1])
