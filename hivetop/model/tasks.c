@@ -405,6 +405,27 @@ bool task_is_unstable(const struct task *task, int64_t now_ms)
     return task->restarted_ms && now_ms - task->restarted_ms < HIVE_RESTART_STABLE_MS;
 }
 
+/* The higher, the more likely its output is the one that the user looks for. */
+static int rank_output(const struct task *instance, int64_t now_ms)
+{
+    if (!instance->attempt)
+        return 0;
+    if (task_is_finished(instance->state) || instance->is_stopping)
+        return 1;
+    return instance->state == TASK_RUNNING && !task_is_unstable(instance, now_ms) ? 2 : 3;
+}
+
+const struct task *task_list_find_instance(const struct task_list *list, uint64_t service, int64_t now_ms)
+{
+    const struct task *best = NULL;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct task *task = list->items[i];
+        if (task->service == service && (!best || rank_output(task, now_ms) >= rank_output(best, now_ms)))
+            best = task;
+    }
+    return best;
+}
+
 void task_reason(const struct task *task, int64_t now_ms, char *text, size_t bytes)
 {
     const char *detail = task->state == TASK_SUCCEEDED || is_plain(task) ? "" : task->detail;

@@ -132,6 +132,10 @@ void task_result(const struct task *task, char text[TASK_RESULT_BYTES]);
  * clock. */
 bool task_is_unstable(const struct task *task, int64_t now_ms);
 
+/* The instance whose output stands for this service: the newest one that fails, else that runs, else that has
+ * run, else the newest. NULL: the list has none. `now_ms` is by the leader's clock. */
+const struct task *task_list_find_instance(const struct task_list *list, uint64_t service, int64_t now_ms);
+
 /* Why the task is in its state, in plain words, unless state and result say it all; or empty. `now_ms` is
  * by the leader's clock. */
 void task_reason(const struct task *task, int64_t now_ms, char *text, size_t bytes);

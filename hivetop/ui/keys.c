@@ -321,6 +321,9 @@ static unsigned open_output(struct ui *ui, const struct model *model, int argume
         ui_set_status(ui, model, EVENT_WARNING, "there is no task whose output can be shown");
         return REACTION_NONE;
     }
+    const struct task *instance =
+        task_list_find_instance(&ui->tasks->list, task->number, tasks_now_ms(ui->tasks));
+    task = instance ? instance : task;
     task_label(task, name);
     output_open(ui->output, task->id, name);
     ui->screen = UI_SCREEN_MESSAGES;

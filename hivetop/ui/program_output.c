@@ -213,8 +213,7 @@ static void take_task(struct hive_http_response *response, void *context)
     if (strcmp(kind, "text") == 0)
         rest(output, "This task is a text, which its drone prints into its own log: press l on the drone.");
     else if (strcmp(state, "service") == 0)
-        rest(output, "This is a service. Each of its instances has an output of its own; Enter in the tasks "
-                     "lists them.");
+        rest(output, "Only the instances of a service have an output, and the list of tasks had none.");
     else if (!attempt)
         rest(output, "The program has not begun yet.");
     else if (!drone_name[0])

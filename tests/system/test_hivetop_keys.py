@@ -474,6 +474,21 @@ def test_the_output_of_a_program_that_is_not_healthy_yet_is_shown(start_local, o
     terminal.await_text("^ +waiting for the database$")
 
 
+def test_the_output_of_a_failing_service_is_one_key_away(start_local, open_terminal):
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment, columns=120)
+    service = ["--name", "web", "--replicas", "1", "--", "sh", "-c", "echo no database; exit 1"]
+    assert hive("run", *service, environment=cluster.environment).returncode == 0
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("t")
+    terminal.await_text("next attempt in")
+    terminal.press("G")
+    terminal.await_text(r"^>task-\d+ +service")
+    terminal.press("o")
+    terminal.await_text(" no database$")
+
+
 def past_row(terminal, name):
     """The row, one step further back in time."""
     terminal.press("[")

@@ -394,6 +394,43 @@ SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
     assert_shows_at(scene, 120, 40, "   -      web: 1 of 1 instances run");
 }
 
+SCREEN_TEST(the_output_of_a_service_is_that_of_its_failing_or_newest_instance)
+{
+    /* The service, its two instances, and the task whose output is opened. */
+    static const char *const cases[][4] = {
+        {"service", "'running','attempt':1", "'running','attempt':1", "task-202"},
+        {"service", "'pending','attempt':2,'restart_at_ms':1790000005000", "'running','attempt':1",
+         "task-201"},
+        {"service", "'running','attempt':5,'started_at_ms':1789999998000", "'running','attempt':1",
+         "task-201"},
+        {"service", "'assigned','attempt':1", "'running','attempt':1", "task-201"},
+        {"service", "'running','attempt':1", "'pending'", "task-201"},
+        {"service", "'running','attempt':1", "'stopped','attempt':7", "task-201"},
+        {"service", "'pending'", "'pending'", "task-202"},
+        {"stopped", "'stopped','attempt':1", "'stopped','attempt':1", "task-202"}};
+    struct output output = {0};
+    scene->ui.output = &output;
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        char *json = hive_format("{'tasks':[{'id':'task-200','state':'%s'},"
+                                 "{'id':'task-201','service':'task-200','state':%s},"
+                                 "{'id':'task-202','service':'task-200','state':%s},"
+                                 "{'id':'task-203','service':'task-9','state':'pending','attempt':3}]}",
+                                 cases[i][0], cases[i][1], cases[i][2]);
+        uint64_t next;
+        for (char *at = json; *at; at++)
+            *at = *at == '\'' ? '"' : *at;
+        begin(&tasks.list, true);
+        assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
+        free(json);
+        tasks_update(&tasks);
+        tasks.selected = 200;
+        scene->ui.screen = UI_SCREEN_TASKS;
+        press(scene, "o");
+        assert_string_equal(output.task, cases[i][3]);
+    }
+    scene->ui.output = NULL;
+}
+
 SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
 {
     static const char json[] =
