@@ -483,7 +483,9 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     if (view->summary.leader) {
         const struct hive_task_counts *counts = &view->summary.leader->health.tasks;
         snprintf(title, sizeof title, "TASKS %lld done, %lld failed", (long long)counts->succeeded,
-                 (long long)counts->failed + counts->lost);
+                 (long long)counts->failed);
+        if (counts->lost)
+            format_append(title, sizeof title, ", %lld lost", (long long)counts->lost);
     }
     char age[FORMAT_BYTES], tail[FORMAT_BYTES + 16] = "t all";
     bool is_stale = !view->ui->shown_ms && tasks_is_stale(tasks);

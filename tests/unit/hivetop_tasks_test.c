@@ -297,6 +297,8 @@ SCREEN_TEST(a_large_main_screen_has_the_newest_tasks)
     task_list_trim(&tasks.list, 3);
     tasks_update(&tasks);
     assert_shows_at(scene, 120, 40, "TASKS 4410 done, 3 failed");
+    fixture_node(&scene->model, "q1")->health.tasks.lost = 2;
+    assert_shows_at(scene, 120, 40, "TASKS 4410 done, 3 failed, 2 lost");
     assert_shows_at(scene, 120, 40, "text of 98");
     assert_null(strstr(screen_text(scene, 120, 40, false), "text of 97"));
     struct cells cells;
