@@ -14,6 +14,7 @@
 #include "model/model.h"
 #include "model/summary.h"
 #include "poller.h"
+#include "ui/tasks.h"
 #include "ui/ui.h"
 
 /* The launcher takes up to this long to add a queen, which gets the state first. */
@@ -117,6 +118,8 @@ static void report_action(struct action_client *client, struct action *action, c
     }
     model_take_action_done(client->model, action);
     bool is_new = id[0] && strcmp(id, action->node) != 0; /* a task that had ended */
+    if (is_new)
+        tasks_follow(client->ui->tasks, task_number(action->node), task_number(id));
     ui_set_status(client->ui, client->model, EVENT_GOOD, "%s %s%s%s", object, done, is_new ? " as " : "",
                   is_new ? id : "");
 }

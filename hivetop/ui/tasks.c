@@ -57,6 +57,12 @@ void tasks_resize(struct tasks *tasks, int columns, int rows)
 void tasks_update(struct tasks *tasks)
 {
     const struct task_list *list = &tasks->list;
+    const struct task *successor = task_list_find(list, tasks->successor);
+    if (successor) {
+        if (tasks->selected == tasks->restarted && task_filter_fits(tasks->filter, successor->state))
+            tasks->selected = successor->number;
+        tasks->restarted = tasks->successor = 0;
+    }
     tasks->shown = hive_realloc(tasks->shown, list->count + 1, sizeof(struct task *));
     tasks->shown_count = 0;
     for (size_t i = list->count; i-- > 0;) {
@@ -65,6 +71,13 @@ void tasks_update(struct tasks *tasks)
         if (is_open || task_filter_fits(tasks->filter, list->items[i]->state))
             tasks->shown[tasks->shown_count++] = list->items[i];
     }
+}
+
+void tasks_follow(struct tasks *tasks, uint64_t restarted, uint64_t successor)
+{
+    tasks->restarted = restarted;
+    tasks->successor = successor;
+    tasks_update(tasks);
 }
 
 void tasks_close_details(struct tasks *tasks)

@@ -65,6 +65,8 @@ struct tasks {
     bool is_typing;
     /* The number of the selected task; 0: the newest. */
     uint64_t selected;
+    /* A task that had ended, and the one that it was restarted as, until that is listed; else 0. */
+    uint64_t restarted, successor;
     /* The selection before typing. */
     uint64_t found_from;
     /* The size of the rows on the screen, when it was drawn last. */
@@ -100,6 +102,10 @@ void tasks_go_to(struct tasks *tasks, const struct task *task);
 
 /* Selects the newest task of `unfinished` that does not run or does not stay up, if there is one. */
 void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished);
+
+/* A task that had ended was restarted as `successor`. Once that is listed, the selection moves there, unless
+ * the user has moved it or the filter hides the new task. */
+void tasks_follow(struct tasks *tasks, uint64_t restarted, uint64_t successor);
 
 void tasks_close_details(struct tasks *tasks);
 

@@ -460,6 +460,27 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.await_text("The output is on the drone d1, which does not answer")
 
 
+@pytest.mark.parametrize("shown", ["all", "failed"])
+def test_the_selection_follows_a_restarted_task_if_that_is_shown(shown, start_local, open_terminal, tmp_path):
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment, columns=120)
+    flag = tmp_path / "flag"
+    for name in ("old", "new"):
+        program = ["sh", "-c", f"test -e {flag} && exec sleep 100"]
+        assert hive("run", "-w", "--name", name, "--", *program, environment=cluster.environment).returncode == 1
+    flag.touch()
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("t")
+    terminal.await_text("TASKS 2 ")
+    terminal.press("1" if shown == "all" else "4", "j", "R")
+    terminal.await_text(r"Restart task-\d+ \(old\)\?")
+    terminal.press("y")
+    terminal.await_text("restarted as task-")
+    terminal.await_text("TASKS 3 " if shown == "all" else "TASKS failed: 2 of 3 ")
+    terminal.await_text(r"^>task-\d+ +running .* old: " if shown == "all" else r"^>task-\d+ +failed .* old: ")
+
+
 def test_the_output_of_a_program_that_is_not_healthy_yet_is_shown(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment, columns=120)
