@@ -15,7 +15,7 @@
 #define LABEL_COLUMNS 10
 #define AGE_COLUMNS   4
 #define NAME_COLUMNS  6
-#define LONG_MS       100000 /* from here on, fractions of a second do not matter */
+#define LONG_MS       60000 /* from here on, durations are in minutes, like ages */
 
 static enum style task_style(enum task_state state)
 {

@@ -273,6 +273,17 @@ SCREEN_TEST(long_ids_are_shown_to_their_end)
     assert_shows(scene, ">task-449536844305751 pending");
 }
 
+SCREEN_TEST(age_and_duration_change_to_minutes_at_the_same_time)
+{
+    static const char json[] = "{\"tasks\":[{\"id\":\"task-200\",\"state\":\"running\","
+                               "\"submitted_at_ms\":1789999939500,\"assigned_at_ms\":1789999939500}]}";
+    uint64_t next;
+    begin(&tasks.list, true);
+    assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
+    tasks_update(&tasks);
+    assert_shows(scene, " 1m     1m\n");
+}
+
 SCREEN_TEST(the_search_goes_to_older_tasks)
 {
     expect_task(scene, "/of 4", 49);
