@@ -467,7 +467,8 @@ def test_the_selection_follows_a_restarted_task_if_that_is_shown(shown, start_lo
     flag = tmp_path / "flag"
     for name in ("old", "new"):
         program = ["sh", "-c", f"test -e {flag} && exec sleep 100"]
-        assert hive("run", "-w", "--name", name, "--", *program, environment=cluster.environment).returncode == 1
+        ran = hive("run", "-w", "--name", name, "--", *program, environment=cluster.environment)
+        assert ran.returncode == 1
     flag.touch()
     terminal.start()
     terminal.await_queens(1)
