@@ -150,6 +150,16 @@ static void set_age(struct hive_request *request, const struct queen_answer *ans
     hive_request_set_header(request, "Hive-Data-Age-Ms", age);
 }
 
+bool answer_if_removed(struct hive_request *request)
+{
+    const struct node *node = hive_request_context(request);
+    if (!queen_was_removed(node->queen))
+        return false;
+    reply_unavailable(request, "no-leader",
+                      "this queen was removed from the cluster, and nothing was changed: use another one");
+    return true;
+}
+
 bool answer_unless_done(struct hive_request *request, const struct queen_answer *answer)
 {
     switch (answer->outcome) {
@@ -162,7 +172,7 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
     case QUEEN_NOT_LEADER:
         if (answer->leader)
             forward_to_leader(request, answer->leader);
-        else
+        else if (!answer_if_removed(request))
             reply_unavailable(
                 request, "no-leader",
                 "there is no leader now, and nothing was changed: try again in a second. If that does "

@@ -54,6 +54,9 @@ bool answer_is_own_key(const char *key, size_t bytes);
 /* Answers 403 and returns true if the command would change that key. */
 bool answer_if_own_key(struct hive_request *request, struct fsm_command command);
 
+/* For a queen that knows no leader: answers 503 and returns true if the reason is that it was removed. */
+bool answer_if_removed(struct hive_request *request);
+
 /* Answers 400 and returns true if this node is a drone. */
 bool answer_if_drone(struct hive_request *request, const struct node *node);
 

@@ -228,6 +228,8 @@ void handle_watch(struct hive_request *request, void *context)
         !answer_flag(request, "list", &is_list))
         return;
     if (!queen_has_leader(node->queen)) {
+        if (answer_if_removed(request))
+            return;
         hive_request_set_header(request, "Retry-After", "1");
         hive_request_reply_problem(request, 503, "no-leader",
                                    "this queen knows no leader now: try again, or watch another one");

@@ -1275,6 +1275,11 @@ bool queen_is_leader(const struct queen *queen, raft_term *term)
     return raft_role(raft) == RAFT_LEADER && !replica_is_halted(queen->replica);
 }
 
+bool queen_was_removed(const struct queen *queen)
+{
+    return raft_membership_status(replica_raft(queen->replica)) == RAFT_STATUS_REMOVED;
+}
+
 int64_t queen_clock_offset_ms(struct queen *queen)
 {
     return queen->clock_offset_ms;

@@ -119,6 +119,9 @@ void queen_members(struct queen *queen, struct raft_configuration *members,
 bool queen_has_leader(const struct queen *queen);
 bool queen_is_leader(const struct queen *queen, raft_term *term);
 
+/* True if this queen was a member, and is none any more. */
+bool queen_was_removed(const struct queen *queen);
+
 /* For bootstrap.c: sets the first members of the group. They are durable when this returns. */
 int queen_found(struct queen *queen, const struct raft_configuration *bootstrap, struct hive_error *error);
 

@@ -178,6 +178,9 @@ def test_a_removed_leader_steps_down_and_does_not_disturb_the_others(start_clust
     for command in ("put", "a", "1"), ("wait",):
         result = hive(*command, "--connect", removed.address, "--timeout", "1s", environment=cluster.environment)
         assert result.returncode == 3 and f"{removed.address} was removed from the cluster" in result.stderr.decode(), result
+    for path in "/kv/a", "/tasks", "/watch":
+        answer = removed.call("GET", path)
+        assert answer.status == 503 and "was removed from the cluster" in answer.json()["detail"], path
 
 
 def test_a_queen_removed_while_it_was_down_is_notified_by_the_others(start_cluster):

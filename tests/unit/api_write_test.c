@@ -67,6 +67,12 @@ void queen_status(struct queen *queen, struct queen_status *status)
     *status = (struct queen_status){0};
 }
 
+bool queen_was_removed(const struct queen *queen)
+{
+    (void)queen;
+    return false;
+}
+
 bool queen_is_leader(const struct queen *queen, raft_term *term)
 {
     (void)queen;
