@@ -77,9 +77,12 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
         if (task->service != service->number || task_is_finished(task->state))
             continue;
         task_reason(task, tasks_now_ms(tasks), reason, sizeof reason);
-        snprintf(text, sizeof text, "%s %s%s%s, attempt %lld%s%s", task->id, task->state_name,
+        char result[TASK_RESULT_BYTES] = "";
+        if (task->state == TASK_PENDING)
+            task_result(task, result);
+        snprintf(text, sizeof text, "%s %s%s%s, attempt %lld%s%s%s%s", task->id, task->state_name,
                  task->drone[0] ? " on " : "", drone_of(tasks, task), (long long)task->attempt,
-                 reason[0] ? ": " : "", reason);
+                 result[0] ? ", exit " : "", result, reason[0] ? ": " : "", reason);
         draw_field(page, label, task_style(task->state), text);
         label = "";
     }

@@ -462,6 +462,11 @@ SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
     tasks.selected = 200;
     press(scene, "\r");
     assert_shows(scene, "instances  task-201 running, attempt 0\n            task-202 running, attempt 0\n");
+    struct task *instance = tasks.list.items[tasks.list.count - 1], running = *instance;
+    instance->state = TASK_PENDING;
+    instance->exit_code = 3;
+    assert_shows(scene, "attempt 0, exit 3");
+    *instance = running;
     scene->ui.screen = UI_SCREEN_MAIN;
     const char *row = strstr(screen_text(scene, 120, 40, false), "web: 2 of 2 instances run");
     assert_non_null(row);
