@@ -290,7 +290,8 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
     } else if (exit_status == HIVE_EXIT_OK) {
         exit_status = HIVE_EXIT_FAILED;
         hive_error_set(error, 0, "%s is not a queen; check the address", answer.from);
-    } else if (answer.status == 307 || answer.status == 503) { /* their advice is for HTTP clients */
+    } else if (answer.status == 307 || strcmp(answer.problem.type, "no-leader") == 0) {
+        /* The advice in these answers is for HTTP clients. */
         hive_error_set(error, 0, "no leader was reached (HTTP %d from %s)", answer.status, answer.from);
     }
     hive_answer_finish(&answer);

@@ -22,7 +22,7 @@
 #define QUEENS 3
 #define KEYS   8
 
-enum behaviour { LEADS, REDIRECTS, HAS_NO_LEADER, IS_BUSY, REFUSES, IS_NO_QUEEN, HANGS, IS_DOWN };
+enum behaviour { LEADS, REDIRECTS, HAS_NO_LEADER, IS_BUSY, DELAYS, REFUSES, IS_NO_QUEEN, HANGS, IS_DOWN };
 
 static struct queen {
     struct hive_server *server;
@@ -64,6 +64,9 @@ static void answer(struct hive_request *request, struct queen *queen)
         break;
     case IS_BUSY:
         hive_request_reply_problem(request, 429, "full", "try again later");
+        break;
+    case DELAYS:
+        hive_request_reply_problem(request, 503, "busy", "another drone uses the address");
         break;
     case REFUSES:
         hive_request_reply_problem(request, 400, "bad-request", "your name is taken");
@@ -343,10 +346,14 @@ static void a_lasting_failure_is_logged_again_if_its_reason_has_changed(void **s
     dup2(fileno(log), STDERR_FILENO);
     start(1, 10, NULL);
     await_registered_with(&queens[0]);
+    behave(&queens[0], DELAYS, NULL);
+    AWAIT(count_lines(log, "another drone uses the address") == 1);
+    behave(&queens[0], LEADS, NULL);
+    await_registered_with(&queens[0]);
     behave(&queens[0], HAS_NO_LEADER, NULL);
-    AWAIT(count_lines(log, "no queen can register") == 1);
+    AWAIT(count_lines(log, "no leader was reached") == 1);
     behave(&queens[0], IS_DOWN, NULL);
-    AWAIT(count_lines(log, "no queen can register") == 2);
+    AWAIT(count_lines(log, "no queen can register") == 3);
     dup2(errors, STDERR_FILENO);
     close(errors);
     fclose(log);
