@@ -546,6 +546,8 @@ static enum hive_exit print_task(const cJSON *json)
             print_line("attempt", attempt);
         }
         print_line("detail", task.waiting_for ? task.waiting_for : task.detail);
+        if (strcmp(task.state, "held") == 0)
+            printf("%-10s 'hive tasks release %s' starts it\n", "next", task.id);
         if (is_service)
             printf("%-10s %d\n", "replicas", task.replicas);
         if (task.outdated)
