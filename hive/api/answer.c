@@ -250,7 +250,7 @@ bool answer_unless_applied(struct hive_request *request, const struct queen_answ
 
 static bool is_crowded(const struct node *node, const struct fsm_command *command)
 {
-    /* One command is accepted after a pause. A proposed one has ended the pause, even if it is not applied. */
+    /* One command is accepted after a pause. One that is only proposed has ended the pause, too. */
     int64_t stamp_ms =
         node->proposed_readings ? 0 : hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen);
     return command->idempotency_key.size > 0 &&

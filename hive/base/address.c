@@ -66,6 +66,15 @@ void hive_address_format(const struct hive_address *address, char text[HIVE_ADDR
     snprintf(text, HIVE_ADDRESS_BYTES, form, address->host, (unsigned)address->port);
 }
 
+const char *hive_address_normalize(const char *text, char normal[HIVE_ADDRESS_BYTES])
+{
+    struct hive_address address = {0};
+    if (!text || hive_address_parse(text, &address, NULL))
+        return text;
+    hive_address_format(&address, normal);
+    return normal;
+}
+
 int hive_address_of_interface(const char *interface, char host[HIVE_ADDRESS_BYTES], struct hive_error *error)
 {
     struct ifaddrs *list;

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "cli/task.h"
+#include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
@@ -118,7 +119,9 @@ static enum hive_exit find_drone(const struct cli *cli, const char *word, struct
     cJSON *json = get_drones(cli, &exit_status);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "drones") : NULL;
     struct hive_buffer addresses = {0};
+    char address[HIVE_ADDRESS_BYTES];
     size_t count = 0;
+    word = hive_address_normalize(word, address);
     cJSON_ArrayForEach(entry, entries) {
         struct drone_row row = {0};
         if (hive_json_read(entry, row_fields, &row, NULL) != 0)

@@ -416,7 +416,8 @@ static enum hive_exit run(const struct members *members)
                             is_add                     ? "the address of the new queen"
                             : actions[i].arguments_min ? "the id or address of one member"
                                                        : "the id or address of one member, or nothing");
-        return actions[i].run(members, count ? arguments->items[1] : NULL);
+        char address[HIVE_ADDRESS_BYTES];
+        return actions[i].run(members, hive_address_normalize(count ? arguments->items[1] : NULL, address));
     }
     return cli_fail(HIVE_EXIT_USAGE, "unknown action '%s': use add, promote, remove or transfer", name);
 }

@@ -21,6 +21,10 @@ int hive_address_parse(const char *text, struct hive_address *address, struct hi
 /* The reverse. IPv6 hosts get brackets. */
 void hive_address_format(const struct hive_address *address, char text[HIVE_ADDRESS_BYTES]);
 
+/* If `text` is an address, writes it to `normal` as the cluster spells it, and returns that. Otherwise
+ * returns `text`, which may be NULL. */
+const char *hive_address_normalize(const char *text, char normal[HIVE_ADDRESS_BYTES]);
+
 /* The IPv4 address of a network interface ("lo", "eth0"). Returns 0, or -ENODEV with a message that lists the
  * interfaces. */
 int hive_address_of_interface(const char *interface, char host[HIVE_ADDRESS_BYTES], struct hive_error *error);

@@ -79,6 +79,13 @@ def test_a_joining_queen_that_is_killed_continues_after_its_restart(start_cluste
     assert len(keys_at(cluster, fourth)) == 100
 
 
+def test_an_ipv6_address_can_be_spelled_in_any_way(start_cluster):
+    cluster = start_cluster(queens=1, **CALM)
+    leader = cluster.await_leader()
+    result = verb(cluster, "add", "[0::1]:1", "--timeout", "100ms", via=leader)
+    assert b"no answer from [::1]:1" in result.stderr, result  # the signature covers this spelling
+
+
 def test_a_standby_is_added_by_hand(start_cluster):
     cluster = start_cluster(queens=3, **CALM)
     cluster.await_leader()
