@@ -699,7 +699,7 @@ static void report_lost_drones(struct model *model, const struct hive_health *be
     }
     if (drones > 0)
         events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL,
-                   "the leader gave up %s, which ran %lld task%s", who, tasks, tasks == 1 ? "" : "s");
+                   "the leader gave up %s, which had %lld task%s", who, tasks, tasks == 1 ? "" : "s");
 }
 
 static void settle_story(struct model *model);

@@ -752,10 +752,10 @@ TEST(drones_that_are_given_up_with_their_tasks_are_an_event)
     fixture_answer_queen(model, 1, 3, 2, &leader);
     fixture_answer_queen(model, 1, 3, 2, &leader);
     assert_int_equal(count_events(model, "gave up"), 1);
-    assert_shows(scene, "the leader gave up d3, which ran 2 tasks");
+    assert_shows(scene, "the leader gave up d3, which had 2 tasks");
     fixture_answer_queen(model_with_suspects(scene, 1), 1, 3, 0, &leader);
     assert_int_equal(count_events(model, "gave up"), 1);
-    assert_shows(scene, "the leader gave up 3 drones, which ran 6 tasks");
+    assert_shows(scene, "the leader gave up 3 drones, which had 6 tasks");
 }
 
 TEST(other_changes_of_the_list_of_drones_are_no_event)
