@@ -17,14 +17,40 @@
 #define NAME_COLUMNS  6
 #define LONG_MS       60000 /* from here on, durations are in minutes, like ages */
 
-static enum style task_style(enum task_state state)
+/* It has failed, or does not run although it should. If it was stopped, somebody wanted that. */
+static bool is_troubled(const struct task *task, int64_t now_ms)
 {
-    static const enum style state_styles[TASK_STATES] = {
-        [TASK_PENDING] = STYLE_DIM,      [TASK_ASSIGNED] = STYLE_NORMAL, [TASK_RUNNING] = STYLE_WARNING,
-        [TASK_SUCCEEDED] = STYLE_NORMAL, [TASK_FAILED] = STYLE_BAD,      [TASK_STOPPED] = STYLE_WARNING,
-        [TASK_LOST] = STYLE_WARNING,     [TASK_OTHER] = STYLE_NORMAL,    [TASK_HELD] = STYLE_WARNING,
-        [TASK_SERVICE] = STYLE_NORMAL};
-    return state_styles[state];
+    return task->state == TASK_FAILED || task->state == TASK_LOST || task->state == TASK_HELD ||
+           task_is_overdue(task, now_ms) ||
+           (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
+}
+
+/* Only the queens know whether restarts were failures: draining a drone restarts programs, too. */
+static bool are_tasks_failing(const struct model *model)
+{
+    struct summary summary;
+    summary_of(model, &summary);
+    const struct node *leader = summary.leader;
+    for (size_t i = 0; leader && i < leader->health.warning_count; i++) {
+        if (strcmp(leader->health.warnings[i].type, "tasks-failing") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The one rule for panel, list and details: STYLE_NORMAL unless the task needs attention. */
+static enum style task_style(const struct tasks *tasks, const struct task *task)
+{
+    int64_t now_ms = tasks_now_ms(tasks);
+    if (is_troubled(task, now_ms))
+        return task->state == TASK_FAILED ? STYLE_BAD : STYLE_WARNING;
+    return task_is_unstable(task, now_ms) && are_tasks_failing(tasks->model) ? STYLE_WARNING : STYLE_NORMAL;
+}
+
+static enum style event_style(const struct task_event *event)
+{
+    enum task_state state = task_state_of(event->state);
+    return state == TASK_FAILED ? STYLE_BAD : state == TASK_LOST ? STYLE_WARNING : STYLE_NORMAL;
 }
 
 /* The name of the task's drone, which the leader may know only by its address. Or empty. */
@@ -83,7 +109,7 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
         snprintf(text, sizeof text, "%s %s%s%s, attempt %lld%s%s%s%s", task->id, task->state_name,
                  task->drone[0] ? " on " : "", drone_of(tasks, task), (long long)task->attempt,
                  result[0] ? ", exit " : "", result, reason[0] ? ": " : "", reason);
-        draw_field(page, label, task_style(task->state), text);
+        draw_field(page, label, task_style(tasks, task), text);
         label = "";
     }
 }
@@ -99,8 +125,7 @@ static void draw_history(struct page *page, const struct tasks *tasks, const str
                  event->state,
                  event->drone[0] ? (strcmp(event->state, "assigned") == 0 ? " to " : " on ") : "",
                  model_name(tasks->model, event->drone), event->detail[0] ? ": " : "", event->detail);
-        draw_field(page, i + 1 == task->event_count ? "history" : "", task_style(task_state_of(event->state)),
-                   text);
+        draw_field(page, i + 1 == task->event_count ? "history" : "", event_style(event), text);
     }
 }
 
@@ -108,13 +133,14 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
 {
     char text[HIVE_ADDRESS_BYTES + 64], reason[HIVE_ERROR_BYTES + 64], result[TASK_RESULT_BYTES];
     bool is_text = strcmp(task->kind, "text") == 0;
+    enum style style = task_style(tasks, with_instances(tasks, task));
     task_reason(with_instances(tasks, task), tasks_now_ms(tasks), reason, sizeof reason);
     task_result(task, result);
     snprintf(text, sizeof text, "%s%s%.200s", task->state_name, reason[0] ? ": " : "", reason);
-    draw_field(page, "state", task_style(task->state), text);
+    draw_field(page, "state", style, text);
     if (result[0])
         draw_field(page, task->signal ? "signal" : "exit code",
-                   task->signal || task->exit_code ? STYLE_BAD : STYLE_NORMAL, result);
+                   task->signal || task->exit_code ? style : STYLE_NORMAL, result);
     draw_field(page, "kind", STYLE_NORMAL, task->kind);
     if (task->name[0])
         draw_field(page, "name", STYLE_NORMAL, task->name);
@@ -198,7 +224,10 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
         snprintf(text, bytes, "%s", task->id);
         return;
     case STATE:
-        snprintf(text, bytes, "%s", task->state_name);
+        if (task_style(tasks, task) == STYLE_NORMAL)
+            snprintf(text, bytes, "%s", task->state_name);
+        else
+            snprintf(text, bytes, "%s !", task->state_name);
         return;
     case RESULT:
         task_result(task, word);
@@ -236,7 +265,7 @@ static void draw_row(const struct tasks *tasks, const struct task *task, bool is
         if (!places[i].width)
             continue;
         int column = area.column + 1 + places[i].start;
-        enum style style = i == STATE ? task_style(task->state) : STYLE_NORMAL;
+        enum style style = i == STATE ? task_style(tasks, task) : STYLE_NORMAL;
         format_field(tasks, task, i, text, sizeof text);
         if (is_found && strcasestr(text, tasks->find))
             style = STYLE_FOUND;
@@ -387,23 +416,6 @@ const struct task *view_running_task(const struct view *view, const char *id, ch
     return task;
 }
 
-/* It has failed, or does not run although it should. If it was stopped, somebody wanted that. */
-static bool is_troubled(const struct task *task, int64_t now_ms)
-{
-    return task->state == TASK_FAILED || task->state == TASK_LOST || task_is_overdue(task, now_ms) ||
-           (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
-}
-
-/* Only the queens know whether restarts were failures: draining a drone restarts programs, too. */
-static bool are_tasks_failing(const struct node *leader)
-{
-    for (size_t i = 0; leader && i < leader->health.warning_count; i++) {
-        if (strcmp(leader->health.warnings[i].type, "tasks-failing") == 0)
-            return true;
-    }
-    return false;
-}
-
 static void draw_newest(const struct view *view, const struct task *task, int drone_columns,
                         struct cells *cells, struct area area)
 {
@@ -411,13 +423,13 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
     task = with_instances(view->ui->unfinished, task); /* `newest` does not have all of them */
     char age[FORMAT_BYTES], reason[TASK_TEXT_BYTES + 64], text[2 * TASK_TEXT_BYTES + 80];
     int64_t unix_ms = tasks_now_ms(tasks), since_ms = unix_ms - task->submitted_ms;
-    bool is_bad = is_troubled(task, unix_ms) ||
-                  (task_is_unstable(task, unix_ms) && are_tasks_failing(view->summary.leader));
+    enum style style = task_style(tasks, task);
+    bool is_bad = style != STYLE_NORMAL;
     int drone = AGE_COLUMNS + 4, left = drone + drone_columns + 1;
     format_age(since_ms > 0 ? since_ms : 0, age);
     cells_put_right(cells, area.column + 1, area.row, AGE_COLUMNS, STYLE_DIM, age);
     if (is_bad)
-        cells_draw(cells, area.column + AGE_COLUMNS + 2, area.row, STYLE_WARNING, L'!');
+        cells_draw(cells, area.column + AGE_COLUMNS + 2, area.row, style, L'!');
     cells_put(cells, area.column + drone, area.row, drone_columns, STYLE_NORMAL,
               task->drone[0] ? drone_of(tasks, task) : "-");
     task_reason(task, unix_ms, reason, sizeof reason);
@@ -432,10 +444,7 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
                         : ": ",
              reason);
     cells_put(cells, area.column + left, area.row, area.columns - left,
-              is_bad                          ? STYLE_WARNING
-              : task->state == TASK_SUCCEEDED ? STYLE_DIM
-                                              : STYLE_NORMAL,
-              text);
+              task->state == TASK_SUCCEEDED ? STYLE_DIM : style, text);
 }
 
 #define NEWEST_ROWS 64

@@ -407,6 +407,67 @@ SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
     assert_shows_at(scene, 120, 40, "   -      web: 1 of 1 instances run");
 }
 
+/* The style of this text on a large screen, below the header. */
+static enum style style_of(struct scene *scene, const char *text)
+{
+    struct cells cells;
+    int length = (int)strlen(text), matched = 0, at = 2 * 120;
+    render(&scene->model, &scene->ui, 120, 40, false, &cells);
+    for (; matched < length && at + length <= 120 * 40; at++) {
+        for (matched = 0; matched < length && cells.grid[at + matched].rune == text[matched];)
+            matched++;
+    }
+    enum style style = cells.grid[at - 1].style;
+    cells_finish(&cells);
+    assert_shows_at(scene, 120, 40, text);
+    return style;
+}
+
+SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
+{
+    static const struct {
+        const char *state, *fields;
+        enum style style;
+    } cases[] = {{"running", "'attempt':1", STYLE_NORMAL},
+                 {"running", "'attempt':5,'started_at_ms':1789999998000", STYLE_WARNING},
+                 {"pending", "'submitted_at_ms':1789999999000", STYLE_NORMAL},
+                 {"pending", "'submitted_at_ms':1789999880000", STYLE_WARNING},
+                 {"pending", "'submitted_at_ms':1789999999000,'restart_at_ms':1790000005000", STYLE_WARNING},
+                 {"service", "'replicas':0", STYLE_NORMAL},
+                 {"service", "'replicas':2", STYLE_WARNING},
+                 {"held", "'attempt':0", STYLE_WARNING},
+                 {"stopped", "'signal':15", STYLE_NORMAL},
+                 {"lost", "'attempt':1", STYLE_WARNING},
+                 {"failed", "'signal':15", STYLE_BAD}};
+    struct hive_health *leader = &fixture_node(&scene->model, "q1")->health;
+    leader->warnings = hive_calloc(1, sizeof *leader->warnings);
+    leader->warnings[leader->warning_count++] = (struct hive_warning){"tasks-failing", "x does not stay up"};
+    scene->ui.newest = &tasks;
+    tasks.is_tail = tasks.is_shown = true;
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        char text[64], *json = hive_format("{'tasks':[{'id':'task-200','name':'job','state':'%s',%s}]}",
+                                           cases[i].state, cases[i].fields);
+        uint64_t next;
+        for (char *at = json; *at; at++)
+            *at = *at == '\'' ? '"' : *at;
+        task_list_finish(&tasks.list);
+        begin(&tasks.list, true);
+        assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
+        free(json);
+        tasks_update(&tasks);
+        scene->ui.screen = UI_SCREEN_MAIN;
+        assert_int_equal(style_of(scene, "job"), cases[i].style);
+        scene->ui.screen = UI_SCREEN_TASKS;
+        snprintf(text, sizeof text, "%s %c ", cases[i].state, cases[i].style == STYLE_NORMAL ? ' ' : '!');
+        assert_int_equal(style_of(scene, text), cases[i].style);
+        press(scene, "\r");
+        assert_int_equal(style_of(scene, cases[i].state), cases[i].style);
+        if (strstr(cases[i].fields, "signal"))
+            assert_int_equal(style_of(scene, "SIGTERM"), cases[i].style);
+        press(scene, "\r");
+    }
+}
+
 SCREEN_TEST(the_output_of_a_service_is_that_of_its_failing_or_newest_instance)
 {
     /* The service, its two instances, and the task whose output is opened. */
