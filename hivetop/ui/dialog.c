@@ -116,6 +116,7 @@ void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind
         ui->action = (struct action){.kind = kind, .is_service = task->state == TASK_SERVICE};
         snprintf(ui->action.node, sizeof ui->action.node, "%s", task->id);
         task_label(task, ui->action.other);
+        tasks_keep_selected(ui->tasks);
         open_dialog(ui, model);
     }
 }

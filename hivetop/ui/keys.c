@@ -325,6 +325,7 @@ static unsigned open_output(struct ui *ui, const struct model *model, int argume
         task_list_find_instance(&ui->tasks->list, task->number, tasks_now_ms(ui->tasks));
     task = instance ? instance : task;
     task_label(task, name);
+    tasks_keep_selected(ui->tasks);
     output_open(ui->output, task->id, name);
     ui->screen = UI_SCREEN_MESSAGES;
     return REACTION_NONE;

@@ -122,6 +122,12 @@ const struct task *tasks_find_selected(const struct tasks *tasks)
     return tasks->shown_count ? tasks->shown[tasks_selected(tasks)] : NULL;
 }
 
+void tasks_keep_selected(struct tasks *tasks)
+{
+    if (tasks->shown_count)
+        tasks->selected = tasks_find_selected(tasks)->number;
+}
+
 /* In the first row, the selection follows new tasks. */
 static void select_row(struct tasks *tasks, long row)
 {
@@ -454,7 +460,7 @@ static void open_details(struct tasks *tasks)
 {
     if (!tasks->shown_count)
         return;
-    tasks->selected = tasks->shown[tasks_selected(tasks)]->number; /* even if new tasks arrive */
+    tasks_keep_selected(tasks);
     task_finish(&tasks->details);
     tasks->has_details = true;
     tasks->details_first = 0;

@@ -118,6 +118,9 @@ size_t tasks_selected(const struct tasks *tasks);
 /* The selected task; NULL if there are none. */
 const struct task *tasks_find_selected(const struct tasks *tasks);
 
+/* The selection stays on its task when new ones arrive, also in the first row. */
+void tasks_keep_selected(struct tasks *tasks);
+
 /* For a search: see task_has. */
 bool tasks_has_text(const struct tasks *tasks, const struct task *task, const char *text);
 

@@ -695,6 +695,20 @@ SCREEN_TEST(a_task_is_stopped_or_restarted_after_a_question)
     assert_shows(scene, "Restart: this dashboard is read-only");
 }
 
+SCREEN_TEST(the_selection_stays_on_the_task_that_a_question_or_the_output_is_about)
+{
+    struct output output = {0};
+    press(scene, "T");
+    add_tasks(101, 5);
+    expect_task(scene, "", 100);
+    expect_task(scene, "y", 100);
+    scene->ui.output = &output;
+    expect_task(scene, "go", 105);
+    add_tasks(106, 5);
+    expect_task(scene, "", 105);
+    scene->ui.output = NULL;
+}
+
 /* Otherwise, the text that is typed next would be keys. */
 SCREEN_TEST(f3_finds_and_f4_filters_on_every_screen)
 {
