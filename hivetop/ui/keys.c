@@ -564,14 +564,30 @@ static bool begins_group(const struct key *key)
     return key == keys_table || key->group != key[-1].group;
 }
 
-static int add_group(struct help_line *lines, enum key_group group)
+/* The help of the main screen has all keys; that of another screen only those that work there. */
+static bool is_in_help(const struct ui *ui, const struct key *key)
+{
+    if (ui->screen == UI_SCREEN_MAIN || screen_of(key) == ui->screen)
+        return true;
+    for (const struct key *own = keys_table; own->name; own++) {
+        if (screen_of(own) == ui->screen && own->codes[0] == key->codes[0])
+            return false;
+    }
+    return key->is_everywhere;
+}
+
+static int add_group(const struct ui *ui, struct help_line *lines, enum key_group group)
 {
     int count = 0;
     lines[count++] = (struct help_line){.text = group_names[group], .is_heading = true};
     for (const struct key *key = keys_table; key->name; key++) {
-        if (key->group == group)
+        if (key->group == group && is_in_help(ui, key))
             lines[count++] = (struct help_line){.key = key, .text = key->help};
     }
+    if (count == 1)
+        return 0;
+    if (group == KEYS_MOVE && ui->screen != UI_SCREEN_MAIN)
+        lines[count++] = (struct help_line){.text = "j, k, Down, Up, PgDn and PgUp move by lines and pages"};
     lines[count++] = (struct help_line){.text = ""};
     return count;
 }
@@ -598,10 +614,11 @@ int keys_help(const struct ui *ui, struct help_line lines[KEYS_HELP_LINES])
                            : ui->screen == UI_SCREEN_TASKS  ? KEYS_TASKS
                            : ui->shown_ms || ui->is_frozen  ? KEYS_TIME
                                                             : KEYS_CHANGE;
-    int count = add_group(lines, first), kept = 0;
-    count += add_legend(lines + count);
+    int count = add_group(ui, lines, first), kept = 0;
+    if (ui->screen == UI_SCREEN_MAIN)
+        count += add_legend(lines + count);
     for (int group = 0; group < KEYS_GROUPS; group++)
-        count += (enum key_group)group == first ? 0 : add_group(lines + count, (enum key_group)group);
+        count += (enum key_group)group == first ? 0 : add_group(ui, lines + count, (enum key_group)group);
     for (int i = 0; ui->help_find[0] && i < count; i++) {
         if (!lines[i].is_heading && has_text(&lines[i], ui->help_find))
             lines[kept++] = lines[i];

@@ -62,7 +62,8 @@ struct help_line {
 };
 
 /* The lines of the help, or those that match `ui->help_find`: first the keys of the screen that is open, then
- * the signs, then the other keys. Returns their number. */
+ * the signs, then the other keys. Other screens than the main one have only the keys that work there, and no
+ * signs. Returns their number. */
 int keys_help(const struct ui *ui, struct help_line lines[KEYS_HELP_LINES]);
 
 /* Appends the keys as paragraphs of the manual page. */

@@ -211,6 +211,27 @@ TEST(the_help_begins_with_the_open_screen_and_is_searched)
     assert_string_equal(scene->ui.help_find, "");
 }
 
+TEST(the_help_of_tasks_and_messages_has_only_keys_that_work_there)
+{
+    struct help_line lines[KEYS_HELP_LINES];
+    for (enum ui_screen screen = UI_SCREEN_MESSAGES; screen <= UI_SCREEN_TASKS; screen++) {
+        int listed[KEYS_HELP_LINES], count = 0;
+        scene->ui.screen = screen;
+        for (int i = keys_help(&scene->ui, lines); i-- > 0;) {
+            const struct key *key = lines[i].key;
+            assert_true(strlen(lines[i].text) <= 59);
+            if (!key)
+                continue;
+            assert_true(key->is_everywhere ||
+                        key->group == (screen == UI_SCREEN_TASKS ? KEYS_TASKS : KEYS_MESSAGES));
+            for (int j = 0; j < count; j++)
+                assert_int_not_equal(listed[j], key->codes[0]);
+            listed[count++] = key->codes[0];
+        }
+        assert_true(count > 20);
+    }
+}
+
 /* Those of other dashboards work, or say something. */
 TEST(keys_that_fingers_try_are_answered)
 {
