@@ -106,8 +106,9 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
         char result[TASK_RESULT_BYTES] = "";
         if (task->state == TASK_PENDING)
             task_result(task, result);
+        const char *on = task->state == TASK_PENDING ? ", last on " : " on ";
         snprintf(text, sizeof text, "%s %s%s%s, attempt %lld%s%s%s%s", task->id, task->state_name,
-                 task->drone[0] ? " on " : "", drone_of(tasks, task), (long long)task->attempt,
+                 task->drone[0] ? on : "", drone_of(tasks, task), (long long)task->attempt,
                  result[0] ? ", exit " : "", result, reason[0] ? ": " : "", reason);
         draw_field(page, label, task_style(tasks, task), text);
         label = "";

@@ -526,7 +526,8 @@ SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
     struct task *instance = tasks.list.items[tasks.list.count - 1], running = *instance;
     instance->state = TASK_PENDING;
     instance->exit_code = 3;
-    assert_shows(scene, "attempt 0, exit 3");
+    snprintf(instance->drone, sizeof instance->drone, "d1"); /* of its last attempt */
+    assert_shows(scene, ", last on d1, attempt 0, exit 3");
     *instance = running;
     scene->ui.screen = UI_SCREEN_MAIN;
     const char *row = strstr(screen_text(scene, 120, 40, false), "web: 2 of 2 instances run");
