@@ -27,7 +27,8 @@ static const char *const task_states[] = {"held",   "pending", "assigned", "runn
     "id text, name text, kind TaskKind, text text, state TaskState, drone text|null, "                       \
     "drone_name text|null, attempt int, detail text, submitted_at_ms int, assigned_at_ms int, "              \
     "finished_at_ms int, " EXIT "restart? Restart, stopping? flag, started_at_ms? int, "                     \
-    "restart_at_ms? int, ports? {int}, replicas? int, instances? int, outdated? int, service? text, "
+    "restart_at_ms? int, ports? {int}, replicas? int, instances? int, outdated? int, service? text, "        \
+    "superseded? flag, "
 
 const struct api_document api_documents[] = {
     {"Problem", .fields = "type text, title text, status int, detail text"},
@@ -337,6 +338,7 @@ const struct api_meaning api_meanings[] = {
     {"succeeded", "Tasks that have succeeded"},
     {"Committed.succeeded", "All comparisons held"},
     {"success", "The entries fit to the log, and are on disk"},
+    {"superseded", "The instance is from before the last update or restart of its service"},
     {"Transaction.success", "What is done if all comparisons hold"},
     {"tasks", "The tasks"},
     {"term", "Of Raft: counts the elections"},

@@ -396,7 +396,7 @@ static bool is_being_stopped(const struct fsm_task *task)
 }
 
 /* Appends the fields that tasks of the kind "text" do not have. */
-static void append_program(struct hive_buffer *json, const struct fsm_task *task,
+static void append_program(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
                            const struct answer_clock *clock)
 {
     /* A program that ends at once may never have been reported as running. */
@@ -413,8 +413,12 @@ static void append_program(struct hive_buffer *json, const struct fsm_task *task
                            task->replicas, task->instances, task->outdated);
     if (task->service) {
         char id[HIVE_ID_BYTES];
+        struct fsm_task service;
+        bool is_superseded =
+            fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
         fsm_task_id(task->service, id);
-        hive_buffer_format(json, ",\"service\":\"%s\"", id);
+        hive_buffer_format(json, ",\"service\":\"%s\",\"superseded\":%s", id,
+                           is_superseded ? "true" : "false");
     }
 }
 
@@ -439,7 +443,7 @@ static void append_task(struct hive_buffer *json, const struct fsm *fsm, const s
         answer_time(clock, task->submitted_at_ms), answer_time(clock, task->assigned_at_ms),
         answer_time(clock, task->finished_at_ms));
     if (task->spec.size)
-        append_program(json, task, clock);
+        append_program(json, fsm, task, clock);
 }
 
 struct events {

@@ -731,7 +731,6 @@ enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
 struct wait {
     const struct cli *cli;
     enum goal goal;
-    uint64_t after;      /* instances up to this task number are older than what is waited for */
     const cJSON *update; /* the body of the request that has chosen the program, or NULL */
     int replicas;        /* of GOAL_SCALED */
     int64_t deadline_ms; /* monotonic; 0: none */
@@ -770,7 +769,7 @@ static void explain_instance(struct wait *wait, const cJSON *json, const char *s
         hive_json_string(entry, "service", &of, NULL);
         hive_json_string(entry, "state", &state, NULL);
         if (is_explained || strcmp(of, service) != 0 || strcmp(state, "running") == 0 ||
-            fsm_task_number(id) <= wait->after)
+            cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(entry, "superseded")))
             continue;
         is_explained =
             get_task(wait->cli, id, &task, &instance) == HIVE_EXIT_OK && explain(&task, wait->explained);
@@ -780,7 +779,7 @@ static void explain_instance(struct wait *wait, const cJSON *json, const char *s
 }
 
 /* Reports a new instance that ends again and again. */
-static bool find_broken(const struct wait *wait, const cJSON *json, const char *service)
+static bool find_broken(const cJSON *json, const char *service)
 {
     const cJSON *entry;
     bool is_found = false;
@@ -790,7 +789,7 @@ static bool find_broken(const struct wait *wait, const cJSON *json, const char *
         hive_json_string(entry, "service", &of, NULL);
         if (is_found || strcmp(of, service) != 0)
             continue;
-        is_found = cli_task_read(entry, &task, NULL) == 0 && fsm_task_number(task.id) > wait->after &&
+        is_found = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded &&
                    strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
                    task.attempt >= BROKEN_ATTEMPTS;
         if (is_found)
@@ -821,7 +820,7 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
     bool is_over =
         !all || (!service->outdated && !has_surplus &&
                  cli_task_running_instances(all, service->id, HIVE_UPDATE_KNOWN_UP_MS) >= service->replicas);
-    if (!is_over && must_look && find_broken(wait, all, service->id)) {
+    if (!is_over && must_look && find_broken(all, service->id)) {
         *result = HIVE_EXIT_FAILED;
         is_over = true;
     }
@@ -1012,19 +1011,6 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
 
 /* ---- update ---- */
 
-static uint64_t newest_task(const struct cli *cli, enum hive_exit *result)
-{
-    const char *id = "";
-    cJSON *json = cli_task_unfinished(cli, result);
-    const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
-    cJSON_ArrayForEach(entry, entries) {
-        hive_json_string(entry, "id", &id, NULL);
-    }
-    uint64_t number = fsm_task_number(id);
-    cJSON_Delete(json);
-    return number;
-}
-
 /* Sends a change of a service, and prints the answer with --json if `is_printed`. */
 static void change_service(const struct cli *cli, const char *id, const char *change, const char *body,
                            bool is_printed, enum hive_exit *result)
@@ -1075,7 +1061,6 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         result = HIVE_EXIT_USAGE;
     cli_task_finish(&task);
     cJSON_Delete(service);
-    wait.after = body && result == HIVE_EXIT_OK && run.wait ? newest_task(&run.cli, &result) : 0;
     if (body && result == HIVE_EXIT_OK) {
         update = hive_json_parse_object(body, strlen(body), NULL);
         body = seal_program(&run.cli, body);
@@ -1280,7 +1265,6 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     if (change.wait && !is_restart) /* the wait finds remaining instances, and a task that was lost */
         cli->harmless_problem = "finished";
     char(*ids)[HIVE_ID_BYTES] = hive_calloc(cli->arguments.count, sizeof *ids);
-    wait.after = change.wait && is_restart ? newest_task(cli, &result) : 0;
     for (size_t i = 0; i < cli->arguments.count; i++) {
         const char *name = cli->arguments.items[i];
         if (result != HIVE_EXIT_UNAVAILABLE)

@@ -19,6 +19,7 @@ struct cli_task {
     int exit_code, signal; /* of a program: -1 and 0 if it has none */
     char restart[16];      /* the policy; empty: it is no program */
     bool is_stopping;
+    bool is_superseded;     /* an instance from before the last update or restart of its service */
     int replicas, outdated; /* of a service; else -1 and 0 */
     char *waiting_for;      /* owned: why it does not run yet, or NULL */
     int64_t submitted_at_ms, assigned_at_ms, started_at_ms, finished_at_ms; /* unix; 0: not yet */

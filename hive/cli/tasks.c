@@ -29,6 +29,7 @@ static const struct hive_json_field task_fields[] = {
     {"outdated", HIVE_JSON_INT, HIVE_JSON_AT(struct cli_task, outdated)},
     {"waiting_for", HIVE_JSON_STRING, HIVE_JSON_AT(struct cli_task, waiting_for)},
     {"stopping", HIVE_JSON_FLAG, HIVE_JSON_AT(struct cli_task, is_stopping)},
+    {"superseded", HIVE_JSON_FLAG, HIVE_JSON_AT(struct cli_task, is_superseded)},
     {"started_at_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct cli_task, started_at_ms)},
     {"restart_at_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct cli_task, restart_at_ms)},
     {"submitted_at_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct cli_task, submitted_at_ms)},

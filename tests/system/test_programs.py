@@ -967,6 +967,17 @@ def test_an_update_that_was_replaced_by_another_one_has_failed(cluster):
         assert first.result().returncode == 1 and b"another update" in first.result().stderr
 
 
+def test_a_repeated_update_notices_a_broken_instance(cluster):
+    service, _ = run(cluster, "--replicas", "2", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
+    options = ["--wait", "--timeout", f"{20 * SLOWNESS}s", "--idempotency-key", "k"]
+    for _ in range(2):
+        result = verb(cluster, "update", service, *options, "--", "sh", "-c", "exit 3")
+        assert result.returncode == 1 and b"does not stay up: exit code 3" in result.stderr, result
+    tasks = call(cluster.queens[0].address, "GET", "/tasks?unfinished=1").json()["tasks"]
+    assert [task.get("superseded") for task in tasks] == [None, True, False]
+
+
 def test_a_script_waits_for_a_service(cluster):
     go = os.path.join(cluster.directory, "go")
     service, mark = run(cluster, "--name", "web", "--replicas", "2", "--check", f"test -e {go}", "--", "sleep", "600")
