@@ -174,7 +174,8 @@ const struct hive_command cli_verbs[] = {
          "signal N has ended it; and with 125 if the program was not accepted, if the result or a part of "
          "the output is lost, or if the program exited with 0 only because it was stopped. A wrong option, "
          "such as a bad --cwd, still gives 2. For a service, the exit statuses are the usual ones, such as 6 "
-         "if its name is taken. If there is no leader meanwhile, it waits for one. Ctrl-C ends the waiting, "
+         "if its name is taken or it is stopped. If there is no leader meanwhile, it waits for one. Ctrl-C "
+         "ends the waiting, "
          "not the task.\n\nThe output contains "
          "the program's standard error, too, so --quiet hides both. To keep warnings out of a file, use sh "
          "-c 'PROGRAM "
@@ -283,7 +284,9 @@ const struct hive_command cli_verbs[] = {
          "new ones have run for 3 seconds. So if a new one does not stay up, the others go on as they were: "
          "update again, for example with the old program. --wait waits "
          "until all are replaced and stay up; if a new one has failed three times, the exit status is "
-         "1.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of instances, "
+         "1. If another update replaces this one, or the service is stopped meanwhile, it is 6: do not roll "
+         "back then.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of "
+         "instances, "
          "and so does \"replicas\" in a --file.",
      .arguments_min = 1, .arguments_max = -1, .program_argument = 2,
      .examples =

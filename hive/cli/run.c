@@ -800,17 +800,18 @@ static bool find_broken(const cJSON *json, const char *service)
     return is_found;
 }
 
-/* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error. */
+/* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
+ * If another change is the reason, it is not FAILED, after which scripts roll back and would undo that one. */
 static bool is_settled(struct wait *wait, const struct cli_task *service, enum hive_exit *result)
 {
     bool must_look = ++wait->polls % LOOK_POLLS == 0;
     if (cli_task_is_finished(service)) {
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s is %s", service->id, service->state);
+        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", service->id, service->state);
         return true;
     }
     if (wait->goal == GOAL_SCALED && service->replicas != wait->replicas) {
-        *result =
-            cli_fail(HIVE_EXIT_FAILED, "%s was scaled to %d in the meantime", service->id, service->replicas);
+        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s was scaled to %d in the meantime", service->id,
+                           service->replicas);
         return true;
     }
     if (service->outdated && !must_look)
@@ -836,8 +837,9 @@ static bool is_restarted(struct wait *wait, const struct cli_task *task, int64_t
                          enum hive_exit *result)
 {
     if (cli_task_is_finished(task)) {
+        enum hive_exit failure = strcmp(task->state, "stopped") == 0 ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED;
         if (strcmp(task->state, "succeeded") != 0)
-            *result = cli_fail(HIVE_EXIT_FAILED, "%s %s%s%s", task->id, task->state,
+            *result = cli_fail(failure, "%s %s%s%s", task->id, task->state,
                                task->detail && *task->detail ? ": " : "", task->detail ? task->detail : "");
         return true;
     }
@@ -879,7 +881,7 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
         cJSON *json;
         enum hive_exit result = get_task(cli, id, &task, &json);
         if (result == HIVE_EXIT_OK && is_replaced(json, wait.update))
-            result = cli_fail(HIVE_EXIT_FAILED, "another update of %s has replaced this one", id);
+            result = cli_fail(HIVE_EXIT_CONFLICT, "another update of %s has replaced this one", id);
         bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, cli_now_ms(json), &result);
         cli_task_finish(&task);
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != GOAL_ENDED)
@@ -1224,8 +1226,9 @@ const struct hive_option cli_stop_options[] = {
     CLI_OPTIONS,
 };
 const struct hive_option cli_restart_options[] = {
-    WAIT_OPTION("Wait until the new attempt or all new instances have run for 3 seconds, or the task has "
-                "succeeded. If it fails or does not stay up, the exit status is 1"),
+    WAIT_OPTION(
+        "Wait until the new attempt or all new instances have run for 3 seconds, or the task has "
+        "succeeded. If it fails or does not stay up, the exit status is 1; if it is stopped meanwhile, 6"),
     CLI_OPTIONS,
 };
 
@@ -1309,7 +1312,7 @@ int cli_restart(const struct hive_command *command, int argc, char **argv)
 
 const struct hive_option cli_scale_options[] = {
     WAIT_OPTION("Wait until N instances have run for 3 seconds, and all others have ended. If one does not "
-                "stay up, or N is changed meanwhile, the exit status is 1"),
+                "stay up, the exit status is 1; if the service is scaled again or stopped meanwhile, 6"),
     CLI_OPTIONS,
 };
 

@@ -964,7 +964,7 @@ def test_an_update_that_was_replaced_by_another_one_has_failed(cluster):
         first = pool.submit(verb, cluster, "update", "--wait", "web", "--", "sleep", "601")
         await_(lambda: cluster.task(service)["text"] == "sleep 601", "the first update has begun")
         assert verb(cluster, "update", "--wait", "web", "--", "sleep", "602").returncode == 0
-        assert first.result().returncode == 1 and b"another update" in first.result().stderr
+        assert first.result().returncode == 6 and b"another update" in first.result().stderr
 
 
 def test_a_repeated_update_notices_a_broken_instance(cluster):
@@ -1661,7 +1661,16 @@ def test_scale_with_wait_fails_if_another_one_replaces_it(cluster):
         waiting = pool.submit(verb, cluster, "scale", "--wait", service, "3")
         await_(lambda: b'"replicas":3' in verb(cluster, "tasks", "--json", service).stdout, "it is scaled")
         assert verb(cluster, "scale", service, "0").returncode == 0
-    assert waiting.result().returncode == 1 and b"was scaled to 0" in waiting.result().stderr
+    assert waiting.result().returncode == 6 and b"was scaled to 0" in waiting.result().stderr
+
+
+def test_an_update_of_a_service_that_is_stopped_meanwhile_is_a_conflict(cluster):
+    service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(verb, cluster, "update", "--wait", service, "--", "sleep", "601")
+        await_(lambda: cluster.task(service)["text"] == "sleep 601", "the update has begun")
+        assert verb(cluster, "stop", service).returncode == 0
+    assert waiting.result().returncode == 6 and b"is stopped" in waiting.result().stderr
 
 
 @pytest.mark.parametrize("name, status", [("scale", 9), ("drain", 9), ("tasks", 3)])
