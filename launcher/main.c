@@ -94,7 +94,7 @@ static const struct hive_option start_options[] = {
      .help = "Extra arguments for queens, for example \"--read-lease --snapshot-entries 100\". Split at "
              "spaces; '', \"\" and \\ quote. Can be repeated"},
     {"drone-args", 0, HIVE_OPTION_TEXTS, AT(drone_arguments), .argument = "WORDS", .group = NODES,
-     .help = "Extra arguments for drones"},
+     .help = "Extra arguments for drones; can be repeated"},
     {"slow", 's', HIVE_OPTION_INT, AT(slow), .argument = "[FACTOR]", .min = 1, .max = HIVE_SLOWEST,
      .implied = SLOW_DEFAULT,
      .help = "Slow motion once the cluster is ready: elections take seconds, and heartbeats can be counted; "
@@ -105,8 +105,8 @@ static const struct hive_option start_options[] = {
              "versions that lack that option"},
     {"hosts", 0, HIVE_OPTION_LIST, AT(hosts), .argument = "HOST", .completion = "file", .group = HOSTS,
      .help =
-         "Run the nodes on these hosts, which ssh must reach without a question; or a file that names one "
-         "in each line. Default: a drone on each, and 3 queens, or 5 on 5 or more hosts"},
+         "Run the nodes on these hosts, separated by commas, which ssh must reach without a question; or a "
+         "file that names one in each line. Default: a drone on each, and 3 queens, or 5 on 5 or more hosts"},
     {"ssh", 0, HIVE_OPTION_STRING, AT(ssh), .argument = "WORDS", .group = HOSTS,
      .help = "How to call ssh, for example \"ssh -p 2222\""},
     {"insecure", 0, HIVE_OPTION_FLAG, AT(is_insecure), .group = HOSTS,

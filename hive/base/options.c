@@ -36,6 +36,9 @@ static const struct hive_command *program;
 /* See hive_options_want_json. */
 static bool wants_json;
 
+/* See hive_options_list_before_program. */
+static const struct hive_option *list_before_program;
+
 static const char *full_name(const struct hive_command *command)
 {
     static char name[64];
@@ -72,8 +75,8 @@ static const char *join_choices(const struct hive_option *option, const char *se
     return text;
 }
 
-/* How the value is written: "PORT", "HOST:PORT..." or "text|json"; "" for a flag.
- * Valid until the next call. */
+/* How the value is written: "PORT", "HOST:PORT..." or "text|json"; "" for a flag. The dots mean that several
+ * words may follow. Valid until the next call. */
 static const char *value_form(const struct hive_option *option)
 {
     static const char *const usual[] = {
@@ -85,7 +88,7 @@ static const char *value_form(const struct hive_option *option)
     const char *form = option->argument                     ? option->argument
                        : option->type == HIVE_OPTION_CHOICE ? join_choices(option, "|")
                                                             : usual[option->type];
-    snprintf(text, sizeof text, "%s%s", form, is_list(option) ? "..." : "");
+    snprintf(text, sizeof text, "%s%s", form, option->type == HIVE_OPTION_WORDS ? "..." : "");
     return text;
 }
 
@@ -927,11 +930,12 @@ static int take_value(struct parser *parser, const struct hive_option *option, c
     }
     parser->next++;
     int result = set_value(option, word, field, parser->error);
-    if (option->type == HIVE_OPTION_LIST) {
+    if (is_list(option)) {
         parser->list = option;
         parser->list_end = parser->next;
-        return result ? result : check_next_word(parser, option);
     }
+    if (option->type == HIVE_OPTION_LIST)
+        return result ? result : check_next_word(parser, option);
     while (option->type == HIVE_OPTION_WORDS && result == 0 && parser->next < parser->argc &&
            parser->argv[parser->next][0] != '-')
         result = set_value(option, parser->argv[parser->next++], field, parser->error);
@@ -977,15 +981,18 @@ static int add_argument(const struct parser *parser, const char *word)
         return hive_error_set(parser->error, -EINVAL,
                               "an argument is empty, perhaps a variable that is not set: %s",
                               command->synopsis);
+    const struct hive_option *list = parser->list_end == parser->next - 1 ? parser->list : NULL;
     if (max < 0 || (max > 0 && parser->arguments->count < (size_t)max)) {
         hive_strings_append(parser->arguments, word, strlen(word));
+        if (parser->arguments->count == (size_t)command->program_argument)
+            list_before_program = list;
         return 0;
     }
-    if (max == 0 && parser->list && parser->list_end == parser->next - 1)
+    if (max == 0 && list && list->type == HIVE_OPTION_LIST)
         return hive_error_set(
             parser->error, -EINVAL,
             "unexpected '%s': --%s takes one value; separate several by commas, or repeat --%s", word,
-            parser->list->name, parser->list->name);
+            list->name, list->name);
     if (max == 0 && command->verbs)
         return hive_options_find_verb(command, word, parser->error)
                    ? hive_error_set(parser->error, -EINVAL, "'%s' must come first: %s %s …", word,
@@ -1025,6 +1032,7 @@ int hive_options_parse(const struct hive_command *command, int argc, char **argv
         .error = error,
     };
     program = program ? program : command;
+    list_before_program = NULL;
     if (argc > 1 && strcmp(argv[1], "--complete") == 0) {
         print_candidates(command, argv + 2, argc - 2);
         return 1;
@@ -1058,6 +1066,11 @@ int hive_options_parse(const struct hive_command *command, int argc, char **argv
     if (arguments)
         hive_strings_finish(arguments);
     return result;
+}
+
+const struct hive_option *hive_options_list_before_program(void)
+{
+    return list_before_program;
 }
 
 /* ---- errors ---- */

@@ -278,7 +278,8 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Changes what a service runs: its program, the options of 'hive run' that describe it, or both. "
          "What is not given stays as it is, unless --image turns a program into a container. --env and "
-         "--port add to what there is. To remove an option, describe the whole program in a --file. "
+         "--port add to what there is. Between an option that can be repeated and PROGRAM, write '--'. To "
+         "remove an option, describe the whole program in a --file. "
          "The instances are replaced even if nothing has changed.\n\n"
          "A new instance starts while the old one is still being stopped. The next one is replaced once the "
          "new ones have run for 3 seconds. So if a new one does not stay up, the others go on as they were: "

@@ -49,7 +49,8 @@ struct cli {
      .type = HIVE_OPTION_LIST,                                                                               \
      .offset = offsetof(struct cli, connect),                                                                \
      .argument = "HOST:PORT",                                                                                \
-     .help = "Queens to connect to, in turn (default: $HIVE_CONNECT, or the cluster on this machine)",       \
+     .help = "Queens to try in turn, separated by commas (default: $HIVE_CONNECT, or the cluster on this "   \
+             "machine)",                                                                                     \
      .group = "Cluster",                                                                                     \
      .completion = "address"},                                                                               \
     {                                                                                                        \

@@ -555,10 +555,33 @@ static bool is_variable(const char *word)
     return word[strcspn(word, "/=")] == '=';
 }
 
+/* The option of which the program, the argument number `first`, is probably another value; or NULL. An update needs no program, so any word can be such a value. Otherwise, it must look like one. */
+static const char *find_unrepeated_option(const struct run *run, size_t first, bool is_update)
+{
+    const struct hive_option *option = hive_options_list_before_program();
+    const struct hive_strings *words = &run->cli.arguments;
+    if (!option || option->offset == offsetof(struct run, cli.connect)) /* the parser checks addresses */
+        return NULL;
+    const char *word = words->items[first];
+    bool is_value =
+        option->offset == offsetof(struct run, volumes) ? strchr(word, ':') != NULL : is_variable(word);
+    if (option->offset == offsetof(struct run, ports) && !strpbrk(word, "/.")) /* "--port http admin -- x" */
+        for (size_t i = first + 1; i < words->count && *words->items[i] == '-'; i++)
+            is_value |= strcmp(words->items[i], "--") == 0;
+    return is_update || is_value ? option->name : NULL;
+}
+
 /* Returns the body of the request, or NULL with a message. The program is the argument number `first`. An
  * update changes the program of `service`, which is NULL otherwise. */
 static char *build_body(struct run *run, size_t first, const cJSON *service)
 {
+    const char *option = find_unrepeated_option(run, first, service != NULL);
+    if (option) {
+        cli_fail(HIVE_EXIT_USAGE,
+                 "--%s takes one value: repeat --%s for each, and write '--' before a program", option,
+                 option);
+        return NULL;
+    }
     cJSON *json = cJSON_CreateObject();
     bool is_container = run->image || run->rootfs || cJSON_HasObjectItem(service, "container");
     cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");

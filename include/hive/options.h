@@ -154,6 +154,9 @@ struct hive_command {
 int hive_options_parse(const struct hive_command *command, int argc, char **argv, void *target,
                        struct hive_strings *arguments, struct hive_error *error);
 
+/* After hive_options_parse: the repeatable option whose value is the word directly before the `program_argument`, as in "--port http admin"; or NULL. The program may then be meant as another value. */
+const struct hive_option *hive_options_list_before_program(void);
+
 /* Parses a duration with its unit, as options do: "250ms", "1.5s", "2m". 0 or -EINVAL. */
 int hive_parse_duration(const char *text, int64_t *ms);
 

@@ -55,7 +55,8 @@ const struct hive_option chaos_options[] = {
     {"every", 0, HIVE_OPTION_MS, AT(every_ms), .argument = "TIME", .min = 200, .max = 3600000,
      .help = "Average time between faults; default 3s"},
     {"kinds", 'k', HIVE_OPTION_LIST, AT(kinds), .argument = "KIND",
-     .help = "Kinds of faults: kill, pause, stop, wipe, cut, delay, lose, transfer; default: all"},
+     .help = "Kinds of faults, separated by commas: kill, pause, stop, wipe, cut, delay, lose, transfer; "
+             "default: all"},
     {"seed", 's', HIVE_OPTION_INT, AT(seed), .argument = "N", .min = 0, .max = SEED_MAX,
      .help =
          "Seed of the fault schedule: the same seed repeats the same faults. Default: random; it is printed"},

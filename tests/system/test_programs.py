@@ -978,6 +978,21 @@ def test_a_repeated_update_notices_a_broken_instance(cluster):
     assert [task.get("superseded") for task in tasks] == [None, True, False]
 
 
+def test_a_second_value_of_an_option_is_not_taken_for_the_program(cluster):
+    service, _ = run(cluster, "--name", "web", "--replicas", "1", "sleep", "600")
+    for line in ("update web --port http admin", "update web --port http admin -- sleep 5", "update web -e A=1 B",
+                 "run --port http admin -- sleep 5", "run --port http admin -w -- sleep 5", "run --env A=1 B=2 -- true",
+                 "run --label a=1 b=2 -- true", "run --image x --env A=1 B=2", "run --image x --volume /a:/a /b:/b"):
+        result = verb(cluster, *line.split())
+        assert result.returncode == 2 and b"takes one value: repeat --" in result.stderr, (line, result)
+    assert cluster.task(service)["text"] == "sleep 600"
+    for line in ("run --port http ./server -- arg", "run --env A=1 git log -- file", "run --env A=1 env -- true",
+                 "run --port http sleep 0", "run --port http -- admin -- x", "update --port http web sleep 601",
+                 "update web --port http -w sleep 602", f"update web --connect {cluster.queens[0].address} sleep 603"):
+        assert verb(cluster, *line.split()).returncode == 0, line
+    assert b"--port NAME " in verb(cluster, "run", "--help").stdout
+
+
 def test_a_script_waits_for_a_service(cluster):
     go = os.path.join(cluster.directory, "go")
     service, mark = run(cluster, "--name", "web", "--replicas", "2", "--check", f"test -e {go}", "--", "sleep", "600")

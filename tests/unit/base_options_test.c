@@ -236,7 +236,7 @@ static void errors_name_the_option_and_the_remedy(void **state)
         {&plain, "--queen=yes", "--queen takes no value"},
         {&plain, "--host --queen", "--host needs a value: --host TEXT"},
         {&plain, "--port", "--port needs a value: --port PORT"},
-        {&plain, "--host-list", "--host-list needs a value: --host-list HOST:PORT..."},
+        {&plain, "--host-list", "--host-list needs a value: --host-list HOST:PORT"},
         {&plain, "--words", "--words needs a value"},
         {&plain, "--host-list=", "--host-list is empty"},
         {&plain, "--host-list ,", "--host-list is empty"}, /* "$A,$B" */
@@ -375,7 +375,7 @@ static void help_and_man_page_mention_everything(void **state)
          {"Usage: prog [OPTION]...\n       prog VERB [OPTION]... [ARGUMENT]...\n\nDo several things\n\n.A first",
           "\n\nA second one.\n", "\nVerbs", "  kill    Kill a node\n",
           "  put     Store a value\n", "  status  ", "\nOptions:\n  -q, --queen ", "-Q, --quiet ", "--host TEXT ",
-          "-l, --host-list HOST:PORT...", "--nodes ITEM...", "--words TEXT...", "-p, --port PORT", "--count NUMBER",
+          "-l, --host-list HOST:PORT ", "--nodes ITEM...", "--words TEXT ", "-p, --port PORT", "--count NUMBER",
           "--format text|json", "-h, --help ", "-V, --version ", "\nTiming:\n      --heartbeat TIME",
           "--an-election-with-a-long-name MIN-MAX\n", "\nExit status:\n  0  Done\n", "  6  ",
           "\nExamples:\n  prog --queen\n      Run one\n", "\nSee also: other(1)\n"}},
