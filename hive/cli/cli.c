@@ -544,6 +544,8 @@ enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hiv
         has_changed = true;
     if (cli->harmless_problem && strcmp(answer->problem.type, cli->harmless_problem) == 0)
         return HIVE_EXIT_OK;
+    if (exit_status == HIVE_EXIT_UNAVAILABLE && cli->reports_outage)
+        return exit_status;
     if (exit_status == HIVE_EXIT_UNKNOWN && cli->key)
         return cli_fail(exit_status, "%s; you can safely repeat it with the same --idempotency-key",
                         error.message);

@@ -28,6 +28,8 @@ struct cli {
     const char *harmless_problem;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */
     bool is_patient;
+    /* The verb reports HIVE_EXIT_UNAVAILABLE itself: the usual message can say that nothing was changed. */
+    bool reports_outage;
     /* When a wait ends (monotonic): requests get the time until then instead of `timeout_ms`. 0: none. */
     int64_t deadline_ms;
 };

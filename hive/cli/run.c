@@ -777,6 +777,7 @@ static void begin_wait(struct cli *cli, const struct wait *wait)
 {
     cli->deadline_ms = wait->deadline_ms;
     cli->is_patient = !wait->deadline_ms;
+    cli->reports_outage = true;
 }
 
 /* Reports why a new instance of the service does not run, unless that was the last thing to be reported. */
@@ -917,8 +918,9 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
         if (wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms)
             return cli_fail(
                 HIVE_EXIT_PENDING,
-                "the change of %s was accepted, but is not complete after %g s: see 'hive tasks %s'", id,
-                (double)cli->timeout_ms / 1000, id);
+                "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", id,
+                (double)cli->timeout_ms / 1000, result == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "",
+                id);
         cli_pause(SERVICE_POLL_MS);
     }
 }

@@ -1670,6 +1670,17 @@ def test_a_stop_that_goes_on_is_listed_and_not_reported_as_done(cluster):
     assert [entry["id"] for entry in listed] == [task]
 
 
+def test_a_wait_that_ends_without_a_leader_says_only_that_the_change_was_accepted(cluster):
+    service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(verb, cluster, "scale", "--wait", "--timeout", f"{2 * SLOWNESS}s", service, "3")
+        await_(lambda: b'"replicas":3' in verb(cluster, "tasks", "--json", service).stdout, "it is scaled")
+        cluster.queens[0].pause()
+    cluster.queens[0].resume()
+    result = waiting.result()
+    assert result.returncode == 9 and b"(no leader answers)" in result.stderr and b"within" not in result.stderr, result
+
+
 def test_scale_with_wait_fails_if_another_one_replaces_it(cluster):
     service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
     with concurrent.futures.ThreadPoolExecutor() as pool:
