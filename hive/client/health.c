@@ -286,6 +286,8 @@ bool hive_health_is_pre_voting(const struct hive_health *health)
 
 const char *hive_health_role(const struct hive_health *health)
 {
+    if (health->raft_state == HIVE_RAFT_LEARNER && strcmp(health->standing, "removed") == 0)
+        return "REMOVED";
     return hive_health_is_pre_voting(health) ? HIVE_PRE_VOTE_NAME : hive_raft_state_names[health->raft_state];
 }
 

@@ -300,6 +300,8 @@ int64_t summary_behind(const struct model *model, const struct summary *summary,
 const char *summary_role(const struct node *node)
 {
     static const char *const names[] = {"follower", "CANDIDATE", "LEADER", "learner"};
+    if (node->health.raft_state == HIVE_RAFT_LEARNER && strcmp(node->health.standing, "removed") == 0)
+        return "removed";
     return hive_health_is_pre_voting(&node->health) ? "pre-vote" : names[node->health.raft_state];
 }
 

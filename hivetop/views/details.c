@@ -75,8 +75,9 @@ static void draw_consensus(struct page *page, const struct view *view, const str
     char ack[FORMAT_BYTES + 8];
     const char *leader = model_name(view->model, health->leader),
                *voted = model_name(view->model, health->voted_for);
-    draw_field(page, "role", STYLE_NORMAL, "%s%s%s, term %" PRIu64, summary_role(node),
-               health->standing[0] ? ", " : "", health->standing, health->term);
+    const char *role = summary_role(node), *standing = strcmp(role, health->standing) ? health->standing : "";
+    draw_field(page, "role", STYLE_NORMAL, "%s%s%s, term %" PRIu64, role, standing[0] ? ", " : "", standing,
+               health->term);
     if (health->reason[0])
         draw_field(page, "reason", STYLE_WARNING, "%s", health->reason);
     format_ago(view, node, health->last_heartbeat_ms, ack);

@@ -236,7 +236,7 @@ bool hive_health_is_pre_voting(const struct hive_health *health);
 
 #define HIVE_PRE_VOTE_NAME "PRE-VOTE"
 
-/* The role for people to read: the name of `raft_state`, or HIVE_PRE_VOTE_NAME. */
+/* The role for people to read: the name of `raft_state`, HIVE_PRE_VOTE_NAME or "REMOVED". */
 const char *hive_health_role(const struct hive_health *health);
 
 /* For a message about a node that names no leader: the words after its address. */

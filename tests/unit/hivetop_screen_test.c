@@ -157,6 +157,16 @@ TEST(notes_show_anything_unusual)
     assert_shows_at(scene, 160, 24, " cut q4 disk stalled"); /* the cause first */
 }
 
+TEST(a_removed_queen_is_no_learner)
+{
+    struct node *node = calm_model(scene, 5, 1)->nodes[2];
+    node->health.raft_state = HIVE_RAFT_LEARNER;
+    assert_string_equal(summary_role(node), "learner");
+    snprintf(node->health.standing, sizeof node->health.standing, "removed");
+    assert_string_equal(summary_role(node), "removed");
+    assert_string_equal(hive_health_role(&node->health), "REMOVED");
+}
+
 TEST(focus_order_and_marks_show_without_colour)
 {
     calm_model(scene, 5, 2);
