@@ -297,6 +297,7 @@ static enum hive_exit drain_all(struct drones *drones)
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
         exit_status = drain(drones, words[i]);
     drones->cli.deadline_ms = deadline_ms;
+    drones->cli.reports_outage = true;
     if (exit_status == HIVE_EXIT_OK && drones->wait)
         exit_status = wait_until_drained(drones);
     if (exit_status == HIVE_EXIT_OK && drones->cli.json)

@@ -364,6 +364,7 @@ int cli_submit(const struct hive_command *command, int argc, char **argv)
     if (json)
         result = cli_task_print_id(&submit.cli, submit.wait, json, id);
     submit.cli.deadline_ms = deadline_ms;
+    submit.cli.reports_outage = true;
     if (result == HIVE_EXIT_OK && submit.wait)
         result = wait_for_result(&submit, id);
     hive_buffer_finish(&body);
