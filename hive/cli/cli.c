@@ -175,8 +175,7 @@ const struct hive_command cli_verbs[] = {
          "the output is lost, or if the program exited with 0 only because it was stopped. A wrong option, "
          "such as a bad --cwd, still gives 2. For a service, the exit statuses are the usual ones, such as 6 "
          "if its name is taken or it is stopped. If there is no leader meanwhile, it waits for one. Ctrl-C "
-         "ends the waiting, "
-         "not the task.\n\nThe output contains "
+         "ends the waiting, not the task.\n\nThe output contains "
          "the program's standard error, too, so --quiet hides both. To keep warnings out of a file, use sh "
          "-c 'PROGRAM "
          "2>/dev/null'.",
@@ -287,8 +286,7 @@ const struct hive_command cli_verbs[] = {
          "until all are replaced and stay up; if a new one has failed three times, the exit status is "
          "1. If another update replaces this one, or the service is stopped meanwhile, it is 6: do not roll "
          "back then.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of "
-         "instances, "
-         "and so does \"replicas\" in a --file.",
+         "instances, and so does \"replicas\" in a --file.",
      .arguments_min = 1, .arguments_max = -1, .program_argument = 2,
      .examples =
          "hive update web -- python3 -m http.server -d /srv '$PORT_http'\n    Run another program in all "

@@ -555,7 +555,8 @@ static bool is_variable(const char *word)
     return word[strcspn(word, "/=")] == '=';
 }
 
-/* The option of which the program, the argument number `first`, is probably another value; or NULL. An update needs no program, so any word can be such a value. Otherwise, it must look like one. */
+/* The option of which the program, the argument number `first`, is probably another value; or NULL. An
+ * update needs no program, so any word can be such a value. Otherwise, it must look like one. */
 static const char *find_unrepeated_option(const struct run *run, size_t first, bool is_update)
 {
     const struct hive_option *option = hive_options_list_before_program();
@@ -825,7 +826,7 @@ static bool find_broken(const cJSON *json, const char *service)
 }
 
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
- * If another change is the reason, it is not FAILED, after which scripts roll back and would undo that one. */
+ * If a later change is the reason, it is CONFLICT: scripts roll back after FAILED, which would undo it. */
 static bool is_settled(struct wait *wait, const struct cli_task *service, enum hive_exit *result)
 {
     bool must_look = ++wait->polls % LOOK_POLLS == 0;

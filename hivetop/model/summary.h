@@ -43,7 +43,8 @@ void summary_of(const struct model *model, struct summary *summary);
 /* Slow motion delays all links between queens, which is no fault. */
 bool summary_is_delayed(const struct model *model, const struct hive_fault *fault);
 
-/* The role of a queen in its last answer: "follower", "pre-vote", "CANDIDATE", "LEADER", "learner" or "removed". */
+/* The role of a queen in its last answer: "follower", "pre-vote", "CANDIDATE", "LEADER", "learner" or
+ * "removed". */
 const char *summary_role(const struct node *node);
 
 /* The state of the node in a word, as its row shows it: "LEADER", "busy", "DOWN". */

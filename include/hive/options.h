@@ -18,7 +18,7 @@ enum hive_exit {
     HIVE_EXIT_UNAVAILABLE = 3, /* no node, no leader or no launcher answered; nothing was changed */
     HIVE_EXIT_UNKNOWN = 4,     /* the answer was lost: the change may or may not have been made */
     HIVE_EXIT_NOT_FOUND = 5,   /* no such key, task or node */
-    HIVE_EXIT_CONFLICT = 6,    /* a condition did not hold, this is not possible now, or a later change won */
+    HIVE_EXIT_CONFLICT = 6,    /* a condition (--if-match …) did not hold, or this is not possible now */
     HIVE_EXIT_BROKEN = 7,      /* a safety check failed: the cluster broke a guarantee */
     HIVE_EXIT_INCOMPLETE = 8,  /* partly done: a backup without the end of the log, for example */
     HIVE_EXIT_PENDING = 9,     /* accepted, but not finished yet; the message says how to wait */
@@ -154,7 +154,8 @@ struct hive_command {
 int hive_options_parse(const struct hive_command *command, int argc, char **argv, void *target,
                        struct hive_strings *arguments, struct hive_error *error);
 
-/* After hive_options_parse: the repeatable option whose value is the word directly before the `program_argument`, as in "--port http admin"; or NULL. The program may then be meant as another value. */
+/* After hive_options_parse: the repeatable option whose value is the word directly before the
+ * `program_argument`, as in "--port http admin"; or NULL. The program may then be meant as another value. */
 const struct hive_option *hive_options_list_before_program(void);
 
 /* Parses a duration with its unit, as options do: "250ms", "1.5s", "2m". 0 or -EINVAL. */
