@@ -405,7 +405,7 @@ static void help_fits_80_columns_and_aligns_its_texts(void **state)
 {
     (void)state;
     char *help = printed(&prog, "--help"), *rest = help, *line;
-    static const char *const texts[] = {"Run a queen", "A help text", "column of its",
+    static const char *const texts[] = {"Run a queen", "A help text", "of its first line",
                                         "Other hosts", "How long",    "Show this help"};
     long column = strstr(help, "Run a queen") - strstr(help, "  -q, --queen");
     size_t found = 0;
