@@ -245,17 +245,17 @@ static void kill_rest(struct lock *lock, uint64_t since)
     }
 }
 
-/* Ctrl-Z; returns after fg. All processes of COMMAND must stop, as the lease is not renewed meanwhile. Those
- * in other process groups get no signal from the terminal. */
-static void suspend(uint64_t since)
+/* Ctrl-Z, or a background job has used the terminal; returns after fg. All processes of COMMAND must stop, as
+ * the lease is not renewed meanwhile. Those in other process groups get no signal from the terminal. */
+static void suspend(uint64_t since, int number)
 {
     sigset_t stop;
     poll(NULL, 0, SUSPEND_MS);
     for (size_t before = 0, count; (count = hive_process_signal_descendants(since, SIGSTOP)) > before;)
         before = count; /* one may have started another meanwhile */
     sigemptyset(&stop);
-    sigaddset(&stop, SIGTSTP);
-    raise(SIGTSTP);
+    sigaddset(&stop, number);
+    raise(number);
     sigprocmask(SIG_UNBLOCK, &stop, NULL);
     sigprocmask(SIG_BLOCK, &stop, NULL);
 }
@@ -270,6 +270,8 @@ static int watch_command(struct lock *lock, pid_t child)
     bool is_lost = false, have_all_sigterm = false, was_suspended = false;
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
+    sigaddset(&signals, SIGTTIN);
+    sigaddset(&signals, SIGTTOU);
     sigprocmask(SIG_BLOCK, &signals, &before);
     /* After Ctrl-Z, the other processes of COMMAND must continue even if the first one has ended. */
     while (sent != SIGKILL && (was_suspended || !cli_has_program_ended(child, &status))) {
@@ -284,10 +286,10 @@ static int watch_command(struct lock *lock, pid_t child)
         siginfo_t signal;
         const struct timespec wait = {.tv_nsec = (margin_ms < 400 ? margin_ms / 4 : 100) * 1000000};
         int number = sigtimedwait(&signals, &signal, &wait);
-        was_suspended = number == SIGTSTP;
+        was_suspended = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
         if (was_suspended)
-            suspend(since);
-        if (number <= 0 || number == SIGCHLD || number == SIGTSTP)
+            suspend(since, number);
+        if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
         lock->is_terminated |= number == SIGTERM;
         if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))

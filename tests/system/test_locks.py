@@ -284,6 +284,19 @@ def start_on_terminal(terminal, line):
     return int(re.search(r"pid-(\d+)", terminal.text())[1])
 
 
+@pytest.mark.parametrize("number", [signal.SIGTTIN, signal.SIGTTOU])
+def test_all_processes_stop_if_a_background_job_uses_the_terminal(cluster, number):
+    command = [HIVE, "lock", "--ttl", "1m", "a", "--", "sh", "-c", "setsid sh -c 'echo $$; exec sleep 60' & wait"]
+    with subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, process_group=0) as lock:
+        other = int(lock.stdout.readline())
+        try:
+            await_(lambda: lock.send_signal(number) or state_of(lock.pid) == "T", "it is stopped")
+            assert state_of(other) == "T"
+        finally:
+            lock.terminate()
+            lock.send_signal(signal.SIGCONT)
+
+
 def test_no_process_stays_stopped_if_the_command_has_ended_during_ctrl_z(cluster):
     script = "setsid sh -c 'echo $PPID $$; exec sleep 60' & wait"
     command = [HIVE, "lock", "--ttl", "1m", "a", "--", "sh", "-c", script]
