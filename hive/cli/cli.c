@@ -325,7 +325,8 @@ const struct hive_command cli_verbs[] = {
          "With COMMAND, nothing is printed. It runs once for each "
          "change, one after the other, and gets the value as its standard input, the key in $HIVE_KEY, "
          "'put', 'delete' or 'entry' in $HIVE_EVENT, and the index in $HIVE_INDEX. Its exit status does not "
-         "matter. To continue later without a gap, it can store $HIVE_AFTER, unless that is empty, for the "
+         "matter, except that 126 and 127 (a program could not be run) end the watch with that status. "
+         "To continue later without a gap, it can store $HIVE_AFTER, unless that is empty, for the "
          "next --after. SIGTERM is passed on to all processes of COMMAND, and a second signal kills them.",
      .arguments_max = -1,
      .examples = "hive watch --key config/web -- systemctl reload web\n    Reload a service whenever its "

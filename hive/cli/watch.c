@@ -196,8 +196,12 @@ static void run_command(struct watch *watch, const char *type, const cJSON *json
         while (waitpid(-1, NULL, WNOHANG) > 0)
             ;
         if (WIFEXITED(status) &&
-            (WEXITSTATUS(status) == CLI_CANNOT_RUN || WEXITSTATUS(status) == CLI_MISSING))
+            (WEXITSTATUS(status) == CLI_CANNOT_RUN || WEXITSTATUS(status) == CLI_MISSING)) {
+            cli_fail(HIVE_EXIT_FAILED,
+                     "the watch ends, since exit status %d means that a program could not be run",
+                     WEXITSTATUS(status));
             fail(watch, WEXITSTATUS(status));
+        }
     }
     if (input >= 0)
         close(input);

@@ -371,6 +371,7 @@ def test_watch_ends_if_its_program_cannot_be_run(shared, tmp_path):
     command = ["watch", "no/", "--list"]
     result = hive(*command, "--", "no-such-program", environment=environment(shared))
     assert result.returncode == 127 and b"no-such-program" in result.stderr
+    assert b"the watch ends" in result.stderr  # also if a script exits so
     script = tmp_path / "windows.sh"
     script.write_bytes(b"#!/bin/sh\r\ntrue\r\n")
     script.chmod(0o755)
