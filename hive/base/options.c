@@ -914,6 +914,10 @@ static int take_value(struct parser *parser, const struct hive_option *option, c
     void *field = (char *)(is_common ? &parser->common : parser->target) + option->offset;
     if (option->type == HIVE_OPTION_FLAG && attached)
         return hive_error_set(parser->error, -EINVAL, "--%s takes no value", option->name);
+    if (attached && is_list(option)) {
+        parser->list = option;
+        parser->list_end = parser->next;
+    }
     if (option->type == HIVE_OPTION_FLAG || attached)
         return set_value(option, attached, field, parser->error);
 

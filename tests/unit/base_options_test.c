@@ -241,7 +241,7 @@ static void errors_name_the_option_and_the_remedy(void **state)
         {&plain, "--host-list=", "--host-list is empty"},
         {&plain, "--host-list ,", "--host-list is empty"}, /* "$A,$B" */
         {&plain, "--words a b", "unexpected argument 'b'"},
-        {&plain, "--host-list=a b", "unexpected argument 'b'"},
+        {&plain, "--host-list=a b", "unexpected 'b': --host-list takes one value"},
         {&plain, "--host-list a b",
          "unexpected 'b': --host-list takes one value; separate several by commas"},
         {&plain, "--count 9223372036854775808", "--count must be a whole number, not"},
