@@ -392,7 +392,7 @@ static int64_t restart_time(const struct fsm_task *task, const struct answer_clo
 /* Also before it begins again, perhaps on another drone. */
 static bool is_being_stopped(const struct fsm_task *task)
 {
-    return task->is_stopping || task->is_moving;
+    return (task->is_stopping || task->is_moving) && !fsm_task_is_finished(task->state);
 }
 
 /* Appends the fields that tasks of the kind "text" do not have. */

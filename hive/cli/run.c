@@ -566,8 +566,10 @@ static const char *find_unrepeated_option(const struct run *run, size_t first, b
     const char *word = words->items[first];
     bool is_value =
         option->offset == offsetof(struct run, volumes) ? strchr(word, ':') != NULL : is_variable(word);
-    if (option->offset == offsetof(struct run, ports) && !strpbrk(word, "/.")) /* "--port http admin -- x" */
-        for (size_t i = first + 1; i < words->count && *words->items[i] == '-'; i++)
+    bool has_option_next = first + 1 < words->count && *words->items[first + 1] == '-';
+    /* "--port http admin -- x", "--port http admin --name a -- x" */
+    if (option->offset == offsetof(struct run, ports) && !strpbrk(word, "/.") && has_option_next)
+        for (size_t i = first + 1; i < words->count; i++)
             is_value |= strcmp(words->items[i], "--") == 0;
     return is_update || is_value ? option->name : NULL;
 }
@@ -755,8 +757,8 @@ enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
 struct wait {
     const struct cli *cli;
     enum goal goal;
-    const cJSON *update; /* the body of the request that has chosen the program, or NULL */
-    int replicas;        /* of GOAL_SCALED */
+    const cJSON *update; /* a request with the awaited program; NULL: the one that is found first */
+    int replicas;        /* what GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
     char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
@@ -834,11 +836,14 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
         *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", service->id, service->state);
         return true;
     }
-    if (wait->goal == GOAL_SCALED && service->replicas != wait->replicas) {
+    if (service->replicas != wait->replicas && (wait->goal == GOAL_SCALED || service->replicas == 0)) {
         *result = cli_fail(HIVE_EXIT_CONFLICT, "%s was scaled to %d in the meantime", service->id,
                            service->replicas);
         return true;
     }
+    wait->replicas = service->replicas;
+    if (wait->goal == GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
+        cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
     if (service->outdated && !must_look)
         return false;
     cJSON *all = cli_task_unfinished(wait->cli, result);
@@ -889,7 +894,7 @@ static bool is_reached(struct wait *wait, const struct cli_task *task, int64_t n
     return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, now_ms, result);
 }
 
-/* True if the service runs something else than an update has asked for: the body of its request. */
+/* True if the service has another program than `update`, which is a request or an earlier state. */
 static bool is_replaced(const cJSON *service, const cJSON *update)
 {
     const char *kind = cJSON_HasObjectItem(update, "container") ? "container" : "exec";
@@ -901,12 +906,16 @@ static bool is_replaced(const cJSON *service, const cJSON *update)
 static enum hive_exit wait_for_goal(struct wait wait, const char *id)
 {
     const struct cli *cli = wait.cli;
-    for (;;) {
+    cJSON *first = NULL;
+    enum hive_exit result;
+    for (;; cli_pause(SERVICE_POLL_MS)) {
         struct cli_task task;
         cJSON *json;
-        enum hive_exit result = get_task(cli, id, &task, &json);
+        result = get_task(cli, id, &task, &json);
+        if (result == HIVE_EXIT_OK && !wait.update && wait.goal != GOAL_ENDED)
+            wait.update = first = cJSON_Duplicate(json, true);
         if (result == HIVE_EXIT_OK && is_replaced(json, wait.update))
-            result = cli_fail(HIVE_EXIT_CONFLICT, "another update of %s has replaced this one", id);
+            result = cli_fail(HIVE_EXIT_CONFLICT, "another update of %s has replaced this change", id);
         bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, cli_now_ms(json), &result);
         cli_task_finish(&task);
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != GOAL_ENDED)
@@ -915,15 +924,18 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
             cJSON_Delete(json);
         /* The change was made, so no exit status may suggest that it was not. */
         if (is_over && result != HIVE_EXIT_UNAVAILABLE)
-            return result;
-        if (wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms)
-            return cli_fail(
+            break;
+        if (wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms) {
+            result = cli_fail(
                 HIVE_EXIT_PENDING,
                 "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", id,
                 (double)cli->timeout_ms / 1000, result == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "",
                 id);
-        cli_pause(SERVICE_POLL_MS);
+            break;
+        }
     }
+    cJSON_Delete(first);
+    return result;
 }
 
 /* ---- waiting for a program ---- */
@@ -1095,9 +1107,13 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         change_service(&run.cli, id, "/update", body, !run.wait, &result);
     }
     int64_t replicas = 0; /* of a --file */
+    char key[HIVE_DIGEST_BYTES];
     if (result == HIVE_EXIT_OK && !hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, NULL) &&
         replicas) {
-        run.cli.key = NULL; /* it was for the update */
+        if (run.cli.key) { /* the second write needs another key, which a repetition must find again */
+            hive_digest(run.cli.key, strlen(run.cli.key), key);
+            run.cli.key = key;
+        }
         result = set_replicas(&run.cli, id, replicas, false);
     }
     begin_wait(&run.cli, &wait);

@@ -424,7 +424,7 @@ static const char *drone_of(const struct cli_task *task)
 /* A task that was asked to stop, but has not ended, no longer counts as running. */
 static const char *state_of(const struct cli_task *task)
 {
-    return task->is_stopping && !cli_task_is_finished(task) ? "stopping" : task->state;
+    return task->is_stopping ? "stopping" : task->state;
 }
 
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
@@ -585,7 +585,7 @@ static cJSON *get_tasks(const struct tasks *tasks, enum hive_exit *exit_status)
         next = entry->next;
         hive_json_string(entry, "state", &state, NULL);
         hive_json_bool(entry, "stopping", &is_stopping, NULL);
-        if (is_stopping && !is_finished(state) && strcmp(states[tasks->state], "stopping") == 0)
+        if (is_stopping && strcmp(states[tasks->state], "stopping") == 0)
             continue;
         if (strcmp(state, states[tasks->state]) != 0)
             cJSON_Delete(cJSON_DetachItemViaPointer(entries, entry));

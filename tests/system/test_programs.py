@@ -967,6 +967,46 @@ def test_an_update_that_was_replaced_by_another_one_has_failed(cluster):
         assert first.result().returncode == 6 and b"another update" in first.result().stderr
 
 
+def test_the_first_start_of_a_service_notices_an_update(cluster):
+    command = [HIVE, "run", "--connect", cluster.queens[0].address, "-w", "--replicas", "1", "--label", "no=where", "true"]
+    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as first:
+        service = first.stdout.readline().decode().strip()
+        try:
+            assert b"is waiting" in first.stderr.readline()
+            assert verb(cluster, "update", service, "--", "false").returncode == 0
+            assert first.wait(PATIENCE_S) == 6
+        finally:
+            first.kill()
+    assert verb(cluster, "scale", service, "0").returncode == 0
+    assert b"is scaled to 0" in verb(cluster, "update", "--wait", service, "--", "true").stderr
+    assert verb(cluster, "stop", service).returncode == 0
+    assert not cluster.await_task(service, "stopped")["stopping"]
+
+
+@pytest.mark.parametrize("waiting, other", [("restart -w web", "update web -- true"), ("scale -w web 2", "update web -- true"),
+                                            ("update -w web -- false", "scale web 0")])  # fmt: skip
+def test_every_wait_notices_that_its_change_was_replaced(cluster, waiting, other):
+    run(cluster, "--name", "web", "--replicas", "1", "--label", "no=where", "sleep", "600")
+    environment = {**os.environ, "HIVE_TOKEN": TOKEN, "HIVE_CONNECT": cluster.queens[0].address}
+    with subprocess.Popen([HIVE, *waiting.split()], env=environment, stderr=subprocess.PIPE) as first:
+        try:
+            assert b"is waiting" in first.stderr.readline()
+            assert verb(cluster, *other.split()).returncode == 0
+            assert first.wait(PATIENCE_S) == 6
+        finally:
+            first.kill()
+
+
+def test_a_repeated_update_from_a_file_does_not_scale_again(cluster, tmp_path):
+    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
+    (tmp_path / "task").write_text('{"exec": {"argv": ["sleep", "601"]}, "replicas": 2}')
+    update = ["update", service, "--file", str(tmp_path / "task"), "--idempotency-key", "k"]
+    for command, replicas in (update, 2), (["scale", service, "3"], 3), (update, 3):
+        assert verb(cluster, *command).returncode == 0
+        assert cluster.task(service)["replicas"] == replicas
+
+
 def test_a_repeated_update_notices_a_broken_instance(cluster):
     service, _ = run(cluster, "--replicas", "2", "sleep", "600")
     await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
@@ -982,6 +1022,7 @@ def test_a_second_value_of_an_option_is_not_taken_for_the_program(cluster):
     service, _ = run(cluster, "--name", "web", "--replicas", "1", "sleep", "600")
     for line in ("update web --port http admin", "update web --port http admin -- sleep 5", "update web -e A=1 B",
                  "run --port http admin -- sleep 5", "run --port http admin -w -- sleep 5", "run --env A=1 B=2 -- true",
+                 "update web --port=http admin", "run --port http admin --name p -- sleep 5",
                  "run --label a=1 b=2 -- true", "run --image x --env A=1 B=2", "run --image x --volume /a:/a /b:/b"):
         result = verb(cluster, *line.split())
         assert result.returncode == 2 and b"takes one value: repeat --" in result.stderr, (line, result)
