@@ -37,6 +37,7 @@ static void close_file(struct output *output)
     output->path[0] = output->opened[0] = output->state[0] = output->problem[0] = '\0';
     output->size = output->attempt = output->from = output->next_ms = 0;
     output->has_asked_for_rest = output->is_under_way = output->is_complete = output->is_ready = false;
+    output->is_line_open = false;
 }
 
 void output_finish(struct output *output)
@@ -70,6 +71,7 @@ static void append(struct output *output, const char *data, size_t bytes)
 {
     ssize_t written;
     while (bytes > 0 && (written = write(output->fd, data, bytes)) > 0) {
+        output->is_line_open = data[written - 1] != '\n';
         data += written;
         bytes -= (size_t)written;
         output->size += written;
@@ -88,6 +90,8 @@ static void append_notice(struct output *output, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    if (output->is_line_open)
+        append(output, "\n", 1);
     append(output, text, strlen(text));
 }
 

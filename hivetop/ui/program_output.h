@@ -28,6 +28,8 @@ struct output {
     int fd;
     char path[32];
     int64_t size;
+    /* The last line of the file has no newline yet. */
+    bool is_line_open;
     /* What the program wrote before the first look is in the file, so that later lines have a time. */
     bool is_ready;
     /* The drone that runs this attempt, and the first byte of its output that was not fetched yet. */

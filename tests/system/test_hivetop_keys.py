@@ -414,7 +414,8 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
 def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment, columns=120)
-    program = "trap 'echo last words; trap - TERM; kill $$' TERM; i=0; while :; do echo line $((i+=1)); sleep 0.1; done"
+    program = "trap 'printf \"last words\"; trap - TERM; kill $$' TERM; "
+    program += "i=0; while :; do echo line $((i+=1)); sleep 0.1; done"
     submitted = hive("run", "--name", "job", "--", "sh", "-c", program, environment=cluster.environment)
     assert submitted.returncode == 0, submitted.stderr
     terminal.start()
@@ -432,7 +433,7 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.type("~last|attempt")
     terminal.press("Enter")
     terminal.await_text("--- attempt 2 ---")
-    terminal.await_text("last words")
+    terminal.await_text("last words$")  # the program has not ended that line
     terminal.press("Escape", "Escape")
     terminal.await_text("TASKS 1 ")
 
