@@ -98,13 +98,14 @@ static void set_order(struct message_file *file, size_t from)
     }
 }
 
-static void append(struct message_file *file, const char *data, size_t bytes, uint64_t more)
+/* `read_ms` is the time of a line that has none of its own. */
+static void append(struct message_file *file, const char *data, size_t bytes, uint64_t more, int64_t read_ms)
 {
     make_room(file, 0, 1);
     struct message *line = message_parse(data, bytes, more);
     line->file = file;
     line->serial = file->next_serial++;
-    line->time_ms = line->time_ms ? line->time_ms : file->now_ms;
+    line->time_ms = line->time_ms ? line->time_ms : read_ms;
     file->lines[file->last++] = line;
     file->bytes += cost(line);
     set_order(file, file->last - 1);
@@ -136,7 +137,8 @@ static bool drop_oldest(struct message_file *file)
 
 static void append_partial(struct message_file *file)
 {
-    append(file, file->partial.data ? file->partial.data : "", file->partial.size, file->partial_more);
+    append(file, file->partial.data ? file->partial.data : "", file->partial.size, file->partial_more,
+           file->partial_ms);
 }
 
 static void clear_partial(struct message_file *file)
@@ -169,10 +171,12 @@ static void add_bytes(struct message_file *file, const char *data, size_t bytes)
         size_t length = end ? (size_t)(end - data) : bytes;
         size_t room = MESSAGE_TEXT_BYTES - file->partial.size, kept = length < room ? length : room;
         if (end && file->partial.size == 0 && file->partial_more == 0) {
-            append(file, data, length, 0);
+            append(file, data, length, 0, file->now_ms);
         } else {
             hive_buffer_append(&file->partial, data, kept);
             file->partial_more += length - kept;
+            if (length > 0)
+                file->partial_ms = file->now_ms;
             if (end) {
                 append_partial(file);
                 clear_partial(file);
@@ -228,7 +232,7 @@ static void add_notice(struct message_file *file, const char *text)
     if (file->partial.size > 0)
         append_partial(file);
     clear_partial(file);
-    append(file, text, strlen(text), 0);
+    append(file, text, strlen(text), 0, file->now_ms);
     file->begin = file->end = 0;
 }
 

@@ -58,6 +58,8 @@ struct message_file {
     /* A line without its end yet, and how many bytes of it were dropped. */
     struct hive_buffer partial;
     uint64_t partial_more;
+    /* Unix time at which its last text was read; 0: it was there already. */
+    int64_t partial_ms;
     /* The partial line is the last of `lines`. */
     bool is_partial_shown;
     /* Unix time of the last change. */

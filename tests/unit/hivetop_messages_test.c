@@ -249,6 +249,19 @@ FILE_TEST(an_incomplete_line_shows_after_one_read)
     assert_string_equal(line_at(1)->text, "two");
 }
 
+FILE_TEST(an_incomplete_line_that_was_there_already_has_no_time)
+{
+    append("q1", "Working...");
+    message_file_read(&file);
+    message_file_read(&file);
+    assert_int_equal(line_at(0)->time_ms, 0);
+    append("q1", "\nnew");
+    message_file_read(&file);
+    message_file_read(&file);
+    assert_int_equal(line_at(0)->time_ms, 0);
+    assert_true(line_at(1)->time_ms > 0);
+}
+
 FILE_TEST(a_file_can_be_truncated_replaced_and_removed)
 {
     char *path = path_of("q1"), *old = path_of("old");
