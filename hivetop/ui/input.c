@@ -244,8 +244,11 @@ static unsigned click_task(struct ui *ui, const struct model *model, size_t inde
         tasks_click(ui->tasks, index);
         return REACTION_NONE;
     }
-    if (ui->tasks && index < ui->newest->shown_count)
+    size_t newest = ui->newest ? ui->newest->shown_count : 0;
+    if (ui->tasks && index < newest)
         tasks_go_to(ui->tasks, ui->newest->shown[index]);
+    else if (ui->tasks && ui->unfinished && index - newest < ui->unfinished->list.count)
+        tasks_go_to(ui->tasks, ui->unfinished->list.items[index - newest]);
     return input_key(ui, model, 't');
 }
 

@@ -355,7 +355,7 @@ enum tag_kind {
     TAG_KEY,    /* a key in the last line; value: its code */
     TAG_ANSWER, /* of a dialog; value: 1 for yes */
     TAG_CHOICE, /* a line of a menu; value: its index */
-    TAG_TASK,   /* a task; value: its index among those shown */
+    TAG_TASK,   /* a task; value: its index among those shown, which the unfinished ones follow */
     TAG_LINE,   /* a message; value: its index among those shown */
     TAG_TIME,   /* a cell of the timeline; value: how many seconds before the last one */
 };

@@ -1,5 +1,6 @@
 /* The drones: what they do, and how the leader sees them. */
 #include "format.h"
+#include "model/tasks.h"
 #include "views/view.h"
 
 #define NAME_WIDTH 14
@@ -25,12 +26,14 @@ static void fill_load(const struct view *view, const struct node *node, int widt
 
 #define LABELS 8 /* different names in a row; the rest is only counted */
 
-/* What it runs, and for how long: "web 3m, backup 12s", "4 x web 3m". If something is wrong, what. */
+/* What it runs, and for how long: "web 3m, backup 12s", or "4 x web 3m" with the age of the youngest, so that
+ * a restart shows. If something is wrong, what. */
 static void fill_tasks(const struct view *view, const struct node *node, int width, struct field *field)
 {
     struct {
         char label[HIVE_NAME_BYTES], age[FORMAT_BYTES];
         int count;
+        int64_t started_ms;
     } kinds[LABELS + 1] = {0}; /* the last one has all others */
     view_fill_note(view, node, width, field);
     if (field->text[0])
@@ -39,12 +42,14 @@ static void fill_tasks(const struct view *view, const struct node *node, int wid
     for (size_t i = 0; i < node->health.running_task_count; i++) {
         char age[FORMAT_BYTES], label[HIVE_NAME_BYTES];
         int at = 0;
-        view_running_task(view, node->health.running_tasks[i], label, age);
+        const struct task *task = view_running_task(view, node->health.running_tasks[i], label, age);
         while (at < LABELS && kinds[at].count && strcmp(kinds[at].label, label) != 0)
             at++;
         bool is_first = kinds[at].count++ == 0;
-        if (is_first && at < LABELS) {
+        if (is_first && at < LABELS)
             memcpy(kinds[at].label, label, sizeof label);
+        if (task && age[0] && task->started_ms > kinds[at].started_ms) {
+            kinds[at].started_ms = task->started_ms;
             memcpy(kinds[at].age, age, sizeof age);
         }
     }

@@ -7,6 +7,7 @@
 #include "format.h"
 #include "ui/dialog.h"
 #include "ui/keys.h"
+#include "ui/program_output.h"
 #include "views/view.h"
 
 /* ---- the first line ---- */
@@ -162,8 +163,9 @@ static bool is_main_key(const struct ui *ui, int code)
 {
     const struct key *key = keys_find(ui->screen, code);
     bool is_covered = ui->mode == UI_HELP || ui->mode == UI_EVIDENCE || ui->mode == UI_WHY;
-    bool is_here =
-        (code == 'l' && ui->screen == UI_SCREEN_MESSAGES) || (code == 't' && ui->screen == UI_SCREEN_TASKS);
+    bool is_output = ui->screen == UI_SCREEN_MESSAGES && ui->output && ui->output->task[0];
+    bool is_here = (code == 'l' && ui->screen == UI_SCREEN_MESSAGES) ||
+                   (code == 't' && (ui->screen == UI_SCREEN_TASKS || is_output));
     return !is_covered && !is_here && key == keys_find(UI_SCREEN_MAIN, code) && keys_is_valid(ui, key);
 }
 

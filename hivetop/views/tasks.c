@@ -15,6 +15,7 @@
 #define LABEL_COLUMNS 10
 #define AGE_COLUMNS   4
 #define NAME_COLUMNS  6
+#define ABOVE_COLUMNS 25    /* of ", 19999 newer above", with the rules of a heading */
 #define LONG_MS       60000 /* from here on, durations are in minutes, like ages */
 
 /* It has failed, or does not run although it should. If it was stopped, somebody wanted that. */
@@ -362,6 +363,10 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
         snprintf(tail, sizeof tail, "%.60s", tasks->problem);
     else if (tasks->is_complete && view->model->now_ms - tasks->listed_ms > 10000)
         snprintf(tail, sizeof tail, "from %s ago", age);
+    /* A longer title must not displace the warning at the right end. */
+    bool has_room = !tail[0] || cells_width(title) + ABOVE_COLUMNS + cells_width(tail) < area.columns;
+    if (tasks->scroll.first > 0 && !tasks->has_details && !view->ui->shown_ms && has_room)
+        format_append(title, sizeof title, ", %d newer above", tasks->scroll.first);
     view_heading(cells, area, &heading);
 }
 
@@ -462,29 +467,40 @@ static const struct task *service_of(const struct view *view, const struct task 
     return service && service->state == TASK_STOPPED ? service : NULL;
 }
 
-/* The newest tasks; instead of its instances, a service. Returns their number, `most` at most. */
-static int list_newest(const struct view *view, int most, const struct task *rows[NEWEST_ROWS])
+struct newest_row {
+    const struct task *task;
+    /* For a click: see TAG_TASK. */
+    size_t index;
+};
+
+/* Adds the task, or the service instead of an instance, unless it is there already. Returns the new count. */
+static int add_row(const struct view *view, const struct task *task, size_t index, struct newest_row *rows,
+                   int count)
 {
-    const struct tasks *tasks = view->ui->newest;
-    int count = 0;
-    for (size_t i = 0; i < tasks->shown_count && count < most && count < NEWEST_ROWS; i++) {
-        const struct task *task = tasks->shown[i], *service = service_of(view, task);
-        int at = 0;
-        rows[count] = service ? service : task;
-        while (rows[at]->number != rows[count]->number)
-            at++;
-        count += at == count; /* not there yet */
-    }
-    return count;
+    const struct task *service = service_of(view, task);
+    int at = 0;
+    rows[count] = (struct newest_row){service ? service : task, index};
+    while (rows[at].task->number != rows[count].task->number)
+        at++;
+    return count + (at == count);
 }
 
-/* The index in `shown` of this task, or of an instance of this service. */
-static int index_of(const struct tasks *tasks, const struct task *task)
+/* Unfinished tasks that need attention, in half of the rows at most; then the newest tasks. Returns their
+ * number, `most` at most. */
+static int list_newest(const struct view *view, int most, struct newest_row rows[NEWEST_ROWS])
 {
-    int at = 0;
-    while (tasks->shown[at]->number != task->number && tasks->shown[at]->service != task->number)
-        at++;
-    return at;
+    const struct tasks *tasks = view->ui->newest, *all = view->ui->unfinished;
+    int count = 0;
+    most = most < NEWEST_ROWS ? most : NEWEST_ROWS;
+    for (size_t i = all && tasks->shown_count ? all->list.count : 0; i-- > 0 && 2 * count < most;) {
+        const struct task *task = all->list.items[i];
+        bool has_ended = task->running < 0 || task_is_finished(task->state);
+        if (!has_ended && task_style(tasks, task) != STYLE_NORMAL)
+            count = add_row(view, task, tasks->shown_count + i, rows, count);
+    }
+    for (size_t i = 0; i < tasks->shown_count && count < most; i++)
+        count = add_row(view, tasks->shown[i], i, rows, count);
+    return count;
 }
 
 void view_newest_tasks(const struct view *view, struct cells *cells, struct area area)
@@ -515,16 +531,16 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     else if (!tasks->is_complete && !tasks->shown_count && area.rows > 1)
         cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
                   find_reason(view, tasks));
-    const struct task *rows[NEWEST_ROWS];
+    struct newest_row rows[NEWEST_ROWS];
     int count = view->ui->shown_ms ? 0 : list_newest(view, area.rows - 1, rows), width = NAME_COLUMNS;
     for (int i = 0; i < count; i++) {
-        int own = cells_width(drone_of(tasks, rows[i]));
+        int own = cells_width(drone_of(tasks, rows[i].task));
         width = own > width ? own : width;
     }
     width = width < area.columns / 3 ? width : area.columns / 3;
     for (int i = 0; i < count; i++) {
         struct area row = {area.column, area.row + 1 + i, area.columns, 1};
-        draw_newest(view, rows[i], width, cells, row);
-        cells_tag(cells, row.column, row.row, row.columns, TAG(TAG_TASK, index_of(tasks, rows[i])));
+        draw_newest(view, rows[i].task, width, cells, row);
+        cells_tag(cells, row.column, row.row, row.columns, TAG(TAG_TASK, rows[i].index));
     }
 }

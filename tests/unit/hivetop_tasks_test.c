@@ -212,6 +212,26 @@ SCREEN_TEST(the_newest_task_is_selected_until_the_user_moves)
     expect_task(scene, "", 111);
 }
 
+SCREEN_TEST(the_title_counts_the_newer_tasks_above_the_screen)
+{
+    snprintf(tasks.address, sizeof tasks.address, "127.0.0.1:8080");
+    tasks.listed_ms = FIXTURE_NOW_MS;
+    expect_task(scene, "\r\r", 100); /* stays selected */
+    assert_shows(scene, "TASKS 100 =");
+    add_tasks(101, 12);
+    assert_shows(scene, "TASKS 112, 12 newer above =");
+    assert_shows_at(scene, 80, 120, "TASKS 112 ="); /* there is room for all */
+    press(scene, "G");
+    assert_shows(scene, "newer above");
+    press(scene, "\r");
+    assert_shows(scene, "TASK task-1 =");
+    press(scene, "\rg");
+    assert_shows(scene, "TASKS 112 =");
+    press(scene, "G");
+    snprintf(tasks.problem, sizeof tasks.problem, "%060d", 7);
+    assert_shows(scene, tasks.problem);
+}
+
 TEST(a_task_that_a_user_has_stopped_has_not_failed)
 {
     assert_true(task_filter_fits(TASKS_DONE, TASK_STOPPED));
@@ -814,6 +834,71 @@ SCREEN_TEST(drones_name_what_they_run_and_how_full_they_are)
     assert_shows(scene, "######## web 41s");
     fixture_node(&scene->model, "d1")->condition = CONDITION_DOWN;
     assert_shows(scene, "runs      web, task-100: nginx -g x\n"); /* it may run elsewhere */
+}
+
+SCREEN_TEST(tasks_with_one_name_on_a_drone_have_the_age_of_the_youngest)
+{
+    static const int ages_s[] = {19, 3, 11};
+    take(&tasks.list, 100, LENGTH(ages_s), TASK_RUNNING, true);
+    for (size_t i = 0; i < LENGTH(ages_s); i++)
+        tasks.list.items[99 + i]->started_ms = FIXTURE_UNIX_MS - 1000 * ages_s[i];
+    scene->ui.screen = UI_SCREEN_MAIN;
+    scene->ui.unfinished = &tasks;
+    fixture_answer_drone(&scene->model, 1, LENGTH(ages_s), 0, 0);
+    assert_shows(scene, "3 x text 3s ");
+}
+
+SCREEN_TEST(the_output_of_a_task_has_no_hint_to_the_tasks)
+{
+    struct output output = {0};
+    struct messages messages;
+    messages_init(&messages, false);
+    scene->ui.messages = &messages;
+    messages.output = scene->ui.output = &output;
+    fixture_node(&scene->model, "q1")->health.tasks.held = 1;
+    press(scene, "l");
+    assert_shows_at(scene, 160, 24, "t tasks\n");
+    press(scene, "to");
+    assert_shows_at(scene, 160, 24, "OUTPUT task-100");
+    assert_null(strstr(screen_text(scene, 160, 24, false), "t tasks\n"));
+    messages_finish(&messages);
+}
+
+SCREEN_TEST(finished_tasks_do_not_push_a_troubled_one_off_the_main_screen)
+{
+    struct tasks newest, unfinished;
+    struct cells cells;
+    tasks_init(&newest, NULL, NULL, &scene->model);
+    tasks_init(&unfinished, NULL, NULL, &scene->model);
+    newest.is_tail = newest.is_shown = true;
+    scene->ui.screen = UI_SCREEN_MAIN;
+    scene->ui.newest = &newest;
+    scene->ui.unfinished = &unfinished;
+    begin(&unfinished.list, true);
+    take(&unfinished.list, 1, 40, TASK_PENDING, true); /* since 1970 */
+    take(&unfinished.list, 41, 1, TASK_RUNNING, false);
+    assert_null(strstr(screen_text(scene, 120, 40, false), "text of")); /* the row says why */
+    take(&newest.list, 51, 50, TASK_SUCCEEDED, false);
+    tasks_update(&newest);
+    assert_shows_at(scene, 120, 40, "text of 40: waiting");
+    assert_shows_at(scene, 120, 40, "text of 100");
+    assert_null(strstr(screen_text(scene, 120, 40, false), "text of 41"));
+
+    render(&scene->model, &scene->ui, 120, 40, false, &cells);
+    const struct cell *first = cells.grid;
+    while (first->tag < TAG(TAG_TASK, 0) || first->tag >= TAG(TAG_TASK + 1, 0))
+        first++;
+    input_mouse(&scene->ui, &scene->model, first->tag, 0);
+    expect_task(scene, "", 40);
+    cells_finish(&cells);
+
+    scene->ui.screen = UI_SCREEN_MAIN;
+    begin(&unfinished.list, true);
+    unfinished.list.from = UINT64_MAX; /* they have ended, and are kept for the past */
+    take(&unfinished.list, 1, 0, TASK_PENDING, false);
+    assert_null(strstr(screen_text(scene, 120, 40, false), "text of 40"));
+    tasks_finish(&newest);
+    tasks_finish(&unfinished);
 }
 
 SCREEN_TEST(the_list_opens_at_the_task_that_the_queens_warn_about)
