@@ -220,7 +220,8 @@ void results_keep(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 
 bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key)
 {
-    return idempotency_key.size > 0 && row_find(fsm->sessions, idempotency_key);
+    const struct result_row *row = idempotency_key.size ? row_find(fsm->sessions, idempotency_key) : NULL;
+    return row && age_ms(fsm, row) < HIVE_SESSION_MS;
 }
 
 bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *command, int64_t stamp_ms)

@@ -251,7 +251,7 @@ int64_t fsm_time_after(const struct fsm *fsm, int64_t stamp_ms);
 /* The number of results that are stored by idempotency key, including expired ones that are not removed
  * yet. */
 size_t fsm_session_count(const struct fsm *fsm);
-/* True if there is a result for this key, which may be empty. */
+/* True if this key, which may be empty, has a result that has not expired. */
 bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key);
 /* True if half of the places for these results are taken, and this command would need another one. Clients
  * without the cluster's token get no more, so that others can write. `stamp_ms`: the current time stamp; 0:

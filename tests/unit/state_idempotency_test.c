@@ -316,6 +316,13 @@ TEST(half_of_the_places_are_for_clients_with_the_token)
     assert_false(fsm_sessions_are_crowded(fsm, &new, NOW + HIVE_SESSION_FLOOR_MS)); /* after a pause */
     pass(NOW, NOW + HIVE_SESSION_FLOOR_MS);
     assert_false(fsm_sessions_are_crowded(fsm, &new, NOW + HIVE_SESSION_FLOOR_MS));
+
+    /* A key that has expired needs a new place, even if its old one is not free yet. */
+    struct fsm_bytes last = {name, strlen(name)};
+    assert_true(fsm_has_session(fsm, last));
+    pass(NOW + HIVE_SESSION_STEP_MS, NOW + HIVE_SESSION_MS + 1);
+    assert_true(fsm_session_count(fsm) > HIVE_SESSIONS / 4);
+    assert_false(fsm_has_session(fsm, last));
 }
 
 /* ---- snapshots ---- */
