@@ -35,12 +35,14 @@ static void source_refresh(struct source *source, struct model *model);
 #define PATIENT_MS   250 /* if a round takes longer, some nodes are far away or down */
 #define HEALTH_BYTES (8L * 1024 * 1024)
 
+/* Only a signed request gets the hashes of a queen's log. */
+enum poll_kind { POLL_HEALTH, POLL_SIGNED_HEALTH, POLL_EVENTS };
+
 struct poll {
     struct poller *poller;
     struct poll *next;
     char address[HIVE_ADDRESS_BYTES];
-    /* GET /events instead of /healthz. */
-    bool is_for_events;
+    enum poll_kind kind;
     /* The node's index, unless nodes were added or removed. */
     size_t place;
     int64_t started_ms, timeout_ms;
@@ -137,6 +139,9 @@ static struct node *node_of(const struct model *model, const struct poll *poll)
     return node && strcmp(node->address, poll->address) == 0 ? node : model_node(model, poll->address);
 }
 
+static void poll_node(struct poller *poller, struct node *node, size_t place, int64_t now_ms,
+                      enum poll_kind kind);
+
 static void finish(struct hive_http_response *response, void *context)
 {
     struct poll *poll = context;
@@ -150,7 +155,13 @@ static void finish(struct hive_http_response *response, void *context)
     if (!node)
         return;
     node->is_polled = false;
-    if (poll->is_for_events) {
+    /* A queen with another token, of an older version or behind a tunnel is still shown. */
+    bool is_refused = response->status ? response->status != 200 : response->error_number == -EACCES;
+    if (poll->kind == POLL_SIGNED_HEALTH && is_refused) {
+        poll_node(poller, node, poll->place, now_ms, POLL_HEALTH);
+        return;
+    }
+    if (poll->kind == POLL_EVENTS) {
         if (response->status == 200)
             take_events(poller, node, response);
         return;
@@ -204,11 +215,11 @@ int64_t poller_timeout_ms(const struct node *node, int64_t interval_ms)
     return timeout_ms > TIMEOUT_MAX_MS ? TIMEOUT_MAX_MS : timeout_ms;
 }
 
-static void poll_node(struct poller *poller, size_t place, int64_t now_ms, bool is_for_events)
+static void poll_node(struct poller *poller, struct node *node, size_t place, int64_t now_ms,
+                      enum poll_kind kind)
 {
     struct poll *poll = unused_poll(poller);
-    struct node *node = poller->model->nodes[place];
-    poll->is_for_events = is_for_events;
+    poll->kind = kind;
     poll->place = place;
     poll->timeout_ms = poller_timeout_ms(node, poller->interval_ms);
     poll->started_ms = now_ms;
@@ -220,12 +231,12 @@ static void poll_node(struct poller *poller, size_t place, int64_t now_ms, bool 
 
     char url[HIVE_ADDRESS_BYTES + 64];
     snprintf(url, sizeof url, "http://%s/healthz%s", node->address, query_for(poller, node));
-    if (is_for_events)
+    if (kind == POLL_EVENTS)
         snprintf(url, sizeof url, "http://%s/events?after=%" PRIu64, node->address, node->events_taken);
     struct hive_http_request request = {
         .method = "GET",
         .url = url,
-        .token = is_for_events && poller->source->token[0] ? poller->source->token : NULL,
+        .token = kind != POLL_HEALTH && poller->source->token[0] ? poller->source->token : NULL,
         .timeout_ms = poll->timeout_ms,
         .response_bytes = HEALTH_BYTES,
     };
@@ -282,7 +293,7 @@ static void fetch_events(struct poller *poller, int64_t now_ms)
         if (node->health.pid != node->events_pid)
             node->events_taken = 0; /* a new process starts counting at 0 */
         node->events_pid = node->health.pid;
-        poll_node(poller, i, now_ms, true);
+        poll_node(poller, node, i, now_ms, POLL_EVENTS);
     }
 }
 
@@ -295,8 +306,9 @@ void poller_turn(struct poller *poller, int64_t now_ms)
     size_t at = poller->first_due < model->node_count ? poller->first_due : 0;
     /* Queens never wait for drones that a firewall hides. */
     for (; at < model->node_count && (at < model->queen_count || poller->under_way < most); at++) {
+        bool is_signed = model->nodes[at]->role == HIVE_ROLE_QUEEN && poller->source->token[0];
         if (model->nodes[at]->is_due)
-            poll_node(poller, at, now_ms, false);
+            poll_node(poller, model->nodes[at], at, now_ms, is_signed ? POLL_SIGNED_HEALTH : POLL_HEALTH);
     }
     fetch_events(poller, now_ms);
     poller->first_due = poller->node_count == model->node_count

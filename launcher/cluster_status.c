@@ -9,13 +9,16 @@
 #define STATUS_TIMEOUT_MS 1000
 #define HEALTH_BYTES      (4L * 1024 * 1024) /* with the log hashes and peers of a large cluster */
 
-void cluster_status_get_health(struct hive_http_client *client, const char *address, int64_t timeout_ms,
-                               hive_http_done *done, void *context)
+void cluster_status_get_health(struct hive_http_client *client, const char *address, const char *token,
+                               int64_t timeout_ms, hive_http_done *done, void *context)
 {
     char url[HIVE_ADDRESS_BYTES + 32];
     snprintf(url, sizeof url, "http://%s/healthz?drones=0", address);
-    const struct hive_http_request request = {
-        .method = "GET", .url = url, .timeout_ms = timeout_ms, .response_bytes = HEALTH_BYTES};
+    const struct hive_http_request request = {.method = "GET",
+                                              .url = url,
+                                              .token = token,
+                                              .timeout_ms = timeout_ms,
+                                              .response_bytes = HEALTH_BYTES};
     hive_http_client_start(client, &request, done, context);
 }
 
@@ -60,7 +63,7 @@ struct cluster_status *cluster_status_start(const struct hive_cluster_file *clus
         memcpy(queen->name, node->name, sizeof queen->name);
         memcpy(queen->address, node->address, sizeof queen->address);
         status->pending++;
-        cluster_status_get_health(client, node->address, STATUS_TIMEOUT_MS, take_answer, queen);
+        cluster_status_get_health(client, node->address, NULL, STATUS_TIMEOUT_MS, take_answer, queen);
     }
     return status;
 }

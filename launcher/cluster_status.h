@@ -12,9 +12,9 @@
 #include "hive/http_client.h"
 #include "hive/limits.h"
 
-/* GET /healthz of a node, without its list of drones. */
-void cluster_status_get_health(struct hive_http_client *client, const char *address, int64_t timeout_ms,
-                               hive_http_done *done, void *context);
+/* GET /healthz of a node, without its list of drones. `token` may be NULL; the hashes of the log need it. */
+void cluster_status_get_health(struct hive_http_client *client, const char *address, const char *token,
+                               int64_t timeout_ms, hive_http_done *done, void *context);
 
 /* A running queen, as it describes itself. */
 struct queen_status {

@@ -299,7 +299,7 @@ static int64_t poll_node(struct node *node, const char *address, int64_t now_ms)
     if (now_ms < node->poll_at_ms)
         return node->poll_at_ms;
     node->is_polling = true;
-    cluster_status_get_health(node->nodes->client, address, POLL_TIMEOUT_MS, take_answer, node);
+    cluster_status_get_health(node->nodes->client, address, NULL, POLL_TIMEOUT_MS, take_answer, node);
     return INT64_MAX;
 }
 

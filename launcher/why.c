@@ -278,7 +278,8 @@ static void await_heartbeat(const struct hive_cluster_file *file)
             if (file->nodes[i].role != HIVE_ROLE_QUEEN || file->nodes[i].state != HIVE_NODE_RUNNING)
                 continue;
             waiting.count++;
-            cluster_status_get_health(client, file->nodes[i].address, TIMEOUT_MS, take_heartbeat, &waiting);
+            cluster_status_get_health(client, file->nodes[i].address, NULL, TIMEOUT_MS, take_heartbeat,
+                                      &waiting);
         }
         while (hive_http_client_pending(client))
             hive_http_client_wait(client, NULL, 0, TIMEOUT_MS);

@@ -45,7 +45,8 @@ static void append_text(struct hive_buffer *json, const char *name, const char *
         hive_buffer_append_text(json, "null");
 }
 
-static void append_log(struct hive_buffer *json, const struct queen_status *status)
+/* The hashes need the token: from those before and after a write, a short value can be computed. */
+static void append_log(struct hive_buffer *json, const struct queen_status *status, bool has_token)
 {
     hive_buffer_format(json,
                        ",\"log\":{\"first\":%" PRIu64 ",\"last\":%" PRIu64 ",\"commit\":%" PRIu64
@@ -55,7 +56,7 @@ static void append_log(struct hive_buffer *json, const struct queen_status *stat
         hive_buffer_format(json, ",\"group\":\"%016" PRIx64 "\"", status->group);
     hive_buffer_append_text(json, ",\"digests\":[");
     struct digest digests[HIVE_DIGESTS];
-    size_t count = digests_list(&status->digests, digests);
+    size_t count = has_token ? digests_list(&status->digests, digests) : 0;
     for (size_t i = 0; i < count; i++) {
         const struct digest *digest = &digests[i];
         hive_buffer_format(json, "%s{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",\"hash\":\"%016" PRIx64 "\"}",
@@ -238,7 +239,7 @@ static void reply_with_drones(struct hive_request *request, struct node *node, s
 }
 
 /* Returns the time in the answer. */
-static int64_t append_queen(struct hive_buffer *json, const struct node *node)
+static int64_t append_queen(struct hive_buffer *json, const struct node *node, bool has_token)
 {
     struct queen_status status;
     queen_status(node->queen, &status);
@@ -252,7 +253,7 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node)
     append_text(json, "voted_for", status.voted_for);
     hive_buffer_format(json, ",\"durable_term\":%" PRIu64 ",\"last_heartbeat\":%" PRId64, status.durable_term,
                        status.last_heartbeat_ms);
-    append_log(json, &status);
+    append_log(json, &status, has_token);
     append_peers(json, &status);
     append_tasks(json, &status.tasks, status.waiting_ms);
     append_warnings(json, &status);
@@ -267,7 +268,7 @@ void handle_healthz(struct hive_request *request, void *context)
     struct hive_buffer json = {0};
     int64_t now_ms = 0;
     if (node->queen) {
-        now_ms = append_queen(&json, node);
+        now_ms = append_queen(&json, node, hive_request_has_token(request));
     } else {
         append_common(&json, node, drone_is_ready(node->drone), drone_name(node->drone),
                       hive_clock_monotonic_ms() + hive_clock_offset_ms());

@@ -190,6 +190,7 @@ struct known_hash {
 
 struct observer {
     pthread_t thread;
+    char token[HIVE_TOKEN_BYTES];
     pthread_mutex_t lock; /* for the rest */
     bool is_ending;
     struct observed_queen *queens; /* owned */
@@ -287,8 +288,8 @@ static void *observe(void *context)
         int64_t began_ms = hive_clock_monotonic_ms();
         for (size_t i = 0; i < observer->count; i++) {
             queries[i] = (struct query){observer, i, hive_clock_monotonic_ms()};
-            cluster_status_get_health(client, observer->queens[i].address, POLL_TIMEOUT_MS, take_answer,
-                                      &queries[i]);
+            cluster_status_get_health(client, observer->queens[i].address, observer->token, POLL_TIMEOUT_MS,
+                                      take_answer, &queries[i]);
         }
         while (hive_http_client_pending(client))
             hive_http_client_wait(client, NULL, 0, POLL_TIMEOUT_MS);
@@ -314,6 +315,7 @@ struct observer *observer_create(const struct hive_cluster_file *cluster_file)
         memcpy(queen->address, node->address, sizeof queen->address);
         queen->was_down = node->state != HIVE_NODE_RUNNING;
     }
+    hive_cluster_file_token(cluster_file, observer->token, NULL); /* without it, no hashes are compared */
     pthread_mutex_init(&observer->lock, NULL);
     if (pthread_create(&observer->thread, NULL, observe, observer))
         abort(); /* out of memory */

@@ -10,12 +10,18 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from cluster import BUILD, Cluster, await_, call
+from cluster import BUILD, TOKEN, Cluster, await_, call
 from members import Writer, await_kind, wipe
 from terminal import HIVETOP, run_hivetop
 
 BROKEN = 7
 SIMULATOR = os.path.join(BUILD, "sim", "simulator")
+
+
+@pytest.fixture(autouse=True)
+def token(monkeypatch):
+    """The hashes of the logs need it."""
+    monkeypatch.setenv("HIVE_TOKEN", TOKEN)
 
 
 class Watcher:
@@ -180,7 +186,7 @@ class Fake:
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self):
                 fake.requests.append(self.path.partition("?")[0])
-                health = queen.health() | {"id": "4711", "address": fake.address, "pid": 1, "started_at": 1}
+                health = queen.call("GET", "/healthz").json() | {"id": "4711", "address": fake.address, "pid": 1, "started_at": 1}
                 lie(health)
                 body = json.dumps(health).encode()
                 self.send_response(200)

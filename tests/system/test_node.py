@@ -421,6 +421,8 @@ def test_health_has_all_documented_fields(start_cluster):
         assert abs(health["now_ms"] / 1000 - time.time()) < 10 * SLOWNESS  # times in the document are relative to this
         log = health["log"]
         assert set(log) == {"first", "last", "commit", "applied", "snapshot", "group", "digests"}
+        assert log["digests"] == []  # values could be computed from them
+        log = queen.call("GET", "/healthz").json()["log"]
         assert log["digests"][0]["index"] == log["applied"] and set(log["digests"][0]) == {"index", "term", "hash"}
         assert 1 <= log["first"] <= log["applied"] <= log["commit"] <= log["last"]
         assert abs(health["last_heartbeat"] - time.time() * 1000) < 60_000
