@@ -757,7 +757,7 @@ enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
 struct wait {
     const struct cli *cli;
     enum goal goal;
-    const cJSON *update; /* a request with the awaited program; NULL: the one that is found first */
+    const cJSON *update; /* a request or task with the awaited program; NULL: the one found first */
     int replicas;        /* what GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
@@ -1274,12 +1274,27 @@ const struct hive_option cli_restart_options[] = {
     CLI_OPTIONS,
 };
 
-/* Sends POST /tasks/ID/stop or /restart for the task that was named. `id` becomes the task to wait for. */
+struct changed_task {
+    char id[HIVE_ID_BYTES]; /* the task to wait for */
+    /* The task before a restart, as its wait may begin much later; owned, or NULL. */
+    cJSON *before;
+    int replicas;
+};
+
+/* Sends POST /tasks/ID/stop or /restart for the task that was named. */
 static enum hive_exit change_task(const struct change *change, const char *name, bool is_restart,
-                                  char id[HIVE_ID_BYTES])
+                                  struct changed_task *changed)
 {
     const struct cli *cli = &change->cli;
+    char *id = changed->id;
     enum hive_exit result = cli_task_find(cli, name, false, id);
+    if (result == HIVE_EXIT_OK && is_restart && change->wait) {
+        struct cli_task task;
+        cJSON_Delete(changed->before);
+        result = get_task(cli, id, &task, &changed->before);
+        changed->replicas = task.replicas;
+        cli_task_finish(&task);
+    }
     if (result != HIVE_EXIT_OK)
         return result;
     char *path = cli_path("/tasks/", id, is_restart ? "/restart" : "/stop");
@@ -1309,11 +1324,11 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     struct wait wait = prepare_wait(cli, is_restart ? GOAL_UP : GOAL_ENDED);
     if (change.wait && !is_restart) /* the wait finds remaining instances, and a task that was lost */
         cli->harmless_problem = "finished";
-    char(*ids)[HIVE_ID_BYTES] = hive_calloc(cli->arguments.count, sizeof *ids);
+    struct changed_task *changed = hive_calloc(cli->arguments.count, sizeof *changed);
     for (size_t i = 0; i < cli->arguments.count; i++) {
         const char *name = cli->arguments.items[i];
         if (result != HIVE_EXIT_UNAVAILABLE)
-            result = change_task(&change, name, is_restart, ids[done]);
+            result = change_task(&change, name, is_restart, &changed[done]);
         if (result == HIVE_EXIT_OK)
             done++;
         else
@@ -1322,7 +1337,9 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     }
     begin_wait(cli, &wait);
     for (size_t i = 0; change.wait && i < done; i++) {
-        result = wait_for_goal(wait, ids[i]);
+        wait.update = changed[i].before;
+        wait.replicas = changed[i].replicas;
+        result = wait_for_goal(wait, changed[i].id);
         failure = failure == HIVE_EXIT_OK ? result : failure;
         is_complete &= result == HIVE_EXIT_OK;
         if (result == HIVE_EXIT_PENDING)
@@ -1335,7 +1352,9 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     hive_buffer_finish(&others);
     if (cli->json && !is_restart && failure == HIVE_EXIT_OK)
         printf("{\"stopped\":%zu}\n", done);
-    free(ids);
+    for (size_t i = 0; i < cli->arguments.count; i++)
+        cJSON_Delete(changed[i].before);
+    free(changed);
     cli_end(cli);
     return (int)failure;
 }

@@ -998,6 +998,17 @@ def test_every_wait_notices_that_its_change_was_replaced(cluster, waiting, other
             first.kill()
 
 
+@pytest.mark.parametrize("other", ["update b -- false", "scale b 0"])
+def test_a_restart_of_two_services_notices_a_change_of_the_second(cluster, other):
+    services = [run(cluster, "--name", name, "--replicas", "1", "sleep", "600")[0] for name in "ab"]
+    [old] = await_(lambda: instances_of(cluster, services[1]), "b runs")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        restart = pool.submit(verb, cluster, "restart", "--wait", "a", "b")
+        cluster.await_task(old["id"], "stopped")
+        assert verb(cluster, *other.split()).returncode == 0
+    assert restart.result().returncode == 6
+
+
 def test_a_repeated_update_from_a_file_does_not_scale_again(cluster, tmp_path):
     service, _ = run(cluster, "--replicas", "1", "sleep", "600")
     (tmp_path / "task").write_text('{"exec": {"argv": ["sleep", "601"]}, "replicas": 2}')
