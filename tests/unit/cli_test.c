@@ -229,7 +229,7 @@ static void a_task_that_exists_is_never_reported_as_not_done(void **state)
         says.later = later[i];
         assert_int_equal(RUN("submit", "--wait", "--timeout", "100ms", "hello"), HIVE_EXIT_PENDING);
         assert_string_equal(out.data, "task-12\n");
-        assert_non_null(strstr(err.data, "'hive tasks task-12 --wait'"));
+        assert_non_null(strstr(err.data, "'hive tasks task-12 --wait --timeout 1h'"));
     }
     say(200, "{\"id\":\"task-12\",\"state\":\"running\"}");
     assert_int_equal(RUN("submit", "--wait", "--json", "--timeout", "100ms", "hello"), HIVE_EXIT_PENDING);
