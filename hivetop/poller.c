@@ -418,7 +418,7 @@ static void take_last_messages(const struct source *source, const struct hive_cl
     }
 }
 
-/* There may be no token; only tasks need it. */
+/* There may be no token; tasks, events and the hashes of logs need it. */
 static void take_token(struct source *source, const struct hive_cluster_file *cluster_file)
 {
     char token[HIVE_TOKEN_BYTES];
