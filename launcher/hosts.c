@@ -408,6 +408,7 @@ static int add_certificate(const struct hosts *hosts, const struct hive_cluster_
     struct hive_buffer key = {0}, request = {0}, certificate = {0};
     struct hive_address address;
     int result = hive_address_parse(node->address, &address, error);
+    bool is_drone = node->role == HIVE_ROLE_DRONE; /* with more names, it could pass for a queen */
     hive_key_create(&key);
     if (!result)
         result = hive_certificate_request(key.data, &request, error);
@@ -417,8 +418,8 @@ static int add_certificate(const struct hosts *hosts, const struct hive_cluster_
                 .authority = hosts->authority.data,
                 .authority_key = hosts->authority_key.data,
                 .request = request.data,
-                .hosts = (const char *[]){address.host, "localhost", "127.0.0.1", NULL},
-                .is_drone = node->role == HIVE_ROLE_DRONE,
+                .hosts = (const char *[]){address.host, is_drone ? NULL : "localhost", "127.0.0.1", NULL},
+                .is_drone = is_drone,
                 .lifetime_s = LIFETIME_S},
             &certificate, error);
     if (!result) {

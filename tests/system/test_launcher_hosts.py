@@ -4,6 +4,8 @@ import os
 import random
 import re
 import signal
+import socket
+import ssl
 import subprocess
 
 import pytest
@@ -78,6 +80,19 @@ def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
         assert "stopped" in file.read()
     assert launcher.end() == 0
     await_nothing_left(hosts)
+
+
+def test_only_the_certificates_of_queens_are_valid_for_loopback(state, hosts):
+    start(state, hosts)
+    context = ssl.create_default_context(cafile=os.path.join(state.ledger()["directory"], "ca.pem"))
+    context.verify_flags = ssl.VERIFY_DEFAULT
+
+    def names(node):
+        host, port = state.node(node)["address"].rsplit(":", 1)
+        with context.wrap_socket(socket.create_connection((host, port)), server_hostname=host) as connection:
+            return {name for _, name in connection.getpeercert()["subjectAltName"]} - {host}
+
+    assert names("q1") == {"localhost", "127.0.0.1"} and names("d1") == set()
 
 
 def test_hivetop_kills_pauses_and_restarts_them(state, hosts, open_terminal):
