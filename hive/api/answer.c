@@ -232,15 +232,20 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
     return false;
 }
 
+void answer_key_reused(struct hive_request *request)
+{
+    hive_request_reply_problem(
+        request, 422, "key-reused",
+        "this Idempotency-Key was already used for another write, and nothing was changed: use a new key "
+        "for each write, and the same key only to repeat it");
+}
+
 bool answer_unless_applied(struct hive_request *request, const struct queen_answer *answer)
 {
     if (answer_unless_done(request, answer))
         return true;
     if (answer->result->status == FSM_KEY_REUSED) {
-        hive_request_reply_problem(
-            request, 422, "key-reused",
-            "this Idempotency-Key was already used for another write, and nothing was changed: use a new key "
-            "for each write, and the same key only to repeat it");
+        answer_key_reused(request);
         return true;
     }
     if (answer->result->replayed)

@@ -31,6 +31,9 @@ bool answer_read_etag(const char *text, uint64_t *index);
  * If this write was applied before, sets `Idempotency-Replayed: true` for the caller's answer. */
 bool answer_unless_applied(struct hive_request *request, const struct queen_answer *answer);
 
+/* Answers 422: the Idempotency-Key belongs to another write. */
+void answer_key_reused(struct hive_request *request);
+
 /* Reads the header Idempotency-Key into `key`, which stays unchanged without one. Answers and returns false
  * if the header is not a valid key, or if answer_if_crowded has answered. */
 bool answer_idempotency_key(struct hive_request *request, struct fsm_bytes *key);

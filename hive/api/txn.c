@@ -207,7 +207,7 @@ static void reply(const struct txn *txn, const struct fsm_command *command, cons
 {
     struct results results = {0};
     struct hive_buffer json = {0};
-    fsm_txn_each(command, result, add_result, &results);
+    bool fits = fsm_txn_each(command, result, add_result, &results);
     hive_buffer_format(&json, "{\"succeeded\":%s,\"index\":%" PRIu64 ",\"unmet\":%s,\"results\":[",
                        result->attempt ? "false" : "true", result->index,
                        results.unmet.size ? results.unmet.data : "null");
@@ -215,7 +215,11 @@ static void reply(const struct txn *txn, const struct fsm_command *command, cons
     hive_buffer_append_text(&json, "]}");
     hive_buffer_finish(&results.unmet);
     hive_buffer_finish(&results.list);
-    hive_request_reply_json(txn->request, 200, &json);
+    if (fits)
+        hive_request_reply_json(txn->request, 200, &json);
+    else
+        answer_key_reused(txn->request);
+    hive_buffer_finish(&json);
 }
 
 static struct fsm_command command_of(const struct txn *txn)

@@ -235,8 +235,9 @@ struct fsm_txn_step {
     struct fsm_bytes value;
 };
 /* Visits the comparison that did not hold, if there is one, and then all operations that were applied, in
- * order. */
-void fsm_txn_each(const struct fsm_command *txn, const struct fsm_result *result,
+ * order. Returns false if the result does not fit the transaction. That can happen to a replayed one, as
+ * anybody can make two transactions with the same fingerprint. */
+bool fsm_txn_each(const struct fsm_command *txn, const struct fsm_result *result,
                   void (*visit)(const struct fsm_txn_step *step, void *context), void *context);
 
 /* Index of the last applied command; 0 before the first. */

@@ -132,7 +132,7 @@ void txn_apply(struct fsm *fsm, uint64_t index, const struct fsm_command *comman
 
 /* ---- reading ---- */
 
-void fsm_txn_each(const struct fsm_command *txn, const struct fsm_result *result,
+bool fsm_txn_each(const struct fsm_command *txn, const struct fsm_result *result,
                   void (*visit)(const struct fsm_txn_step *step, void *context), void *context)
 {
     struct bytes_reader details = {.data = (const unsigned char *)result->details.data,
@@ -140,14 +140,18 @@ void fsm_txn_each(const struct fsm_command *txn, const struct fsm_result *result
     struct fsm_bytes comparisons = txn->compare, operations = result->attempt ? txn->failure : txn->success;
     struct fsm_txn_step step = {0};
     for (uint32_t i = 0; i < result->attempt; i++)
-        fsm_list_next(&comparisons, &step.command);
+        if (!fsm_list_next(&comparisons, &step.command))
+            return false;
     bool has_step = result->attempt > 0 || fsm_list_next(&operations, &step.command);
-    while (has_step && details.left > 0) {
+    while (has_step) {
         step.index = bytes_get_number(&details, 8);
         step.value = (struct fsm_bytes){0};
         if (step.command.type == FSM_KV_GET)
             bytes_get_string(&details, 0, SIZE_MAX, &step.value);
+        if (details.is_short)
+            return false;
         visit(&step, context);
         has_step = fsm_list_next(&operations, &step.command);
     }
+    return details.left == 0;
 }

@@ -29,6 +29,18 @@ def get(key):
 # ---- the API ----
 
 
+def test_a_transaction_with_the_fingerprint_of_another_one_is_refused(start_cluster):
+    """The queen read the result of the first as that of the second, and crashed. The value was computed so that
+    both have the same fingerprint."""
+    cluster = start_cluster(queens=1)
+    for _ in range(9):
+        cluster.put("b", b"1")
+    options = {"headers": {"Idempotency-Key": "k"}}
+    assert txn(cluster, [put("a", "1"), put("b", "1")], **options).status == 200
+    collision = put("c", "Wlqgq02TPES1lFpaWlpaWg==", value_encoding="base64")
+    assert txn(cluster, [get("a")], failure=[collision], **options).status == 422
+
+
 def test_operations_are_done_together_at_any_queen(shared):
     for queen in shared.queens:
         shared.put("txn/a", b"1")

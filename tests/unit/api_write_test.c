@@ -31,6 +31,12 @@ void queen_propose(struct queen *queen, const struct fsm_command *command, queen
     proposed.type = command->type;
     snprintf(proposed.key, sizeof proposed.key, "%.*s", (int)command->idempotency_key.size,
              command->idempotency_key.size ? command->idempotency_key.data : "");
+    static const char zeros[64]; /* a transaction has found none of its keys */
+    struct fsm_bytes operations = command->success;
+    struct fsm_command step;
+    result.details = (struct fsm_bytes){zeros, 0};
+    while (command->type == FSM_TXN && fsm_list_next(&operations, &step))
+        result.details.size += step.type == FSM_KV_GET ? 12 : 8;
     done(&says, context);
 }
 

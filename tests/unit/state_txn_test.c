@@ -55,7 +55,7 @@ static struct fsm_result commit(const char *name, const char *expected)
                               .idempotency_key = bytes_of(name)};
     struct fsm_result result = apply(txn);
     hive_buffer_append_text(&text, "");
-    fsm_txn_each(&txn, &result, append_step, &text);
+    assert_true(fsm_txn_each(&txn, &result, append_step, &text) || result.status != FSM_OK);
     assert_string_equal(text.data, expected);
     hive_buffer_finish(&text);
     hive_buffer_clear(&compare);
