@@ -42,6 +42,7 @@
 
 #define CLOCK_MAX_MS  (INT64_C(1) << 48) /* in about 7,000 years */
 #define CLOCK_NEAR_MS 50                 /* smaller differences are caused by the network */
+#define CLOCK_SURE_MS 1000               /* messages that were only late are all read within this time */
 
 /* A difference between two clocks that does not come from the time between reading them. */
 #define ASLEEP_MS 10
@@ -112,6 +113,9 @@ struct queen {
     int64_t slowness;
     /* See queen_clock_offset_ms. */
     int64_t clock_offset_ms;
+    /* The term of the leader whose clock that is, and since when its clock seems behind (monotonic), or 0. */
+    raft_term clock_term;
+    int64_t clock_behind_ms;
     /* For how long this machine has been suspended since it was booted. */
     int64_t asleep_ms;
 
@@ -341,14 +345,25 @@ void queen_snapshot(struct queen *queen, snapshot_open_done *done, void *context
 
 /* Invalid times are ignored. Otherwise all queens would adopt them permanently. So is the clock of a former
  * leader that has missed its successor's election: if the successor adopted it, leases could end too
- * early. */
+ * early. The same leader's clock is only followed backwards if it stays behind: after a pause, this queen
+ * reads old messages first. */
 static void follow_clock(struct queen *queen, const struct raft_message *request)
 {
     int64_t leader_ms = request->append_entries.time_ms;
-    int64_t offset_ms = leader_ms - hive_clock_monotonic_ms();
-    if (request->term >= raft_current_term(replica_raft(queen->replica)) && leader_ms > 0 &&
-        leader_ms < CLOCK_MAX_MS && llabs(offset_ms - queen->clock_offset_ms) > CLOCK_NEAR_MS)
-        queen->clock_offset_ms = offset_ms;
+    if (request->term < raft_current_term(replica_raft(queen->replica)) || leader_ms <= 0 ||
+        leader_ms >= CLOCK_MAX_MS)
+        return;
+    int64_t now_ms = hive_clock_monotonic_ms(), ahead_ms = leader_ms - now_ms - queen->clock_offset_ms;
+    if (ahead_ms < -CLOCK_NEAR_MS && request->term == queen->clock_term) {
+        if (!queen->clock_behind_ms)
+            queen->clock_behind_ms = now_ms;
+        if (now_ms - queen->clock_behind_ms < CLOCK_SURE_MS)
+            return;
+    }
+    queen->clock_term = request->term;
+    queen->clock_behind_ms = 0;
+    if (llabs(ahead_ms) > CLOCK_NEAR_MS)
+        queen->clock_offset_ms += ahead_ms;
 }
 
 static struct rpc *new_rpc(queen_rpc_done *done, void *context, raft_term term)

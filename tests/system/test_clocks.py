@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 
 import pytest
 from cluster import SLOWNESS, TOKEN, await_, hive
@@ -68,3 +69,22 @@ def test_every_document_with_timestamps_has_the_time_of_its_sender(shared):
     leader = shared.await_leader()
     for path in ("/healthz", "/members", "/drones", "/tasks"):
         assert leader.call("GET", path, headers={"Authorization": f"Bearer {TOKEN}"}).json()["now_ms"] > 0, path
+
+
+def test_messages_that_waited_during_a_pause_do_not_set_the_clock_back(start_cluster):
+    cluster = start_cluster(queens=3)
+    leader = cluster.await_leader()
+    task = cluster.submit("hello")
+    before = cluster.task(task)["submitted_at_ms"]
+    followers = [queen for queen in cluster.queens if queen is not leader]
+    for queen in followers:
+        cluster.await_caught_up(queen)
+    for queen in followers:
+        queen.pause()
+    await_(lambda: leader.health()["raft_state"] != "LEADER", "it has sent heartbeats in vain")
+    leader.kill()
+    time.sleep(2)  # the length of the pause is what must not show
+    for queen in followers:
+        queen.resume()
+    cluster.await_leader()
+    assert abs(cluster.task(task)["submitted_at_ms"] - before) < 1000
