@@ -31,6 +31,8 @@ static int http_failure_describe(CURLcode code, long os_error, const char **phra
 
 /* A connection that was idle for longer is not used again: the server may be about to close it. */
 #define REUSE_IDLE_S (HIVE_IDLE_TIMEOUT_S / 2)
+/* How long the address of a name is used for new connections: a restarted pod has another one. */
+#define NAME_KEPT_S 2
 
 /* One request. */
 struct exchange {
@@ -363,8 +365,8 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, request->unix_socket);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    if (is_numeric(request->url)) /* never stale; else curl checks its whole cache after each exchange */
-        curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, -1L);
+    /* Numbers are never stale; with a limit, curl checks its whole cache after each exchange. */
+    curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, is_numeric(request->url) ? -1L : (long)NAME_KEPT_S);
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* never wait for a name server that does not answer */
     curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
     curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, (long)REUSE_IDLE_S);

@@ -4,7 +4,7 @@ import subprocess
 import time
 
 import pytest
-from cluster import PATIENCE_S, Cluster, await_, call, free_port, hive
+from cluster import HIVE, PATIENCE_S, Cluster, await_, call, free_port, hive
 from members import Writer, group, identity, keys_at, members, new_queen, wipe
 
 
@@ -209,6 +209,30 @@ def test_a_file_that_is_no_backup_is_refused(tmp_path):
         assert result.returncode == 1 and str(file) in result.stderr.decode(), result
     with pytest.raises(ConnectionRefusedError):
         call(address, "GET", "/healthz")
+
+
+def test_a_drone_is_reached_soon_after_its_name_has_got_another_address(tmp_path):
+    hosts = tmp_path / "hosts"
+    hosts.write_text("127.0.0.2 moving\n")
+    private = ["unshare", "--map-root-user", "--mount", "sh", "-c", f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
+    if subprocess.run([*private, "getent", "hosts", "moving"], capture_output=True, check=False).returncode:
+        pytest.skip("the names of machines cannot be changed here")
+    port = free_port()
+    with Cluster(tmp_path, queens=1) as cluster:
+        [queen] = cluster.queens
+        queen.kill()
+        queen.wrapper = private
+        queen.start()
+        for host in "127.0.0.2", "127.0.0.3":
+            hosts.write_text(f"{host} moving\n")
+            command = [*private, HIVE, "--listen", f"{host}:{port}", "--advertise", f"moving:{port}", "--insecure",
+                       "--queen-host", queen.address, "--data-dir", str(tmp_path / "drone")]  # fmt: skip
+            with subprocess.Popen(command, env=cluster.environment) as drone:
+                try:
+                    cluster.await_leader()
+                    cluster.await_task(cluster.submit("hello"))
+                finally:
+                    drone.kill()
 
 
 def test_a_name_can_have_addresses_at_which_no_queen_listens(tmp_path):
