@@ -16,6 +16,7 @@
 #include <sys/pidfd.h>
 #include <sys/queue.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -114,6 +115,15 @@ static void delete_remains(struct remains *remains)
     free(remains);
 }
 
+/* On a small disk, the outputs leave as much room as they take. Call with the lock held. */
+static bool has_too_many_remains(const struct exec *exec)
+{
+    struct statvfs disk;
+    return exec->ended_count > HIVE_TASK_OUTPUTS || exec->ended_bytes > HIVE_TASK_OUTPUTS_BYTES ||
+           (statvfs(exec->directory, &disk) == 0 &&
+            exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize);
+}
+
 static void remember(struct exec *exec, char *directory)
 {
     struct remains *remains = hive_calloc(1, sizeof *remains), *oldest;
@@ -122,8 +132,7 @@ static void remember(struct exec *exec, char *directory)
     TAILQ_INSERT_TAIL(&exec->ended, remains, link);
     exec->ended_count++;
     exec->ended_bytes += remains->bytes;
-    while (exec->ended_count > (size_t)exec->capacity &&
-           (exec->ended_count > HIVE_TASK_OUTPUTS || exec->ended_bytes > HIVE_TASK_OUTPUTS_BYTES)) {
+    while (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec)) {
         take_remains(exec, oldest = TAILQ_FIRST(&exec->ended));
         pthread_mutex_unlock(&exec->lock);
         delete_remains(oldest);

@@ -1344,6 +1344,20 @@ def test_the_end_of_a_program_is_reported_while_the_disk_is_full(start_cluster, 
         subprocess.run(["umount", "--lazy", disk], check=True)
 
 
+def test_old_outputs_do_not_fill_a_small_disk(start_cluster, tmp_path):
+    disk = tmp_path / "disk"
+    disk.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8m,mode=700", "tmpfs", disk], check=False, capture_output=True).returncode:
+        pytest.skip("cannot mount a small disk here")
+    try:
+        cluster = start_cluster(queens=1)
+        cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
+        for _ in range(12):
+            assert verb(cluster, "run", "--wait", "--", "head", "-c", "1000000", "/dev/zero").returncode == 0
+    finally:
+        subprocess.run(["umount", "--lazy", disk], check=True)
+
+
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):
     identity, mark = run(cluster, "sleep", "600")
     [program] = await_program(cluster, identity, mark)
