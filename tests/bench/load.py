@@ -98,6 +98,14 @@ def median(results, field):
     return statistics.median(result[field] for result in results)
 
 
+def fill(url, kind, token):
+    """What is read must be there. Each run of wrk begins with the first key, so one run must write them all."""
+    for seconds in 1, 4, 16:
+        if wrk(url, 16, kind, "writes", seconds, token)["per_second"] * seconds >= 3000:
+            return
+    raise SystemExit(f"{kind} is too slow to write its keys")
+
+
 def measure(options, directory, what):
     """(system, connections) -> what wrk said in each round."""
     hive = harness.Cluster(os.path.join(directory, f"hive-{what}"), queens=3)
@@ -106,10 +114,9 @@ def measure(options, directory, what):
     probe = Probe(options.probe, os.path.join(directory, "probe")) if options.probe and what == "writes" else None
     results = {}
     try:
-        # What is read must be there.
-        wrk("http://" + hive.await_leader().address, 16, "hive", "writes", 1, hive.token)
+        fill("http://" + hive.await_leader().address, "hive", hive.token)
         if etcd:
-            wrk(etcd.leader, 16, "etcd", "writes", 1)
+            fill(etcd.leader, "etcd", None)
         for _ in range(options.rounds):
             for connections in options.connections or CONNECTIONS:
                 systems = [("hive", "http://" + hive.await_leader().address, hive.token)]
