@@ -7,6 +7,7 @@ The tests run in several processes (pytest-xdist, see tests/run). Tests that sha
 import faulthandler
 import itertools
 import os
+import subprocess
 import sys
 import tempfile
 import threading
@@ -127,6 +128,23 @@ def shared(tmp_path_factory):
 def own_configuration(tmp_path, monkeypatch):
     """Dashboards must not use the settings of the developer or of other tests."""
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
+
+
+@pytest.fixture
+def mount_disk():
+    """mount_disk(path, "size=1m"): a new directory with a small disk of its own. Skips the test if mounting is not allowed."""
+    disks = []
+
+    def mount(path, options):
+        os.mkdir(path)
+        if subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", path], check=False, capture_output=True).returncode:
+            pytest.skip("cannot mount a disk here")
+        disks.append(path)
+        return path
+
+    yield mount
+    for path in disks:
+        subprocess.run(["umount", "--lazy", path], check=True)
 
 
 @pytest.fixture

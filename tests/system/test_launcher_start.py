@@ -275,16 +275,12 @@ def test_limits_of_the_system_are_reported(state):
 
 
 @pytest.fixture
-def small_disk(state):
+def small_disk(state, mount_disk):
     """The state directory is on a disk of 64 KiB."""
-    path = os.path.join(state.home, "disk")
-    os.mkdir(path)
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", path], check=False, capture_output=True).returncode:
-        pytest.skip("cannot mount a disk here")
+    path = mount_disk(os.path.join(state.home, "disk"), "size=64k")
     state.environment["XDG_STATE_HOME"] = path
     state.directory = os.path.join(path, "hive")
-    yield path
-    subprocess.run(["umount", "-l", path], check=False, timeout=PATIENCE_S)
+    return path
 
 
 def test_a_full_disk_is_reported(state, small_disk):

@@ -1325,37 +1325,25 @@ def test_a_supervisor_that_is_stopped_while_it_starts_reports_that(tmp_path):
     assert json.loads((directory / "status").read_text(encoding="utf-8"))["state"] == "stopped"
 
 
-def test_the_end_of_a_program_is_reported_while_the_disk_is_full(start_cluster, tmp_path):
+def test_the_end_of_a_program_is_reported_while_the_disk_is_full(start_cluster, mount_disk, tmp_path):
     """Otherwise a dead instance of a service would not be replaced."""
-    disk = tmp_path / "disk"
-    disk.mkdir()
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m,mode=700", "tmpfs", disk], check=False, capture_output=True).returncode:
-        pytest.skip("cannot mount a small disk here")
-    try:
-        cluster = start_cluster(queens=1)
-        cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
-        identity, mark = run(cluster, "sleep", "600")
-        [program] = await_program(cluster, identity, mark)
-        with pytest.raises(OSError):
-            (disk / "filler").write_bytes(bytes(2 << 20))
-        os.kill(program, signal.SIGKILL)
-        assert cluster.await_task(identity, "failed")["signal"] == signal.SIGKILL
-    finally:
-        subprocess.run(["umount", "--lazy", disk], check=True)
+    disk = mount_disk(tmp_path / "disk", "size=1m,mode=700")
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
+    identity, mark = run(cluster, "sleep", "600")
+    [program] = await_program(cluster, identity, mark)
+    with pytest.raises(OSError):
+        (disk / "filler").write_bytes(bytes(2 << 20))
+    os.kill(program, signal.SIGKILL)
+    assert cluster.await_task(identity, "failed")["signal"] == signal.SIGKILL
 
 
-def test_old_outputs_do_not_fill_a_small_disk(start_cluster, tmp_path):
-    disk = tmp_path / "disk"
-    disk.mkdir()
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=8m,mode=700", "tmpfs", disk], check=False, capture_output=True).returncode:
-        pytest.skip("cannot mount a small disk here")
-    try:
-        cluster = start_cluster(queens=1)
-        cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
-        for _ in range(12):
-            assert verb(cluster, "run", "--wait", "--", "head", "-c", "1000000", "/dev/zero").returncode == 0
-    finally:
-        subprocess.run(["umount", "--lazy", disk], check=True)
+def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
+    disk = mount_disk(tmp_path / "disk", "size=8m,mode=700")
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
+    for _ in range(12):
+        assert verb(cluster, "run", "--wait", "--", "head", "-c", "1000000", "/dev/zero").returncode == 0
 
 
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):

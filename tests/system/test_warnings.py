@@ -100,15 +100,9 @@ def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
 
 
 @pytest.fixture
-def small_disk(tmp_path):
+def small_disk(mount_disk, tmp_path):
     """A disk of 20 MB, for 60 files."""
-    disk = tmp_path / "disk"
-    disk.mkdir()
-    command = ["mount", "-t", "tmpfs", "-o", "size=20m,nr_inodes=60", "tmpfs", disk]
-    if subprocess.run(command, check=False, capture_output=True).returncode:
-        pytest.skip("cannot mount a disk here")
-    yield disk
-    subprocess.run(["umount", "-l", disk], check=False)
+    return mount_disk(tmp_path / "disk", "size=20m,nr_inodes=60")
 
 
 def queen_on(disk, start_cluster):
