@@ -206,12 +206,12 @@ static bool is_in_range(const struct hive_option *option, int64_t value)
 
 /* Parses "1.5s" by hand, since strtod accepts hexadecimal numbers and depends on the locale. A number without
  * a unit has *unit_ms (0: none is known, and only 0 needs none), which is set to the unit that was used. */
-static bool parse_duration(const char *text, size_t bytes, int64_t *unit_ms, int64_t *value_ms)
+static bool parse_amount(const char *text, size_t bytes, int64_t *unit_ms, int64_t *value_ms)
 {
     static const struct {
         const char *suffix;
         int64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 60 * 60 * 1000}};
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 3600 * 1000}, {"d", 24 * 3600 * 1000}};
     int64_t number = 0, scale = 1;
     size_t at = 0, digits = 0, i = 0;
     bool has_point = false;
@@ -235,6 +235,28 @@ static bool parse_duration(const char *text, size_t bytes, int64_t *unit_ms, int
     }
     *value_ms = number * *unit_ms / scale;
     return digits > 0 && number * *unit_ms % scale == 0 && (*unit_ms || number == 0);
+}
+
+/* One amount, or several with smaller and smaller units, as in "1h30m". */
+static bool parse_duration(const char *text, size_t bytes, int64_t *unit_ms, int64_t *value_ms)
+{
+    int64_t larger_unit_ms = INT64_MAX;
+    size_t at = 0;
+    *value_ms = 0;
+    do {
+        size_t end = at;
+        int64_t amount_ms;
+        while (end < bytes && !isalpha((unsigned char)text[end]))
+            end++;
+        while (end < bytes && isalpha((unsigned char)text[end]))
+            end++;
+        if (!parse_amount(text + at, end - at, unit_ms, &amount_ms) || *unit_ms >= larger_unit_ms)
+            return false;
+        *value_ms += amount_ms;
+        larger_unit_ms = *unit_ms;
+        at = end;
+    } while (at < bytes);
+    return true;
 }
 
 int hive_parse_duration(const char *text, int64_t *ms)

@@ -33,7 +33,7 @@ enum hive_option_type {
     /* struct hive_strings: one value each time, taken literally, also with commas or a leading dash */
     HIVE_OPTION_TEXTS,
     HIVE_OPTION_INT, /* int64_t within min and max */
-    /* int64_t milliseconds: "250ms", "1.5s", "2m". A number without a unit is seconds. */
+    /* int64_t milliseconds: "250ms", "1.5s", "1h30m", "1d". A number without a unit is seconds. */
     HIVE_OPTION_MS,
     /* struct hive_range_ms: "150-300ms", "150ms-2s", or one duration for both ends. It needs a unit, because
      * these are mostly milliseconds. */

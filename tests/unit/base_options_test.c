@@ -338,6 +338,25 @@ static void numbers_durations_and_ranges_are_checked(void **state)
     }
 }
 
+static void durations_can_have_days_and_several_units(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        int64_t ms;
+    } accepted[] = {{"1d", 86400000}, {"1h30m", 5400000}, {"1m0.5s", 60500}, {"1d1h1m1s1ms", 90061001}};
+    static const char *const refused[] = {"1h30", "30m1h", "1m1m", "1hm", "1h 30m", "1h-30m", "1h0"};
+    int64_t ms;
+    for (size_t i = 0; i < sizeof accepted / sizeof *accepted; i++) {
+        assert_int_equal(hive_parse_duration(accepted[i].text, &ms), 0);
+        assert_int_equal(ms, accepted[i].ms);
+    }
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        assert_int_equal(hive_parse_duration(refused[i], &ms), -EINVAL);
+    assert_int_equal(hive_parse_duration("99999999999d99999999999h99999999999m", &ms), 0);
+    assert_true(ms > 0);
+}
+
 static void verbs_are_found_or_suggested(void **state)
 {
     (void)state;
@@ -462,6 +481,7 @@ int main(void)
         cmocka_unit_test(errors_name_the_option_and_the_remedy),
         cmocka_unit_test(an_address_after_a_list_is_no_argument),
         cmocka_unit_test(numbers_durations_and_ranges_are_checked),
+        cmocka_unit_test(durations_can_have_days_and_several_units),
         cmocka_unit_test(verbs_are_found_or_suggested),
         cmocka_unit_test(help_and_man_page_mention_everything),
         cmocka_unit_test(help_fits_80_columns_and_aligns_its_texts),
