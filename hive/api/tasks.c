@@ -598,7 +598,13 @@ static void show_task(struct hive_request *request, const struct node *node, con
 {
     struct fsm_task task;
     uint64_t number = fsm_task_number(hive_request_segment(request, 0, NULL));
-    if (number == 0 || !fsm_task_get(fsm, number, &task)) {
+    if (number == 0) {
+        hive_request_reply_problem(
+            request, 404, "not-found",
+            "this is not an id such as task-12; GET /tasks?name=NAME finds a task by its name");
+        return;
+    }
+    if (!fsm_task_get(fsm, number, &task)) {
         answer_no_task(request);
         return;
     }

@@ -67,7 +67,7 @@ struct cli {
         .name = "timeout", .type = HIVE_OPTION_MS, .offset = offsetof(struct cli, timeout_ms),               \
         .argument = "TIME",                                                                                  \
         .help = "How long to keep trying without a leader or an answer (10s; status: 2s; wait: 30s; logs "   \
-                "-f: no limit)",                                                                             \
+                "-f: no limit). With lock and --wait, it also limits the wait",                              \
         .group = "Cluster", .min = 1, .max = 24 * 3600 * 1000                                                \
     }
 

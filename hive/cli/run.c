@@ -887,8 +887,8 @@ static bool is_restarted(struct wait *wait, const struct cli_task *task, int64_t
 static bool is_reached(struct wait *wait, const struct cli_task *task, int64_t now_ms, enum hive_exit *result)
 {
     if (wait->goal == GOAL_ENDED && strcmp(task->state, "lost") == 0)
-        *result =
-            cli_fail(HIVE_EXIT_FAILED, "the drone of %s was lost, so its program may still run", task->id);
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", task->id,
+                           cli_task_failure(task));
     if (wait->goal == GOAL_ENDED)
         return cli_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
     return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, now_ms, result);

@@ -1712,7 +1712,11 @@ def test_stop_with_wait_fails_for_a_task_that_was_lost(cluster):
     cluster.await_task(task, "lost")
     result = verb(cluster, "stop", "--wait", task)
     cluster.drones[0].resume()
-    assert result.returncode == 1 and b"may still run" in result.stderr
+    assert result.returncode == 1 and b"may still run: its drone was lost" in result.stderr
+
+
+def test_a_name_instead_of_an_id_in_a_path_leads_to_the_search_by_name(cluster):
+    assert "/tasks?name=" in cluster.request("GET", "/tasks/web").json()["detail"]
 
 
 def test_a_stop_that_goes_on_is_listed_and_not_reported_as_done(cluster):
