@@ -234,6 +234,8 @@ static bool read_hash(const char *text, uint64_t *hash)
 static void check_logs(struct checks *checks, int64_t unix_ms, uint64_t cluster, int member,
                        const struct hive_health *now)
 {
+    checks->has_seen_hashes |= now->digest_count > 0;
+    checks->has_missed_hashes |= now->digest_count == 0 && now->log_applied > 0;
     for (size_t i = 0; i < now->digest_count; i++) {
         struct checks_point reported = {.index = now->digests[i].index,
                                         .term = now->digests[i].term,
@@ -285,6 +287,8 @@ void checks_line(const struct checks *checks, char *text, size_t bytes)
     if (!checks_is_broken(checks)) {
         if (checks_holds(checks))
             snprintf(text, bytes, "safety checks passed (%" PRIu64 ")", checks->compared);
+        else if (checks->has_missed_hashes && !checks->has_seen_hashes)
+            snprintf(text, bytes, "logs not compared: no valid token");
         else
             snprintf(text, bytes, "no safety checks yet");
         return;

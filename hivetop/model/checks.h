@@ -78,6 +78,8 @@ struct checks {
     /* Findings that were not stored. */
     uint64_t more;
     uint64_t answers;
+    /* An answer had hashes; an answer had applied entries but no hashes, which need the token. */
+    bool has_seen_hashes, has_missed_hashes;
     /* Hashes that a further queen reported as well, and that were equal. */
     uint64_t compared;
     /* Terms with a leader. */
@@ -96,7 +98,7 @@ bool checks_is_broken(const struct checks *checks);
 /* Something was compared, and there is no finding. */
 bool checks_holds(const struct checks *checks);
 
-/* One line: the first finding with its time, or the number of checks that passed. */
+/* One line: the first finding with its time, the number of checks that passed, or why none did. */
 void checks_line(const struct checks *checks, char *text, size_t bytes);
 
 #endif

@@ -280,6 +280,12 @@ def test_contradicting_reports_are_violations(calm, lie, evidence):
     assert consensus["holds"] is False and evidence in consensus["findings"][0]["text"]
 
 
+def test_without_the_token_the_screen_says_why_logs_are_not_compared(calm, monkeypatch):
+    monkeypatch.delenv("HIVE_TOKEN")
+    text = run_hivetop("--connect", ",".join(queen.address for queen in calm.queens), "--once")
+    assert b"logs not compared: no valid token" in text.stdout
+
+
 def test_a_violation_is_on_the_screen_and_c_shows_the_evidence(calm, open_terminal):
     fake = Fake(calm.followers()[0], another_log)
     try:

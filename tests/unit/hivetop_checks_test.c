@@ -105,6 +105,16 @@ TEST(checks_pass_only_after_a_comparison)
     assert_line(checks, "safety checks passed (3)");
 }
 
+TEST(answers_without_hashes_are_explained_until_one_has_them)
+{
+    const struct checks *checks = &empty_model(scene)->checks;
+    ANSWER(.number = 1);
+    assert_line(checks, "logs not compared: no valid token");
+    ANSWER(.number = 2, .digests = {{100, 3, SAME}});
+    ANSWER(.number = 1);
+    assert_line(checks, "no safety checks yet");
+}
+
 TEST(different_logs_are_found)
 {
     empty_model(scene);
