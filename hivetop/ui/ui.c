@@ -26,7 +26,7 @@ void ui_forget(struct ui *ui)
 {
     memset(ui->left, 0, sizeof ui->left);
     memset(ui->marked, 0, sizeof ui->marked);
-    ui->selected[0] = ui->find[0] = '\0';
+    ui->selected[0] = ui->covered_drone[0] = ui->find[0] = '\0';
     ui->panel = UI_PANEL_QUEENS;
     ui->event_serial = 0;
     ui->has_all_events = ui->is_filtered = false;
@@ -277,7 +277,7 @@ const struct node *ui_selected(const struct ui *ui, const struct model *model, s
 
 void ui_select(struct ui *ui, const struct node *node)
 {
-    ui->visited_cause[0] = '\0';
+    ui->visited_cause[0] = ui->covered_drone[0] = '\0';
     ui->repeated_move = 0;
     snprintf(ui->selected, sizeof ui->selected, "%s", node->address);
     ui->panel = node->role == HIVE_ROLE_QUEEN ? UI_PANEL_QUEENS : UI_PANEL_DRONES;
@@ -384,18 +384,34 @@ bool ui_shows_details(const struct ui *ui)
     return ui->is_wide ? !ui->hides_details : ui->has_details;
 }
 
+static void close_picture(struct ui *ui)
+{
+    if (ui->picture && ui->covered_drone[0]) {
+        memcpy(ui->selected, ui->covered_drone, sizeof ui->selected);
+        ui->panel = UI_PANEL_DRONES;
+    }
+    ui->picture = UI_PICTURE_NONE;
+}
+
 void ui_show_picture(struct ui *ui, const struct model *model, enum ui_picture picture)
 {
     const struct node *selected = ui_selected(ui, model, NULL), *queen;
     struct summary summary;
+    if (!picture) {
+        close_picture(ui);
+        return;
+    }
+    if (!ui->picture)
+        ui->covered_drone[0] = '\0';
     ui->picture = picture;
-    if (!picture || !selected || selected->role == HIVE_ROLE_QUEEN)
+    if (!selected || selected->role == HIVE_ROLE_QUEEN)
         return;
     summary_of(model, &summary);
     queen = model_node(model, ui->left[UI_PANEL_QUEENS]);
     queen = queen ? queen : summary.leader;
     if (queen || model->queen_count)
         ui_select(ui, queen ? queen : model->nodes[0]);
+    memcpy(ui->covered_drone, selected->address, sizeof ui->covered_drone);
 }
 
 static enum ui_panel panel_after(enum ui_panel panel, int direction)
@@ -486,9 +502,9 @@ void ui_sort(struct ui *ui, const struct model *model, int direction)
 
 void ui_show_all_events(struct ui *ui, bool is_shown)
 {
+    close_picture(ui);
     bool is_drone = ui->selected[0] && strcmp(ui->selected, ui->left[UI_PANEL_DRONES]) == 0;
     ui->has_all_events = is_shown;
-    ui->picture = UI_PICTURE_NONE;
     ui->panel = is_shown ? UI_PANEL_EVENTS : is_drone ? UI_PANEL_DRONES : UI_PANEL_QUEENS;
 }
 
@@ -505,7 +521,7 @@ static bool close_one(struct ui *ui)
     if (ui->screen != UI_SCREEN_MAIN)
         ui_close_screen(ui);
     else if (ui->picture)
-        ui->picture = UI_PICTURE_NONE;
+        close_picture(ui);
     else if (ui->has_all_events)
         ui_show_all_events(ui, false);
     else if (ui->has_details && !ui->is_wide)

@@ -165,6 +165,8 @@ struct ui {
     /* The events have the whole screen, with every step of the elections. */
     bool has_all_events;
     enum ui_picture picture;
+    /* While a picture is open: the drone that was selected before, until a queen is chosen; or empty. */
+    char covered_drone[HIVE_ADDRESS_BYTES];
     /* The selected event; 0: the newest. */
     uint64_t event_serial;
     /* Only nodes that are not well are shown, and the selected one. */
@@ -293,7 +295,7 @@ const struct node *ui_problem_ahead(const struct ui *ui, const struct model *mod
 /* Selects the node of ui_problem_ahead. */
 void ui_next_problem(struct ui *ui, const struct model *model);
 
-/* Opens or closes a picture of the queens. If a drone was selected, selects a queen. */
+/* Opens or closes a picture of the queens. If a drone was selected, selects a queen while it is open. */
 void ui_show_picture(struct ui *ui, const struct model *model, enum ui_picture picture);
 
 /* Goes to the next panel, or the previous one (-1); in a picture, to the next queen. */

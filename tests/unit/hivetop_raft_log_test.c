@@ -157,3 +157,26 @@ TEST(keys_select_only_the_queens_that_are_in_the_picture)
     assert_int_equal(scene->ui.picture, UI_PICTURE_NONE);
     raft_log_finish(&raft_log);
 }
+
+TEST(a_drone_is_selected_again_after_a_picture)
+{
+    static const char *const there_and_back[] = {"rr", "vv", "v\033", "rq", "vrr", "re\033"};
+    open_log(scene);
+    expect_selected(scene, "rGk", "d2");
+    for (size_t i = 0; i < LENGTH(there_and_back); i++) {
+        expect_selected(scene, there_and_back[i], "d2");
+        assert_int_equal(scene->ui.panel, UI_PANEL_DRONES);
+    }
+    expect_selected(scene, "r\r", "q1"); /* the details are those of the queen */
+    expect_selected(scene, "rr", "q1");
+    expect_selected(scene, "Grjr", "q2"); /* the user has selected it */
+    raft_log_finish(&raft_log);
+}
+
+TEST(the_footer_of_a_picture_has_the_help)
+{
+    open_log(scene);
+    assert_shows(scene, "? help  Esc back");
+    assert_shows_at(scene, 60, 15, "? help  Esc back");
+    raft_log_finish(&raft_log);
+}
