@@ -250,19 +250,25 @@ static int64_t waiting_since_ms(const struct fsm_task *task)
     return task->not_before_ms > since_ms ? task->not_before_ms : since_ms;
 }
 
+static void write_label(const struct fsm_task *task, char label[HIVE_NAME_BYTES])
+{
+    fsm_task_id(task->number, label);
+    if (*task->name)
+        snprintf(label, HIVE_NAME_BYTES, "%s", task->name);
+}
+
 static bool check_task(const struct fsm_task *task, void *context)
 {
     struct task_problems *problems = context;
     if (task->state == FSM_TASK_PENDING) {
         int64_t since_ms = waiting_since_ms(task);
-        if (since_ms < problems->waiting_since_ms)
+        if (since_ms < problems->waiting_since_ms) {
             problems->waiting_since_ms = since_ms;
+            write_label(task, problems->waiting_label);
+        }
     }
-    if (is_unstable(task, problems->time_ms) && problems->unstable++ == 0) {
-        fsm_task_id(task->number, problems->label);
-        if (*task->name)
-            snprintf(problems->label, sizeof problems->label, "%s", task->name);
-    }
+    if (is_unstable(task, problems->time_ms) && problems->unstable++ == 0)
+        write_label(task, problems->label);
     return true;
 }
 
@@ -312,12 +318,13 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
         warn(status, "wrong-token", "%s has another token than this queen", with_other_token);
     if (hive_tls_expires_soon(&expiry))
         warn(status, "certificate", "%s", expiry.message);
-    if (status->waiting_ms >= LONG_WAITING_MS)
-        warn(status, "tasks-waiting", "a task has been waiting for a drone for %lld s",
-             (long long)(status->waiting_ms / 1000));
     if (tasks->unstable == 1)
         warn(status, "tasks-failing", "%s does not stay up", tasks->label);
     else if (tasks->unstable)
         warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
              tasks->label);
+    /* After the failing programs, which are more urgent: a narrow screen shows only the first warning. */
+    if (status->waiting_ms >= LONG_WAITING_MS)
+        warn(status, "tasks-waiting", "%s has been waiting for a drone for %lld s", tasks->waiting_label,
+             (long long)(status->waiting_ms / 1000));
 }

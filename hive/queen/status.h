@@ -70,8 +70,9 @@ struct queen_status {
 /* Times are by the clock of the state. */
 struct task_problems {
     int64_t time_ms;
-    /* When the oldest pending task began to wait. */
+    /* When the oldest pending task began to wait, and its name or id. */
     int64_t waiting_since_ms;
+    char waiting_label[HIVE_NAME_BYTES];
     /* Programs that fail again and again, and the name or id of the first one. */
     size_t unstable;
     char label[HIVE_NAME_BYTES];

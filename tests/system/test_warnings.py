@@ -282,6 +282,21 @@ def test_a_program_that_fails_again_and_again_is_named(start_cluster):
     await_(lambda: not warnings(queen), "all is well")
 
 
+@pytest.mark.slow
+def test_the_task_that_waits_longest_is_named_after_a_failing_program(start_cluster):
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec")
+    cluster.await_drones()
+    queen = cluster.await_leader()
+    for name in ("first", "second"):
+        run(cluster, "--name", name, "--cpus", "1000", "--", "true")
+    run(cluster, "--name", "crashy", "--restart", "always", "--", "false")
+    await_(lambda: len(warnings(queen)) == 2, "a minute has passed", seconds=90)
+    failing, waiting = warnings(queen).values()
+    assert failing == "crashy does not stay up"
+    assert re.fullmatch(r"first has been waiting for a drone for \d+ s", waiting)
+
+
 def test_a_program_that_never_became_healthy_is_named_after_one_long_attempt(start_cluster):
     cluster = start_cluster(queens=1)
     cluster.add_drone("--allow", "exec")
