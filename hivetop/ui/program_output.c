@@ -37,7 +37,7 @@ static void close_file(struct output *output)
     output->path[0] = output->opened[0] = output->state[0] = output->problem[0] = '\0';
     output->size = output->attempt = output->from = output->next_ms = 0;
     output->has_asked_for_rest = output->is_under_way = output->is_complete = output->is_ready = false;
-    output->is_line_open = false;
+    output->is_line_open = output->is_drone_silent = false;
 }
 
 void output_finish(struct output *output)
@@ -112,7 +112,7 @@ static void request(struct output *output, const char *address, const char *path
 /* Ends this look. */
 static void rest(struct output *output, const char *problem)
 {
-    output->is_under_way = false;
+    output->is_under_way = output->is_drone_silent = false;
     output->next_ms = output->model->now_ms + PAUSE_MS;
     snprintf(output->problem, sizeof output->problem, "%s", problem);
 }
@@ -150,6 +150,7 @@ static void take_part(struct hive_http_response *response, void *context)
             rest(output, "The program has not begun yet.");
         else if (!response->status)
             rest(output, problem);
+        output->is_drone_silent = !response->status;
         return;
     }
     hive_json_int(json, "from", 0, INT64_MAX, &from, NULL);
@@ -220,9 +221,10 @@ static void take_task(struct hive_http_response *response, void *context)
         rest(output, "Only the instances of a service have an output, and the list of tasks had none.");
     else if (!attempt)
         rest(output, "The program has not begun yet.");
-    else if (!drone_name[0])
+    else if (!drone_name[0]) {
         rest(output, "The output is on the drone of this task, which is down or has left the cluster.");
-    else
+        output->is_drone_silent = drone[0]; /* between two attempts, a task has no drone */
+    } else
         request_part(output);
     cJSON_Delete(json);
 }

@@ -38,6 +38,8 @@ struct output {
     /* The next attempt has begun, and the rest of this one was requested. */
     bool has_asked_for_rest;
     bool is_under_way, is_complete;
+    /* The last look failed because the drone did not answer, or is no longer in the cluster. */
+    bool is_drone_silent;
     /* Monotonic. */
     int64_t next_ms;
     /* Why there is no output; or empty. */

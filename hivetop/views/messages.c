@@ -192,6 +192,8 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
                  output->state);
     else
         snprintf(text, bytes, "MESSAGES");
+    if (output && output->is_drone_silent)
+        format_append(text, bytes, " (drone does not answer)");
     if (is_all)
         format_append(text, bytes, " of all %zu nodes", messages->file_count);
     for (size_t i = 0; i < messages->file_count && !is_all && !output; i++)
@@ -220,6 +222,10 @@ static void draw_heading(const struct messages *messages, struct cells *cells, s
         else
             snprintf(tail, sizeof tail, "not following");
         heading.tail_style = STYLE_WARNING;
+    }
+    if (messages_is_output(messages) && messages->output->is_complete && !newer) {
+        heading.tail = "end of output";
+        heading.tail_style = STYLE_NORMAL;
     }
     if (messages->is_tail)
         heading.tail = NULL;

@@ -411,6 +411,26 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
     await_(lambda: line("new: sleep") != row, "the times count again")
 
 
+def test_the_title_of_an_output_reports_a_silent_drone_and_the_end(start_local, open_terminal):
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment)
+    submitted = hive("run", "--name", "job", "--", "sh", "-c", "echo hello; sleep 600", environment=cluster.environment)
+    assert submitted.returncode == 0, submitted.stderr
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("t")
+    terminal.await_text(r"^>task-\d+ +running")
+    terminal.press("o")
+    terminal.await_text("hello$")
+    terminal.await_text(r"job, running \W+ following")
+    cluster.launcher("pause", "d1")
+    terminal.await_text(r"OUTPUT .* \(drone does not answer\)")
+    cluster.launcher("resume", "d1")
+    terminal.await_text(r"job, running \W+ following")
+    assert hive("stop", "job", environment=cluster.environment).returncode == 0
+    terminal.await_text(r"job, stopped \W+ end of output")
+
+
 def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment, columns=120)
