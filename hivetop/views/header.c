@@ -319,7 +319,8 @@ static const struct shown_key looking[] = {
     {'e', NULL, NULL}, {'v', NULL, NULL}, {'[', "[ ]", NULL}, {'p', NULL, NULL}, {'f', NULL, NULL}, {'z', NULL, NULL},
     {':', NULL, NULL}, {'C', NULL, NULL}, {0}};
 static const struct shown_key in_a_picture[] = {
-    {'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL}, {0}};
+    {'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL},
+    {0}};
 static const struct shown_key changing[] = {
     {'K', NULL, NULL}, {'P', NULL, NULL}, {'R', NULL, NULL}, {'S', NULL, NULL}, {'X', NULL, NULL},
     {'L', NULL, NULL}, {'A', NULL, NULL}, {0}};
