@@ -862,7 +862,7 @@ static bool claim_event(struct model *model, const struct hive_event *event)
     }
     bool is_recent = node && llabs(event->time_us / 1000 - node->action_ms) < OWN_ACTION_MS;
     enum action_kind last = is_recent ? node->last_action : ACTION_NONE;
-    bool is_own = action && (last == action || (action == ACTION_STOP && last == ACTION_RESTART));
+    bool is_own = action && last == action;
     if (is_own)
         node->last_action = ACTION_NONE;
     return is_own;
@@ -1062,6 +1062,8 @@ void model_take_action(struct model *model, const struct action *action)
     }
     if (node) {
         node->action = node->last_action = action->kind;
+        if (action->kind == ACTION_RESTART && node->condition != CONDITION_DOWN)
+            node->last_action = ACTION_STOP; /* its first step */
         node->action_is_done = false;
         node->action_ms = model->unix_ms;
     }

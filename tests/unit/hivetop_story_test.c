@@ -193,6 +193,34 @@ TEST(what_the_user_did_here_is_marked)
     assert_int_equal(count_events(&scene->model, "killed"), 1);
 }
 
+/* The user restarts q1, and then it is stopped. Returns how often that is said to be the user's doing. */
+static int count_own_stops(struct scene *scene, enum condition before)
+{
+    struct hive_cluster_file_node nodes[8];
+    struct hive_cluster_file file = fixture_cluster_file(nodes, 5, 3);
+    struct hive_event stopped = {
+        .number = 1, .kind = HIVE_EVENT_TERMINATED, .time_us = AT_US(0), .node = "q1"};
+    scene->model.has_launcher_events = file.has_events = true;
+    file.events = &stopped;
+    file.event_count = 1;
+    fixture_node(&scene->model, "q1")->condition = before;
+    model_take_action(&scene->model, &(struct action){.kind = ACTION_RESTART, .node = "q1"});
+    model_take_cluster_file(&scene->model, &file);
+    elect(scene);
+    assert_int_equal(count_events(&scene->model, "q1 was stopped"), 1);
+    return count_events(&scene->model, "q1 was stopped by you");
+}
+
+TEST(a_restart_stops_a_node_that_runs)
+{
+    assert_int_equal(count_own_stops(scene, CONDITION_UP), 1);
+}
+
+TEST(a_restart_does_not_stop_a_node_that_is_down)
+{
+    assert_int_equal(count_own_stops(scene, CONDITION_DOWN), 0);
+}
+
 /* The queen answers after its events 1 to `last`. */
 static void answer(struct scene *scene, const char *name, uint64_t last)
 {
