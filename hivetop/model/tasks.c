@@ -26,7 +26,8 @@
 
 const char *const task_state_names[TASK_STATES] = {"pending", "assigned", "running", "succeeded", "failed",
                                                    "stopped", "lost",     "other",   "held",      "service"};
-const char *const task_filter_names[TASK_FILTERS] = {"all", "waiting", "running", "failed", "done"};
+const char *const task_filter_names[TASK_FILTERS] = {"all", "waiting", "running", "failed",
+                                                     "done or stopped"};
 
 enum task_state task_state_of(const char *name)
 {
