@@ -130,6 +130,8 @@ bool connection_is_held(struct connection *connection)
 void connection_suspend(struct connection *connection, int64_t due_ms, bool is_watched)
 {
     struct hive_server *server = connection->server;
+    if (connection->phase == CONNECTION_CLOSING)
+        return; /* nothing would resume it */
     if (is_watched && !connection->is_watched) {
         /* Reported once, because a client that has closed its side does not come back. If the system has no
          * memory for this, the connection stays until a write to it fails. */

@@ -113,7 +113,7 @@ void connection_hold(struct connection *connection);
 bool connection_is_held(struct connection *connection);
 
 /* Suspends the connection, or changes its due time: until connection_resume, until `due_ms` (INT64_MAX: no
- * time), or, if `is_watched`, until the client closes its side. */
+ * time), or, if `is_watched`, until the client closes its side. Does nothing after connection_close. */
 void connection_suspend(struct connection *connection, int64_t due_ms, bool is_watched);
 /* Does nothing if the connection is neither suspended nor held. */
 void connection_resume(struct connection *connection);

@@ -530,6 +530,8 @@ enum MHD_Result request_handle(void *context, struct MHD_Connection *handle, con
     if (connection_is_held(request->connection))
         return MHD_YES;
     request->server->was_called = true;
+    if (request->connection->phase == CONNECTION_CLOSING)
+        return MHD_NO; /* libmicrohttpd had read the request before, but it was refused or cut off */
     request->is_current = true;
     *upload_bytes = 0;
     if (!request->method)

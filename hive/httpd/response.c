@@ -179,6 +179,8 @@ static ssize_t read_stream(void *context, uint64_t position, char *data, size_t 
     bool is_open_ended = source->bytes == HIVE_STREAM_OPEN_ENDED;
     (void)position;
     server->was_called = true;
+    if (connection->phase == CONNECTION_CLOSING)
+        return close_stream(stream, MHD_CONTENT_READER_END_WITH_ERROR);
     if (!connection->is_abandoned && server_turn_is_over(server, 1, stream->request->is_anonymous)) {
         connection_suspend(connection, server_now_ms(server), is_open_ended);
         return 0;

@@ -4,6 +4,7 @@ meanwhile, and the node keeps running."""
 import concurrent.futures
 import contextlib
 import json
+import os
 import socket
 import subprocess
 import time
@@ -157,6 +158,36 @@ def test_an_address_that_is_too_long_is_refused(node, size):
     for path in ("/kv/" + "a" * size, "/kv?prefix=" + "a" * size):
         answer = exchange(node, f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
         assert status_of(answer) == 414, answer[:200]
+
+
+def too_long_with_its_host(node, method, path):
+    """A request whose path and query are short enough."""
+    return f"{method} http://{node.address}{(path + '&x=').ljust(4090, 'a')} HTTP/1.1\r\nHost: {node.address}\r\n\r\n".encode()
+
+
+def test_a_write_that_is_refused_as_too_long_has_no_effect(shared, node):
+    shared.put("kept", b"1")
+    assert status_of(exchange(node, too_long_with_its_host(node, "DELETE", "/kv/kept?y"))) == 414
+    assert shared.put("later", b"1").status in (200, 201) and shared.get("kept") == b"1"
+
+
+def test_refused_requests_leave_no_connections_behind(node):
+    """So many that they do not fit into one turn of the loop."""
+
+    def count():
+        return len(os.listdir(f"/proc/{node.process.pid}/fd"))
+
+    before = count()
+    connections = [connect(node) for _ in range(300)]
+    await_(lambda: count() >= before + 290, "they are accepted")
+    node.pause()
+    for connection in connections:
+        connection.sendall(too_long_with_its_host(node, "GET", "/openapi.json?y"))
+    node.resume()
+    for connection in connections:
+        with connection:
+            assert status_of(receive(connection)) == 414
+    await_(lambda: count() < before + 10, "they are closed")
 
 
 @pytest.mark.parametrize(
