@@ -2,6 +2,7 @@
  * UTF-8 are refused before it parses them: a text is never truncated silently. */
 #include "hive/json.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -20,18 +21,29 @@
 
 #define LARGEST_NUMBER ((INT64_C(1) << 53) - 1) /* above it, two whole numbers can be the same double */
 
-/* True if the document contains the escape \u0000. */
-static bool has_escaped_nul(const char *data, size_t bytes)
+static int refuse_nul(struct hive_error *error)
 {
-    const char *end = data + bytes, *at = data;
-    while ((at = memchr(at, '\\', (size_t)(end - at)))) {
-        if (end - at >= 6 && memcmp(at, "\\u0000", 6) == 0)
-            return true;
-        if (end - at < 2)
-            return false;
-        at += 2; /* past the escaped character, which may be a backslash */
+    return hive_error_set(error, -EINVAL, "NUL characters are not allowed in JSON");
+}
+
+/* Refuses the escapes that cJSON reads as NUL: \u0000, and \u without four hexadecimal digits. */
+static int check_escapes(const char *data, size_t bytes, struct hive_error *error)
+{
+    const char *end = data + bytes;
+    /* Each step skips the escaped character, which may be a backslash. */
+    for (const char *at = data; (at = memchr(at, '\\', (size_t)(end - at))) && end - at >= 2; at += 2) {
+        if (at[1] != 'u')
+            continue;
+        for (int i = 2; i < ESCAPE_BYTES; i++)
+            if (i >= end - at || !isxdigit((unsigned char)at[i]))
+                return hive_error_set(
+                    error, -EINVAL,
+                    "not JSON: \\u at byte %zu needs four hexadecimal digits; a backslash is written as \\\\",
+                    (size_t)(at - data) + 1);
+        if (memcmp(at + 2, "0000", 4) == 0)
+            return refuse_nul(error);
     }
-    return false;
+    return 0;
 }
 
 cJSON *hive_json_parse_object(const char *data, size_t bytes, struct hive_error *error)
@@ -44,10 +56,8 @@ cJSON *hive_json_parse_object(const char *data, size_t bytes, struct hive_error 
         hive_error_set(error, -EINVAL, "not JSON: the text is not UTF-8");
         return NULL;
     }
-    if (memchr(data, '\0', bytes) || has_escaped_nul(data, bytes)) {
-        hive_error_set(error, -EINVAL, "NUL characters are not allowed in JSON");
+    if (memchr(data, '\0', bytes) ? refuse_nul(error) : check_escapes(data, bytes, error))
         return NULL;
-    }
     const char *end = NULL;
     cJSON *object = cJSON_ParseWithLengthOpts(data, bytes, &end, false);
     if (!object) {

@@ -54,6 +54,8 @@ static void only_one_whole_object_is_taken(void **state)
                                       "{\"a\":\"\xff\"}",
                                       "{\"a\":\"\\u0000\"}",
                                       "{\"a\":\"\\\\\\u0000\"}",
+                                      "{\"a\":\"C:\\users\"}",
+                                      "{\"a\\u00e!\":1}",
                                       "hello"};
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         struct hive_error error = {0};
