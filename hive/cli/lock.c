@@ -250,12 +250,12 @@ static void kill_rest(struct lock *lock, uint64_t since)
 static void suspend(uint64_t since, int number)
 {
     sigset_t stop;
+    raise(number); /* it is blocked for now, and discarded if SIGCONT comes before the end of this function */
     poll(NULL, 0, SUSPEND_MS);
     for (size_t before = 0, count; (count = hive_process_signal_descendants(since, SIGSTOP)) > before;)
         before = count; /* one may have started another meanwhile */
     sigemptyset(&stop);
     sigaddset(&stop, number);
-    raise(number);
     sigprocmask(SIG_UNBLOCK, &stop, NULL);
     sigprocmask(SIG_BLOCK, &stop, NULL);
 }

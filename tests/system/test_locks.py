@@ -297,6 +297,31 @@ def test_all_processes_stop_if_a_background_job_uses_the_terminal(cluster, numbe
             lock.send_signal(signal.SIGCONT)
 
 
+def test_fg_is_not_missed_while_the_command_is_being_suspended(cluster):
+    """The outer one of two nested locks can stop the inner one at that moment."""
+    command = [HIVE, "lock", "--ttl", "1m", "a", "--", "cat"]
+    with subprocess.Popen(command, env=cluster.environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0) as lock:
+
+        def is_suspending():
+            with open(f"/proc/{lock.pid}/status", encoding="utf-8") as file:
+                status = dict(line.split(":", 1) for line in file)
+            return int(status["ShdPnd"], 16) == 0 and state_of(lock.pid) in "ST"
+
+        lock.stdin.write(b"runs\n")
+        lock.stdin.flush()
+        lock.stdout.readline()
+        await_(lambda: state_of(lock.pid) == "S", "it watches the command")
+        lock.send_signal(signal.SIGTSTP)
+        while not is_suspending():  # without a pause, since that takes only 50 ms
+            pass
+        lock.send_signal(signal.SIGCONT)
+        lock.stdin.close()
+        try:
+            assert lock.wait(PATIENCE_S) == 0
+        finally:
+            lock.kill()
+
+
 def test_no_process_stays_stopped_if_the_command_has_ended_during_ctrl_z(cluster):
     script = "setsid sh -c 'echo $PPID $$; exec sleep 60' & wait"
     command = [HIVE, "lock", "--ttl", "1m", "a", "--", "sh", "-c", script]
