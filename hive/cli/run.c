@@ -915,7 +915,11 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
         if (result == HIVE_EXIT_OK && !wait.update && wait.goal != GOAL_ENDED)
             wait.update = first = cJSON_Duplicate(json, true);
         if (result == HIVE_EXIT_OK && is_replaced(json, wait.update))
-            result = cli_fail(HIVE_EXIT_CONFLICT, "another update of %s has replaced this change", id);
+            result = cli_fail(HIVE_EXIT_CONFLICT,
+                              wait.goal == GOAL_SCALED
+                                  ? "%s was scaled, but an update has begun before all its instances were up"
+                                  : "another update of %s has replaced this change",
+                              id);
         bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, cli_now_ms(json), &result);
         cli_task_finish(&task);
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != GOAL_ENDED)
@@ -1372,8 +1376,9 @@ int cli_restart(const struct hive_command *command, int argc, char **argv)
 /* ---- scale ---- */
 
 const struct hive_option cli_scale_options[] = {
-    WAIT_OPTION("Wait until N instances have run for 3 seconds, and all others have ended. If one does not "
-                "stay up, the exit status is 1; if the service is scaled again or stopped meanwhile, 6"),
+    WAIT_OPTION(
+        "Wait until N instances have run for 3 seconds, and all others have ended. If one does not "
+        "stay up, the exit status is 1; if the service is scaled again, updated or stopped meanwhile, 6"),
     CLI_OPTIONS,
 };
 
