@@ -44,6 +44,9 @@
 /* For what is left of a task whose supervisor was killed: a container engine can hang. */
 #define CLEAN_UP_MS 10000
 
+/* The disk blocks of an ended task's directory and its small files. */
+#define SMALL_FILES_BYTES ((uint64_t)24 * 1024)
+
 /* A running program. */
 struct program {
     TAILQ_ENTRY(program) link;
@@ -127,7 +130,8 @@ static bool has_too_many_remains(const struct exec *exec)
 static void remember(struct exec *exec, char *directory)
 {
     struct remains *remains = hive_calloc(1, sizeof *remains), *oldest;
-    *remains = (struct remains){.directory = directory, .bytes = task_output_size(directory)};
+    *remains =
+        (struct remains){.directory = directory, .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
     pthread_mutex_lock(&exec->lock);
     TAILQ_INSERT_TAIL(&exec->ended, remains, link);
     exec->ended_count++;

@@ -994,6 +994,7 @@ def test_every_wait_notices_that_its_change_was_replaced(cluster, waiting, other
             assert b"is waiting" in first.stderr.readline()
             assert verb(cluster, *other.split()).returncode == 0
             assert first.wait(PATIENCE_S) == 6
+            assert (b"was scaled, but" in first.stderr.read()) == waiting.startswith("scale")
         finally:
             first.kill()
 
@@ -1336,6 +1337,15 @@ def test_the_end_of_a_program_is_reported_while_the_disk_is_full(start_cluster, 
         (disk / "filler").write_bytes(bytes(2 << 20))
     os.kill(program, signal.SIGKILL)
     assert cluster.await_task(identity, "failed")["signal"] == signal.SIGKILL
+
+
+def test_the_files_of_many_short_programs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
+    disk = mount_disk(tmp_path / "disk", "size=1m,mode=700")
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
+    for _ in range(60):
+        assert verb(cluster, "run", "--wait", "--", "echo", "hello").returncode == 0
+    assert shutil.disk_usage(disk).free > 256 * 1024
 
 
 def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
