@@ -42,6 +42,9 @@ struct lock {
     uint64_t fence;
     /* The lease lasts at least until then, and goes on while the machine sleeps: see hive_clock_boot_ms. */
     int64_t ends_at_ms;
+    /* Renewals go to the leader instead of the first queen that answers. This changes after each failure: that
+     * queen may not reach the leader, or this program may not. */
+    bool renews_at_leader;
     sigset_t signals;
     /* COMMAND was asked to end, so it is not started again. */
     bool is_terminated;
@@ -150,9 +153,13 @@ static int acquire(struct lock *lock, bool is_patient)
         if (exit_status == HIVE_EXIT_CONFLICT &&
             (lock->is_try || (lock->is_limited && hive_clock_boot_ms() >= give_up_ms)))
             return (int)cli_fail(exit_status, "somebody else has it: 'hive get %s' shows who", lock->key);
-        if (exit_status == HIVE_EXIT_OK)
+        if (exit_status == HIVE_EXIT_OK) {
             release(lock);
-        else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
+            if (!is_patient && hive_clock_boot_ms() >= give_up_ms)
+                return (int)cli_fail(
+                    HIVE_EXIT_UNAVAILABLE,
+                    "the cluster takes more than half of --ttl to answer: choose a longer one");
+        } else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
             return (int)cli_fail(exit_status, "gave up after %.1f s; the last attempt: %s",
                                  (double)(hive_clock_boot_ms() - begun_ms) / 1000, error.message);
         else if (!is_away && exit_status != HIVE_EXIT_CONFLICT)
@@ -182,10 +189,13 @@ static bool renew(struct lock *lock)
     const struct hive_call call = {.method = "POST",
                                    .path = path,
                                    .timeout_ms = at_most(lock->ttl_ms / 6, CALL_MAX_MS),
-                                   .is_idempotent = true};
+                                   .is_idempotent = true,
+                                   .is_for_leader = lock->renews_at_leader};
     enum hive_exit exit_status = hive_call(&lock->cli.target, &call, &answer, NULL);
     if (exit_status == HIVE_EXIT_OK)
         lock->ends_at_ms = began_ms + lock->ttl_ms;
+    else
+        lock->renews_at_leader = !lock->renews_at_leader;
     hive_answer_finish(&answer);
     free(path);
     return exit_status != HIVE_EXIT_NOT_FOUND;

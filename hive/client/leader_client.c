@@ -319,7 +319,8 @@ static bool is_suitable(struct hive_pending_call *pending, const struct hive_hea
 {
     struct hive_error reason;
     bool is_queen = health->mode == HIVE_MODE_QUEEN;
-    if (is_queen && (pending->call.is_idempotent || health->raft_state == HIVE_RAFT_LEADER ||
+    bool is_for_any = pending->call.is_idempotent && !pending->call.is_for_leader;
+    if (is_queen && (is_for_any || health->raft_state == HIVE_RAFT_LEADER ||
                      (pending->is_leader_hidden && *health->leader)))
         return true;
     snprintf(pending->hint, sizeof pending->hint, "%s", is_queen ? health->leader : health->queen);

@@ -287,9 +287,9 @@ struct hive_call {
     bool is_confined;
     /* See struct hive_http_request. */
     bool is_anonymous;
-    /* May be repeated any number of times. If the health is checked, any queen
-     * gets it, not only the leader. */
-    bool is_idempotent;
+    /* May be repeated any number of times. If the health is checked, any queen gets it, unless it
+     * `is_for_leader`. */
+    bool is_idempotent, is_for_leader;
     /* A write whose path takes an Idempotency-Key. All attempts have the same one, so it is applied once. */
     bool is_keyed;
     /* With `is_keyed`: this key; NULL: a random one. */
