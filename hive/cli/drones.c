@@ -112,7 +112,7 @@ int cli_drones(const struct hive_command *command, int argc, char **argv)
 
 /* ---- drain ---- */
 
-/* Finds the drone with this address, or the only one with this name. */
+/* Finds the drone with this address, or the only one with this name. NOT_FOUND has no message. */
 static enum hive_exit find_drone(const struct cli *cli, const char *word, struct drone_row *found)
 {
     enum hive_exit exit_status;
@@ -136,14 +136,21 @@ static enum hive_exit find_drone(const struct cli *cli, const char *word, struct
         hive_buffer_format(&addresses, "%s%s", count > 1 ? ", " : "", row.address);
     }
     if (json && count == 0)
-        exit_status =
-            cli_fail(HIVE_EXIT_NOT_FOUND, "no drone is called '%s': 'hive drones' lists them", word);
+        exit_status = HIVE_EXIT_NOT_FOUND;
     else if (count > 1)
         exit_status =
             cli_fail(HIVE_EXIT_USAGE, "%zu drones are called '%s': choose one by its address (%.300s)", count,
                      word, addresses.data);
     hive_buffer_finish(&addresses);
     cJSON_Delete(json);
+    return exit_status;
+}
+
+static enum hive_exit require_drone(const struct cli *cli, const char *word, struct drone_row *found)
+{
+    enum hive_exit exit_status = find_drone(cli, word, found);
+    if (exit_status == HIVE_EXIT_NOT_FOUND)
+        return cli_fail(exit_status, "no drone is called '%s': 'hive drones' lists them", word);
     return exit_status;
 }
 
@@ -169,6 +176,8 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
                 (double)cli->timeout_ms / 1000);
         cli_pause(pause_ms = cli_longer_pause(pause_ms));
     }
+    if (exit_status == HIVE_EXIT_NOT_FOUND)
+        return cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime", address);
     return exit_status;
 }
 
@@ -251,7 +260,7 @@ static enum hive_exit wait_until_moved(const struct drones *drones)
 static enum hive_exit drain(const struct drones *drones, const char *word)
 {
     struct drone_row drone;
-    enum hive_exit exit_status = find_drone(&drones->cli, word, &drone);
+    enum hive_exit exit_status = require_drone(&drones->cli, word, &drone);
     if (exit_status != HIVE_EXIT_OK)
         return exit_status;
     char *path = cli_path("/drones/", drone.address, "/drain");
@@ -293,7 +302,7 @@ static enum hive_exit drain_all(struct drones *drones)
     drones->moved = cJSON_CreateObject();
     struct drone_row drone;
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
-        exit_status = find_drone(&drones->cli, words[i], &drone); /* a wrong name changes nothing */
+        exit_status = require_drone(&drones->cli, words[i], &drone); /* a wrong name changes nothing */
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
         exit_status = drain(drones, words[i]);
     drones->cli.deadline_ms = deadline_ms;

@@ -20,6 +20,8 @@
 struct members {
     struct cli cli;
     bool learner, wait;
+    /* Of --wait (monotonic); INT64_MAX without --timeout. */
+    int64_t deadline_ms;
 };
 
 const struct hive_option cli_members_options[] = {
@@ -337,8 +339,13 @@ static enum hive_exit wait_for_member(const struct members *members, const struc
     enum hive_exit exit_status = HIVE_EXIT_OK;
     int64_t reported_ms = hive_clock_monotonic_ms();
     int pause_ms = 0;
-    while (is_catching_up(members, queen, goal, &reported_ms, &exit_status))
+    while (is_catching_up(members, queen, goal, &reported_ms, &exit_status)) {
+        if (hive_clock_monotonic_ms() >= members->deadline_ms)
+            return cli_fail(HIVE_EXIT_PENDING,
+                            "%s is a member, but has not caught up after %g s: see 'hive members'",
+                            queen->address, (double)members->cli.timeout_ms / 1000);
         cli_pause(pause_ms = cli_longer_pause(pause_ms));
+    }
     if (exit_status == HIVE_EXIT_UNAVAILABLE)
         return cli_fail(HIVE_EXIT_PENDING, "%s is a member, but may not have caught up: see 'hive members'",
                         queen->address);
@@ -424,10 +431,14 @@ static enum hive_exit run(const struct members *members)
 
 int cli_members(const struct hive_command *command, int argc, char **argv)
 {
-    struct members members = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive members"};
+    struct members members = {.cli.check_with = "hive members"};
     int exit_status;
     if (!cli_begin(&members.cli, command, argc, argv, &exit_status))
         return exit_status;
+    members.deadline_ms =
+        members.cli.timeout_ms ? hive_clock_monotonic_ms() + members.cli.timeout_ms : INT64_MAX;
+    if (!members.cli.timeout_ms)
+        members.cli.timeout_ms = CLI_TIMEOUT_MS;
     exit_status = run(&members);
     cli_end(&members.cli);
     return exit_status;

@@ -898,8 +898,9 @@ static bool is_reached(struct wait *wait, const struct cli_task *task, int64_t n
 static bool is_replaced(const cJSON *service, const cJSON *update)
 {
     const char *kind = cJSON_HasObjectItem(update, "container") ? "container" : "exec";
-    return update && !cJSON_Compare(cJSON_GetObjectItemCaseSensitive(service, kind),
-                                    cJSON_GetObjectItemCaseSensitive(update, kind), true);
+    return cJSON_HasObjectItem(update, kind) &&
+           !cJSON_Compare(cJSON_GetObjectItemCaseSensitive(service, kind),
+                          cJSON_GetObjectItemCaseSensitive(update, kind), true);
 }
 
 /* Waits until the task or service has reached the goal. With --json, prints it, unless it was stopped. */

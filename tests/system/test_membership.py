@@ -102,6 +102,16 @@ def test_a_standby_is_added_by_hand(start_cluster):
     assert listed.count(" voter ") == 4 and listed.count("LEADER") == 1 and identity(fourth) in listed
 
 
+def test_the_wait_for_a_new_queen_ends_with_the_timeout(start_cluster):
+    cluster = start_cluster(queens=1, queen_options=["--enable-faults"])
+    leader = cluster.await_leader()
+    second = new_queen(cluster, "--standby")
+    second.start()
+    assert leader.call("PUT", "/faults", {"rules": [{"to": second.address, "cut": True}]}).status == 200
+    result = verb(cluster, "add", second.address, "--wait", "--timeout", f"{SLOWNESS}s", via=cluster.queens[0])
+    assert result.returncode == 9 and b"has not caught up after" in result.stderr, result
+
+
 def test_a_learner_learns_until_it_is_promoted(start_cluster):
     cluster = start_cluster(queens=3, **CALM)
     cluster.await_leader()
