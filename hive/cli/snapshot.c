@@ -391,11 +391,16 @@ static int save(struct snapshot *snapshot, const char *path)
 {
     int exit_status;
     cli_seek_begin(&snapshot->seek, &snapshot->cli);
-    snapshot->signals = (struct pollfd){.fd = cli_open_signals(), .events = POLLIN};
+    /* Signals are blocked only if a file must be removed. Otherwise they must end a write to a full pipe. */
+    snapshot->signals = (struct pollfd){.fd = -1, .events = POLLIN};
     snapshot->shows_progress = isatty(STDERR_FILENO);
     if (strcmp(path, "-") != 0) {
         snapshot->path = path;
+        snapshot->signals.fd = cli_open_signals();
         exit_status = save_file(snapshot);
+        if (exit_status != HIVE_EXIT_OK)
+            exit_status = cli_end_by_signal(snapshot->signals.fd, exit_status);
+        close(snapshot->signals.fd);
     } else if (isatty(STDOUT_FILENO)) {
         exit_status = cli_fail(HIVE_EXIT_USAGE,
                                "a backup is binary data: write it to a file or a pipe, not to a terminal");
@@ -405,9 +410,6 @@ static int save(struct snapshot *snapshot, const char *path)
     }
     free(snapshot->temporary);
     free(snapshot->target);
-    if (exit_status != HIVE_EXIT_OK)
-        exit_status = cli_end_by_signal(snapshot->signals.fd, exit_status);
-    close(snapshot->signals.fd);
     cli_seek_finish(&snapshot->seek);
     return exit_status;
 }

@@ -446,7 +446,8 @@ int cli_watch(const struct hive_command *command, int argc, char **argv)
     } else if (watch.list && watch.after >= 0) {
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--list and --after cannot be combined");
     } else {
-        watch.ends[0] = (struct pollfd){.fd = cli_open_signals(), .events = POLLIN};
+        /* Without a command, signals stay unblocked, so that they also end a write to a full pipe. */
+        watch.ends[0] = (struct pollfd){.fd = watch.command ? cli_open_signals() : -1, .events = POLLIN};
         watch.ends[1] = (struct pollfd){.fd = STDOUT_FILENO}; /* POLLERR: the reader has gone */
         cli_seek_begin(&watch.seek, &watch.cli);
         exit_status = follow_all(&watch);
@@ -454,7 +455,8 @@ int cli_watch(const struct hive_command *command, int argc, char **argv)
             exit_status = cli_end_by_signal(watch.ends[0].fd, exit_status);
         cli_seek_finish(&watch.seek);
         event_stream_finish(&watch.stream);
-        close(watch.ends[0].fd);
+        if (watch.command)
+            close(watch.ends[0].fd);
     }
     free(watch.command);
     cli_end(&watch.cli);

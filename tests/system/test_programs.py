@@ -1179,6 +1179,36 @@ def test_a_drone_is_drained_once_others_run_its_programs(cluster):
     assert [task["drone"] for task in instances_of(cluster, service)] == [target.address]
 
 
+def test_draining_goes_on_if_the_drone_is_lost_meanwhile(cluster):
+    task, mark = run(cluster, "--restart", "always", "sleep", "600")
+    await_program(cluster, task, mark)
+    source, target = cluster.drones[0], start_drone(cluster)
+    cluster.await_drones()
+    source.pause()
+    result = verb(cluster, "drain", "--wait", "--timeout", "1m", source.address)
+    source.resume()
+    assert result.returncode == 0 and b"was lost in the meantime" in result.stderr, result
+    assert cluster.task(task)["drone"] == target.address
+
+
+def test_the_restart_of_a_text_can_be_awaited(cluster):
+    text = verb(cluster, "submit", "--wait", "hello").stdout.split()[0].decode()
+    assert verb(cluster, "restart", "--wait", text).returncode == 0
+
+
+@pytest.mark.parametrize("command", ["watch --list big", "snapshot save -"])
+def test_sigterm_ends_a_write_to_a_full_pipe(cluster, command):
+    cluster.put("big", b"a" * 500_000)
+    environment = {**os.environ, "HIVE_TOKEN": TOKEN, "HIVE_CONNECT": cluster.queens[0].address}
+    with subprocess.Popen([HIVE, *command.split()], env=environment, stdout=subprocess.PIPE, bufsize=0) as writer:
+        try:
+            assert writer.stdout.read(1)
+            writer.terminate()
+            assert writer.wait(PATIENCE_S) == -signal.SIGTERM
+        finally:
+            writer.kill()
+
+
 def test_the_tasks_of_a_drone_are_counted_between_heartbeats(start_cluster):
     """'hive drones' showed none right after 'hive run', and still one after 'hive drain --wait'."""
     made = start_cluster(queens=1, queen_options=["--drone-heartbeat", "1h", "--drone-suspect", "2h", "--drone-lost", "3h"])
