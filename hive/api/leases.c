@@ -106,11 +106,14 @@ static void on_ended(const struct queen_answer *answer, void *context)
     struct fsm_lease lease;
     if (!answer_lease_id(request, hive_request_segment(request, 0, NULL), &again.lease))
         return;
-    if (answer->outcome == QUEEN_DONE && fsm_lease_get(queen_state(node->queen), again.lease, &lease) &&
-        lease.key_count > 0)
+    if (!fsm_lease_get(queen_state(node->queen), again.lease, &lease) || lease.key_count == 0)
+        answer_changed(request, 200, again.lease);
+    else if (answer->outcome == QUEEN_DONE)
         queen_propose(node->queen, &again, on_ended, request);
     else
-        answer_changed(request, 200, again.lease);
+        hive_request_reply_problem(request, 504, "unknown-outcome",
+                                   "the lease has ended, but its keys may not all be deleted yet: repeat "
+                                   "this request to wait for that");
 }
 
 static void on_revoked(const struct queen_answer *answer, void *context)

@@ -281,6 +281,9 @@ int64_t fsm_lease_due_ms(const struct fsm *fsm, int64_t stamp_ms, uint64_t term)
     return term != fsm->lease_term || left_ms < 0 ? 0 : left_ms;
 }
 
+/* A lease with many keys must not delay the end of a lock, so smaller ones come first. */
+#define FEW_KEYS 64
+
 void fsm_lease_each_ended(const struct fsm *fsm, int64_t stamp_ms, uint64_t term,
                           bool (*visit)(uint64_t lease, const struct fsm_bytes *key, void *context),
                           void *context)
@@ -288,14 +291,18 @@ void fsm_lease_each_ended(const struct fsm *fsm, int64_t stamp_ms, uint64_t term
     const struct lease_key *key;
     struct lease_row *row;
 
-    RB_FOREACH(row, end_tree, &fsm->leases->by_end) {
-        if (row->ends_at_ms > time_after(fsm, stamp_ms, term))
-            return;
-        if (row->key_count == 0 && has_ended(fsm, row) && !visit(row->id, NULL, context))
-            return;
-        LIST_FOREACH(key, &row->keys, link)
-            if (!visit(row->id, key->key, context))
+    for (int are_large = 0; are_large <= 1; are_large++) {
+        RB_FOREACH(row, end_tree, &fsm->leases->by_end) {
+            if (row->ends_at_ms > time_after(fsm, stamp_ms, term))
+                break;
+            if ((row->key_count > FEW_KEYS) != are_large)
+                continue;
+            if (row->key_count == 0 && has_ended(fsm, row) && !visit(row->id, NULL, context))
                 return;
+            LIST_FOREACH(key, &row->keys, link)
+                if (!visit(row->id, key->key, context))
+                    return;
+        }
     }
 }
 

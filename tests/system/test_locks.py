@@ -1,5 +1,6 @@
 """Leases, and what is built on them: `hive lock` and `hive elect`. Also `hive wait`, `/readyz` and `/leader`."""
 
+import concurrent.futures
 import glob
 import http.client
 import json
@@ -9,7 +10,7 @@ import signal
 import subprocess
 
 import pytest
-from cluster import HIVE, PATIENCE_S, await_, hive
+from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
 from processes import is_alive
 
 
@@ -295,6 +296,38 @@ def test_all_processes_stop_if_a_background_job_uses_the_terminal(cluster, numbe
         finally:
             lock.terminate()
             lock.send_signal(signal.SIGCONT)
+
+
+def test_a_lock_is_kept_if_the_first_queen_does_not_reach_the_leader(cluster):
+    first, _, leader = [node["address"] for node in cluster.ledger()["nodes"]]
+    assert hive("members", "transfer", leader, environment=cluster.environment).returncode == 0
+    ttl_s = 4 * SLOWNESS
+    with start(cluster, "lock", "--connect", f"{first},{leader}", "--ttl", f"{ttl_s}s", "a", "--", "sleep", str(ttl_s)) as lock:
+        await_(lambda: children_of(lock.pid), "the command runs")
+        cluster.order("cut", "--one-way", "q1", "q3")
+        assert lock.wait(PATIENCE_S) == 0, lock.stderr.read()
+
+
+def test_a_lock_gives_up_if_its_lease_is_always_over_before_the_answer(state):
+    state.cluster(3, 0, "--election-timeout", "1-2s")
+    state.order("delay", "leader", "queens", "200ms")
+    result = hive("lock", "--ttl", "500ms", "--try", "--timeout", "2s", "a", "--", "true", environment=state.environment)
+    assert result.returncode == 3 and b"more than half of --ttl" in result.stderr, result
+
+
+def test_the_end_of_a_lease_is_not_confirmed_while_it_has_keys(cluster):
+    addresses = [node["address"] for node in cluster.ledger()["nodes"]]
+    assert hive("members", "transfer", addresses[0], environment=cluster.environment).returncode == 0
+    lease = call(addresses[0], "POST", "/leases", {"ttl_s": 600}, token=None).json()["lease"]
+    for batch in range(100):
+        puts = [{"op": "put", "key": f"{batch}/{number}", "value": "", "lease": lease} for number in range(64)]
+        assert call(addresses[0], "POST", "/txn", {"success": puts}, token=None).status == 200
+    cluster.order("delay", "q1", "queens", "20ms")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        ended = pool.submit(call, addresses[0], "DELETE", f"/leases/{lease}", token=None)
+        await_(lambda: json.load(ask(addresses[0], f"/leases/{lease}"))["keys"] < 6400, "the first keys are deleted")
+        cluster.order("partition", "q1")
+        assert ended.result().status == 504
 
 
 def test_fg_is_not_missed_while_the_command_is_being_suspended(cluster):

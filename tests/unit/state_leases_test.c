@@ -114,6 +114,30 @@ TEST(a_lease_without_keys_is_not_revoked_if_it_was_renewed_in_time)
     assert_true(fsm_lease_get(fsm, lease, &found));
 }
 
+static bool find_first(uint64_t lease, const struct fsm_bytes *key, void *context)
+{
+    (void)key;
+    *(uint64_t *)context = lease;
+    return false;
+}
+
+TEST(a_lease_with_many_keys_does_not_delay_the_end_of_a_later_one)
+{
+    uint64_t first = 0;
+    begin_with_leases();
+    uint64_t large = grant(1000);
+    for (int i = 0; i < 200; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "k%d", i);
+        assert_int_equal(put_leased(1000, key, large).status, FSM_OK);
+    }
+    uint64_t lock = put_leased(2000, "lock", 0).index;
+    fsm_lease_each_ended(fsm, 6500, 0, find_first, &first);
+    assert_int_equal(first, large);
+    fsm_lease_each_ended(fsm, 7000, 0, find_first, &first);
+    assert_int_equal(first, lock);
+}
+
 TEST(a_key_can_get_a_lease_of_its_own_and_lose_it)
 {
     struct fsm_lease lease;
