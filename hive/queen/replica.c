@@ -585,6 +585,8 @@ static bool is_beyond_store(const struct replica *replica, const struct replica_
     if (most == 0 || used + growth_most <= most ||
         fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
         return false;
+    if (fsm_has_session(replica->fsm, command.idempotency_key))
+        return false; /* a repeated write gets its first answer */
     int64_t growth = growth_of(replica, &command);
     if (command.type == FSM_TXN) { /* either list may be applied */
         int64_t success = growth_of_all(replica, command.success),
@@ -641,8 +643,9 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
         return QUEEN_BUSY;
     if (is_leader && replica->is_disk_full && needs_space(proposal))
         return QUEEN_DISK_FULL;
+    /* It may fit once the pending ones are applied, or be the repetition of one of them. */
     if (is_leader && is_beyond_store(replica, proposal, bytes))
-        return QUEEN_FULL;
+        return is_beyond_store(replica, proposal, 0) ? QUEEN_FULL : QUEEN_BUSY;
     return QUEEN_DONE;
 }
 
@@ -917,6 +920,7 @@ void replica_transfer(struct replica *replica, int64_t now_ms, raft_id to, queen
     answer_transfer(replica, QUEEN_UNKNOWN, RAFT_OK); /* for an earlier transfer, which this one replaces */
     replica->transfer_done = done;
     replica->transfer_context = context;
+    replica->transfer_to = to;
 }
 
 static void transfer_ended(struct replica *replica, enum raft_status status)
@@ -963,9 +967,14 @@ static void resume(struct replica *replica, struct deferred_queue *queue, size_t
 static void transfer_finish(struct replica *replica)
 {
     if (replica->new_leader_deadline_ms > 0 && is_transfer_over(replica)) {
-        bool is_known = raft_leader(replica->raft) != 0;
+        raft_id leader = raft_leader(replica->raft), to = replica->transfer_to;
         replica->new_leader_deadline_ms = 0;
-        answer_transfer(replica, is_known ? QUEEN_DONE : QUEEN_UNKNOWN, RAFT_OK);
+        if (!leader)
+            answer_transfer(replica, QUEEN_UNKNOWN, RAFT_OK);
+        else if (to ? leader == to : raft_role(replica->raft) != RAFT_LEADER)
+            answer_transfer(replica, QUEEN_DONE, RAFT_OK);
+        else
+            answer_transfer(replica, QUEEN_REFUSED, RAFT_NOT_CAUGHT_UP); /* it has not won the election */
     }
     if (TAILQ_EMPTY(&replica->deferred) || is_transfer_running(replica))
         return;

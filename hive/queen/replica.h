@@ -207,6 +207,8 @@ struct replica {
     /* NULL if no client waits for a transfer. */
     queen_done *transfer_done;
     void *transfer_context;
+    /* The queen that it wants as leader; 0: any other. */
+    raft_id transfer_to;
     /* After a successful transfer: how long to wait for a message of the new leader. Otherwise 0. */
     int64_t new_leader_deadline_ms;
 

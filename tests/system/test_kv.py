@@ -270,6 +270,14 @@ def test_a_full_store_refuses_writes_and_accepts_deletes(start_cluster):
     assert cluster.put("b", b"x" * 1000).status == 201
 
 
+def test_a_full_store_answers_a_repeated_write_as_before(start_cluster):
+    cluster = start_cluster(queens=1, queen_options=["--max-store-bytes", "5000"])
+    write = "PUT", "/kv/a", b"x" * 4000, {"Idempotency-Key": "first"}
+    assert cluster.request(*write).status == 201
+    assert cluster.delete("a").status == 200 and cluster.put("b", b"x" * 4000).status == 201
+    assert cluster.request(*write).status == 201 and cluster.get("a") is None
+
+
 # ---- who answers ----
 
 

@@ -242,12 +242,12 @@ static void a_full_store_accepts_only_writes_that_do_not_enlarge_it(void **state
     struct fsm_command del = {.type = FSM_KV_DELETE, .key = {"key1", 4}};
     propose_and_expect(&test, &del, QUEEN_DONE);
     put_and_expect(&test, 3, 250, QUEEN_DONE);
-    /* Proposals that are not applied yet count, too. */
+    /* Proposals that are not applied yet count, too. This one could be the repetition of such a one. */
     test.is_disk_slow = true;
     test.answer_count = 0;
     test_put(&test, 4, 2, 150);
     assert_null(test_answer(&test, 4));
-    assert_int_equal(test_answer(&test, 5)->outcome, QUEEN_FULL);
+    assert_int_equal(test_answer(&test, 5)->outcome, QUEEN_BUSY);
     test_destroy(&test);
 }
 

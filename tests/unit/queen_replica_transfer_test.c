@@ -59,6 +59,19 @@ static void clients_wait_during_a_transfer_and_are_redirected_to_the_new_leader(
     test_destroy(&test);
 }
 
+static void a_transfer_has_failed_if_another_queen_wins(void **state)
+{
+    (void)state;
+    struct test_replica test = {0};
+    test_start_leader(&test, 3);
+    test.are_peers_silent = true;
+    replica_transfer(test.replica, test.now_ms, 3, test_done, test_client(&test, 1));
+    receive_candidacy(&test, 3);
+    receive_first_heartbeat(&test, 2);
+    assert_int_equal(test_answer(&test, 1)->outcome, QUEEN_REFUSED);
+    test_destroy(&test);
+}
+
 static void after_a_failed_transfer_the_waiting_proposals_are_appended(void **state)
 {
     (void)state;
@@ -333,6 +346,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(clients_wait_during_a_transfer_and_are_redirected_to_the_new_leader),
+        cmocka_unit_test(a_transfer_has_failed_if_another_queen_wins),
         cmocka_unit_test(after_a_failed_transfer_the_waiting_proposals_are_appended),
         cmocka_unit_test(the_request_timeout_also_ends_the_wait_for_a_transfer),
         cmocka_unit_test(the_wait_for_a_new_leader_is_limited),
