@@ -31,6 +31,7 @@
 #define LEADER_TIMEOUT_MS 3000 /* for an election, if the request is for the leader */
 #define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
+#define TURN_TIMEOUT_MS   7000 /* for other wipes and removals; leaves NODES_GRACE_MS before the deadline */
 #define REMOVE_TIMEOUT_MS 6000 /* more than the queens take to answer without a majority */
 
 enum phase {
@@ -925,6 +926,40 @@ static bool is_abandoned(const struct operation *operation)
     return operation->phase <= PHASE_QUERYING && sender.pid && !hive_process_is_alive(sender);
 }
 
+static bool may_take_voter(const struct operation *operation)
+{
+    const struct control_request *request = operation->request;
+    if (request->verb != CONTROL_WIPE && request->verb != CONTROL_REMOVE)
+        return false;
+    const struct hive_cluster_file_node *node = hive_cluster_file_node(
+        operation->nodes->cluster_file, operation->name_count ? operation->names[0] : request->node);
+    return node ? node->role == HIVE_ROLE_QUEEN : target_is_word(request->node);
+}
+
+/* Queens are wiped and removed one at a time, in the order of the requests, unless that is forced. Otherwise
+ * check_quorum would count a voter that another operation is about to take away. */
+static bool must_wait(const struct operation *operation)
+{
+    bool is_earlier = true;
+    if (operation->request->is_forced || !may_take_voter(operation))
+        return false;
+    for (const struct operation *other = operation->all->first; other; other = other->next) {
+        is_earlier &= other != operation;
+        if ((is_earlier || other->request->is_forced) && may_take_voter(other))
+            return true;
+    }
+    return false;
+}
+
+static void await_turn(struct operation *operation, int64_t now_ms)
+{
+    operation->begun_ms = now_ms; /* the time for an election starts with its turn */
+    operation->due_ms = now_ms + RETRY_MS;
+    if (now_ms >= operation->deadline_ms - MEMBER_TIMEOUT_MS + TURN_TIMEOUT_MS)
+        answer_problem(operation, 409, "conflict",
+                       "another queen is still being wiped or removed: try again when that is done");
+}
+
 static void advance(struct operation *operation, int64_t now_ms)
 {
     struct nodes *nodes = operation->nodes;
@@ -940,6 +975,8 @@ static void advance(struct operation *operation, int64_t now_ms)
         answer_problem(operation, 409, "conflict", "the program that has sent this request has ended");
     } else if (nodes->is_ending) {
         answer_stopping(operation);
+    } else if (operation->phase == PHASE_NEW && must_wait(operation)) {
+        await_turn(operation, now_ms);
     } else if (operation->phase == PHASE_NEW && needs_status(operation->request)) {
         cluster_status_free(operation->status);
         operation->status = cluster_status_start(nodes->cluster_file, nodes->client);

@@ -1,5 +1,6 @@
 """Nodes are added to a running cluster, removed and wiped: queens join and leave its members."""
 
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -227,6 +228,21 @@ def test_a_wiped_queen_rejoins_as_another_member(state):
     assert [old == new for old, new in zip(pids, state.pids())] == [True, False, True, False]
     state.order("kill", "q1")  # q2 has a vote and all keys
     assert run(state, "get", "k19") == "x"
+
+
+def at_once(state, *requests):
+    """The statuses of requests that are sent at the same time."""
+    with concurrent.futures.ThreadPoolExecutor(len(requests)) as pool:
+        return sorted(pool.map(lambda request: control(state, *request)[0], requests))
+
+
+def test_wipes_at_the_same_time_keep_the_data(state):
+    start(state)
+    run(state, "put", "a", "1")
+    for _ in range(3):
+        statuses = at_once(state, *[("POST", f"/nodes/{name}/wipe") for name in ("q1", "q2", "q3")])
+        assert statuses[0] == 200 and set(statuses) <= {200, 409}
+        assert run(state, "get", "a") == "1"
 
 
 def test_a_wipe_that_fails_is_made_up_for_at_the_next_start(state):
