@@ -443,7 +443,9 @@ static void take_removal(enum hive_exit exit_status, struct hive_answer *answer,
     /* If there is no such member, an earlier attempt has removed it. */
     operation->removal_state =
         exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_NOT_FOUND ? REMOVAL_DONE : REMOVAL_FAILED;
-    operation->removal_status = is_refused ? (unsigned)answer->status : 503;
+    operation->removal_status = is_refused                         ? (unsigned)answer->status
+                                : exit_status == HIVE_EXIT_UNKNOWN ? 504
+                                                                   : 503;
     snprintf(operation->removal_failure, sizeof operation->removal_failure, "%.480s",
              is_refused ? answer->problem.detail : error->message);
 }
@@ -471,7 +473,7 @@ static void send_removal(struct operation *operation, const char *leader, const 
                                    .path = path.data,
                                    .timeout_ms = until_ms > now_ms ? until_ms - now_ms : 1,
                                    .attempt_ms = REMOVE_TIMEOUT_MS,
-                                   .is_idempotent = true};
+                                   .is_keyed = true}; /* repeated, and an attempt in doubt is reported */
     hive_call_finish(operation->removal);
     operation->removal = hive_call_start(nodes->client, &target, &call, take_removal, operation);
     operation->removal_state = REMOVAL_PENDING;
@@ -514,6 +516,11 @@ static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
         end_process(operation, i);
     else if (operation->removal_state == REMOVAL_FAILED && operation->request->is_forced)
         retry_removal(operation, now_ms);
+    else if (operation->removal_state == REMOVAL_FAILED && operation->removal_status == 504)
+        answer_problem(operation, 504, "unknown-outcome",
+                       "no majority has confirmed the removal of %s, which may still take effect: "
+                       "repeat 'launcher remove %s' once there is a leader",
+                       operation->names[0], operation->names[0]);
     else if (operation->removal_state == REMOVAL_FAILED)
         answer_problem(operation, operation->removal_status, "conflict",
                        "%s stays in the cluster: %s; --force removes it anyway", operation->names[0],

@@ -203,6 +203,20 @@ def test_a_removal_that_would_cost_the_majority_is_refused(state):
     run(state, "put", "still", "there")
 
 
+@pytest.mark.slow
+def test_a_removal_that_is_not_confirmed_has_an_unknown_outcome_and_can_be_repeated(state):
+    start(state)
+    gone = next(name for name in names(state) if address(state, name) != leader_of(state, name))
+    state.order("slow", "100")
+    state.order("cut", "leader", "queens")
+    assert "may still take effect" in state.order("remove", gone, status=4)
+    state.order("heal")
+    state.order("slow", "off")
+    run(state, "put", "a", "1")
+    state.order("remove", gone)
+    assert gone not in names(state) and voters(state) == {address(state, name) for name in names(state)}
+
+
 def test_force_removes_a_queen_without_a_majority(state):
     start(state)
     state.order("kill", "q1")
