@@ -102,7 +102,11 @@ static void answer_problem(struct operation *operation, unsigned status, const c
 
 static void answer_stopping(struct operation *operation)
 {
-    answer_problem(operation, 503, "stopping", "the cluster is stopping");
+    if (operation->phase > PHASE_QUERYING || operation->removal) /* 503 means that nothing was changed */
+        answer_problem(operation, 504, "unknown-outcome",
+                       "the cluster is stopping: this was begun, but may not be complete");
+    else
+        answer_problem(operation, 503, "stopping", "the cluster is stopping");
 }
 
 static void answer_replaced(struct operation *operation, const char *name)

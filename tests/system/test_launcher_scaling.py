@@ -391,4 +391,4 @@ def test_pending_requests_are_answered_when_the_cluster_ends(state):
     launcher.await_text(r"q4 +started")
     assert launcher.end() == 0
     thread.join()
-    assert answers[0][0] == 503 and "stopping" in answers[0][1]["detail"]
+    assert answers[0][0] == 504 and "stopping" in answers[0][1]["detail"]
