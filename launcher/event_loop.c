@@ -26,6 +26,8 @@
 #include "operations.h"
 
 #define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
+#define NO_LEADER_MS       30000 /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
+#define NO_LEADER_TIMEOUTS 10    /* election timeouts */
 #define REPORT_END_MS      1000  /* how often it reports which nodes it waits for */
 #define CHECK_DIRECTORY_MS 1000
 #define SAVE_AGAIN_MS      1000 /* after a failure: the disk may be full for a while */
@@ -63,6 +65,35 @@ static void fail(struct event_loop *loop)
 
 /* ---- the start ---- */
 
+/* For how long no node has come closer to being ready. 0 while one does not answer yet: it may have a long
+ * log to read. */
+static int64_t stalled_ms(const struct nodes *nodes, int64_t now_ms)
+{
+    int64_t least_ms = INT64_MAX;
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
+        if (nodes->items[i]->readiness == READINESS_STARTED)
+            return 0;
+        least_ms = earlier(least_ms, now_ms - nodes->items[i]->reached_ms);
+    }
+    return least_ms;
+}
+
+static bool has_ready_queen(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        if (nodes->items[i]->plan.role == HIVE_ROLE_QUEEN && nodes->items[i]->readiness >= READINESS_READY)
+            return true;
+    return false;
+}
+
+static void report_reasons(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        if (nodes->items[i]->readiness == READINESS_ANSWERS)
+            report_event(nodes->report, REPORT_WAIT, nodes->cluster_file->nodes[i].name, "is not ready%s%s",
+                         *nodes->items[i]->reason ? ": " : "", nodes->items[i]->reason);
+}
+
 /* Why the cluster will never be ready, or NULL. The caller of a detached cluster waits for it, so more than
  * half of the queens must live, and all of a new cluster. On other hosts, a new cluster needs all nodes: if
  * one host cannot be reached, the user should know at once. */
@@ -88,8 +119,9 @@ static void report_ready(struct event_loop *loop, int64_t took_ms)
     struct nodes *nodes = &loop->nodes;
     size_t drones = 0;
     nodes->is_ready = true;
+    report_reasons(nodes);
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
-        nodes->items[i]->is_announced = true;
+        nodes->items[i]->is_announced = nodes->items[i]->readiness >= READINESS_READY;
         drones +=
             nodes->items[i]->plan.role == HIVE_ROLE_DRONE && nodes->items[i]->readiness >= READINESS_READY;
     }
@@ -102,8 +134,9 @@ static void report_ready(struct event_loop *loop, int64_t took_ms)
         detach_report_ready(loop->config->detach);
 }
 
-/* Reports once that all nodes that are up are ready, or that the start is slow. Returns when to call
- * again. */
+/* Reports once that all nodes that are up are ready, or that the start is slow. Nodes that answer but stay
+ * unready, such as a queen that is no longer a member, are not waited for. Returns when to call again; polls
+ * of unready nodes cause further calls. */
 static int64_t follow_start(struct event_loop *loop, int64_t now_ms, struct hive_error *error)
 {
     const struct nodes *nodes = &loop->nodes;
@@ -115,7 +148,8 @@ static int64_t follow_start(struct event_loop *loop, int64_t now_ms, struct hive
         if (nodes->items[i]->readiness != READINESS_OFF && nodes->items[i]->readiness < READINESS_READY)
             hive_buffer_format(&waiting, "%s%s", waiting.size ? ", " : "",
                                nodes->cluster_file->nodes[i].name);
-    if (*nodes->leader && !waiting.size) {
+    bool is_stalled = has_ready_queen(nodes) && stalled_ms(nodes, now_ms) >= SLOW_START_MS;
+    if (*nodes->leader && (!waiting.size || is_stalled)) {
         report_ready(loop, took_ms);
     } else if (took_ms >= SLOW_START_MS && !loop->was_slow) {
         loop->was_slow = true;
@@ -125,6 +159,12 @@ static int64_t follow_start(struct event_loop *loop, int64_t now_ms, struct hive
     }
     hive_buffer_finish(&waiting);
     const char *why = nodes->is_ready ? NULL : find_hopeless(loop);
+    int64_t limit_ms = NO_LEADER_MS + NO_LEADER_TIMEOUTS * nodes->command->election_timeout.max_ms;
+    if (!why && !nodes->is_ready && loop->config->detach && stalled_ms(nodes, now_ms) >= limit_ms) {
+        report_reasons(nodes);
+        why = "the queens elect no leader: without --detach, --top and --tmux, the cluster keeps running; "
+              "see docs/majority-lost.md";
+    }
     if (why) {
         hive_error_set(error, -EIO, "%s", why);
         fail(loop);

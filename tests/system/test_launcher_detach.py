@@ -2,12 +2,13 @@
 
 import os
 import re
+import shutil
 import signal
 import subprocess
 import threading
 
 import pytest
-from cluster import PATIENCE_S, SLOWNESS, await_
+from cluster import PATIENCE_S, SLOWNESS, await_, hive
 from launched import LAUNCHER, STUBBORN
 from processes import free_ports, is_alive
 
@@ -67,6 +68,28 @@ def test_queens_that_die_at_a_later_start_end_it(background):
     state.order("stop", "--cluster", "lab")
     result = state.run("--detach", "--name", "lab", "--hive", state.script("#!/bin/sh\nexit 7\n"))
     assert result.returncode == 1 and "there is no majority left" in result.stderr, result
+
+
+@pytest.mark.slow
+def test_a_queen_that_is_no_longer_a_member_is_not_waited_for(background):
+    state = background
+    state.order("--detach", "--name", "lab", "--queens", "3", "--drones", "0", "--port-queens", str(free_ports(3)))
+    assert hive("members", "remove", state.node("q2", "lab")["address"], environment=state.environment).returncode == 0
+    state.order("stop")
+    said = state.order("--detach", "--name", "lab")
+    assert re.search(r"q2 +is not ready: \w", said) and "runs in the background" in said
+
+
+@pytest.mark.slow
+def test_a_start_without_a_leader_fails_in_the_end(background):
+    state = background
+    state.order("--detach", "--name", "lab", "--queens", "3", "--drones", "0", "--port-queens", str(free_ports(3)))
+    state.order("stop")
+    for queen in ("q1", "q2"):
+        shutil.rmtree(state.path("lab", "data", queen))
+    launcher = state.start("--detach", "--name", "lab")
+    launcher.process.wait(30 + PATIENCE_S)
+    assert launcher.await_end() == 1 and "the queens elect no leader" in launcher.text
 
 
 # For the process in the foreground, 100 s pass between two looks at the clock.
