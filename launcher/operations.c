@@ -659,9 +659,14 @@ static bool find_ends(struct operation *operation, struct ends *ends)
     const struct control_request *request = operation->request;
     const struct hive_cluster_file_node *nodes = operation->nodes->cluster_file->nodes;
     const char *from = *request->from ? request->from : "all", *to = *request->to ? request->to : "all";
-    if (find_targets(operation, from, true, NULL, 0, ends->from, &ends->from_count) ||
-        find_targets(operation, to, true, ends->from, ends->from_count, ends->to, &ends->to_count))
+    if (target_comes_after(from, to)) {
+        if (find_targets(operation, to, true, NULL, 0, ends->to, &ends->to_count) ||
+            find_targets(operation, from, true, ends->to, ends->to_count, ends->from, &ends->from_count))
+            return false;
+    } else if (find_targets(operation, from, true, NULL, 0, ends->from, &ends->from_count) ||
+               find_targets(operation, to, true, ends->from, ends->from_count, ends->to, &ends->to_count)) {
         return false;
+    }
     if (ends->from_count != 1 || ends->to_count != 1 || ends->from[0] != ends->to[0])
         return true;
     answer_problem(operation, 400, "bad-request", "a link needs two nodes, but %s is only one",

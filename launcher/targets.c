@@ -32,15 +32,31 @@ static const char *next_part(const char *text, char part[TARGET_BYTES])
     return text + bytes + (text[bytes] == ',');
 }
 
-bool target_needs_status(const char *target)
+static bool has_word(const char *target, enum word word)
 {
     char part[TARGET_BYTES];
     while (*target) {
         target = next_part(target, part);
-        if (word_of(part) == LEADER || word_of(part) == FOLLOWER)
+        if (word_of(part) == word)
             return true;
     }
     return false;
+}
+
+/* One of several nodes is chosen. */
+static bool has_choice(const char *target)
+{
+    return has_word(target, FOLLOWER) || has_word(target, RANDOM);
+}
+
+bool target_needs_status(const char *target)
+{
+    return has_word(target, LEADER) || has_word(target, FOLLOWER);
+}
+
+bool target_comes_after(const char *target, const char *other_end)
+{
+    return has_choice(target) && !has_choice(other_end) && !has_word(other_end, OTHERS);
 }
 
 bool target_means_many(const char *target)
@@ -62,12 +78,17 @@ bool target_is_word(const char *target)
     return word_of(target) != NAME;
 }
 
-static bool is_excluded(const struct target_query *query, size_t node)
+static bool contains(const size_t *nodes, size_t count, size_t node)
 {
-    for (size_t i = 0; i < query->excluded_count; i++)
-        if (query->excluded[i] == node)
+    for (size_t i = 0; i < count; i++)
+        if (nodes[i] == node)
             return true;
     return false;
+}
+
+static bool is_excluded(const struct target_query *query, size_t node)
+{
+    return contains(query->excluded, query->excluded_count, node);
 }
 
 static bool matches(const struct target_query *query, enum word word, size_t i)
@@ -91,18 +112,18 @@ static bool matches(const struct target_query *query, enum word word, size_t i)
     }
 }
 
-static bool can_be_chosen(const struct target_query *query, size_t node)
+/* `nodes`: those that the target has so far. */
+static bool can_be_chosen(const struct target_query *query, enum word word, size_t node, const size_t *nodes,
+                          size_t count)
 {
-    bool is_other_end = query->excluded_count == 1 && is_excluded(query, node);
-    return !is_other_end && (!query->can_choose || query->can_choose(node, query->context));
+    bool is_taken = contains(nodes, count, node) || (query->excluded_count == 1 && is_excluded(query, node));
+    return (word == LEADER || !is_taken) && (!query->can_choose || query->can_choose(node, query->context));
 }
 
 static void add_node(size_t *nodes, size_t *count, size_t node)
 {
-    for (size_t i = 0; i < *count; i++)
-        if (nodes[i] == node)
-            return;
-    nodes[(*count)++] = node;
+    if (!contains(nodes, *count, node))
+        nodes[(*count)++] = node;
 }
 
 /* Adds the nodes of one name or word. */
@@ -126,7 +147,7 @@ static int find_part(const struct target_query *query, const char *text, size_t 
                               "'%s' means several nodes: name one, or use leader, follower or random", text);
     size_t *found = hive_calloc(cluster_file->node_count, sizeof *found), found_count = 0;
     for (size_t i = 0; i < cluster_file->node_count; i++)
-        if (matches(query, word, i) && (word >= QUEENS || can_be_chosen(query, i)))
+        if (matches(query, word, i) && (word >= QUEENS || can_be_chosen(query, word, i, nodes, *count)))
             found[found_count++] = i;
     if (found_count > 0 && word < QUEENS)
         add_node(nodes, count, found[query->random % found_count]);
@@ -155,9 +176,14 @@ int target_find(const struct target_query *query, const char *target, size_t *no
     *count = 0;
     if (strchr(target, ',') && !query->allows_many)
         return hive_error_set(error, -ENOENT, "'%s' means several nodes: name one", target);
-    do {
-        target = next_part(target, part);
-        result = find_part(query, part, nodes, count, error);
-    } while (!result && *target);
+    /* Choices come second, so that they avoid the nodes that are named. */
+    for (int is_second = 0; is_second <= 1 && !result; is_second++) {
+        const char *rest = target;
+        do {
+            rest = next_part(rest, part);
+            if (has_choice(part) == is_second)
+                result = find_part(query, part, nodes, count, error);
+        } while (!result && *rest);
+    }
     return result;
 }

@@ -18,6 +18,9 @@ struct cluster_status;
 /* It depends on the cluster status. */
 bool target_needs_status(const char *target);
 
+/* This end of a link must be looked up after the other one, so that its choice can avoid that. */
+bool target_comes_after(const char *target, const char *other_end);
+
 /* False: it can only be the name of a node. */
 bool target_is_word(const char *target);
 
@@ -33,7 +36,7 @@ struct target_query {
     void *context;
     /* Several nodes are allowed, too. */
     bool allows_many;
-    /* Indexes of the nodes that `others` excludes, or NULL. A single one is never chosen, either. */
+    /* Indexes of the nodes that `others` excludes, or NULL. Choices avoid a single one, too. */
     const size_t *excluded;
     size_t excluded_count;
     /* Chooses one of several nodes. */

@@ -113,6 +113,17 @@ def test_nodes_can_be_named_by_role(lab):
     assert {name: len(rules) for name, rules in lab.rules.items()} == dict.fromkeys(("q2", "q3", "d1", "d2"), 3)
 
 
+def test_a_chosen_node_is_none_of_the_other_nodes_of_the_request(lab):
+    for _ in range(8):
+        assert lab.order("cut", "follower", "q2") == "q3     <-> q2      cut\n"
+        lab.order("heal")
+        for side in ("follower,follower", "follower,q2"):
+            lab.order("partition", side)
+            assert set(lab.rules["q1"]) == {"q2", "q3"}
+            lab.order("heal")
+    assert "a link needs two nodes" in lab.order("cut", "q1", "leader", status=2)
+
+
 def test_a_partition_separates_nodes_from_all_others(lab):
     assert lab.order("partition", "q1,d1") == "q1     <-> q2, q3, d2  cut\nd1     <-> q2, q3, d2  cut\n"
     away = {"q1": CUT, "d1": CUT}
