@@ -255,6 +255,9 @@ static int prepare(const struct start *start, struct node_command_options *node,
         if (!strchr(start->programs.items[i], '='))
             return hive_error_set(error, -EINVAL, "--bin must be NODE=PATH, not '%s'",
                                   start->programs.items[i]);
+    if (start->slow > 1 && start->has_no_faults)
+        return hive_error_set(error, -EINVAL,
+                              "--slow works by injecting faults: leave it out, or --no-faults");
     if (start->hosts.count && start->programs.count)
         return hive_error_set(error, -EINVAL, "--bin works only on this machine: leave it out, or --hosts");
     int result = split_all(&start->queen_arguments, &node->queen_arguments, error);

@@ -222,6 +222,7 @@ def test_directories_that_cannot_be_used_do_not_matter_to_others(state):
         (("--env", "=X"), 2, "NAME=VALUE"),
         (("--queen-args", "'open"), 2, "missing closing quote"),
         (("--detach", "--top"), 2, "--top needs this terminal"),
+        (("--slow", "--no-faults"), 2, "--slow works by injecting faults"),
         (("--tmux", "--top"), 2, "leave out --top"),
         (("--queens", "65"), 2, "64"),
         (("--queens", "0"), 2, "--help"),
