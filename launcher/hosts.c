@@ -197,12 +197,15 @@ struct hosts {
  * in lib/, too. */
 static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
 {
-    char path[PATH_MAX], *launcher = spawn_path_beside("launcher");
+    char path[PATH_MAX], absolute[PATH_MAX];
+    if (!realpath(hive, absolute)) /* a relative link would start at its own directory */
+        return hive_error_set(error, -errno, "cannot read %s: %s", hive, strerror(errno));
+    char *launcher = spawn_path_beside("launcher");
     char *directory = hive_cluster_file_path(hosts->cluster_file, "programs");
     bool is_packed = hive_process_is_packed(path);
     char *bin = hive_format("%.*s", (int)(strrchr(launcher, '/') - launcher), launcher);
     char *lib = hive_format("%s/../lib", bin);
-    const char *const links[][2] = {{is_packed ? bin : hive, is_packed ? "bin" : "hive"},
+    const char *const links[][2] = {{is_packed ? bin : absolute, is_packed ? "bin" : "hive"},
                                     {is_packed ? lib : launcher, is_packed ? "lib" : "launcher"}};
     struct words tar = {0};
     words_copy(&tar, "/usr/bin/env", "tar", "-b128", "-chf", hosts->archive, "-C", directory, ".");

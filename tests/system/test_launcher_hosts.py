@@ -82,6 +82,11 @@ def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
     await_nothing_left(hosts)
 
 
+def test_the_program_can_have_a_relative_path(state, hosts, monkeypatch):
+    monkeypatch.chdir(os.path.dirname(HIVE))
+    assert start(state, hosts, "--hive", "./hive").end() == 0
+
+
 def test_only_the_certificates_of_queens_are_valid_for_loopback(state, hosts):
     start(state, hosts)
     context = ssl.create_default_context(cafile=os.path.join(state.ledger()["directory"], "ca.pem"))
