@@ -21,9 +21,9 @@
 
 /* ---- its messages ---- */
 
-/* Prints the launcher's log until the cluster has ended: all of it, or (`is_ending`) only what follows after
- * this has asked the launcher to end. */
-static int follow(const struct hive_cluster_file *cluster_file, bool is_ending)
+/* Prints the launcher's log until the cluster has ended: `lines` earlier lines (negative: all), and what
+ * follows. `is_ending`: first asks the launcher to end. */
+static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, bool is_ending)
 {
     const char *own[] = {"launcher"};
     const struct hive_strings names = {.items = own, .count = 1};
@@ -35,8 +35,9 @@ static int follow(const struct hive_cluster_file *cluster_file, bool is_ending)
     log_print_init(&print, false, 0);
     log_set_init(&set, cluster_file, &names);
     log_follow_begin(&changes, cluster_file);
+    if (lines >= 0)
+        log_set_seek_end(&set, (size_t)lines);
     if (is_ending) {
-        log_set_seek_end(&set, 0);
         hive_process_signal(cluster_file->launcher, SIGTERM);
     } else {
         printf("%s runs in the background; Ctrl-C here ends it, as does closing this terminal\n",
@@ -68,9 +69,9 @@ static int follow(const struct hive_cluster_file *cluster_file, bool is_ending)
     return status;
 }
 
-int foreground_run(const struct hive_cluster_file *cluster_file)
+int foreground_run(const struct hive_cluster_file *cluster_file, int64_t lines)
 {
-    return follow(cluster_file, false);
+    return follow(cluster_file, lines, false);
 }
 
 /* ---- hivetop ---- */
@@ -194,7 +195,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
     if (was_left) {
         detach_release(detach);
         if (getpid() == 1) /* in a container, which ends with this process */
-            foreground_run(&cluster_file);
+            foreground_run(&cluster_file, -1);
         else
             detach_print(cluster);
     } else {
@@ -202,7 +203,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
             fflush(stdout);
             dup2(STDERR_FILENO, STDOUT_FILENO);
         }
-        follow(&cluster_file, true);
+        follow(&cluster_file, 0, true);
     }
     hive_cluster_file_finish(&cluster_file);
     return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;

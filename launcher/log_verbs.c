@@ -167,7 +167,8 @@ int attach_run(const struct hive_command *command, int argc, char **argv)
                     verb.cluster_file.name);
             status = HIVE_EXIT_CONFLICT;
         } else {
-            status = verb.words.count ? (int)attach_node(&verb) : foreground_run(&verb.cluster_file);
+            status =
+                verb.words.count ? (int)attach_node(&verb) : foreground_run(&verb.cluster_file, verb.lines);
         }
     }
     return verb_finish(&verb, status);

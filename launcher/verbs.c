@@ -84,7 +84,7 @@ const struct hive_option logs_options[] = {
 
 const struct hive_option attach_options[] = {
     {"lines", 'n', HIVE_OPTION_INT, AT(lines), .argument = "N", .min = 0, .max = INT32_MAX,
-     .help = "Number of earlier lines to show first; default 20"},
+     .help = "Number of earlier lines to show first; default 20, or all without NODE"},
     CLUSTER(""),
     {0},
 };

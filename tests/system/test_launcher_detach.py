@@ -164,3 +164,13 @@ def test_attach_shows_the_cluster_and_ends_it_with_the_terminal(background, numb
         assert number == signal.SIGHUP or "stopping q1, q2" in "".join(lines)
         assert "hive-a has ended" in lines[-1]
         assert not is_alive(pid) and state.clusters() == []
+
+
+def test_attach_shows_as_many_earlier_lines_as_requested(background):
+    state = background
+    state.order("--detach", "--queens", "1", "--drones", "2")
+    state.order("kill", "d1")
+    state.order("kill", "d2")
+    attach = state.start("attach", "-n", "1")
+    attach.await_text("d2: killed")
+    assert "d1: killed" not in attach.text and attach.end() == 0
