@@ -230,8 +230,19 @@ bool connections_cut_slow_readers(struct connections *connections, int64_t now_m
     return cut_bytes >= bytes;
 }
 
-bool connections_cut_slow_client(struct connections *connections, int64_t now_ms, size_t body_bytes,
-                                 bool is_anonymous)
+/* Such requests are not limited to the half of clients without a token, who could otherwise keep drones from registering. */
+static struct connection *find_request_of_drone(struct connections *connections, size_t body_bytes)
+{
+    struct connection *each;
+    TAILQ_FOREACH(each, &connections->phases[CONNECTION_RECEIVING], link)
+        if (each->request && each->request->access.credential == CREDENTIAL_DRONE &&
+            each->request->is_client && each->request->body.size >= body_bytes)
+            return each;
+    return NULL;
+}
+
+static struct connection *find_slow_client(struct connections *connections, int64_t now_ms, size_t body_bytes,
+                                           bool is_anonymous)
 {
     static const enum connection_phase phases[] = {CONNECTION_RECEIVING, CONNECTION_SENDING};
     struct connection *each;
@@ -240,12 +251,21 @@ bool connections_cut_slow_client(struct connections *connections, int64_t now_ms
             if (now_ms - each->since_ms < connections->progress_timeout_ms / 10)
                 break;
             if (can_make_room(each, is_anonymous) && each->request->is_client &&
-                each->request->body.size >= body_bytes) {
-                connection_close(each);
-                return true;
-            }
+                each->request->body.size >= body_bytes)
+                return each;
         }
-    return false;
+    return NULL;
+}
+
+bool connections_cut_slow_client(struct connections *connections, int64_t now_ms, size_t body_bytes,
+                                 const struct hive_request *request)
+{
+    struct connection *found = find_slow_client(connections, now_ms, body_bytes, request->is_anonymous);
+    if (!found && request->access.credential == CREDENTIAL_FULL)
+        found = find_request_of_drone(connections, body_bytes);
+    if (found)
+        connection_close(found);
+    return found;
 }
 
 /* True if enough bytes were transferred since the last check. The first check

@@ -136,9 +136,9 @@ bool connections_cut_slow_readers(struct connections *connections, int64_t now_m
 
 /* Closes the connection of the client whose request, or its answer, has been under way for longest, of those
  * that have sent a body of `body_bytes` or more. Returns false if all have just started, or wait for the
- * server. `is_anonymous`: see above. */
+ * server. For a `request` with the cluster's token, one with a drone's key is closed even if it has just started. */
 bool connections_cut_slow_client(struct connections *connections, int64_t now_ms, size_t body_bytes,
-                                 bool is_anonymous);
+                                 const struct hive_request *request);
 
 /* Closes connections that are too slow, and resumes those that are due. */
 void connections_check(struct connections *connections, int64_t now_ms);

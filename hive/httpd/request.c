@@ -280,7 +280,7 @@ static bool take_place(struct hive_request *request)
     if (request->is_client)
         return true;
     if (!budget_has(&connections->clients, connections->client_limit, 1, is_anonymous) &&
-        !connections_cut_slow_client(connections, server_now_ms(request->server), 0, is_anonymous))
+        !connections_cut_slow_client(connections, server_now_ms(request->server), 0, request))
         return false;
     budget_change(&connections->clients, 1, is_anonymous);
     request->is_client = true;
@@ -357,7 +357,7 @@ static bool has_body_room(const struct hive_request *request, size_t bytes)
     bool is_anonymous = request->is_anonymous;
     return budget_has(request->body_budget, HIVE_BODIES_BYTES, bytes, is_anonymous) ||
            (request->is_client && connections_cut_slow_client(&server->connections, server_now_ms(server),
-                                                              HIVE_CONNECTION_BYTES, is_anonymous));
+                                                              HIVE_CONNECTION_BYTES, request));
 }
 
 static enum MHD_Result receive_body(struct hive_request *request, const char *data, size_t bytes)
@@ -409,19 +409,20 @@ static enum MHD_Result send_answer(struct hive_request *request)
 }
 
 /* Simulated network faults: returns until when the answer is delayed; 0: not at all. If the answer is lost,
- * the connection stays open and silent until the client closes it, as if packets were dropped. */
+ * the connection stays open and silent until the client closes it, as if packets were dropped. Anybody can claim to be a node, so such a request counts as that of a client, and is closed if there is no room. */
 static int64_t delay_until_ms(struct hive_request *request)
 {
     struct hive_server *server = request->server;
     int64_t delay_ms =
         request->is_admitted && server->answer_delay ? server->answer_delay(request, request->context) : 0;
-    if (delay_ms == HIVE_ANSWER_LOST) {
+    bool has_room = !delay_ms || request_is_trusted(request) || take_place(request);
+    if (delay_ms == HIVE_ANSWER_LOST || !has_room) {
         MHD_destroy_response(request->response);
         request->response = NULL;
         request_hold(request, 0);
         delay_ms = HIVE_FAULT_DELAY_MS;
     }
-    return delay_ms > 0 && !server->is_ending ? server_now_ms(server) + delay_ms : 0;
+    return delay_ms > 0 && has_room && !server->is_ending ? server_now_ms(server) + delay_ms : 0;
 }
 
 /* Replaces an answer for which there is no room by a short one. */

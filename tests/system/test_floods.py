@@ -14,7 +14,8 @@ import time
 
 import pytest
 from busy_loop import BusyLoop
-from cluster import PATIENCE_S, SLOWNESS, Cluster, await_, call, hive
+from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, hive
+from signature import drone_key, sign
 from strangers import serve
 from watcher import Watch
 
@@ -183,6 +184,26 @@ def test_watches_without_the_token_leave_room_for_those_of_others(start_cluster,
         assert sorted(client.recv(12) for client in clients) == [b"HTTP/1.1 200"] * 256 + [b"HTTP/1.1 503"]
         with Watch(queen) as watch:  # with the token
             watch.next("start")
+
+
+def test_requests_with_the_key_of_a_drone_make_room_for_the_token(start_cluster, enough_descriptors):
+    queen = start_cluster(queens=1, descriptors=DESCRIPTORS).await_leader()
+    key = drone_key(TOKEN, "thief")
+    outdated = {"Authorization": sign(key, f"{0:016} {0:016}", "GET", queen.address, "/kv/a")}
+    now = queen.call("GET", "/kv/a", headers=outdated, token=None).headers["hive-time"]
+    head = f"POST /register HTTP/1.1\r\nHost: {queen.address}\r\nContent-Length: 1\r\n"
+    head += f"Authorization: {sign(key, now, 'POST', queen.address, '/register', b'x')}\r\n\r\n"
+    with contextlib.ExitStack() as stack:
+        flood(stack, queen, head.encode())
+        assert queen.call("PUT", "/kv/a", b"1").status == 201
+
+
+def test_clients_that_claim_to_be_a_node_behind_a_cut_link_do_not_take_all_connections(start_cluster, enough_descriptors):
+    queen = start_cluster(queens=1, descriptors=DESCRIPTORS, queen_options=["--enable-faults"]).await_leader()
+    assert queen.call("PUT", "/faults", {"rules": [{"to": "127.0.0.1:1", "cut": True}]}).status == 200
+    with contextlib.ExitStack() as stack:
+        flood(stack, queen, b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nHive-Node: 127.0.0.1:1\r\n\r\n")
+        assert queen.call("PUT", "/kv/a", b"1").status == 201
 
 
 def test_transactions_without_the_token_leave_room_for_those_of_others(start_cluster):
