@@ -127,9 +127,29 @@ static bool has_too_many_remains(const struct exec *exec)
             exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize);
 }
 
+static void *remove_work(void *work)
+{
+    supervisor_remove_work(work);
+    free(work);
+    return NULL;
+}
+
+/* A supervisor that was killed has left the working directory. It can be large, so a thread removes it. If
+ * this drone ends before that, the next one continues. */
+static void begin_work_removal(const char *directory)
+{
+    char *work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, directory);
+    pthread_t thread;
+    if (access(work, F_OK) == 0 && pthread_create(&thread, NULL, remove_work, work) == 0)
+        pthread_detach(thread);
+    else
+        free(work);
+}
+
 static void remember(struct exec *exec, char *directory)
 {
     struct remains *remains = hive_calloc(1, sizeof *remains), *oldest;
+    begin_work_removal(directory);
     *remains =
         (struct remains){.directory = directory, .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
     pthread_mutex_lock(&exec->lock);

@@ -758,6 +758,13 @@ int supervisor_begin_removal(const char *directory)
     return done[0];
 }
 
+void supervisor_remove_work(const char *work)
+{
+    /* If the program has mounted something here, those files are not its own. */
+    if (rmdir(work) < 0 && errno != EBUSY)
+        hive_file_remove_tree(work, NULL);
+}
+
 /* On an error, the program runs without limits. */
 static void make_group(struct supervisor *supervisor, struct hive_error *error)
 {
@@ -807,7 +814,7 @@ static int run(struct supervisor *supervisor)
     int written = task_status_write(supervisor->directory, &supervisor->status);
     if (written)
         return written;
-    supervisor->work = hive_format("%s/work", supervisor->directory);
+    supervisor->work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, supervisor->directory);
     mkdir(supervisor->work, 0700);
     struct hive_error error = {{0}};
     make_group(supervisor, &error);
@@ -841,9 +848,7 @@ static int run(struct supervisor *supervisor)
             remove_container(supervisor);
     }
     cgroup_remove(supervisor->group);
-    /* If the program has mounted something here, those files are not its own. */
-    if (rmdir(supervisor->work) < 0 && errno != EBUSY)
-        hive_file_remove_tree(supervisor->work, NULL);
+    supervisor_remove_work(supervisor->work);
     /* There may be room again later: without the status, the drone would only know that the task is lost. */
     while (lacks_room(task_status_write(supervisor->directory, &supervisor->status)))
         poll(NULL, 0, CHECK_MS);

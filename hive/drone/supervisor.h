@@ -32,6 +32,9 @@
 /* In the task's directory: hive_process_session_name() of the program, if it has one. */
 #define SUPERVISOR_SESSION_FILE "session"
 
+/* In the task's directory, while the program runs: its working directory by default. */
+#define SUPERVISOR_WORK_DIRECTORY "work"
+
 /* An environment variable of the program, and so of all that it starts, by which they are found if their
  * supervisor was killed: "NAME=VALUE", owned by the caller. */
 char *supervisor_mark(struct hive_process supervisor);
@@ -39,6 +42,9 @@ char *supervisor_mark(struct hive_process supervisor);
 /* Begins to remove the task's container. Returns a descriptor that is readable once the engine has done that,
  * or -1 if there is no container. The caller closes it. */
 int supervisor_begin_removal(const char *directory);
+
+/* Removes the SUPERVISOR_WORK_DIRECTORY that has this path, which can take long. */
+void supervisor_remove_work(const char *work);
 
 /* Runs the task to its end. Returns the exit status of this process, which has no other threads: above
  * EXIT_FAILURE, it is the errno because of which the program was not started. */

@@ -1414,6 +1414,23 @@ def test_a_killed_supervisor_is_reported_once_nothing_of_its_task_runs(cluster, 
         os.rmdir(name)
 
 
+@pytest.mark.parametrize("is_drone_killed", [False, True])
+def test_the_working_directory_is_removed_if_the_supervisor_was_killed(cluster, tmp_path, is_drone_killed):
+    (tmp_path / "kept").touch()
+    identity, _ = run(cluster, "--", "sh", "-c", f"mkdir -p a/b; ln -s {tmp_path} link; exec sleep 600")
+    cluster.await_task(identity, "running")
+    process, directory = supervisor(cluster, identity)
+    work = pathlib.Path(directory, "work")
+    await_((work / "link").exists, "the program has made its files")
+    if is_drone_killed:
+        cluster.drones[0].kill()
+    os.kill(process, signal.SIGKILL)
+    if is_drone_killed:
+        cluster.drones[0].start()
+    await_(lambda: not work.exists(), "the directory is removed")
+    assert (tmp_path / "kept").exists()
+
+
 @pytest.mark.skipif(not os.path.exists("/proc/self/autogroup"), reason="the kernel has no autogroups")
 @pytest.mark.parametrize("case", ["drone runs", "drone is killed", "pid is reused", "machine is restarted"])
 def test_the_session_of_a_program_ends_with_its_supervisor(cluster, case):
