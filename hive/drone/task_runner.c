@@ -581,12 +581,13 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
     forget_other_clusters(task_runner, order);
     has_earlier(task_runner, id, attempt);
     struct task *task = find_from(task_runner, id, attempt);
-    if (!task) { /* its order may arrive later */
+    if (!task && attempt != HIVE_ALL_ATTEMPTS) { /* its order may arrive later */
         task = add_task(task_runner, &none, id, attempt, order->cluster);
         task->queen = hive_strdup("");
         TAILQ_INSERT_TAIL(&task_runner->queued, task, link);
     }
-    if (task->attempt == attempt && task->state == FSM_TASK_ASSIGNED) {
+    bool is_known = task && task->attempt == attempt;
+    if (is_known && task->state == FSM_TASK_ASSIGNED) {
         TAILQ_REMOVE(&task_runner->queued, task, link);
         TAILQ_INSERT_TAIL(&task_runner->begun, task, link);
         STAILQ_CONCAT(&waiters, &task->waiters);
@@ -598,7 +599,7 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
         finish(task_runner, task);
         if (task->driver == &none)
             task_runner->done--; /* this drone has never had it */
-    } else if (task->attempt == attempt && !fsm_task_is_finished(task->state) && task->driver->stop) {
+    } else if (is_known && !fsm_task_is_finished(task->state) && task->driver->stop) {
         task->driver->stop(task->driver->context, id, attempt);
     }
     pthread_mutex_unlock(&task_runner->lock);

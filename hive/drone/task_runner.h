@@ -112,7 +112,8 @@ enum fsm_task_state task_runner_state(struct task_runner *task_runner, const cha
 bool task_runner_has_news(struct task_runner *task_runner);
 
 /* Stops the attempts of this task up to that of the order, of which only id, attempt and cluster are used.
- * Those that have not begun never will. Then replies like task_runner_find: the task may still be RUNNING. */
+ * Those that have not begun never will. Then replies like task_runner_find: the task may still be RUNNING.
+ * HIVE_ALL_ATTEMPTS only stops what runs now, since the cluster may use the id for a later task. */
 void task_runner_stop_task(struct task_runner *task_runner, const struct task_order *order, task_reply *reply,
                            void *context);
 

@@ -317,7 +317,7 @@ static void on_stray_stopped(struct hive_http_response *response, void *context)
 static bool is_stray(const struct fsm *fsm, const char *address, uint64_t number, struct fsm_task *task)
 {
     if (!fsm_task_get(fsm, number, task)) {
-        *task = (struct fsm_task){.attempt = UINT32_MAX};
+        *task = (struct fsm_task){.attempt = HIVE_ALL_ATTEMPTS};
         return true;
     }
     bool is_on_drone = task->state == FSM_TASK_ASSIGNED || task->state == FSM_TASK_RUNNING;

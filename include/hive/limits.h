@@ -159,6 +159,8 @@
 /* A program is stopped if its drone has been down for this time. The queens have
  * reassigned its task long before. */
 #define HIVE_TASK_ORPHAN_MS (60 * 1000)
+/* The attempt with which the leader stops a task that its cluster does not know. */
+#define HIVE_ALL_ATTEMPTS UINT32_MAX
 
 /* Consensus. */
 #define HIVE_QUEENS      64 /* members of one Raft group */

@@ -362,6 +362,19 @@ static void a_task_that_was_stopped_before_its_order_arrives_is_never_started(vo
     assert_int_equal(run(&stops, "task-1", 3).state, FSM_TASK_RUNNING);
 }
 
+static void the_id_of_a_stray_can_be_used_by_a_later_task(void **state)
+{
+    (void)state;
+    struct task *stray = task_runner_adopt(task_runner, &stops, "task-1", 1, "earlier", FSM_TASK_RUNNING);
+    stopped[0] = '\0';
+    ask("task-1", UINT32_MAX, true);
+    assert_string_equal(stopped, "task-1 1");
+    task_report(stray, FSM_TASK_STOPPED, "");
+    struct reply reply = run(&stops, "task-1", 1);
+    assert_int_equal(reply.code, 0);
+    assert_int_equal(reply.state, FSM_TASK_RUNNING);
+}
+
 static void a_later_attempt_waits_until_the_earlier_one_has_ended(void **state)
 {
     (void)state;
@@ -433,6 +446,7 @@ int main(void)
         TEST(only_a_queen_takes_a_result),
         TEST(a_running_task_is_stopped_by_its_driver),
         TEST(a_task_that_was_stopped_before_its_order_arrives_is_never_started),
+        TEST(the_id_of_a_stray_can_be_used_by_a_later_task),
         TEST(a_later_attempt_waits_until_the_earlier_one_has_ended),
         TEST(a_result_is_never_that_of_another_cluster),
         TEST(a_task_waits_until_that_of_another_cluster_has_ended),
