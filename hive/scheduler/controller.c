@@ -416,6 +416,22 @@ static void warn_of_signature(struct live_drone *drone, const struct hive_http_r
     drone->warnings = is_unsigned ? hive_strdup(warning) : NULL;
 }
 
+/* A drone answers an order only once the program is healthy, so a timeout is normal if it has the task. If
+ * not, the order may still arrive, so no other drone can get the task while this one answers heartbeats. */
+static void warn_of_lost_order(struct live_drone *drone, const struct hive_health *health, int64_t now_ms)
+{
+    uint64_t task = drone->unanswered_task;
+    drone->unanswered_task = 0;
+    if (!task || drone->is_suspect || now_ms < drone->refusal_log_ms)
+        return;
+    for (size_t i = 0; i < health->running_task_count; i++)
+        if (fsm_task_number(health->running_tasks[i]) == task)
+            return;
+    drone->refusal_log_ms = now_ms + REFUSAL_PAUSE_MS;
+    hive_log_warning("drone does not answer when it is sent a task", LOG_S("address", drone->address),
+                     LOG_S("advice", "if it stays healthy, check that large packets reach it (MTU)"));
+}
+
 static void on_heartbeat(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
@@ -441,6 +457,7 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
                                   .memory_mb = health.memory_mb};
         snprintf(offer.labels, sizeof offer.labels, "%s", health.labels);
         bool was_suspect = drone->is_suspect;
+        warn_of_lost_order(drone, &health, now_ms);
         drone_health_seen(&controller->drone_health, drone, health.running, &offer, now_ms);
         take_warnings(drone, &health);
         if (was_suspect)
@@ -511,23 +528,14 @@ static void give_back(struct pending_request *request, int status, const char *r
     record(request, &(struct drone_report){.state = FSM_TASK_PENDING, .exit_code = FSM_NO_EXIT_CODE});
 }
 
-/* The order may have arrived, so no other drone can get the task while this one answers its heartbeats. */
-static void warn_of_lost_order(const struct pending_request *request)
-{
-    struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
-    int64_t now_ms = hive_clock_monotonic_ms();
-    if (!drone || drone->is_suspect || now_ms < drone->refusal_log_ms)
-        return;
-    drone->refusal_log_ms = now_ms + REFUSAL_PAUSE_MS;
-    hive_log_warning("drone does not answer when it is sent a task", LOG_S("address", request->address),
-                     LOG_S("advice", "if it stays healthy, check that large packets reach it (MTU)"));
-}
-
 static void on_sent(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
     struct controller *controller = request->controller;
+    struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
     struct drone_report report = {.exit_code = FSM_NO_EXIT_CODE};
+    if (drone && response->status && drone->unanswered_task == request->task)
+        drone->unanswered_task = 0;
     if (response->status == 200) {
         read_report(&response->body, &report);
         if (report.state == FSM_TASK_STOPPED && !request->is_stop) { /* without a request of the leader */
@@ -543,7 +551,9 @@ static void on_sent(struct hive_http_response *response, void *context)
         report.state = FSM_TASK_LOST;
         snprintf(report.detail, sizeof report.detail, "its drone has lost its data");
     }
-    if (report.state && report.state != request->state) {
+    /* In the answer to a stop, "running" only means that it has not ended: it may never have been healthy. */
+    bool is_ending = request->is_stop && report.state == FSM_TASK_RUNNING;
+    if (report.state && report.state != request->state && !is_ending) {
         record(request, &report);
         return;
     }
@@ -553,8 +563,8 @@ static void on_sent(struct hive_http_response *response, void *context)
         give_back(request, response->status, report.detail);
         return;
     }
-    if (response->error_number == -ETIMEDOUT && request->state == FSM_TASK_ASSIGNED)
-        warn_of_lost_order(request);
+    if (drone && response->error_number == -ETIMEDOUT && request->state == FSM_TASK_ASSIGNED)
+        drone->unanswered_task = request->task;
     /* Still running, busy, not reachable, or it does not know this cluster yet: ask again. */
     int64_t retry_ms = hive_clock_monotonic_ms() + RETRY_MS;
     if (report.state)

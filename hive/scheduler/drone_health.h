@@ -61,6 +61,8 @@ struct live_drone {
     int64_t avoid_until_ms;
     /* Until then, further refusals are not logged. */
     int64_t refusal_log_ms;
+    /* A task whose order has timed out since the last heartbeat; 0: none. */
+    uint64_t unanswered_task;
     /* The tasks that the drone has or will get, their number, and what they reserve. */
     LIST_HEAD(, scheduler_item) tasks;
     uint32_t task_count;

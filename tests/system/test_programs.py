@@ -1082,6 +1082,21 @@ def test_a_program_runs_once_it_is_healthy_and_fails_when_it_no_longer_is(cluste
     assert not alive(mark)
 
 
+def test_a_program_that_was_never_healthy_does_not_count_as_running_while_it_is_stopped(cluster):
+    identity, mark = run(cluster, "--check", "false", "--grace", "1s", "--", "sh", "-c", STUBBORN)
+    await_(lambda: len(alive(mark)) >= 4, "the program ignores SIGTERM")
+    assert verb(cluster, "restart", identity).returncode == 0
+    await_(lambda: cluster.task(identity)["attempt"] == 2, "it is started again")
+    states = [event["state"] for event in cluster.task(identity)["events"]]
+    assert states == ["assigned", "stopped", "assigned"]
+
+
+def test_a_slow_health_check_is_not_taken_for_a_network_problem(cluster):
+    identity, _ = run(cluster, "--check", "sleep 1", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    assert "does not answer when it is sent a task" not in cluster.queens[0].log_text()
+
+
 def test_a_failed_health_check_says_why(cluster):
     go = os.path.join(cluster.directory, "go")
     # A check whose program is missing fails soon, not after the minute that a slow program has.
