@@ -36,8 +36,8 @@
  *               finished_at_ms 8 (all signed), end 8 (its position among all tasks that finished, from 1;
  *               0: unfinished), name, text, drone, detail; and from the cluster's format 2 on: kind, spec,
  *               restart 1 (enum fsm_restart), is_stopping 1, started_at_ms 8, not_before_ms 8 (both signed),
- *               restarts 4, exit_code 4, signal 4, events (tasks.c), is_moving 1, is_service 1, replicas 4,
- *               service 8, changed_index 8, ports
+ *               restarts 4, exit_code 4, signal 4, events (tasks.c), is_moving 1 (2: and must_restart),
+ *               is_service 1, replicas 4, service 8, changed_index 8, ports
  *     sessions  index 8 (of the log entry), time_ms 8 signed, fingerprint 8, and the result: status 1 (enum
  *               fsm_status), type 1 (enum fsm_command_type), created 1, index 8, task 8, attempt 4; then the
  *               idempotency key; and from the cluster's format 3 on: details, as bytes (txn.c)

@@ -283,7 +283,7 @@ void fsm_log_hash_take(struct fsm *fsm, const struct fsm_entry *entry);
 /* Called after the state was loaded from a snapshot that covers the log up to `index`, in a cluster that uses
  * `format`. If the log hash ends at another index, this is a restored backup, and a new cluster begins with
  * another hash. The original cluster may still run, so the new one has no drones until they register, and
- * holds back all unfinished tasks until they are released. */
+ * holds back all unfinished tasks until they are released. Those that were stopping are stopped. */
 void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format);
 struct fsm_log_hash fsm_log_hash(const struct fsm *fsm);
 
@@ -344,8 +344,10 @@ struct fsm_task {
     enum fsm_restart restart;
     /* A stop was requested, and its drone has not reported the end yet. */
     bool is_stopping;
-    /* Its drone is drained: it is to be stopped there, and then pending again. */
+    /* Its drone is drained, or it is restarted: it is to be stopped there, and then pending again. */
     bool is_moving;
+    /* It is moving because of TASK_RESTART: a program that runs again however this attempt ends. */
+    bool must_restart;
     /* A service, whatever its state: how many instances it should have, and how many it has that are neither
      * finished nor stopping. */
     bool is_service;
@@ -390,7 +392,8 @@ struct fsm_task_event {
 void fsm_task_each_event(const struct fsm_task *task,
                          void (*visit)(const struct fsm_task_event *event, void *context), void *context);
 
-/* True if the task is known to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state. */
+/* True if the task is known to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state, and is
+ * not moving. */
 bool fsm_task_is_up(const struct fsm_task *task, int64_t time_ms);
 
 /* "task-" and the number. */

@@ -384,18 +384,21 @@ static bool is_restarted(const struct fsm_task *task, enum fsm_task_state end)
 {
     if (task->is_stopping || end == FSM_TASK_STOPPED)
         return !task->is_stopping && task->is_moving;
-    return task->restart == FSM_RESTART_ALWAYS ||
+    return task->must_restart || task->restart == FSM_RESTART_ALWAYS ||
            (task->restart == FSM_RESTART_ON_FAILURE && end != FSM_TASK_SUCCEEDED);
 }
 
-/* The pause before the next attempt, which is longer each time, unless the program has run well for a while.
- * A success alone is not enough: programs that put themselves into the background also end with it. */
-static int64_t restart_pause_ms(struct fsm_task *task, enum fsm_task_state end, int64_t time_ms)
+/* A success alone is not enough: programs that put themselves into the background also end with it. */
+static bool has_run_well(const struct fsm_task *task, enum fsm_task_state end, int64_t time_ms)
 {
-    int64_t pause_ms = HIVE_RESTART_FIRST_MS,
-            well_ms = end == FSM_TASK_SUCCEEDED ? HIVE_RESTART_DONE_MS : HIVE_RESTART_STABLE_MS;
-    if (task->started_at_ms && time_ms - task->started_at_ms >= well_ms)
-        task->restarts = 0;
+    int64_t well_ms = end == FSM_TASK_SUCCEEDED ? HIVE_RESTART_DONE_MS : HIVE_RESTART_STABLE_MS;
+    return task->started_at_ms && time_ms - task->started_at_ms >= well_ms;
+}
+
+/* The pause before the next attempt, which is longer each time. */
+static int64_t restart_pause_ms(struct fsm_task *task)
+{
+    int64_t pause_ms = HIVE_RESTART_FIRST_MS;
     for (uint32_t i = 0; i < task->restarts && pause_ms < HIVE_RESTART_MOST_MS; i++)
         pause_ms *= 2;
     task->restarts++;
@@ -415,10 +418,12 @@ static void end_attempt(struct fsm *fsm, struct task_row *row, enum fsm_task_sta
         set_state(fsm, row, FSM_TASK_PENDING);
         fsm_text_replace(&task->detail, detail);
         task->assigned_at_ms = 0;
+        if (has_run_well(task, state, time_ms))
+            task->restarts = 0;
         /* The loss of a drone, or that it is drained, is no fault of the program. */
-        bool has_failed = state != FSM_TASK_LOST && state != FSM_TASK_STOPPED;
-        task->not_before_ms = has_failed ? time_ms + restart_pause_ms(task, state, time_ms) : 0;
-        task->is_moving = false;
+        bool must_pause = state != FSM_TASK_LOST && state != FSM_TASK_STOPPED && !task->must_restart;
+        task->not_before_ms = must_pause ? time_ms + restart_pause_ms(task) : 0;
+        task->is_moving = task->must_restart = false;
     }
     fsm_text_replace(&task->ports, fsm_bytes_of(""));
     add_event(fsm, row, state, detail, time_ms);
@@ -433,7 +438,7 @@ static void return_task(struct fsm *fsm, struct task_row *row, const char *why, 
     }
     set_state(fsm, row, FSM_TASK_PENDING);
     row->task.assigned_at_ms = 0;
-    row->task.is_moving = false;
+    row->task.is_moving = row->task.must_restart = false;
     add_event(fsm, row, FSM_TASK_PENDING, fsm_bytes_of(why), time_ms);
 }
 
@@ -486,7 +491,8 @@ void tasks_stop(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
 /* If it started in the future, the clock was set back. */
 bool fsm_task_is_up(const struct fsm_task *task, int64_t time_ms)
 {
-    return task->state == FSM_TASK_RUNNING && llabs(time_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
+    return task->state == FSM_TASK_RUNNING && !task->is_moving &&
+           llabs(time_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
 }
 
 /* An instance of the service's present program that has failed and has not stayed up since, or that is late
@@ -585,6 +591,7 @@ void tasks_restart(struct fsm *fsm, uint64_t index, const struct fsm_command *co
         task->not_before_ms = 0;
     } else {
         task->is_moving = true;
+        task->must_restart = task->spec.size > 0;
     }
 }
 
@@ -611,18 +618,21 @@ void tasks_on_drone_drained(struct fsm *fsm, const char *drone)
 
 void tasks_hold(struct fsm *fsm)
 {
-    struct task_row *row;
+    struct task_row *row, *next;
 
-    TAILQ_FOREACH(row, &fsm->tasks->unfinished, link) {
+    TAILQ_FOREACH_SAFE(row, &fsm->tasks->unfinished, link, next) {
         if (row->task.state == FSM_TASK_HELD)
             continue;
+        if (row->task.is_stopping) {
+            end_attempt(fsm, row, FSM_TASK_STOPPED, fsm_bytes_of("it was stopping when the backup was made"),
+                        fsm->time_ms);
+            continue;
+        }
         if (row->task.state == FSM_TASK_RUNNING)
             fsm_text_replace(&row->task.detail, fsm_bytes_of("it was running when the backup was made"));
         set_state(fsm, row, FSM_TASK_HELD);
         row->task.assigned_at_ms = row->task.not_before_ms = 0;
-        if (row->task.is_stopping)
-            count_instance(fsm, row, 1);
-        row->task.is_stopping = row->task.is_moving = false;
+        row->task.is_moving = row->task.must_restart = false;
     }
 }
 
@@ -772,7 +782,7 @@ static void row_encode(const struct task_row *row, unsigned format, struct hive_
         bytes_put_number(out, task->exit_code, 4);
         bytes_put_number(out, task->signal, 4);
         bytes_put_string(out, task->events);
-        bytes_put_number(out, task->is_moving, 1);
+        bytes_put_number(out, task->must_restart ? 2 : task->is_moving, 1);
         bytes_put_number(out, task->is_service, 1);
         bytes_put_number(out, task->replicas, 4);
         bytes_put_number(out, task->service, 8);
@@ -855,6 +865,7 @@ static const char *load_more(struct bytes_reader *reader, struct fsm_task *task,
         return "it is cut short";
     uint64_t is_moving = bytes_get_number(reader, 1);
     task->is_moving = is_moving;
+    task->must_restart = is_moving == 2;
     uint64_t is_service = bytes_get_number(reader, 1);
     task->is_service = is_service;
     task->replicas = (uint32_t)bytes_get_number(reader, 4);
@@ -862,7 +873,7 @@ static const char *load_more(struct bytes_reader *reader, struct fsm_task *task,
     task->changed_index = bytes_get_number(reader, 8);
     if (!bytes_get_text(reader, 0, HIVE_TASK_PORTS_BYTES - 1, ports))
         return "its ports are not valid text";
-    if (task->restart > FSM_RESTART_ALWAYS || is_stopping > 1 || is_moving > 1 || is_service > 1)
+    if (task->restart > FSM_RESTART_ALWAYS || is_stopping > 1 || is_moving > 2 || is_service > 1)
         return "its restart policy is unknown";
     if (task->state == FSM_TASK_SERVICE && !task->is_service)
         return "its state is that of a service";

@@ -327,6 +327,57 @@ TEST(a_running_program_is_restarted_as_a_new_attempt)
     assert_int_equal(restart(2).status, FSM_CONFLICT);
 }
 
+TEST(a_requested_restart_takes_place_however_the_attempt_ends)
+{
+    for (enum fsm_restart policy = FSM_RESTART_NEVER; policy <= FSM_RESTART_ALWAYS; policy++) {
+        for (enum fsm_task_state end = FSM_TASK_SUCCEEDED; end <= FSM_TASK_LOST; end++) {
+            begin_with_program(policy);
+            assign(2, "h:1");
+            report(FSM_TASK_RUNNING, FSM_NO_EXIT_CODE, 5000);
+            restart(2);
+            fsm = copy_of(fsm);
+            report(end, 0, 9500);
+            assert_int_equal(task_of(2).state, FSM_TASK_PENDING);
+            assert_int_equal(task_of(2).not_before_ms, 0);
+            assign(2, "h:1"); /* the request applies to one attempt */
+            report(FSM_TASK_SUCCEEDED, 0, 9600);
+            assert_int_equal(task_of(2).state == FSM_TASK_PENDING, policy == FSM_RESTART_ALWAYS);
+        }
+    }
+}
+
+TEST(a_long_run_resets_the_pause_however_it_ends)
+{
+    for (enum fsm_task_state end = FSM_TASK_SUCCEEDED; end <= FSM_TASK_LOST; end++) {
+        for (int64_t ran_ms = HIVE_RESTART_STABLE_MS - 1; ran_ms <= HIVE_RESTART_STABLE_MS; ran_ms++) {
+            begin_with_program(FSM_RESTART_ALWAYS);
+            assign(2, "h:1");
+            report(FSM_TASK_FAILED, 1, 4000);
+            assign(2, "h:1");
+            report(FSM_TASK_RUNNING, FSM_NO_EXIT_CODE, 5000);
+            if (end != FSM_TASK_LOST)
+                restart(2);
+            report(end, 0, 5000 + ran_ms);
+            assign(2, "h:1");
+            report(FSM_TASK_FAILED, 1, 100000);
+            bool is_reset = ran_ms == HIVE_RESTART_STABLE_MS || end == FSM_TASK_SUCCEEDED;
+            assert_int_equal(task_of(2).not_before_ms, 100000 + (is_reset ? 1 : 2) * HIVE_RESTART_FIRST_MS);
+        }
+    }
+}
+
+TEST(a_program_that_is_being_restarted_is_not_up)
+{
+    begin_with_program(FSM_RESTART_ALWAYS);
+    assign(2, "h:1");
+    report(FSM_TASK_RUNNING, FSM_NO_EXIT_CODE, 5000);
+    struct fsm_task task = task_of(2);
+    assert_true(fsm_task_is_up(&task, 5000 + HIVE_UPDATE_KNOWN_UP_MS));
+    restart(2);
+    task = task_of(2);
+    assert_false(fsm_task_is_up(&task, 5000 + HIVE_UPDATE_KNOWN_UP_MS));
+}
+
 TEST(a_program_that_waits_for_its_next_attempt_can_begin_at_once)
 {
     begin_with_program(FSM_RESTART_ALWAYS);
@@ -555,6 +606,19 @@ TEST(a_restored_cluster_holds_services_until_they_are_released)
     assert_int_equal(task_of(instance).state, FSM_TASK_STOPPED);
 }
 
+TEST(a_restored_cluster_does_not_revive_tasks_that_were_being_stopped)
+{
+    begin_with_service(2);
+    uint64_t kept = spawn(2).task, surplus = spawn(2).task;
+    assign(surplus, "h:1");
+    scale(2, 1);
+    fsm_begin_at(fsm, 1000, FSM_FORMAT);
+    assert_int_equal(task_of(surplus).state, FSM_TASK_STOPPED);
+    assert_true(task_of(surplus).finished_at_ms >= task_of(surplus).assigned_at_ms);
+    assert_int_equal(task_of(kept).state, FSM_TASK_HELD);
+    assert_instances(1);
+}
+
 static struct fsm_result drain(const char *address, uint32_t on)
 {
     return apply((struct fsm_command){.type = FSM_DRONE_DRAIN, .drone = bytes_of(address), .drain = on});
@@ -579,6 +643,16 @@ TEST(a_drained_drone_loses_the_tasks_that_can_be_restarted)
         drain("h:1", 0);
         assert_int_equal(assign(other, "h:1").status, FSM_OK);
     }
+}
+
+TEST(a_program_that_succeeds_while_its_drone_is_drained_does_not_run_again)
+{
+    begin_with_program(FSM_RESTART_ON_FAILURE);
+    assign(2, "h:1");
+    drain("h:1", 1);
+    fsm = copy_of(fsm);
+    report(FSM_TASK_SUCCEEDED, 0, 5000);
+    assert_int_equal(task_of(2).state, FSM_TASK_SUCCEEDED);
 }
 
 TEST(a_task_that_its_drained_drone_has_not_begun_begins_on_the_next_one)
