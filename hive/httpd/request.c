@@ -293,9 +293,11 @@ static void check_room(struct hive_request *request, uint64_t announced)
     struct hive_server *server = request->server;
     const struct hive_route *route = request->route;
     bool is_peer = access_is_for_peers(route->access);
-    /* It is answered at once, unless a body follows, which may never end. */
+    /* It is answered at once, unless a body follows, which may never end, or the client first wants
+     * "100 Continue", which it may never read. */
     bool is_health_check = route->access == HIVE_ACCESS_ANYONE && route->body_bytes == 0 &&
-                           !request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING);
+                           !request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) &&
+                           !request_header(request, MHD_HTTP_HEADER_EXPECT);
     request->body_budget = is_peer ? &server->peer_body_bytes : &server->client_body_bytes;
     if (announced > route->body_bytes)
         refuse_too_large(request);

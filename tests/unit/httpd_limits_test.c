@@ -252,6 +252,9 @@ static void requests_of_clients_leave_room_for_other_nodes(void **state)
     serve_expect(*state, ASK("/healthz"), 200, "now");
     serve_expect(*state, RPC, 200, "now");
     serve_expect(*state, ASK("/client"), 503, "problems/busy");
+    /* If "100 Continue" is not read, this request never ends. */
+    serve_expect(*state, "GET /healthz HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n\r\n", 503,
+                 "problems/busy");
     for (int i = 0; i < MANY; i++)
         wire_close(&wires[i]);
 }
