@@ -218,6 +218,9 @@ int hive_json_check_names(const cJSON *object, const char *name, const char *con
         size_t i = 0;
         while (known[i] && strcmp(field->string, known[i]) != 0)
             i++;
+        /* cJSON would use the first one, while most other parsers use the last. */
+        if (known[i] && cJSON_GetObjectItemCaseSensitive(object, known[i]) != field)
+            return hive_error_set(error, -EINVAL, "%s has the field \"%s\" twice", name, known[i]);
         if (known[i])
             continue;
         char names[HIVE_ERROR_BYTES / 2] = "";

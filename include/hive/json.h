@@ -36,8 +36,8 @@ int hive_json_array(const cJSON *object, const char *name, const cJSON **value, 
 int hive_json_bytes(const cJSON *object, const char *name, struct hive_buffer *bytes,
                     struct hive_error *error);
 
-/* -EINVAL and a message if `object`, which the message calls NAME, has a field that is not in `known`, which
- * ends with NULL. */
+/* -EINVAL and a message if `object`, which the message calls NAME, has a field twice, or one that is not in
+ * `known`, which ends with NULL. */
 int hive_json_check_names(const cJSON *object, const char *name, const char *const *known,
                           struct hive_error *error);
 

@@ -68,6 +68,17 @@ static void only_one_whole_object_is_taken(void **state)
     assert_null(parse("{\"a\0b\":1}", 9, NULL));
 }
 
+static void a_field_must_not_appear_twice(void **state)
+{
+    (void)state;
+    static const char *const known[] = {"a", "b", NULL};
+    cJSON *once = parse_text("{\"a\":1,\"b\":2}"), *twice = parse_text("{\"a\":1,\"b\":2,\"a\":3}");
+    assert_int_equal(hive_json_check_names(once, "it", known, NULL), 0);
+    assert_int_equal(hive_json_check_names(twice, "it", known, NULL), -EINVAL);
+    cJSON_Delete(once);
+    cJSON_Delete(twice);
+}
+
 static void every_cut_of_a_document_is_refused(void **state)
 {
     (void)state;
@@ -402,6 +413,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_one_whole_object_is_taken),
+        cmocka_unit_test(a_field_must_not_appear_twice),
         cmocka_unit_test(every_cut_of_a_document_is_refused),
         cmocka_unit_test(deep_nesting_is_refused_and_not_followed),
         cmocka_unit_test(errors_name_the_field_and_what_it_must_be),
