@@ -297,11 +297,14 @@ bool answer_idempotency_key(struct hive_request *request, struct fsm_bytes *key)
 
 void answer_full(struct hive_request *request, int cap, const char *what)
 {
+    const struct node *node = hive_request_context(request);
+    const char *key = hive_request_header(request, "Idempotency-Key");
+    const struct fsm_command largest = {.type = FSM_TXN}; /* its results have one more limit */
     struct hive_buffer detail = {0};
     hive_buffer_append_text(&detail, "");
     if (what)
         hive_buffer_format(&detail, "%d %s", cap, what);
-    if (hive_request_header(request, "Idempotency-Key")) {
+    if (key && (!what || fsm_sessions_are_crowded(queen_state(node->queen), &largest, 0))) {
         hive_request_set_header(request, "Retry-After", "1");
         hive_buffer_format(&detail,
                            "%stoo many writes with an Idempotency-Key were made within %d s: try again "

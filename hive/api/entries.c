@@ -153,7 +153,10 @@ void handle_append_entry(struct hive_request *request, void *context)
     struct fsm_command statement = command;
     bool is_echoed =
         !command.external && command.text.size > HIVE_SMALL_BODY_BYTES; /* in the answer to a PUT */
-    if (is_echoed || fsm_changed_key(&statement) == FSM_VERB_GET)
+    bool is_get = fsm_changed_key(&statement) == FSM_VERB_GET;
+    if (is_get) /* its value is not remembered, so a repetition reads again, at an index of its own */
+        command.idempotency_key = (struct fsm_bytes){0};
+    if (is_echoed || is_get)
         answer_propose_reading(request, node, &command, on_appended, append);
     else
         queen_propose(node->queen, &command, on_appended, append);

@@ -87,6 +87,19 @@ def test_a_repeated_transaction_gets_the_first_answer(shared):
     assert txn(shared, [put("repeated", "3")], headers={"Idempotency-Key": "txn-1"}).problem == "key-reused"
 
 
+def test_a_transaction_that_reads_too_much_is_not_told_to_try_again(shared):
+    shared.put("much", b"x" * 600_000)
+    answer = txn(shared, [get("much"), get("much")], headers={"Idempotency-Key": "txn-much"})
+    assert answer.status == 429 and "retry-after" not in answer.headers and "again" not in answer.json()["detail"]
+
+
+def test_a_repeated_entry_that_reads_has_the_index_of_its_value(shared):
+    for value in ("1", "2"):
+        written = shared.request("POST", "/entries", f"PUT entry {value}".encode()).json()
+        read = shared.request("POST", "/entries", b"GET entry", {"Idempotency-Key": "entry-1"}).json()
+        assert read["result"] == value and read["index"] > written["index"]
+
+
 def test_a_repeated_transaction_that_only_reads_reads_again(shared):
     for value in ("1", "2"):
         shared.put("read-again", value.encode())
