@@ -151,6 +151,11 @@ static int check_times(const struct cli_node *node, struct hive_error *error)
             "--heartbeat (%lld ms) must be shorter than the minimum of --election-timeout (%lld ms), or "
             "followers start elections although the leader is alive: use a third of it or less",
             (long long)node->heartbeat_ms, (long long)node->election_timeout.min_ms);
+    if (node->read_lease && node->election_timeout.min_ms < HIVE_READ_LEASE_MS)
+        return hive_error_set(
+            error, -EINVAL,
+            "--read-lease needs an --election-timeout of %d ms or more, which is the length of the lease",
+            HIVE_READ_LEASE_MS);
     if (node->drone_heartbeat_ms >= node->drone_suspect_ms || node->drone_suspect_ms >= node->drone_lost_ms)
         return hive_error_set(error, -EINVAL,
                               "--drone-heartbeat (%lld ms), --drone-suspect (%lld ms) and --drone-lost (%lld "

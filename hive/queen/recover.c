@@ -69,6 +69,7 @@ static struct replica *create_replica(const struct queen_config *config, const s
                 .pre_vote = true,
                 .check_quorum = true,
                 .read_lease = config->read_lease,
+                .lease_max_ms = HIVE_READ_LEASE_MS,
                 .clock_drift_percent = (unsigned)config->clock_drift_percent,
             },
         .io = io,

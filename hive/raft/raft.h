@@ -426,10 +426,12 @@ struct raft_config {
     int64_t disk_stall_ms;
     /* Both true except in tests. */
     bool pre_vote, check_quorum;
-    /* Reads without a round of messages (§6.4.1): a leader may answer for election_timeout_min_ms, less
+    /* Reads without a round of messages (§6.4.1): a leader may answer for `lease_max_ms`, less
      * `clock_drift_percent`, after it sent messages that a quorum has acknowledged. Assumes that the clocks
      * of any two servers do not drift more. Fast elections after LEADER_GONE are then off. */
     bool read_lease;
+    /* No server may have a shorter election_timeout_min_ms. 0: all have the same one, which is used. */
+    int64_t lease_max_ms;
     /* 0 to 90. */
     unsigned clock_drift_percent;
 };

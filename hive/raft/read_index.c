@@ -66,8 +66,9 @@ static bool has_lease(const struct raft *raft)
     if (!raft->config.read_lease || !raft->config.check_quorum || raft->lease_is_void || raft->transfer.to)
         return false;
     int64_t since_ms = confirmed_since_ms(raft);
-    int64_t length_ms =
-        raft->config.election_timeout_min_ms * (100 - (int64_t)raft->config.clock_drift_percent) / 100;
+    int64_t timeout_ms =
+        raft->config.lease_max_ms ? raft->config.lease_max_ms : raft->config.election_timeout_min_ms;
+    int64_t length_ms = timeout_ms * (100 - (int64_t)raft->config.clock_drift_percent) / 100;
     return since_ms >= 0 && raft->now_ms < since_ms + length_ms;
 }
 

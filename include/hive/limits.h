@@ -162,6 +162,10 @@
 /* The attempt with which the leader stops a task that its cluster does not know. */
 #define HIVE_ALL_ATTEMPTS UINT32_MAX
 
+/* The length of a read lease, and the shortest election timeout that is allowed with it. It cannot follow the
+ * leader's own timeout, since the others may have a shorter one, for example while it is being changed. */
+#define HIVE_READ_LEASE_MS 150
+
 /* Consensus. */
 #define HIVE_QUEENS      64 /* members of one Raft group */
 #define HIVE_TRANSITIONS 32 /* role changes shown by /healthz */

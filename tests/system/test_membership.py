@@ -377,6 +377,21 @@ def test_a_leader_that_died_is_noticed_at_once(start_cluster):
     assert cluster.put("b", b"1").status in (200, 201)
 
 
+def test_a_lease_does_not_outlast_the_shorter_timeouts_of_other_queens(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=["--read-lease", "--enable-faults"])
+    cluster.await_leader()
+    slow, *others = cluster.queens
+    slow.terminate()
+    slow.arguments += ["--election-timeout", f"{5 * SLOWNESS}s-{6 * SLOWNESS}s"]
+    slow.start()
+    await_(lambda: verb(cluster, "transfer", slow.address).returncode == 0, "the queen with the long timeout leads")
+    assert cluster.put("a", b"old", via=slow).status == 201 and cluster.get("a", via=slow) == b"old"
+    for queen, peers in (slow, others), *((other, [slow]) for other in others):
+        assert queen.call("PUT", "/faults", {"rules": [{"to": peer.address, "cut": True} for peer in peers]}).status == 200
+    await_(lambda: any(other.call("PUT", "/kv/a?forward=0", b"new").status == 200 for other in others), "another one leads")
+    assert slow.call("GET", "/kv/a").status == 503
+
+
 def test_reads_by_lease_wait_for_the_timeout(start_cluster):
     """If reads rely on the lease, no other queen may be elected before the lease has expired."""
     cluster = start_cluster(queens=3, queen_options=["--election-timeout", "1s-2s", "--read-lease"])

@@ -228,6 +228,7 @@ static void every_invalid_combination_is_reported_with_advice(void **state)
         {"hive --queen --port 65536", "--port"},
         {"hive --queen --heartbeat 150ms", "--election-timeout"},
         {"hive --queen --heartbeat 1s", "--election-timeout"},
+        {"hive --queen --read-lease --election-timeout 100-300ms", "length of the lease"},
         {"hive --queen --election-timeout 40-300ms", "--heartbeat"},
         {"hive --queen --drone-heartbeat 2s", "--drone-suspect"},
         {"hive --queen --drone-suspect 5s", "--drone-lost"},
