@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "faults/faults.h"
 #include "hive/api.h"
@@ -27,7 +28,7 @@
 #define LOG_CHECK_MS 50   /* delay between checks whether the log has arrived */
 #define QUIET_MS     1000 /* problems that last no longer than this are not logged */
 
-#define POLL_MS 1000 /* timeout for an answer to GET /members */
+#define POLL_MS 1000 /* shortest timeout for an answer to GET /members */
 /* Timeout for POST /members, which waits for a majority. Longer than the leader's --request-timeout. */
 #define JOIN_MS 10000
 /* Interval of the checks whether this queen is still a member. */
@@ -213,13 +214,14 @@ static void poll_queens(struct bootstrap *bootstrap, const char *const *addresse
         snprintf(poll->address, sizeof poll->address, "%s", addresses[i]);
         *poll->peer = (struct bootstrap_peer){.listed = poll->address};
         char *url = hive_format("http://%s/members", poll->address);
-        hive_http_client_start(bootstrap->client,
-                               &(struct hive_http_request){.method = "GET",
-                                                           .url = url,
-                                                           .token = bootstrap->config.token,
-                                                           .timeout_ms = POLL_MS,
-                                                           .response_bytes = MEMBERS_ANSWER_BYTES},
-                               on_answer, poll);
+        hive_http_client_start(
+            bootstrap->client,
+            &(struct hive_http_request){.method = "GET",
+                                        .url = url,
+                                        .token = bootstrap->config.token,
+                                        .timeout_ms = MAX(POLL_MS, bootstrap->config.election_timeout_ms),
+                                        .response_bytes = MEMBERS_ANSWER_BYTES},
+            on_answer, poll);
         free(url);
     }
     if (count == 0)

@@ -36,6 +36,8 @@ struct bootstrap_config {
     bool standby;
     /* Index of the entry that added this queen earlier (queen_joined); 0: none. */
     raft_index joined;
+    /* Its maximum. If that is long, so is the round trip, and others get this time to answer. */
+    int64_t election_timeout_ms;
     const char *token;     /* or NULL */
     struct faults *faults; /* or NULL */
 };

@@ -1058,6 +1058,7 @@ static struct bootstrap *start_bootstrap(struct queen *queen, const struct queen
         .join = config->join,
         .standby = config->standby,
         .joined = joined,
+        .election_timeout_ms = config->election_timeout.max_ms,
         .token = config->token,
         .faults = config->faults,
     };

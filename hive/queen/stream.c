@@ -7,6 +7,7 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -24,7 +25,8 @@
 #include "hive/signature.h"
 #include "hive/tls.h"
 
-/* Timeout for the connection and the answer to the request. A machine that is down does not answer at all. */
+/* Timeout for the connection and the answer to the request. A machine that is down does not answer at all.
+ * With TLS, this takes four round trips, so it grows with `timeout_ms`. */
 #define HANDSHAKE_MS    1000
 #define HEALED_CHECK_MS 500
 
@@ -665,7 +667,7 @@ static void start_connecting(struct stream *stream)
     struct hive_address address;
     char port[8];
     stream->connect_at_ms = 0;
-    set_timer(stream, HANDSHAKE_MS);
+    set_timer(stream, MAX(HANDSHAKE_MS, stream->config.timeout_ms / 4));
     if (hive_address_parse(stream->address, &address, NULL)) {
         fail_soon(stream, -EINVAL);
         return;

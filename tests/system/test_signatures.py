@@ -5,9 +5,11 @@ import contextlib
 import json
 import re
 import select
+import shutil
 import socket
 import socketserver
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -254,6 +256,28 @@ class Relay(socketserver.ThreadingTCPServer):
 
 def verb(cluster, queen, *arguments):
     return hive(*arguments, environment={**cluster.environment, "HIVE_CONNECT": queen.address})
+
+
+@pytest.mark.parametrize("is_new", [False, True], ids=["members", "first start"])
+def test_queens_connect_although_each_answer_is_late(start_cluster, is_new):
+    """Between continents, the round trips of TCP, TLS and the signature take more than a second together."""
+    cluster = start_cluster(queens=2)
+    cluster.await_leader()
+
+    def delay(data):
+        time.sleep(1.1 if re.match(rb"GET /(stream|members)", data) else 0)
+        return data
+
+    with Relay(cluster.queens[0]) as first, Relay(cluster.queens[1]) as second:
+        for queen, relay in zip(cluster.queens, (first, second)):
+            queen.kill()
+            queen.arguments += ["--election-timeout", "3s-4s"]
+            relay.change_request = delay
+            if is_new:
+                shutil.rmtree(queen.arguments[queen.arguments.index("--data-dir") + 1])
+        for queen in cluster.queens:
+            queen.start()
+        cluster.await_leader()
 
 
 def test_a_program_that_passes_connections_on_learns_no_environment(start_cluster, tmp_path):
