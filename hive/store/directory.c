@@ -36,6 +36,13 @@ static enum directory_kind kind_of(const char *name, uint64_t numbers[3])
         {DIRECTORY_JOINED_NAME, DIRECTORY_JOINED, 0, 0},
         {DIRECTORY_LOG_END_NAME, DIRECTORY_LOG_END, 0, 0},
         {DIRECTORY_RESTORING_NAME, DIRECTORY_RESTORING, 0, 0},
+        {DIRECTORY_IDENTITY_NAME ".tmp", DIRECTORY_TEMPORARY, 0, 0},
+        {DIRECTORY_BOOTSTRAP_NAME ".tmp", DIRECTORY_TEMPORARY, 0, 0},
+        {DIRECTORY_JOINED_NAME ".tmp", DIRECTORY_TEMPORARY, 0, 0},
+        {DIRECTORY_LOG_END_NAME ".tmp", DIRECTORY_TEMPORARY, 0, 0},
+        {DIRECTORY_RESTORING_NAME ".tmp", DIRECTORY_TEMPORARY, 0, 0},
+        {"segment.tmp", DIRECTORY_TEMPORARY, 0, 0},
+        {"snapshot.tmp", DIRECTORY_TEMPORARY, 0, 0},
         {"segment-", DIRECTORY_SEGMENT, 1, 10},
         {"snapshot-", DIRECTORY_SNAPSHOT, 2, 20},
         {"incoming-", DIRECTORY_INCOMING, 3, 20},
@@ -47,8 +54,7 @@ static enum directory_kind kind_of(const char *name, uint64_t numbers[3])
             return kinds[i].count && numbers[0] == 0 ? DIRECTORY_OTHER
                                                      : kinds[i].kind; /* all numbers begin with 1 */
     }
-    size_t length = strlen(name);
-    return length > 4 && strcmp(name + length - 4, ".tmp") == 0 ? DIRECTORY_TEMPORARY : DIRECTORY_OTHER;
+    return DIRECTORY_OTHER;
 }
 
 static int add(const char *name, void *context)

@@ -378,6 +378,12 @@ static void tidy(struct store *store, const struct directory_listing *listing, r
             disk_remove(store->disk, path);
         free(path);
     }
+    for (file = directory_find(listing, DIRECTORY_INCOMING, &count); count; count--, file++) {
+        char *path = hive_format("%s/%s", store->directory, file->name);
+        if (file->numbers[0] <= newest) /* no leader will continue this transfer */
+            disk_remove(store->disk, path);
+        free(path);
+    }
     directory_remove(listing, store->disk, store->directory, DIRECTORY_TEMPORARY);
     directory_remove(listing, store->disk, store->directory, DIRECTORY_RESTORING);
 }

@@ -142,6 +142,29 @@ TEST(an_id_without_a_log_is_replaced)
     store_recovery_finish(&found);
 }
 
+TEST(files_of_others_stay)
+{
+    begin_with(3);
+    close_store();
+    put_file(DIRECTORY "/notes.tmp", "mine", 4);
+    open_store();
+    assert_non_null(sim_disk_file(disk, DIRECTORY "/notes.tmp"));
+}
+
+TEST(a_transfer_that_a_snapshot_has_overtaken_is_removed)
+{
+    const char *old = DIRECTORY "/incoming-00000000000000000003-00000000000000000001-00000000000000000100";
+    const char *new = DIRECTORY "/incoming-00000000000000000004-00000000000000000001-00000000000000000100";
+    begin_with(3);
+    snap(3);
+    close_store();
+    put_file(old, "half", 4);
+    put_file(new, "half", 4);
+    open_store();
+    assert_null(sim_disk_file(disk, old));
+    assert_non_null(sim_disk_file(disk, new));
+}
+
 TEST(unfinished_files_are_removed)
 {
     static const char *const paths[] = {DIRECTORY "/segment.tmp", DIRECTORY "/snapshot.tmp",
