@@ -391,7 +391,6 @@ static int save(struct snapshot *snapshot, const char *path)
 {
     int exit_status;
     cli_seek_begin(&snapshot->seek, &snapshot->cli);
-    /* Signals are blocked only if a file must be removed. Otherwise they must end a write to a full pipe. */
     snapshot->signals = (struct pollfd){.fd = -1, .events = POLLIN};
     snapshot->shows_progress = isatty(STDERR_FILENO);
     if (strcmp(path, "-") != 0) {
@@ -405,6 +404,7 @@ static int save(struct snapshot *snapshot, const char *path)
         exit_status = cli_fail(HIVE_EXIT_USAGE,
                                "a backup is binary data: write it to a file or a pipe, not to a terminal");
     } else {
+        cli_end_at_signals();
         snapshot->file = STDOUT_FILENO;
         exit_status = receive(snapshot);
     }

@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <sys/signalfd.h>
+#include <unistd.h>
 
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -571,6 +572,20 @@ int cli_open_signals(void)
     cli_add_ending_signals(&ends);
     sigprocmask(SIG_BLOCK, &ends, NULL);
     return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+static void end_at_once(int number)
+{
+    if (number == SIGINT)
+        raise(number); /* so that a shell ends its loop, too */
+    _exit(128 + number);
+}
+
+void cli_end_at_signals(void)
+{
+    const struct sigaction action = {.sa_handler = end_at_once, .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
 }
 
 /* ---- wait ---- */

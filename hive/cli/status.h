@@ -37,5 +37,8 @@ bool cli_seek_is_refused(struct cli_seek *seek, int status);
 /* Blocks the signals that end a verb. Returns a descriptor that is readable once one of them has arrived; the
  * caller closes it. */
 int cli_open_signals(void);
+/* Instead, for verbs with nothing to clean up: SIGINT and SIGTERM end the process even while it writes to a
+ * full pipe. Their default action is not enough for the first process of a container. */
+void cli_end_at_signals(void);
 
 #endif

@@ -79,7 +79,7 @@ def test_a_signal_ends_watch_and_the_loops_of_shells(shared, number):
     # A follower that has not applied the write yet lists nothing, and reports it as a change.
     assert verb.line().split("\t")[1:] in (["entry", "told/a", "1\n"], ["put", "told/a", "1\n"])
     status, _, errors = verb.end(number)
-    assert (status, errors) == (-number, "")
+    assert (status, errors) == (-signal.SIGINT if number == signal.SIGINT else 128 + number, "")
 
 
 def test_watch_continues_at_another_queen(start_cluster):
