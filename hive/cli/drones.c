@@ -154,7 +154,7 @@ static enum hive_exit require_drone(const struct cli *cli, const char *word, str
     return exit_status;
 }
 
-/* Prints how many tasks are left, whenever that changes. */
+/* Prints how many tasks are left, whenever that changes. NOT_FOUND: the drone has left or was lost. */
 static enum hive_exit wait_until_empty(const struct cli *cli, const char *address)
 {
     struct drone_row drone;
@@ -176,8 +176,6 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
                 (double)cli->timeout_ms / 1000);
         cli_pause(pause_ms = cli_longer_pause(pause_ms));
     }
-    if (exit_status == HIVE_EXIT_NOT_FOUND)
-        return cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime", address);
     return exit_status;
 }
 
@@ -272,13 +270,36 @@ static enum hive_exit drain(const struct drones *drones, const char *word)
     return exit_status;
 }
 
+/* Fails if one of the tasks was lost with its drone, instead of being moved. */
+static enum hive_exit check_for_lost(const struct drones *drones)
+{
+    enum hive_exit exit_status = HIVE_EXIT_OK;
+    for (const cJSON *id = drones->moved->child; id && exit_status == HIVE_EXIT_OK; id = id->next) {
+        const char *state = "";
+        char *path = cli_path("/tasks/", id->string, "");
+        cJSON *json = cli_get_json(&drones->cli, path, &exit_status);
+        hive_json_string(json, "state", &state, NULL);
+        if (strcmp(state, "lost") == 0)
+            exit_status = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run", id->string);
+        cJSON_Delete(json);
+        free(path);
+    }
+    return exit_status;
+}
+
 /* The drones are draining, so no exit status may suggest that they are not. */
 static enum hive_exit wait_until_drained(const struct drones *drones)
 {
     const struct cli *cli = &drones->cli;
     enum hive_exit exit_status = HIVE_EXIT_OK;
-    for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++)
+    for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++) {
         exit_status = wait_until_empty(cli, cli->arguments.items[i]);
+        if (exit_status == HIVE_EXIT_NOT_FOUND) {
+            cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime",
+                     cli->arguments.items[i]);
+            exit_status = check_for_lost(drones);
+        }
+    }
     if (exit_status == HIVE_EXIT_OK)
         exit_status = wait_until_moved(drones);
     if (exit_status == HIVE_EXIT_UNAVAILABLE)

@@ -1206,6 +1206,15 @@ def test_draining_goes_on_if_the_drone_is_lost_meanwhile(cluster):
     assert cluster.task(task)["drone"] == target.address
 
 
+def test_draining_fails_if_a_program_is_lost_with_the_drone(cluster):
+    task, mark = run(cluster, "sleep", "600")
+    await_program(cluster, task, mark)
+    cluster.drones[0].pause()
+    result = verb(cluster, "drain", "--wait", "--timeout", "1m", cluster.drones[0].address)
+    cluster.drones[0].resume()
+    assert result.returncode == 1 and b"may still run" in result.stderr, result
+
+
 def test_the_restart_of_a_text_can_be_awaited(cluster):
     text = verb(cluster, "submit", "--wait", "hello").stdout.split()[0].decode()
     assert verb(cluster, "restart", "--wait", text).returncode == 0
@@ -1219,7 +1228,7 @@ def test_sigterm_ends_a_write_to_a_full_pipe(cluster, command):
         try:
             assert writer.stdout.read(1)
             writer.terminate()
-            assert writer.wait(PATIENCE_S) == -signal.SIGTERM
+            assert writer.wait(PATIENCE_S) == 128 + signal.SIGTERM
         finally:
             writer.kill()
 
