@@ -42,8 +42,8 @@ struct lock {
     uint64_t fence;
     /* The lease lasts at least until then, and goes on while the machine sleeps: see hive_clock_boot_ms. */
     int64_t ends_at_ms;
-    /* Renewals go to the leader instead of the first queen that answers. This changes after each failure: that
-     * queen may not reach the leader, or this program may not. */
+    /* Renewals go to the leader instead of the first queen that answers. This changes after each failure:
+     * that queen may not reach the leader, or this program may not. */
     bool renews_at_leader;
     sigset_t signals;
     /* COMMAND was asked to end, so it is not started again. */

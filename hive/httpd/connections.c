@@ -230,7 +230,8 @@ bool connections_cut_slow_readers(struct connections *connections, int64_t now_m
     return cut_bytes >= bytes;
 }
 
-/* Such requests are not limited to the half of clients without a token, who could otherwise keep drones from registering. */
+/* Such requests are not limited to the half of clients without a token, who could otherwise keep drones from
+ * registering. */
 static struct connection *find_request_of_drone(struct connections *connections, size_t body_bytes)
 {
     struct connection *each;

@@ -136,7 +136,8 @@ bool connections_cut_slow_readers(struct connections *connections, int64_t now_m
 
 /* Closes the connection of the client whose request, or its answer, has been under way for longest, of those
  * that have sent a body of `body_bytes` or more. Returns false if all have just started, or wait for the
- * server. For a `request` with the cluster's token, one with a drone's key is closed even if it has just started. */
+ * server. For a `request` with the cluster's token, one with a drone's key is closed even if it has just
+ * started. */
 bool connections_cut_slow_client(struct connections *connections, int64_t now_ms, size_t body_bytes,
                                  const struct hive_request *request);
 

@@ -411,7 +411,8 @@ static enum MHD_Result send_answer(struct hive_request *request)
 }
 
 /* Simulated network faults: returns until when the answer is delayed; 0: not at all. If the answer is lost,
- * the connection stays open and silent until the client closes it, as if packets were dropped. Anybody can claim to be a node, so such a request counts as that of a client, and is closed if there is no room. */
+ * the connection stays open and silent until the client closes it, as if packets were dropped. Anybody can
+ * claim to be a node, so such a request counts as that of a client, and is closed if there is no room. */
 static int64_t delay_until_ms(struct hive_request *request)
 {
     struct hive_server *server = request->server;

@@ -272,8 +272,10 @@ static void the_exceeded_limit_is_named(void **state)
         say(FSM_FULL);
         assert_int_equal(ask(writes[i].line, "Idempotency-Key: k", writes[i].body), 429);
         assert_true(answer_says("problems/full"));
-        assert_true(answer_says("too many writes with an Idempotency-Key were made within 60 s"));
-        assert_true(wire_has_header_named(&answer, "Retry-After"));
+        /* There are no keys in this state, so they are only named if nothing else can be the cause. */
+        assert_int_equal(answer_says("too many writes with an Idempotency-Key were made within 60 s"),
+                         !caps[i]);
+        assert_int_equal(wire_has_header_named(&answer, "Retry-After"), !caps[i]);
         if (!caps[i])
             continue;
         assert_true(answer_says(caps[i]));
