@@ -404,7 +404,7 @@ class Worker(Braggart):
         self.answer(ended if self.path.startswith("/tasks/") else health)
 
 
-def test_a_drone_cannot_hide_the_end_of_tasks_of_others(start_cluster):
+def test_a_drone_cannot_hide_the_end_of_tasks_of_others(start_cluster, monkeypatch):
     cluster = start_cluster(queens=1, token=None, queen_options=["--drone-heartbeat", "200ms"])
     cluster.await_leader()
     with serve(Worker) as worker:
@@ -415,7 +415,7 @@ def test_a_drone_cannot_hide_the_end_of_tasks_of_others(start_cluster):
             assert cluster.request("POST", "/register", {"address": braggart}).status == 200
             before = Braggart.heartbeats
             await_(lambda: Braggart.heartbeats > before + 15, "the leader asks for the task as rarely as possible")
-            Worker.has_ended = True
+            monkeypatch.setattr(Worker, "has_ended", True)
             cluster.await_task(task, "succeeded")
 
 
