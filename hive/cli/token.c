@@ -7,7 +7,7 @@ const struct hive_option cli_token_options[] = {CLI_OPTIONS};
 
 int cli_token(const struct hive_command *command, int argc, char **argv)
 {
-    struct cli cli = {.timeout_ms = CLI_TIMEOUT_MS};
+    struct cli cli = {.timeout_ms = CLI_TIMEOUT_MS, .check_with = "hive token"};
     enum hive_exit exit_status;
     int parsed;
     if (!cli_begin(&cli, command, argc, argv, &parsed))
@@ -25,7 +25,7 @@ int cli_token(const struct hive_command *command, int argc, char **argv)
                              .content_type = "application/json",
                              .body = body,
                              .body_bytes = strlen(body),
-                             .is_idempotent = true};
+                             .is_idempotent = !is_rotation};
     cJSON *json = cli_call_json(&cli, call, NULL, &exit_status);
     if (json && cli.json) {
         cli_print_json(json);

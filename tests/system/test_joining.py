@@ -218,6 +218,34 @@ def test_tokens_give_no_more_than_they_say(machines):
     await_(lambda: second.hive("status").stdout.count(":8080") == 2, "the new token is good")
 
 
+@pytest.mark.parametrize("status, exit_status, message", [(200, 8, b"made nevertheless"), (504, 4, b"check with 'hive token'")])
+def test_a_rotation_is_sent_once_and_not_reported_as_failed(status, exit_status, message):
+    """If its output cannot be written, or its outcome is unknown."""
+    rotations = []
+
+    class Leader(http.server.BaseHTTPRequestHandler):
+        def answer(self, code, body):
+            self.send_response(code)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_GET(self):
+            self.answer(200, b'{"status": "READY", "mode": "QUEEN", "raft_state": "LEADER", "term": 1}')
+
+        def do_POST(self):
+            rotations.append(self.rfile.read(int(self.headers["Content-Length"])))
+            self.answer(status, b'{"queen": "q", "drone": "d", "queens": ["127.0.0.1:8080"]}')
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Leader) as server, open("/dev/full", "wb") as full:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        command = [HIVE, "token", "rotate", "--timeout", f"{2 * SLOWNESS}s", f"--connect=127.0.0.1:{server.server_port}"]
+        clean = {name: value for name, value in os.environ.items() if name == "HIVE_TEST" or not name.startswith("HIVE_")}
+        result = subprocess.run(command, env=clean, stdout=full, stderr=subprocess.PIPE, timeout=PATIENCE_S, check=False)
+        server.shutdown()
+    assert (result.returncode, len(rotations)) == (exit_status, 1) and message in result.stderr, result
+
+
 @needs_hosts
 def test_tokens_stay_good_if_all_keys_are_deleted(machines):
     first = machines[0]
