@@ -83,20 +83,32 @@ static int check_mode(const struct cli_node *node, struct hive_error *error)
         return hive_error_set(
             error, -EINVAL,
             "--queen-list is for queens: a drone gets the address of a queen with --queen-host");
-    const char *for_queens = node->join.count          ? "join"
-                             : node->standby           ? "standby"
-                             : node->restore           ? "restore"
-                             : node->force_new_cluster ? "force-new-cluster"
-                                                       : NULL;
-    if (is_drone && for_queens)
-        return hive_error_set(error, -EINVAL, "--%s is for queens: leave it out, or add --queen", for_queens);
-    if (node->queen && (node->name || node->hollow || node->capacity || node->allow.count))
-        return hive_error_set(error, -EINVAL,
-                              "--%s is for drones: leave it out, or run a drone with --queen-host",
-                              node->name       ? "name"
-                              : node->hollow   ? "hollow"
-                              : node->capacity ? "capacity"
-                                               : "allow");
+    const struct {
+        const char *option;
+        bool is_for_queens, is_given;
+    } options[] = {
+        {"join", true, node->join.count > 0},
+        {"standby", true, node->standby},
+        {"restore", true, node->restore != NULL},
+        {"force-new-cluster", true, node->force_new_cluster},
+        {"state-machine", true, node->state_machine != NULL},
+        {"read-lease", true, node->read_lease},
+        {"name", false, node->name != NULL},
+        {"hollow", false, node->hollow > 0},
+        {"capacity", false, node->capacity > 0},
+        {"allow", false, node->allow.count > 0},
+        {"label", false, node->labels.count > 0},
+        {"cpus", false, node->cpus > 0},
+        {"memory", false, node->memory_mb > 0},
+        {"on-exit", false, node->on_exit >= 0},
+    };
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (options[i].is_given && options[i].is_for_queens != node->queen)
+            return hive_error_set(error, -EINVAL, "--%s is for %s", options[i].option,
+                                  is_drone ? "queens: leave it out, or add --queen"
+                                           : "drones: leave it out, or run a drone with --queen-host");
+    if (node->state_machine && !*node->state_machine)
+        return hive_error_set(error, -EINVAL, "--state-machine is empty: give a command, or leave it out");
     if (node->hollow && node->allow.count)
         return hive_error_set(
             error, -EINVAL,
@@ -274,12 +286,13 @@ static int configure_address(const struct cli_node *node, struct node_config *co
         int result = parse_address_to_call("advertise", node->advertise, &address, error);
         if (result)
             return result;
-    } else if (is_any_host(address.host)) {
+    }
+    if (is_any_host(address.host))
         return hive_error_set(error, -EINVAL,
                               "%s means every address of this machine, so others cannot connect to it: use "
                               "--advertise HOST:PORT to give the address that they should use",
                               address.host);
-    } else if (address.port == 0) {
+    if (address.port == 0) {
         if (node->queen)
             return hive_error_set(error, -EINVAL,
                                   "a queen is identified by its address, so it needs a fixed port, not 0");

@@ -27,7 +27,7 @@ struct cli_node {
     struct hive_strings allow, labels;
     const char *engine, *engine_args;
     int64_t cpus, memory_mb; /* 0: all that this process may use */
-    int on_exit;             /* 0: kill, 1: keep */
+    int on_exit;             /* -1: not given, 0: kill, 1: keep */
     int64_t max_grace_ms;
     /* set by cli_node_configure */
     char token[HIVE_TOKEN_BYTES], second_token[HIVE_TOKEN_BYTES];
@@ -46,6 +46,7 @@ struct cli_node {
                        .drone_lost_ms = 5000,                                                                \
                        .request_timeout_ms = 5000,                                                           \
                        .register_ms = 1000,                                                                  \
+                       .on_exit = -1,                                                                        \
                        .max_grace_ms = INT64_MAX,                                                            \
                        .snapshot_bytes = 64 * 1024 * 1024,                                                   \
                        .snapshot_interval_ms = 10 * 60 * 1000,                                               \
