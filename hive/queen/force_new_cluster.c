@@ -213,12 +213,14 @@ static int check_others(const struct queen_data *data, struct hive_error *error)
             hive_buffer_format(&names, "%s%s", answers++ ? ", " : "", polls[i].member->address);
     }
     int result = 0;
-    if (answers + 1 >= voters / 2 + 1 && voters > 1)
-        result =
-            hive_error_set(error, -EBUSY,
-                           "the majority is not lost: %.200s of the group's %zu voters %s, and with this "
-                           "queen that makes %zu: start it without --force-new-cluster (or add --force)",
-                           names.data, voters, answers > 1 ? "answer" : "answers", answers + 1);
+    bool is_voter = count < voters; /* all other voters were polled */
+    if (answers > 0 && answers + is_voter >= voters / 2 + 1)
+        result = hive_error_set(error, -EBUSY,
+                                "the majority is not lost: %.200s of the group's %zu voters %s, and %s"
+                                "that makes %zu: start %s without --force-new-cluster (or add --force)",
+                                names.data, voters, answers > 1 ? "answer" : "answers",
+                                is_voter ? "with this queen " : "", answers + is_voter,
+                                is_voter ? "it" : "this queen");
     hive_buffer_finish(&names);
     return result;
 }
@@ -234,14 +236,18 @@ static int cannot_rename(const char *directory, int code, struct hive_error *err
                               : "");
 }
 
-/* Renames `directory` to `old`, and `made` to `directory`. */
+/* Renames `directory` to `old`, and `made` to `directory`. Removes `made` only if the first rename fails:
+ * after an exchange, it has the old data. */
 static int exchange(const char *made, const char *directory, const char *old, struct hive_error *error)
 {
     int result = renameat2(AT_FDCWD, made, AT_FDCWD, directory, RENAME_EXCHANGE) ? -errno : 0;
-    if (!result)
-        result = rename(made, old) ? -errno : 0;
-    else if (result == -EINVAL || result == -ENOSYS) /* the file system cannot exchange names */
-        result = rename(directory, old) || rename(made, directory) ? -errno : 0;
+    bool can_exchange = result != -EINVAL && result != -ENOSYS; /* it depends on the file system */
+    if (!can_exchange)
+        result = rename(directory, old) ? -errno : 0;
+    if (result)
+        hive_file_remove_tree(made, NULL);
+    else
+        result = rename(made, can_exchange ? old : directory) ? -errno : 0;
     return result ? cannot_rename(directory, result, error) : hive_file_sync_parent(directory, error);
 }
 

@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 import pytest
-from cluster import HIVE, Cluster, Node, await_, call, free_port, hive
+from cluster import HIVE, PATIENCE_S, Cluster, Node, await_, call, free_port, hive
 
 KEYS = 120
 
@@ -197,6 +197,22 @@ def test_data_on_a_read_only_disk_must_be_copied(survivor):
     assert run(last, "snapshot", "verify", directory).returncode == 0
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_a_mount_point_is_refused_without_leaving_a_copy(survivor):
+    _, last = survivor
+    last.kill()
+    directory = directory_of(last)
+    mounted = 'mount --bind "$0" "$0" && exec "$@"'
+    command = ["unshare", "--mount", "sh", "-c", mounted, directory, HIVE, *last.arguments, "--force-new-cluster"]
+    refused = subprocess.run(command, env=last.environment, capture_output=True, check=False, timeout=PATIENCE_S)
+    if refused.stderr.startswith((b"mount:", b"unshare:")):
+        pytest.skip("nothing can be mounted here")
+    assert refused.returncode == 1 and b"save its log as a backup" in refused.stderr
+    assert glob.glob(directory + ".new*") == []
+    force(last)
+    assert has_all(last)
+
+
 def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
@@ -226,6 +242,26 @@ def test_a_majority_that_answers_is_not_left_behind(start_cluster):
     assert refused.returncode == 1 and "the majority is not lost" in refused.stderr.decode()
     last.start()
     cluster.await_caught_up(last)
+
+
+@pytest.mark.parametrize("voters", [1, 3])
+def test_a_learner_does_not_count_itself_for_the_majority(start_cluster, voters):
+    """One voter answers: that is a majority of one, but not of three."""
+    cluster = start_cluster(queens=voters)
+    leader = cluster.await_leader()
+    learner = cluster.add_queen("--standby")
+    await_(learner.is_up, f"{learner} answers")
+    assert run(leader, "members", "add", learner.address, "--learner", "--wait").returncode == 0
+    cluster.put("a", b"1")
+    cluster.await_caught_up(learner)
+    for queen in cluster.queens[1:]:
+        queen.kill()
+    if voters == 1:
+        refused = run(learner, *learner.arguments, "--force-new-cluster")
+        assert refused.returncode == 1 and "the majority is not lost" in refused.stderr.decode()
+    else:
+        force(learner)
+    cluster.queens = [queen for queen in cluster.queens if queen.is_running()]
 
 
 def test_an_older_copy_of_a_directory_is_noticed_by_the_group(start_cluster):
