@@ -287,7 +287,7 @@ const struct hive_command cli_verbs[] = {
          "until all are replaced and stay up; if a new one has failed three times, the exit status is "
          "1. If another update replaces this one, or the service is stopped meanwhile, it is 6: do not roll "
          "back then.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of "
-         "instances, and so does \"replicas\" in a --file.",
+         "instances, and so does \"replicas\" in a --file. If only that part fails, the exit status is 8.",
      .arguments_min = 1, .arguments_max = -1, .program_argument = 2,
      .examples =
          "hive update web -- python3 -m http.server -d /srv '$PORT_http'\n    Run another program in all "

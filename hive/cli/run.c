@@ -233,6 +233,9 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
         int printed = exit_status == HIVE_EXIT_OK && with_output ? print_output(cli, task, reader) : 0;
         if (exit_status == HIVE_EXIT_OK && printed == -EPIPE)
             exit_status = HIVE_EXIT_FAILED;
+        /* The task had not started, so all further output is new. */
+        if (!reader->is_once && (!task->attempt || strcmp(task->state, "assigned") == 0))
+            reader->lines = -1;
         bool is_service = task->replicas >= 0; /* it has no output itself */
         bool is_over = reader->is_once || is_service || cli_task_is_finished(task);
         if (is_over && !reader->is_once && printed < 0 && !give_up_ms) /* the drone may be restarting */
@@ -1056,10 +1059,12 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
 
 /* ---- update ---- */
 
-/* Sends a change of a service, and prints the answer with --json if `is_printed`. */
-static void change_service(const struct cli *cli, const char *id, const char *change, const char *body,
-                           bool is_printed, enum hive_exit *result)
+/* Sends a change of a service, and prints the answer with --json if `is_printed`. Returns the HTTP
+ * status. */
+static int change_service(const struct cli *cli, const char *id, const char *change, const char *body,
+                          bool is_printed, enum hive_exit *result)
 {
+    int http_status;
     char *path = cli_path("/tasks/", id, change);
     cJSON *json = cli_call_json(cli,
                                 (struct hive_call){.method = "POST",
@@ -1068,12 +1073,13 @@ static void change_service(const struct cli *cli, const char *id, const char *ch
                                                    .body = body,
                                                    .body_bytes = strlen(body),
                                                    .is_keyed = true},
-                                NULL, result);
+                                &http_status, result);
     if (json && cli->json && is_printed)
         cli_print_json(json);
     else
         cJSON_Delete(json);
     free(path);
+    return http_status;
 }
 
 static enum hive_exit set_replicas(const struct cli *cli, const char *id, int64_t replicas, bool is_printed)
@@ -1109,22 +1115,36 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     if (body && result == HIVE_EXIT_OK) {
         update = hive_json_parse_object(body, strlen(body), NULL);
         body = seal_program(&run.cli, body);
-        change_service(&run.cli, id, "/update", body, !run.wait, &result);
+        int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &result);
+        if (http_status == 422 && result == HIVE_EXIT_FAILED) { /* the key was used for another write */
+            result = HIVE_EXIT_CONFLICT;                        /* scripts roll back after FAILED */
+            if (!run.file) /* the request contains what the service has now */
+                cli_fail(HIVE_EXIT_OK, "if this is a repetition, %s may have changed since the first attempt",
+                         id);
+        }
     }
     int64_t replicas = 0; /* of a --file */
     char key[HIVE_DIGEST_BYTES];
+    enum hive_exit scaled = HIVE_EXIT_OK;
     if (result == HIVE_EXIT_OK && !hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, NULL) &&
         replicas) {
         if (run.cli.key) { /* the second write needs another key, which a repetition must find again */
             hive_digest(run.cli.key, strlen(run.cli.key), key);
             run.cli.key = key;
         }
-        result = set_replicas(&run.cli, id, replicas, false);
+        run.cli.reports_outage = true;
+        scaled = set_replicas(&run.cli, id, replicas, false);
     }
+    if (scaled != HIVE_EXIT_OK)
+        cli_fail(HIVE_EXIT_INCOMPLETE, "%s was updated, but %s scaled%s: see 'hive tasks %s'", id,
+                 scaled == HIVE_EXIT_UNKNOWN ? "may not have been" : "not",
+                 scaled == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "", id);
     begin_wait(&run.cli, &wait);
     wait.update = update;
     if (body && result == HIVE_EXIT_OK && run.wait)
         result = wait_for_goal(wait, id);
+    if (scaled != HIVE_EXIT_OK && (result == HIVE_EXIT_OK || result == HIVE_EXIT_PENDING))
+        result = HIVE_EXIT_INCOMPLETE;
     cJSON_Delete(update);
     free(body);
     finish(&run);
@@ -1216,7 +1236,14 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
     struct cli_task task;
     cJSON *json = NULL;
     int exit_status;
-    if (!cli_begin(&logs.cli, command, argc, argv, &exit_status))
+    if (!cli_parse(&logs.cli, command, argc, argv, &exit_status))
+        return exit_status;
+    if (logs.follow && logs.attempt) {
+        cli_end(&logs.cli);
+        return cli_fail(HIVE_EXIT_USAGE,
+                        "--follow and --attempt cannot be combined: --follow begins with the last attempt");
+    }
+    if (!cli_find(&logs.cli, &exit_status))
         return exit_status;
     struct reader reader = {.is_once = !logs.follow, .lines = logs.lines};
     bool is_patient = logs.follow && !logs.cli.timeout_ms; /* unless the user has set a limit */

@@ -509,6 +509,8 @@ def test_the_output_of_a_failed_attempt_can_be_read_after_the_restart(cluster, t
     printed = [verb(cluster, "logs", "--attempt", str(attempt), identity) for attempt in (1, 2, 3)]
     assert [result.stdout for result in printed] == [b"oops\n", b"fine\n", b""]
     assert [result.returncode for result in printed] == [0, 0, 5] and b"has no attempt 3" in printed[2].stderr
+    followed = verb(cluster, "logs", "--follow", "--attempt", "1", identity)
+    assert followed.returncode == 2 and b"cannot be combined" in followed.stderr
 
 
 def test_a_program_that_fails_on_one_drone_is_restarted_on_another(cluster):
@@ -567,6 +569,19 @@ def test_a_drone_that_the_queens_refuse_stops_what_others_may_have_taken_over(cl
     queen.start()
     await_(lambda: not alive(mark), "the program was stopped")
     assert "the queens refuse it" in cluster.drones[0].log_text()
+
+
+def test_logs_that_follow_a_waiting_task_print_all_of_its_output(cluster):
+    identity, _ = run(cluster, "--label", "a=b", "--", "seq", "5")
+    with subprocess.Popen([HIVE, "logs", "-f", "-n2", f"--connect={cluster.queens[0].address}", identity],
+                          env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE,
+                          stderr=subprocess.PIPE) as reader:  # fmt: skip
+        try:
+            assert b"is waiting" in reader.stderr.readline()
+            start_drone(cluster, "--label", "a=b")
+            assert reader.communicate(timeout=PATIENCE_S)[0] == b"1\n2\n3\n4\n5\n"
+        finally:
+            reader.kill()
 
 
 def test_logs_can_begin_with_the_last_lines_and_can_be_json_or_silent(cluster, tmp_path):
@@ -1017,6 +1032,30 @@ def test_a_repeated_update_from_a_file_does_not_scale_again(cluster, tmp_path):
     for command, replicas in (update, 2), (["scale", service, "3"], 3), (update, 3):
         assert verb(cluster, *command).returncode == 0
         assert cluster.task(service)["replicas"] == replicas
+
+
+def test_an_update_from_a_file_reports_that_only_the_scaling_was_refused(cluster, tmp_path):
+    service, _ = run(cluster, "--replicas", "3", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 3, "all instances run")
+    # With the key, the first write is only repeated, so the instance fails between the two writes.
+    update = ["update", service, "--file", str(tmp_path / "task"), "--idempotency-key", "k"]
+    (tmp_path / "task").write_text('{"exec": {"argv": ["false"]}}')
+    assert verb(cluster, *update).returncode == 0
+    await_(lambda: b"exit code 1" in verb(cluster, "tasks", service).stdout, "the new instance has failed")
+    (tmp_path / "task").write_text('{"exec": {"argv": ["false"]}, "replicas": 2}')
+    for wait, exit_status in ([], 8), (["--wait"], 1):
+        result = verb(cluster, *update, *wait)
+        assert result.returncode == exit_status and b"was updated, but not scaled" in result.stderr, result
+    assert b"does not stay up" in result.stderr and cluster.task(service)["replicas"] == 3
+
+
+def test_an_update_that_is_repeated_after_a_newer_one_does_not_ask_for_a_rollback(cluster):
+    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
+    first = ["update", service, "--idempotency-key", "k", "--env", "X=1"]
+    assert verb(cluster, *first).returncode == 0
+    assert verb(cluster, "update", service, "--env", "Y=1").returncode == 0
+    again = verb(cluster, *first)
+    assert again.returncode == 6 and b"may have changed since" in again.stderr
 
 
 def test_a_repeated_update_notices_a_broken_instance(cluster):
