@@ -103,12 +103,12 @@ const struct api_document api_documents[] = {
     {"TaskState", .names = task_states},
     {"Restart", .names = restarts},
     {"Submitted", .fields = "result text, id text, state TaskState"},
-    {"Task", .fields = TASK "waiting_for? text|null"},
+    {"Task", .fields = TASK "up? flag, waiting_for? text|null"},
     {"TaskPage", .fields = "now_ms int, tasks [Task], next text|null"},
-    {"TaskDetails", .fields =
-                        "now_ms int, " TASK
-                        "running? int, waiting_for text|null, exec? task_exec, container? task_container, "
-                        "events [TaskEvent]"},
+    {"TaskDetails",
+     .fields = "now_ms int, " TASK
+               "up? flag, running? int, waiting_for text|null, exec? task_exec, container? task_container, "
+               "events [TaskEvent]"},
     {"TaskEvent",
      .fields = "time_ms int, state TaskState, attempt int, drone text|null, drone_name text|null, " EXIT
                "detail text"},
@@ -120,7 +120,8 @@ const struct api_document api_documents[] = {
                   "id text, attempt int, queen text, cluster? text, term? int, instance? flag, text? text, "
                   "exec? task_exec, container? task_container, sealed? text"},
     {"StopOrder", .fields = "attempt? int, cluster? text, term? int"},
-    {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT "ports? {int}"},
+    {"Outcome",
+     .fields = "result text, id text, state TaskState, detail? text, " EXIT "ports? {int}, ending? flag"},
     {"Output",
      .fields = "state TaskState, from int, next int, end int, output text, output_encoding? Encoding"},
 
@@ -338,6 +339,8 @@ const struct api_meaning api_meanings[] = {
     {"succeeded", "Tasks that have succeeded"},
     {"Committed.succeeded", "All comparisons held"},
     {"success", "The entries fit to the log, and are on disk"},
+    {"up", "The leader has confirmed that the program still runs 3 seconds after its start"},
+    {"ending", "The program has ended soon after its start, and its other processes are being stopped"},
     {"superseded", "The instance is from before the last update or restart of its service"},
     {"Transaction.success", "What is done if all comparisons hold"},
     {"tasks", "The tasks"},

@@ -494,6 +494,14 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
     return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
 }
 
+/* Only the leader knows whether a running program has stayed up. */
+static void append_up(struct hive_buffer *json, const struct node *node, const struct fsm_task *task)
+{
+    if (task->state == FSM_TASK_RUNNING && task->spec.size > 0)
+        hive_buffer_format(json, ",\"up\":%s",
+                           controller_is_up(node->controller, task->number) ? "true" : "false");
+}
+
 /* Waiting tasks of a page that get their reason: finding one takes a look at every drone. */
 #define EXPLAINED_TASKS 50
 
@@ -530,6 +538,7 @@ static bool add_task(const struct fsm_task *task, void *context)
         hive_buffer_append_text(&page->json, ",");
     hive_buffer_append_text(&page->json, "{");
     append_task(&page->json, page->fsm, task, &page->clock);
+    append_up(&page->json, page->node, task);
     bool is_waiting = task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED;
     if (is_waiting && page->explained++ < EXPLAINED_TASKS)
         append_text_or_null(&page->json, "waiting_for", explain_waiting(page->node, task, &page->clock));
@@ -611,6 +620,7 @@ static void show_task(struct hive_request *request, const struct node *node, con
     struct hive_buffer json = {0};
     hive_buffer_format(&json, "{\"now_ms\":%" PRId64 ",", clock->now_ms);
     append_task(&json, fsm, &task, clock);
+    append_up(&json, node, &task);
     if (task.is_service) {
         struct running_instances running = {.service = number};
         fsm_task_each_unfinished(fsm, count_running, &running);
@@ -710,6 +720,8 @@ static void reply_outcome(const struct task_answer *answer, void *context)
             append_exit(&json, answer->exit_code, answer->signal);
         if (answer->ports[0])
             append_ports(&json, answer->ports);
+        if (answer->is_ending)
+            hive_buffer_append_text(&json, ",\"ending\":true");
         hive_buffer_append_text(&json, "}");
         hive_request_reply_json(pending->request, 200, &json);
     }

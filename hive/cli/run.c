@@ -851,9 +851,8 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
         return false;
     cJSON *all = cli_task_unfinished(wait->cli, result);
     bool has_surplus = wait->goal == GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
-    bool is_over =
-        !all || (!service->outdated && !has_surplus &&
-                 cli_task_running_instances(all, service->id, HIVE_UPDATE_KNOWN_UP_MS) >= service->replicas);
+    bool is_over = !all || (!service->outdated && !has_surplus &&
+                            cli_task_running_instances(all, service->id, true) >= service->replicas);
     if (!is_over && must_look && find_broken(all, service->id)) {
         *result = HIVE_EXIT_FAILED;
         is_over = true;
@@ -866,8 +865,7 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
 
 /* The same for a task that was restarted. Its old attempt is being stopped from the request on, and is
  * followed by no pause, so it cannot be mistaken for the new one. */
-static bool is_restarted(struct wait *wait, const struct cli_task *task, int64_t now_ms,
-                         enum hive_exit *result)
+static bool is_restarted(struct wait *wait, const struct cli_task *task, enum hive_exit *result)
 {
     if (cli_task_is_finished(task)) {
         enum hive_exit failure = strcmp(task->state, "stopped") == 0 ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED;
@@ -883,18 +881,17 @@ static bool is_restarted(struct wait *wait, const struct cli_task *task, int64_t
     }
     if (++wait->polls % LOOK_POLLS == 0 && !task->is_stopping)
         explain(task, wait->explained);
-    return strcmp(task->state, "running") == 0 && !task->is_stopping &&
-           llabs(now_ms - task->started_at_ms) >= HIVE_UPDATE_KNOWN_UP_MS;
+    return strcmp(task->state, "running") == 0 && !task->is_stopping && task->is_up;
 }
 
-static bool is_reached(struct wait *wait, const struct cli_task *task, int64_t now_ms, enum hive_exit *result)
+static bool is_reached(struct wait *wait, const struct cli_task *task, enum hive_exit *result)
 {
     if (wait->goal == GOAL_ENDED && strcmp(task->state, "lost") == 0)
         *result = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", task->id,
                            cli_task_failure(task));
     if (wait->goal == GOAL_ENDED)
         return cli_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
-    return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, now_ms, result);
+    return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, result);
 }
 
 /* True if the service has another program than `update`, which is a request or an earlier state. */
@@ -924,7 +921,7 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
                                   ? "%s was scaled, but an update has begun before all its instances were up"
                                   : "another update of %s has replaced this change",
                               id);
-        bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, cli_now_ms(json), &result);
+        bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, &result);
         cli_task_finish(&task);
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != GOAL_ENDED)
             cli_print_json(json);

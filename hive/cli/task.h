@@ -19,6 +19,7 @@ struct cli_task {
     int exit_code, signal; /* of a program: -1 and 0 if it has none */
     char restart[16];      /* the policy; empty: it is no program */
     bool is_stopping;
+    bool is_up;             /* the leader has confirmed that it has stayed up */
     bool is_superseded;     /* an instance from before the last update or restart of its service */
     int replicas, outdated; /* of a service; else -1 and 0 */
     char *waiting_for;      /* owned: why it does not run yet, or NULL */
@@ -48,9 +49,9 @@ int cli_task_instances(const cJSON *json, const char *service);
 bool cli_task_has_instances(const struct cli *cli, const struct cli_task *service,
                             enum hive_exit *exit_status);
 
-/* How many instances of the service with this id have run for `up_ms`, and are not being stopped. `json` is a
- * list of tasks. */
-int cli_task_running_instances(const cJSON *json, const char *service, int64_t up_ms);
+/* How many instances of the service with this id run, or with `must_be_up` have stayed up, and are not being
+ * stopped. `json` is a list of tasks. */
+int cli_task_running_instances(const cJSON *json, const char *service, bool must_be_up);
 
 /* Finds the task that the user means: an id, or a name. Of several tasks with one name, it is a service
  * before its instances (with `is_program`, after them), then one that has not ended, then the newest. Prints

@@ -29,6 +29,7 @@ static const struct hive_json_field task_fields[] = {
     {"outdated", HIVE_JSON_INT, HIVE_JSON_AT(struct cli_task, outdated)},
     {"waiting_for", HIVE_JSON_STRING, HIVE_JSON_AT(struct cli_task, waiting_for)},
     {"stopping", HIVE_JSON_FLAG, HIVE_JSON_AT(struct cli_task, is_stopping)},
+    {"up", HIVE_JSON_FLAG, HIVE_JSON_AT(struct cli_task, is_up)},
     {"superseded", HIVE_JSON_FLAG, HIVE_JSON_AT(struct cli_task, is_superseded)},
     {"started_at_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct cli_task, started_at_ms)},
     {"restart_at_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct cli_task, restart_at_ms)},
@@ -77,22 +78,19 @@ cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status)
     return cli_get_pages(cli, path, "tasks", exit_status);
 }
 
-int cli_task_running_instances(const cJSON *json, const char *service, int64_t up_ms)
+int cli_task_running_instances(const cJSON *json, const char *service, bool must_be_up)
 {
     int running = 0;
-    int64_t now_ms = cli_now_ms(json);
     const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
     cJSON_ArrayForEach(entry, entries) {
         const char *id = "", *state = "";
-        bool is_stopping = false;
-        int64_t started_at_ms = 0;
+        bool is_stopping = false, is_up = false;
         hive_json_string(entry, "service", &id, NULL);
         hive_json_string(entry, "state", &state, NULL);
         hive_json_bool(entry, "stopping", &is_stopping, NULL);
-        hive_json_int(entry, "started_at_ms", 0, INT64_MAX, &started_at_ms, NULL);
-        /* If it started in the future, the clock was set back. */
-        bool is_up = llabs(now_ms - started_at_ms) >= up_ms;
-        running += strcmp(id, service) == 0 && strcmp(state, "running") == 0 && !is_stopping && is_up;
+        hive_json_bool(entry, "up", &is_up, NULL);
+        running += strcmp(id, service) == 0 && strcmp(state, "running") == 0 && !is_stopping &&
+                   (is_up || !must_be_up);
     }
     return running;
 }
@@ -779,7 +777,7 @@ static enum hive_exit print_instances(const cJSON *json)
     hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL);
     int count = cli_task_instances(json, service);
     if (cJSON_HasObjectItem(json, "replicas"))
-        printf("\n%d of %d instances run\n", cli_task_running_instances(json, service, 0), (int)replicas);
+        printf("\n%d of %d instances run\n", cli_task_running_instances(json, service, false), (int)replicas);
     else if (count)
         puts("");
     if (!count)

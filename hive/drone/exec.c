@@ -61,6 +61,9 @@ struct program {
     int begin;
     /* An earlier drone has started it, and it is not healthy yet: its status is read until it is. */
     bool is_starting;
+    /* Monotonic. For the first HIVE_UPDATE_UP_MS, its status is read to see whether it is ending: until when,
+     * and when next. 0: not now. */
+    int64_t young_until_ms, look_ms;
     /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
     int64_t clean_up_ms;
 };
@@ -210,7 +213,8 @@ static void report(struct task *task, const struct task_status *status)
     struct task_answer result = {.state = status->state,
                                  .detail = status->detail,
                                  .exit_code = status->exit_code,
-                                 .signal = status->signal};
+                                 .signal = status->signal,
+                                 .is_ending = status->is_ending};
     if (status->state == FSM_TASK_RUNNING)
         memcpy(result.ports, status->ports, sizeof result.ports);
     task_report_result(task, &result);
@@ -269,9 +273,24 @@ static void take_begin(struct program *program)
     program->begin = -1;
     bool is_running =
         task_status_read(program->directory, &status, NULL) == 0 && status.state == FSM_TASK_RUNNING;
-    if (is_running && (is_announced || !status.is_starting))
+    if (is_running && (is_announced || !status.is_starting)) {
         report(program->task, &status);
+        program->look_ms = hive_clock_monotonic_ms() + LOOK_MS / 2;
+        program->young_until_ms = hive_clock_monotonic_ms() + HIVE_UPDATE_UP_MS;
+    }
     program->is_starting = !is_announced && is_running && status.is_starting;
+}
+
+static void look_at_young(struct program *program)
+{
+    struct task_status status;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    if (!program->look_ms || now_ms < program->look_ms)
+        return;
+    bool is_ending = task_status_read(program->directory, &status, NULL) == 0 && status.is_ending;
+    if (is_ending)
+        report(program->task, &status);
+    program->look_ms = is_ending || now_ms >= program->young_until_ms ? 0 : now_ms + LOOK_MS / 2;
 }
 
 static void take_end(struct exec *exec, struct program *program)
@@ -328,7 +347,7 @@ static bool watch_once(struct exec *exec)
     pthread_mutex_lock(&exec->lock);
     TAILQ_FOREACH(program, &exec->programs, link) {
         count++;
-        must_look |= program->is_starting || program->clean_up_ms;
+        must_look |= program->is_starting || program->look_ms || program->clean_up_ms;
     }
     struct pollfd *events = hive_calloc(1 + 2 * count, sizeof *events), *event = events;
     add_event(&event, exec->wake);
@@ -353,6 +372,7 @@ static bool watch_once(struct exec *exec)
                  has_ended = take_event(&happened, program->end);
             if (has_begun || program->is_starting)
                 take_begin(program);
+            look_at_young(program);
             if (has_ended || program->clean_up_ms)
                 take_end(exec, program);
         }

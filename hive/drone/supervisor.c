@@ -599,6 +599,16 @@ static void take_signal(struct supervisor *supervisor)
     stop_task(supervisor, REASON_DRONE_STOPPED, grace_ms < max_grace_ms ? grace_ms : max_grace_ms);
 }
 
+/* Its grace period must not count as time for which the program has stayed up. */
+static void report_ending(struct supervisor *supervisor)
+{
+    bool is_ending = supervisor->reason == REASON_ENDED || supervisor->reason == REASON_UNHEALTHY;
+    if (!is_ending || supervisor->status.is_ending)
+        return;
+    supervisor->status.is_ending = true;
+    task_status_write(supervisor->directory, &supervisor->status);
+}
+
 /* Until nothing of the task runs any more. */
 static void supervise(struct supervisor *supervisor)
 {
@@ -616,6 +626,7 @@ static void supervise(struct supervisor *supervisor)
             await_container(supervisor, now_ms);
         else if (now_ms >= supervisor->checker_ms)
             check_health(supervisor, now_ms);
+        report_ending(supervisor);
         if (now_ms >= supervisor->kill_ms) {
             if (supervisor->is_container)
                 remove_container(supervisor);
@@ -668,7 +679,7 @@ static void describe_end(struct supervisor *supervisor)
     status->exit_code = WIFEXITED(code) ? (uint32_t)WEXITSTATUS(code) : FSM_NO_EXIT_CODE;
     status->signal = WIFSIGNALED(code) ? (uint32_t)WTERMSIG(code) : 0;
     status->state = code == 0 ? FSM_TASK_SUCCEEDED : FSM_TASK_FAILED;
-    status->is_starting = false;
+    status->is_starting = status->is_ending = false;
     if (WIFSIGNALED(code))
         describe_signal(WTERMSIG(code), detail, sizeof detail);
     else if (code)

@@ -96,7 +96,7 @@ bool task_directory_claim(const char *directory)
 struct status_file {
     char state[16], detail[HIVE_ERROR_BYTES], ports[HIVE_TASK_PORTS_BYTES];
     int64_t pid, started_at, exit_code, signal; /* exit_code -1: none */
-    bool is_starting;
+    bool is_starting, is_ending;
 };
 
 static const struct hive_json_field status_fields[] = {
@@ -107,6 +107,7 @@ static const struct hive_json_field status_fields[] = {
      .min = -1, .max = UINT32_MAX},
     {"signal", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct status_file, signal), .is_required = true},
     {"starting", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_starting)},
+    {"ending", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_ending)},
     {"detail", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, detail)},
     {"ports", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, ports)},
     {0},
@@ -120,6 +121,7 @@ int task_status_write(const char *directory, const struct task_status *status)
         .exit_code = status->exit_code == FSM_NO_EXIT_CODE ? -1 : (int64_t)status->exit_code,
         .signal = status->signal,
         .is_starting = status->is_starting,
+        .is_ending = status->is_ending,
     };
     struct hive_buffer json = {0};
     snprintf(file.state, sizeof file.state, "%s", fsm_task_state_name(status->state));
@@ -144,6 +146,7 @@ int task_status_read(const char *directory, struct task_status *status, struct h
     *status = (struct task_status){
         .state = fsm_task_state_of(file.state),
         .is_starting = file.is_starting,
+        .is_ending = file.is_ending,
         .supervisor = {.pid = (pid_t)file.pid, .started_at = (uint64_t)file.started_at},
         .exit_code = file.exit_code < 0 ? FSM_NO_EXIT_CODE : (uint32_t)file.exit_code,
         .signal = (uint32_t)file.signal,

@@ -30,6 +30,8 @@ struct task_status {
     enum fsm_task_state state;
     /* It runs, but its health check has not succeeded yet. */
     bool is_starting;
+    /* The program has ended or is unhealthy, and what is left of it is being stopped. */
+    bool is_ending;
     /* Unless it has ended. */
     struct hive_process supervisor;
     /* See struct fsm_command. */

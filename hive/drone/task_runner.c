@@ -64,6 +64,7 @@ struct task {
     enum fsm_task_state state; /* ASSIGNED while queued */
     /* By the driver: a repeated request is answered with `state`. */
     bool is_reported;
+    bool is_ending; /* see struct task_answer */
     /* Monotonic: when it finished. 0: it has not, or a queen has the result. */
     int64_t news_ms;
     char *detail;
@@ -497,6 +498,7 @@ void task_report_result(struct task *task, const struct task_answer *result)
     task->waiter_count = 0;
     task->state = state;
     task->is_reported = true;
+    task->is_ending = result->is_ending;
     free(task->detail);
     task->detail = hive_strdup(detail);
     task->exit_code = result->exit_code;
@@ -539,8 +541,10 @@ void task_runner_find(struct task_runner *task_runner, const char *id, uint32_t 
     if (task && task->attempt == attempt) {
         task->news_ms = is_queen ? 0 : task->news_ms;
         detail = hive_strdup(task->detail);
-        answer =
-            (struct task_answer){.state = task->state, .exit_code = task->exit_code, .signal = task->signal};
+        answer = (struct task_answer){.state = task->state,
+                                      .exit_code = task->exit_code,
+                                      .signal = task->signal,
+                                      .is_ending = task->is_ending};
         memcpy(answer.ports, task->ports, sizeof answer.ports);
     }
     pthread_mutex_unlock(&task_runner->lock);

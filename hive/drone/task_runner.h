@@ -92,6 +92,8 @@ struct task_answer {
     /* See struct fsm_command. */
     uint32_t exit_code, signal;
     char ports[HIVE_TASK_PORTS_BYTES];
+    /* With RUNNING: the program has failed or ended soon after its start, and its rest is being stopped. */
+    bool is_ending;
 };
 typedef void task_reply(const struct task_answer *answer, void *context);
 

@@ -49,6 +49,7 @@ struct pending_request {
     enum fsm_task_state state; /* of the task when this was sent */
     int64_t longest_pause_ms;  /* before the next request about the task */
     bool is_program;           /* its reports have an exit code */
+    bool is_old;               /* it had begun to run HIVE_UPDATE_UP_MS or more before */
     bool is_stop;              /* the task is to be stopped or moved */
     bool is_sent;              /* to a drone; else it is a proposal, or waits to be sent */
     bool has_second_key;       /* signed with the drone's key of the second token */
@@ -247,6 +248,7 @@ struct drone_report {
     char detail[HIVE_ERROR_BYTES];
     uint32_t exit_code, signal;
     char ports[HIVE_TASK_PORTS_BYTES];
+    bool is_ending;
 };
 
 /* Appends "http=80" to the list, unless the drone has sent what no drone of ours sends. */
@@ -270,6 +272,7 @@ static void read_report(const struct hive_buffer *body, struct drone_report *rep
         return;
     hive_json_string(answer, "state", &name, NULL);
     hive_json_string(answer, "detail", &why, NULL);
+    hive_json_bool(answer, "ending", &report->is_ending, NULL);
     hive_json_object(answer, "ports", &ports, NULL);
     cJSON_ArrayForEach(port, ports) {
         add_port(report, port);
@@ -557,6 +560,8 @@ static void on_sent(struct hive_http_response *response, void *context)
         record(request, &report);
         return;
     }
+    if (report.state == FSM_TASK_RUNNING && request->is_old && !request->is_stop && !report.is_ending)
+        scheduler_set_up(&controller->scheduler, request->task);
     bool was_refused = response->status > 0 && !report.state && request->state == FSM_TASK_ASSIGNED;
     if (was_refused &&
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {
@@ -670,7 +675,8 @@ static void spawn(struct controller *controller, const struct fsm_task *service)
 static void replace(struct controller *controller, const struct fsm *fsm, const struct fsm_task *service,
                     int64_t now_ms)
 {
-    uint64_t outdated = scheduler_replace(fsm, service, now_ms + controller->scheduler.offset_ms);
+    uint64_t outdated =
+        scheduler_replace(&controller->scheduler, fsm, service, now_ms + controller->scheduler.offset_ms);
     if (outdated)
         propose_step(controller, FSM_TASK_STOP, service, outdated, "");
     else
@@ -705,6 +711,8 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
         request->state = task.state;
         request->longest_pause_ms = scheduler_longest_pause(&controller->scheduler, &task, now_ms);
         request->is_program = task.spec.size > 0;
+        request->is_old = task.state == FSM_TASK_RUNNING && llabs(now_ms + controller->scheduler.offset_ms -
+                                                                  task.started_at_ms) >= HIVE_UPDATE_UP_MS;
         send_task(request, &task, drone);
         break;
     }
@@ -985,6 +993,11 @@ const char *controller_explain_pending(struct controller *controller, const stru
     struct resources needs;
     scheduler_read_needs(task, &needs);
     return controller->is_leading ? drone_health_explain(&controller->drone_health, &needs) : NULL;
+}
+
+bool controller_is_up(struct controller *controller, uint64_t task)
+{
+    return scheduler_is_up(&controller->scheduler, task);
 }
 
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)

@@ -63,4 +63,7 @@ int64_t controller_lost_ms(struct controller *controller);
 /* Why a program is not assigned to a drone; NULL on a follower, which does not know. */
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task);
 
+/* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */
+bool controller_is_up(struct controller *controller, uint64_t task);
+
 #endif

@@ -190,8 +190,10 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
         put_on(scheduler, item, drone_health_find(scheduler->health, task->drone));
     else if (!item->is_assigning)
         put_on(scheduler, item, NULL);
-    if (has_changed)
+    if (has_changed) {
         item->pause_ms = 0;
+        item->is_up = false;
+    }
     if (has_changed && !item->is_busy)
         move_to(scheduler, item, 0);
     item->is_stopping = is_stopping;
@@ -334,7 +336,21 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
                                               : SCHEDULER_REPLACE;
 }
 
+void scheduler_set_up(struct scheduler *scheduler, uint64_t task)
+{
+    struct scheduler_item *item = find(scheduler, task);
+    if (item && item->state == FSM_TASK_RUNNING)
+        item->is_up = true;
+}
+
+bool scheduler_is_up(struct scheduler *scheduler, uint64_t task)
+{
+    const struct scheduler_item *item = find(scheduler, task);
+    return item && item->is_up;
+}
+
 struct instances {
+    struct scheduler *scheduler;
     const struct fsm_task *service;
     int64_t now_ms;
     uint64_t running, broken; /* outdated ones */
@@ -348,7 +364,7 @@ static bool add_instance(const struct fsm_task *task, void *context)
         return true;
     bool is_up = fsm_task_is_up(task, instances->now_ms);
     if (task->changed_index == instances->service->changed_index)
-        instances->up_to_date += is_up;
+        instances->up_to_date += is_up && scheduler_is_up(instances->scheduler, task->number);
     else if (is_up)
         instances->running = task->number;
     else
@@ -356,9 +372,10 @@ static bool add_instance(const struct fsm_task *task, void *context)
     return true;
 }
 
-uint64_t scheduler_replace(const struct fsm *fsm, const struct fsm_task *service, int64_t now_ms)
+uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, const struct fsm_task *service,
+                           int64_t now_ms)
 {
-    struct instances instances = {.service = service, .now_ms = now_ms};
+    struct instances instances = {.scheduler = scheduler, .service = service, .now_ms = now_ms};
     fsm_task_each_unfinished(fsm, add_instance, &instances);
     if (instances.up_to_date < service->instances - service->outdated)
         return 0;
@@ -403,7 +420,8 @@ int64_t scheduler_pause(struct scheduler *scheduler, uint64_t task, int64_t most
 void scheduler_confirm(struct scheduler *scheduler, uint64_t task, int64_t most_ms, int64_t not_before_ms)
 {
     struct scheduler_item *item = find(scheduler, task);
-    if (item && !item->is_busy && !item->is_homeless && item->pause_ms >= most_ms)
+    if (item && !item->is_busy && !item->is_homeless && item->pause_ms >= most_ms &&
+        (item->is_up || !item->is_program))
         move_to(scheduler, item, not_before_ms);
 }
 

@@ -27,6 +27,9 @@ struct scheduler_item {
     bool is_gone;
     /* It was being stopped when its last step began. */
     bool is_stopping;
+    /* Its drone has reported that the program still runs after HIVE_UPDATE_UP_MS. Its age alone does not
+     * prove that: no report may have arrived meanwhile. */
+    bool is_up;
     /* Monotonic: the next step is delayed until then, because the last one had no effect. */
     int64_t not_before_ms;
     /* How often its drone has rejected it. */
@@ -101,7 +104,12 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
 /* Of the instances of a service that has outdated ones: the one to replace now, first those that do not run
  * anyway. 0: none, since not all that were replaced have run long enough. `now_ms` is on the clock of the
  * replicated state. */
-uint64_t scheduler_replace(const struct fsm *fsm, const struct fsm_task *service, int64_t now_ms);
+uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, const struct fsm_task *service,
+                           int64_t now_ms);
+
+/* Sets and reads `is_up` of the task. Each new leader begins with false. */
+void scheduler_set_up(struct scheduler *scheduler, uint64_t task);
+bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);
 
 /* The step has ended. The next one may start at `not_before_ms`. */
 void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_before_ms);
@@ -119,8 +127,8 @@ int64_t scheduler_longest_pause(const struct scheduler *scheduler, const struct 
  * tasks are short, and doubles each time, up to `most_ms`. */
 int64_t scheduler_pause(struct scheduler *scheduler, uint64_t task, int64_t most_ms);
 
-/* A heartbeat has reported that the task still runs. If the status requests have reached `most_ms`, the next
- * one is only sent at `not_before_ms`. */
+/* A heartbeat has reported that the task still runs. If the status requests have reached `most_ms`, and a
+ * program is up, the next one is only sent at `not_before_ms`. */
 void scheduler_confirm(struct scheduler *scheduler, uint64_t task, int64_t most_ms, int64_t not_before_ms);
 
 /* When the next delayed step is due; INT64_MAX: there is none. */

@@ -392,7 +392,7 @@ struct fsm_task_event {
 void fsm_task_each_event(const struct fsm_task *task,
                          void (*visit)(const struct fsm_task_event *event, void *context), void *context);
 
-/* True if the task is known to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state, and is
+/* True if the task seems to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state, and is
  * not moving. */
 bool fsm_task_is_up(const struct fsm_task *task, int64_t time_ms);
 

@@ -453,7 +453,8 @@ static void stop(struct fsm *fsm, struct task_row *row, int64_t time_ms)
         end_attempt(fsm, row, FSM_TASK_STOPPED, fsm_bytes_of(""), time_ms);
 }
 
-/* Stops instances of a service that has too many: first those that do not run, and the newest of them. */
+/* Stops instances of a service that has too many: first those that do not run or are moving, and the newest
+ * of them. */
 static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_t time_ms)
 {
     struct task_row *row, *before;
@@ -463,7 +464,7 @@ static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_
             if (service->task.instances <= service->task.replicas)
                 return;
             if (row->task.service == service->task.number &&
-                (round > 0 || row->task.state != FSM_TASK_RUNNING))
+                (round > 0 || row->task.state != FSM_TASK_RUNNING || row->task.is_moving))
                 stop(fsm, row, time_ms);
         }
     }

@@ -107,9 +107,9 @@
 #define HIVE_RESTART_DONE_MS   3000
 /* When a service is updated, all instances must have run for this time before the next one is replaced. */
 #define HIVE_UPDATE_UP_MS 3000
-/* Until then, the leader requests the state of an instance at this interval. So one that still counts as
- * running two intervals later has really run for that time. The state machine uses these times, so a change
- * needs a new FSM_FORMAT. */
+/* Until then, the leader requests the state of an instance at this interval. So without faults, one that
+ * still counts as running two intervals later has really run for that time. The state machine uses these
+ * times, so a change needs a new FSM_FORMAT. */
 #define HIVE_UPDATE_POLL_MS     250
 #define HIVE_UPDATE_KNOWN_UP_MS (HIVE_UPDATE_UP_MS + 2 * HIVE_UPDATE_POLL_MS)
 

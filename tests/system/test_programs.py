@@ -1058,6 +1058,38 @@ def test_an_update_that_is_repeated_after_a_newer_one_does_not_ask_for_a_rollbac
     assert again.returncode == 6 and b"may have changed since" in again.stderr
 
 
+def test_an_update_halts_if_the_new_program_leaves_a_slow_process_behind(cluster):
+    service, _ = run(cluster, "--replicas", "2", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
+    crash = '(trap "" TERM; sleep 5) & sleep 0.2; exit 1'
+    assert verb(cluster, "update", service, "--wait", "--timeout", "5s", "--", "sh", "-c", crash).returncode == 9
+    assert cluster.task(service)["outdated"] == 1
+
+
+def test_an_update_halts_if_the_end_of_the_new_program_is_not_reported(start_cluster):
+    cluster = start_cluster(queens=1, queen_options=["--drone-suspect", "1m", "--drone-lost", "2m"])
+    drone = start_drone(cluster)
+    service, _ = run(cluster, "--replicas", "2", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
+    assert verb(cluster, "update", service, "--", "sh", "-c", "sleep 2; exit 1").returncode == 0
+    new = await_(lambda: [task for task in instances_of(cluster, service) if not task["superseded"]], "a new one runs")[0]
+    drone.pause()
+    await_(lambda: cluster.task(new["id"])["now_ms"] > new["started_at_ms"] + 4500, "it seems to have run for long enough")
+    outdated = cluster.task(service)["outdated"]
+    drone.resume()
+    assert outdated == 1
+
+
+def test_scaling_down_stops_an_instance_that_is_moving_first(cluster):
+    service, mark = run(cluster, "--replicas", "2", "--grace", "1m", "--", "sh", "-c", 'trap "" TERM; sleep 600')
+    older, newer = await_(lambda: len(found := instances_of(cluster, service)) == 2 and found, "both instances run")
+    await_(lambda: cluster.task(older["id"])["up"], "it has set its trap")
+    assert verb(cluster, "restart", older["id"]).returncode == verb(cluster, "scale", service, "1").returncode == 0
+    assert cluster.task(newer["id"])["state"] == "running" and not cluster.task(newer["id"])["stopping"]
+    for process in alive(mark):
+        os.kill(process, signal.SIGKILL)
+
+
 def test_a_repeated_update_notices_a_broken_instance(cluster):
     service, _ = run(cluster, "--replicas", "2", "sleep", "600")
     await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")

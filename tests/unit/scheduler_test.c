@@ -629,6 +629,7 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
     struct machine machine = {.fsm = fsm_create()};
     struct fsm_task service;
     (void)state;
+    start(0, 0);
     fsm_set_format(machine.fsm, FSM_FORMAT);
     apply(&machine, (struct fsm_command){
                         .type = FSM_DRONE_REGISTER, .drone = text("a:1"), .name = text("a"), .capacity = 9});
@@ -642,13 +643,21 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
     apply(&machine, (struct fsm_command){
                         .type = FSM_TASK_CHANGE, .task = number, .kind = text("exec"), .spec = text("{} ")});
     fsm_task_get(machine.fsm, number, &service);
-    assert_int_equal(scheduler_replace(machine.fsm, &service, 1 + HIVE_UPDATE_KNOWN_UP_MS), second);
+    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1 + HIVE_UPDATE_KNOWN_UP_MS),
+                     second);
     apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = second});
-    start_instance(&machine, number, 1000);
+    struct fsm_task instance;
+    fsm_task_get(machine.fsm, start_instance(&machine, number, 1000), &instance);
     fsm_task_get(machine.fsm, number, &service);
-    assert_int_equal(scheduler_replace(machine.fsm, &service, 999 + HIVE_UPDATE_KNOWN_UP_MS), 0);
-    assert_int_not_equal(scheduler_replace(machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS), 0);
-    assert_int_not_equal(scheduler_replace(machine.fsm, &service, 1000 - HIVE_UPDATE_KNOWN_UP_MS), 0);
+    scheduler_take(&scheduler, instance.number, &instance);
+    /* Its age is not enough: its drone may be silent. */
+    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS), 0);
+    scheduler_set_up(&scheduler, instance.number);
+    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 999 + HIVE_UPDATE_KNOWN_UP_MS), 0);
+    assert_int_not_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS),
+                         0);
+    assert_int_not_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 - HIVE_UPDATE_KNOWN_UP_MS),
+                         0);
     fsm_destroy(machine.fsm);
 }
 
