@@ -174,7 +174,7 @@ static void arrange_after_first_answer(struct model *model, struct node *node, e
 static bool was_removed(const struct model *model, const char *address)
 {
     for (size_t i = 0; i < MODEL_REMOVED; i++) {
-        if (strcmp(model->removed[i], address) == 0)
+        if (strcmp(model->removed[i].address, address) == 0)
             return true;
     }
     return false;
@@ -535,17 +535,22 @@ static int compare_drones(const void *a, const void *b)
                   ((const struct hive_drone_health *)b)->address);
 }
 
-static bool names(const struct hive_health *health, const char *address)
+static const struct hive_drone_health *find_drone(const struct hive_health *health, const char *address)
 {
     struct hive_drone_health drone = {0};
+    snprintf(drone.address, sizeof drone.address, "%s", address);
+    return health->drone_count
+               ? bsearch(&drone, health->drones, health->drone_count, sizeof drone, compare_drones)
+               : NULL;
+}
+
+static bool names(const struct hive_health *health, const char *address)
+{
     for (size_t i = 0; i < health->peer_count; i++) {
         if (strcmp(health->peers[i].address, address) == 0)
             return true;
     }
-    snprintf(drone.address, sizeof drone.address, "%s", address);
-    return strcmp(health->address, address) == 0 ||
-           (health->drone_count &&
-            bsearch(&drone, health->drones, health->drone_count, sizeof drone, compare_drones));
+    return strcmp(health->address, address) == 0 || find_drone(health, address);
 }
 
 /* Any other queen that the leader does not name contradicts it, and must be seen. */
@@ -564,10 +569,27 @@ static void drop_former_nodes(struct model *model, const struct node *leader, bo
             !names(&leader->health, node->address))
             remove_at(model, i);
     }
-    for (size_t i = 0; has_drones && i < MODEL_REMOVED; i++) {
-        if (!names(&leader->health, model->removed[i]))
-            model->removed[i][0] = '\0';
+}
+
+/* The address of a removed node is free again if the leader no longer names it, or has received a heartbeat
+ * from it since. True if one became free. */
+static bool forget_removed(struct model *model, const struct node *leader)
+{
+    bool has_forgotten = false;
+    for (size_t i = 0; i < MODEL_REMOVED; i++) {
+        char *address = model->removed[i].address;
+        if (!address[0])
+            continue;
+        const struct hive_drone_health *drone = find_drone(&leader->health, address);
+        int64_t age_ms = drone ? model_age_ms(model, leader, drone->last_seen_ms) : -1;
+        int64_t error_ms = CLOCK_SLACK_MS + leader->round_trip_us / 1000;
+        bool is_back = age_ms >= 0 && model->now_ms - age_ms - error_ms > model->removed[i].at_ms;
+        if (is_back || !names(&leader->health, address)) {
+            address[0] = '\0';
+            has_forgotten = true;
+        }
     }
+    return has_forgotten;
 }
 
 /* Adds the nodes that this one names. */
@@ -743,8 +765,11 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
     check_links(model, node, is_first);
     settle_story(model);
     if (node->role == HIVE_ROLE_QUEEN && node->health.raft_state == HIVE_RAFT_LEADER &&
-        !has_newer_leader(model, node->health.term)) /* as one that was just cut off */
+        !has_newer_leader(model, node->health.term)) { /* as one that was just cut off */
         take_rate(model, node->health.log_commit);
+        if (!begins_to_lead || node->health.drone_count) /* see take_named_nodes */
+            has_new_nodes |= forget_removed(model, node);
+    }
     if (is_first)
         arrange_after_first_answer(model, node, role_before);
     if (has_new_nodes || begins_to_lead)
@@ -987,7 +1012,17 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
             return;
         node = append(model, entry->role, entry->address);
     }
-    if (node->process.pid != entry->process.pid || node->process.started_at != entry->process.started_at) {
+    bool is_other_process =
+        node->process.pid != entry->process.pid || node->process.started_at != entry->process.started_at;
+    /* A process can start and end between two readings of the file. */
+    bool has_died_again =
+        is_ended(node) && entry->state == HIVE_NODE_DEAD && entry->changed_at_ms != node->changed_ms;
+    bool is_started = is_other_process && entry->process.pid > 0 && node->action != ACTION_RESTART;
+    if (node->action_is_done && (is_started || has_died_again))
+        forget_action(node); /* it concerned an earlier process */
+    if (has_died_again)
+        node->condition = CONDITION_STARTING;
+    if (is_other_process) {
         if (entry->process.pid > 0 || node->error_number != MODEL_ENDED)
             expire_answer(node);
         node->is_stopped = false;
@@ -1022,8 +1057,9 @@ void model_take_cluster_file(struct model *model, const struct hive_cluster_file
     for (size_t i = model->node_count; i-- > 0;) {
         if (model->nodes[i]->is_listed)
             continue;
-        memcpy(model->removed[model->removed_at++ % MODEL_REMOVED], model->nodes[i]->address,
-               HIVE_ADDRESS_BYTES);
+        size_t at = model->removed_at++ % MODEL_REMOVED;
+        memcpy(model->removed[at].address, model->nodes[i]->address, HIVE_ADDRESS_BYTES);
+        model->removed[at].at_ms = model->now_ms;
         if (!is_other_cluster)
             events_add(&model->events, model->unix_ms, EVENT_INFO, EVENT_OTHER, NULL,
                        "%s was removed from the cluster", model->nodes[i]->name);

@@ -161,7 +161,11 @@ struct model {
     struct node **nodes;
     size_t node_count, queen_count;
     /* The nodes that the launcher has removed last, as long as the leader still names them; a ring. */
-    char removed[MODEL_REMOVED][HIVE_ADDRESS_BYTES];
+    struct {
+        char address[HIVE_ADDRESS_BYTES];
+        /* Monotonic. */
+        int64_t at_ms;
+    } removed[MODEL_REMOVED];
     unsigned removed_at;
     struct events events;
     /* What the queens and the launcher have reported of elections and their causes, with unix times. */

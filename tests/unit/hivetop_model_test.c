@@ -734,6 +734,55 @@ TEST(nodes_that_others_have_started_are_there_while_the_leader_names_them)
     assert_int_equal(model->node_count, 5);
 }
 
+TEST(a_drone_can_join_at_the_address_of_a_removed_one)
+{
+    struct fixture_queen leader = follower;
+    struct hive_cluster_file_node nodes[5];
+    struct hive_cluster_file file = fixture_cluster_file(nodes, 3, 1);
+    leader.state = HIVE_RAFT_LEADER;
+    /* The leader drops d2 before the launcher removes it, or never. */
+    for (int drones = 1; drones <= 2; drones++) {
+        struct model *model = calm_model(scene, 3, 2);
+        fixture_answer_queen(model, 1, 3, drones, &leader);
+        model_take_cluster_file(model, &file);
+        fixture_answer_queen(model, 1, 3, drones, &leader);
+        assert_null(model_node(model, "127.0.0.1:5002"));
+        if (drones == 2) /* only a later heartbeat shows that it is another drone */
+            model_set_time(model, FIXTURE_NOW_MS + 2000, FIXTURE_UNIX_MS + 2000);
+        fixture_answer_queen(model, 1, 3, 2, &leader);
+        assert_non_null(model_node(model, "127.0.0.1:5002"));
+    }
+}
+
+TEST(a_kill_does_not_explain_the_end_of_a_later_process)
+{
+    for (int is_start_seen = 0; is_start_seen <= 1; is_start_seen++) {
+        struct model *model = calm_model(scene, 3, 0);
+        struct hive_cluster_file_node nodes[3];
+        struct hive_cluster_file file = fixture_cluster_file(nodes, 3, 0);
+        struct action kill = {.kind = ACTION_KILL, .node = "q2", .process = nodes[1].process};
+        model_take_action(model, &kill);
+        model_take_action_done(model, &kill);
+        nodes[1].state = HIVE_NODE_STOPPED;
+        nodes[1].process = (struct hive_process){0};
+        nodes[1].changed_at_ms = FIXTURE_UNIX_MS - 20;
+        model_take_cluster_file(model, &file);
+        assert_reason(fixture_node(model, "q2"), "killed by you");
+        nodes[1].state = HIVE_NODE_STARTING;
+        nodes[1].process.pid = 5000;
+        if (is_start_seen)
+            model_take_cluster_file(model, &file);
+        nodes[1].state = HIVE_NODE_DEAD;
+        nodes[1].process.pid = 0;
+        nodes[1].exit_status = 1 << 8;
+        nodes[1].changed_at_ms = FIXTURE_UNIX_MS - 10;
+        model_take_cluster_file(model, &file);
+        model_take_cluster_file(model, &file);
+        assert_reason(fixture_node(model, "q2"), "exit 1");
+        assert_int_equal(count_events(model, "q2 went down: exit 1"), 1);
+    }
+}
+
 /* q1 leads term 3, and its drones from `first` on have not answered it, with 2 tasks each. */
 static struct model *model_with_suspects(struct scene *scene, int first)
 {
