@@ -581,7 +581,26 @@ static void write_header(struct recording_writer *writer, const struct model *mo
                        VERSION, HIVE_VERSION, model->unix_ms);
 }
 
-/* The nodes, without their answers. */
+/* Copies the launcher's events from the story. Those of an earlier launcher, whose numbers do not lead up to
+ * the present ones, are left out. */
+static void copy_launcher_events(const struct model *model, struct hive_cluster_file *file)
+{
+    size_t count = model->story.count, first = count;
+    uint64_t highest = model->launcher_events_taken;
+    file->events = hive_calloc(count + 1, sizeof *file->events);
+    for (size_t i = count; i-- > 0 && highest > 0;) {
+        const struct hive_event *event = &model->story.items[i];
+        if (event->kind >= HIVE_EVENT_KILLED && event->kind <= HIVE_EVENT_CLIENT &&
+            event->number <= highest) {
+            file->events[--first] = *event;
+            highest = event->number - 1;
+        }
+    }
+    file->event_count = count - first;
+    memmove(file->events, file->events + first, file->event_count * sizeof *file->events);
+}
+
+/* The nodes, without their answers, and what the launcher has done to them. */
 static void write_nodes(struct recording_writer *writer, const struct model *model)
 {
     struct hive_cluster_file file = {.keep = model->is_kept,
@@ -604,15 +623,19 @@ static void write_nodes(struct recording_writer *writer, const struct model *mod
         snprintf(listed->name, sizeof listed->name, "%.*s", (int)sizeof listed->name - 1, node->name);
         snprintf(listed->address, sizeof listed->address, "%s", node->address);
     }
+    copy_launcher_events(model, &file);
+    /* As in a live model, this comes first, so that nothing is guessed that the launcher reports. */
+    recording_write(writer, model, &(struct update){.kind = UPDATE_LAUNCHER, .flag = model->has_launcher});
+    struct model empty = {.now_ms = model->now_ms, .unix_ms = model->unix_ms}; /* the reader has no events */
     if (model->cluster[0]) /* before the others, which it would remove */
-        recording_write(writer, model, &(struct update){.kind = UPDATE_CLUSTER_FILE, .cluster_file = &file});
+        recording_write(writer, &empty, &(struct update){.kind = UPDATE_CLUSTER_FILE, .cluster_file = &file});
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
         if (!node->is_supervised)
             recording_write(writer, model,
                             &(struct update){.kind = UPDATE_NODE, .role = node->role, .text = node->address});
     }
-    recording_write(writer, model, &(struct update){.kind = UPDATE_LAUNCHER, .flag = model->has_launcher});
+    free(file.events);
     free(file.nodes);
 }
 

@@ -129,6 +129,20 @@ def test_a_recording_shows_what_was_shown(start_local, tmp_path):
         assert without_times(frame) in shown
 
 
+def test_a_recording_has_what_the_launcher_did_before(start_local, tmp_path):
+    cluster = start_local(queens=3, drones=1)
+    recording = str(tmp_path / "late.jsonl")
+    cluster.launcher("kill", "q2")
+    cluster.launcher("restart", "q2")
+    cluster.launcher("kill", "q3")
+    cluster.launcher("pause", "d1")
+    live = run_hivetop("--record", recording, "--once", environment=cluster.environment).stdout.decode()
+    played = run_hivetop("--replay", recording, "--once").stdout.decode()
+    events = r"\w+ (?:was killed|was started|was paused|went down)"
+    assert {"q2 was killed", "q2 was started", "d1 was paused"} <= set(re.findall(events, live)), live
+    assert re.findall(events, played) == re.findall(events, live)
+
+
 def test_a_recording_is_good_however_it_ends(start_local, open_terminal, tmp_path):
     cluster = start_local(queens=3, drones=0)
     recording = tmp_path / "cut.jsonl"
