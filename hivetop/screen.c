@@ -6,12 +6,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <langinfo.h>
+#include <locale.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <termios.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include <curses.h>
 #include <term.h>
@@ -508,20 +510,50 @@ static int translate(int code)
     return code >= KEY_F(1) && code <= KEY_F(10) ? KEYS_F1 + code - KEY_F(1) : KEYS_OTHER;
 }
 
-/* The next character or key code that ncurses reads, or KEYS_NONE. */
+#define REPLACEMENT_CHARACTER 0xfffd
+
+/* Adds a byte to a character. KEYS_NONE: more must follow. If the locale has only ASCII, the terminal most
+ * likely sends UTF-8. */
+static int decode(int code)
+{
+    static mbstate_t state;
+    static locale_t utf8;
+    if (!utf8 && strcmp(nl_langinfo(CODESET), "ANSI_X3.4-1968") == 0)
+        utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL);
+    bool is_first = mbsinit(&state);
+    char byte = (char)code;
+    wchar_t character;
+    locale_t before = uselocale(utf8);
+    size_t result = mbrtowc(&character, &byte, 1, &state);
+    uselocale(before);
+    if (result == (size_t)-2)
+        return KEYS_NONE;
+    if (result != (size_t)-1)
+        return character < KEYS_UP ? (int)character : REPLACEMENT_CHARACTER;
+    state = (mbstate_t){0};
+    if (!is_first)
+        ungetch(code); /* it may begin the next character */
+    return REPLACEMENT_CHARACTER;
+}
+
+/* The next character or key code that ncurses reads, or KEYS_NONE. After an invalid byte, wget_wch would drop
+ * the following ones, and with them the end of pasted text. */
 static int read_code(void)
 {
-    wint_t character;
-    int kind = wget_wch(keyboard, &character);
-    if (kind == ERR)
-        return KEYS_NONE;
-    if (kind == KEY_CODE_YES)
-        return translate((int)character);
+    int character;
+    do {
+        int code = wgetch(keyboard);
+        if (code == ERR)
+            return KEYS_NONE;
+        if (code >= KEY_MIN)
+            return translate(code);
+        character = decode(code);
+    } while (character == KEYS_NONE);
     if (character == '\n')
         return KEYS_ENTER;
     if (character == '\b')
         return KEYS_BACKSPACE;
-    return (int)character;
+    return character;
 }
 
 int screen_key(void)

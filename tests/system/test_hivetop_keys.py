@@ -186,6 +186,22 @@ def test_text_is_pasted_and_edited_in_a_field(start_local, open_terminal):
     terminal.await_text(r"task-\d+ submitted by you")
 
 
+@pytest.mark.parametrize("locale, encoding, shown", [
+    ("C", "utf-8", "gr????e an alle ??"), ("C.UTF-8", "utf-8", "grüße an alle é"),
+    ("C.UTF-8", "latin-1", "gr\ufffd\ufffde an alle \ufffd")], ids=["ascii", "utf-8", "invalid"])  # fmt: skip
+def test_pasted_text_is_whole_in_any_encoding(start_local, open_terminal, tmp_path, locale, encoding, shown):
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment)
+    terminal.start(environment=f"LC_ALL={locale}")
+    terminal.await_text("leader q1")
+    terminal.press("S")
+    terminal.await_text("^text task:")
+    (tmp_path / "text").write_bytes("grüße an alle é".encode(encoding))
+    terminal.tmux("load-buffer", str(tmp_path / "text"))
+    terminal.tmux("paste-buffer", "-p")
+    terminal.await_text(f"^text task: {re.escape(shown)}$", seconds=5 * SLOWNESS)
+
+
 def test_answers_typed_before_the_question_is_shown_are_ignored(start_local, open_terminal):
     cluster = start_local(queens=3, drones=1)
     terminal = open_terminal(cluster.environment)
