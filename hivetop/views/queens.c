@@ -74,7 +74,7 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     int digits = snprintf(NULL, 0, "~%llu", (unsigned long long)view->summary.commit);
     for (int i = LAST; i <= APPLIED; i++)
         own[i].min = own[i].max = digits > own[i].min ? digits : own[i].min;
-    own[NOTE].max = area.columns / 8;
+    own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
     table_fit(own, area.columns - 1, places);

@@ -157,6 +157,15 @@ TEST(notes_show_anything_unusual)
     assert_shows_at(scene, 160, 24, " cut q4 disk stalled"); /* the cause first */
 }
 
+TEST(the_usual_notes_are_never_cut)
+{
+    troubled_model(scene);
+    for (int columns = 80; columns <= 120; columns++) {
+        if (strstr(screen_text(scene, columns, 30, false), "NOTE"))
+            assert_shows_at(scene, columns, 30, "paused by you  ");
+    }
+}
+
 TEST(a_removed_queen_is_no_learner)
 {
     struct node *node = calm_model(scene, 5, 1)->nodes[2];
