@@ -210,18 +210,28 @@ static bool may_redirect(struct node *node, const struct request *request)
            (contact_ms > request->arrived_ms || node->redirects++ < BLIND_REDIRECTS);
 }
 
+/* Terms in a log never decrease, so a write cannot be committed after an entry of a later term. */
+static bool may_still_commit(const struct request *request)
+{
+    const struct replica *replica = request->node->replica;
+    raft_index applied = replica_applied(replica);
+    return request->index > applied &&
+           (applied == 0 || raft_entry_at(replica_raft(replica), applied)->term <= request->term);
+}
+
 /* Returns false if the request has to wait longer. */
 static bool serve(struct request *request, int64_t now_ms)
 {
     struct node *node = request->node;
     const struct raft *raft = replica_raft(node->replica);
-    if (request->index > replica_applied(node->replica))
+    if (may_still_commit(request))
         return false;
-    if (request->index > 0 && raft_entry_at(raft, request->index)->term == request->term) {
+    if (request->index > 0 && request->index <= replica_applied(node->replica) &&
+        raft_entry_at(raft, request->index)->term == request->term) {
         answer(request, DATAGRAM_OK, (struct fsm_bytes){0});
         return true;
     }
-    request->index = 0; /* another entry took its place */
+    request->index = 0; /* another entry took its place, or will */
     if (raft_role(raft) == RAFT_LEADER) {
         begin(request, now_ms);
         return true;

@@ -50,6 +50,21 @@ def test_a_leader_without_a_majority_neither_answers_nor_keeps_its_clients():
         assert network.latencies[0] < 2, "it was not sent away at once, but after an election timeout"
 
 
+def test_writes_that_a_new_leader_has_replaced_are_answered_without_further_writes():
+    with Network(COMMAND) as network:
+        network.call("key", "value")
+        old = network.leader
+        network.split(*[name for name in network.replicas if name != old][:3])
+        network.clients = dict.fromkeys(network.clients, old)
+        writes = [network.request(client, client, "value") for client in network.clients]
+        network.run_until(lambda: network.leader not in (old, NOBODY))
+        # Repetitions would fill the new leader's log up to the indexes of the other writes.
+        network.send = lambda request: None
+        network.heal()
+        network.run_until(lambda: not network.pending, limit_s=20)
+        assert network.counts["redirect"] >= len(writes) and all(write.ended == NEVER for write in writes)
+
+
 def test_the_course_calls_it_3700kvstore(tmp_path):
     (tmp_path / "3700kvstore").symlink_to(HIVE)
     with Network([str(tmp_path / "3700kvstore")]) as network:
