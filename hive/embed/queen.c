@@ -58,7 +58,8 @@ struct hive_queen {
     struct node_config config;
     struct node node;
     struct hive_http_client *client;
-    uv_idle_t deliver; /* active: there are changes to report */
+    uv_idle_t deliver;    /* active: there are changes to report */
+    uint64_t start_index; /* of the state that it has read from its snapshot */
     bool is_stopping, is_closed;
     struct requests sent, waiting;
     size_t sent_count;
@@ -286,9 +287,11 @@ int hive_queen_watch(struct hive_queen *queen, const char *prefix, hive_queen_ch
 {
     struct watch_hub *hub = queen_watch_hub(queen->node.queen);
     struct watch *watch = hive_calloc(1, sizeof *watch);
+    uint64_t index = watch_hub_index(hub);
+    /* The entries that a restarted queen applies again are of no use without the snapshot before them. */
     *watch = (struct watch){.queen = queen,
                             .prefix = hive_strdup(prefix),
-                            .after = watch_hub_index(hub),
+                            .after = index == queen->start_index ? 0 : index,
                             .changed = changed,
                             .context = context};
     watch->watcher =
@@ -356,6 +359,7 @@ int hive_queen_start(uv_loop_t *loop, const char *const *options, struct hive_qu
         free_queen(queen);
         return code;
     }
+    queen->start_index = watch_hub_index(queen_watch_hub(queen->node.queen));
     queen->client = hive_http_client_attach(loop);
     uv_idle_init(loop, &queen->deliver);
     queen->deliver.data = queen;

@@ -66,8 +66,9 @@ void hive_queen_get(struct hive_queen *queen, const char *key, hive_queen_done *
  * queens. `value` is NULL if the key was deleted. If this queen has received a snapshot because it was far
  * behind, `changed` is called once for each existing key, and not for those that were deleted meanwhile.
  *
- * A queen that has just started applies its log again and catches up, and reports those changes, too. To
- * find out when it is up to date, put a unique value into a key with the prefix, and wait for that change. */
+ * To get all existing keys, call this after hive_queen_start and before the loop runs. The queen then reports
+ * the keys of its own snapshot, and the changes while it applies its log again and catches up. To find out
+ * when it is up to date, put a unique value into a key with the prefix, and wait for that change. */
 typedef void hive_queen_changed(const char *key, const char *value, size_t bytes, void *context);
 int hive_queen_watch(struct hive_queen *queen, const char *prefix, hive_queen_changed *changed, void *context,
                      struct hive_error *error);

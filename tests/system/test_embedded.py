@@ -112,6 +112,34 @@ def test_requests_for_a_key_fail_in_their_order(prefix, tmp_path):
         assert [word for word in result.stdout.split() if word[0] == key] == [f"{key}1", f"{key}2", f"{key}3"]
 
 
+def test_a_watch_reports_the_keys_of_the_snapshot_after_a_restart(prefix, tmp_path):
+    program, port = str(tmp_path / "program"), str(free_ports(1))
+    compile_program(prefix, "shared", "tests/system/embedded_queen.c", program)
+    words = [program, "--port", port, "--data-dir", str(tmp_path / "data"), "--snapshot-entries", "10"]
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
+
+    def put(key):
+        command = [os.path.join(BUILD, "bin/hive"), "put", "--connect", f"127.0.0.1:{port}", key, "value"]
+        return subprocess.run(command, env=environment, capture_output=True, check=False).returncode == 0
+
+    def run(keys):
+        """Writes the keys, and returns those that were reported."""
+        output = tmp_path / "output"
+        with open(output, "wb") as file, subprocess.Popen(words, env=environment, stdout=file) as process:
+            try:
+                for key in keys:
+                    await_(lambda key=key: put(key), "it is written")
+                await_(lambda: f"changed: {keys[-1]}\n" in output.read_text(), "the last one is reported")
+                await_(lambda: any((tmp_path / "data").rglob("snapshot-*")), "there is a snapshot")
+            finally:
+                process.terminate()
+        return [line.split()[1] for line in output.read_text().splitlines() if line.startswith("changed: ")]
+
+    keys = [f"key{number:02}" for number in range(25)]
+    assert run(keys) == keys
+    assert run(["last"]) == [*keys, "last"]
+
+
 @needs_hosts
 def test_an_embedded_queen_joins_other_machines_with_a_token(prefix, tmp_path):
     program, log = str(tmp_path / "program"), tmp_path / "log"
