@@ -137,14 +137,17 @@ static int restore(const struct node *node, struct hive_error *error)
 static int start_state_program(struct node *node, struct hive_error *error)
 {
     char *directory = hive_format("%s/state-machine", node->config->data_directory);
+    char *lock_path = hive_format("%s.lock", directory); /* outside, since the program may remove its files */
     struct state_program_config program = {
         .loop = node->loop,
         .queen = node->queen,
         .command = node->config->state_machine,
         .directory = directory,
+        .lock_path = lock_path,
         .timeout_ms = node->config->request_timeout_ms,
     };
     int code = state_program_start(&program, &node->state_program, error);
+    free(lock_path);
     free(directory);
     return code;
 }

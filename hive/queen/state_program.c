@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/queue.h>
+#include <unistd.h>
 
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -67,7 +68,7 @@ struct waiter {
 struct state_program {
     uv_loop_t *loop;
     struct queen *queen;
-    char *command, *directory;
+    char *command, *directory, *lock_path;
     int64_t timeout_ms;
 
     uv_prepare_t prepare;
@@ -560,10 +561,17 @@ static void close_handle(struct state_program *program, void *handle)
     uv_close(handle, on_closed);
 }
 
+static void start_again_later(struct state_program *program)
+{
+    program->restart_ms = hive_clock_monotonic_ms() + program->pause_ms;
+    program->pause_ms = longer_pause_ms(program->pause_ms);
+}
+
 static void on_process_end(uv_process_t *process, int64_t exit_status, int signal_number)
 {
     struct state_program *program = process->data;
     int64_t now_ms = hive_clock_monotonic_ms();
+    kill_program(program); /* only the shell may have ended */
     program->is_running = program->is_ready = false;
     program->is_saving = program->has_state;
     forget_messages(program);
@@ -578,8 +586,7 @@ static void on_process_end(uv_process_t *process, int64_t exit_status, int signa
     hive_log_warning("the state machine program has ended, and is started again",
                      LOG_N("exit_code", exit_status), LOG_N("signal", signal_number),
                      LOG_N("pause_ms", program->pause_ms));
-    program->restart_ms = now_ms + program->pause_ms;
-    program->pause_ms = longer_pause_ms(program->pause_ms);
+    start_again_later(program);
 }
 
 /* Without the cluster's token. The caller frees the array. */
@@ -596,14 +603,35 @@ static char **environment(void)
     return variables;
 }
 
+/* Two copies on one state would apply entries twice. The program inherits the lock, so that it lasts even if
+ * the queen is killed. Returns the descriptor, or a negative errno. */
+static int take_lock(const struct state_program *program)
+{
+    struct hive_error error;
+    int lock = hive_file_lock(program->lock_path, &error);
+    if (lock == -EWOULDBLOCK)
+        hive_log_warning("an earlier state machine program, or a process of it, still runs: if it does not "
+                         "end, kill what has this file open (fuser -k FILE)",
+                         LOG_S("file", program->lock_path), LOG_N("pause_ms", program->pause_ms));
+    else if (lock < 0)
+        hive_log_error("the state machine program cannot be started", LOG_S("error", error.message));
+    return lock;
+}
+
 static void start_process(struct state_program *program)
 {
+    int lock = take_lock(program);
+    if (lock < 0) {
+        start_again_later(program);
+        return;
+    }
     char shell[] = "sh", option[] = "-c", *arguments[] = {shell, option, program->command, NULL};
     char **variables = environment();
     uv_stdio_container_t streams[] = {
         {.flags = UV_CREATE_PIPE | UV_READABLE_PIPE, .data.stream = (uv_stream_t *)&program->input},
         {.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE, .data.stream = (uv_stream_t *)&program->output},
         {.flags = UV_INHERIT_FD, .data.fd = 2},
+        {.flags = UV_INHERIT_FD, .data.fd = lock},
     };
     uv_process_options_t options = {
         .exit_cb = on_process_end,
@@ -612,7 +640,7 @@ static void start_process(struct state_program *program)
         .env = variables,
         .cwd = program->directory,
         .flags = UV_PROCESS_DETACHED, /* so that Ctrl-C does not end it before the queen */
-        .stdio_count = 3,
+        .stdio_count = 4,
         .stdio = streams,
     };
     uv_pipe_init(program->loop, &program->input, 0);
@@ -622,6 +650,7 @@ static void start_process(struct state_program *program)
     program->restart_ms = INT64_MAX;
     program->is_rejected = program->is_late = false;
     int code = uv_spawn(program->loop, &program->process, &options);
+    close(lock);
     free(variables);
     if (code) {
         hive_log_error("the state machine program cannot be started", LOG_S("error", uv_strerror(code)));
@@ -668,6 +697,7 @@ int state_program_start(const struct state_program_config *config, struct state_
     program->queen = config->queen;
     program->command = hive_format("%s", config->command);
     program->directory = hive_format("%s", config->directory);
+    program->lock_path = hive_format("%s", config->lock_path);
     program->timeout_ms = config->timeout_ms;
     program->pause_ms = program->save_pause_ms = FIRST_PAUSE_MS;
     program->save_again_ms = INT64_MAX;
@@ -713,5 +743,6 @@ void state_program_destroy(struct state_program *program)
     hive_buffer_finish(&program->state);
     free(program->command);
     free(program->directory);
+    free(program->lock_path);
     free(program);
 }

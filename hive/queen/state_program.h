@@ -20,10 +20,12 @@ struct state_program_config {
     uv_loop_t *loop;
     /* Must outlive the program. */
     struct queen *queen;
-    /* For /bin/sh. Copied, like the directory. */
+    /* For /bin/sh. Copied, like the paths. */
     const char *command;
     /* Where it runs. Created if necessary. */
     const char *directory;
+    /* A file that is locked while any process of the program runs. Created if necessary. */
+    const char *lock_path;
     /* How long to wait for an answer. */
     int64_t timeout_ms;
 };

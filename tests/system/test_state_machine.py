@@ -4,6 +4,7 @@ import base64
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -94,6 +95,51 @@ def test_the_program_answers_and_continues_after_its_end(start_counters):
     assert hive(cluster, "append", "add", "visits", "3").stdout == "5\n"
     answers = [append(cluster, b"add visits 1", key="retry").json() for _ in range(2)]
     assert answers[0]["result"] == answers[1]["result"] == 6
+
+
+# Its state is the file "applied". It applies an entry only once the file "go" exists.
+ON_DISK = """
+import json, os, sys, time
+applied = open("applied", "a+")
+applied.seek(0)
+print(json.dumps({"index": int(["0", *applied][-1])}), flush=True)
+for line in sys.stdin:
+    with open("begun", "a") as begun:
+        print(os.getpid(), file=begun)
+    for _ in range(6000):
+        if not os.path.exists("go"):
+            time.sleep(0.01)
+    print(json.loads(line)["index"], file=applied, flush=True)
+    applied.seek(0)
+    print(json.dumps({"result": len(list(applied))}), flush=True)
+"""
+
+
+@pytest.mark.parametrize("victim", ["queen", "shell"])
+def test_two_copies_of_the_program_never_share_its_state(start_cluster, tmp_path, victim):
+    (tmp_path / "program.py").write_text(ON_DISK)
+    options = ["--state-machine", f"{sys.executable} {tmp_path}/program.py; true", "--request-timeout", "500ms"]
+    queen = start_cluster(queens=1, queen_options=options).await_leader()
+    directory = pathlib.Path(queen.arguments[queen.arguments.index("--data-dir") + 1], "state-machine")
+
+    def add():
+        return queen.call("POST", "/entries", b"x", headers={"Idempotency-Key": "a"})
+
+    def copies():
+        return len((directory / "begun").read_text().split()) if (directory / "begun").exists() else 0
+
+    await_(lambda: add().status == 504 and copies() == 1, "the program has begun")
+    assert "repeat the request" in add().json()["detail"]
+    if victim == "queen":
+        queen.restart()
+    else:
+        os.kill(program_of(queen), signal.SIGKILL)
+    await_(lambda: copies() == 2 or "still runs" in queen.log_text(), "the queen has tried to start it again")
+    (directory / "go").touch()
+    await_(lambda: queen.is_up() and queen.call("POST", "/entries", b"y").status == 200, "the program works")
+    applied = (directory / "applied").read_text().split()
+    assert len(applied) == len(set(applied))
+    assert victim == "queen" or copies() == len(applied) + 1, "the first copy was killed"
 
 
 def test_a_program_can_answer_with_any_entry(start_counters, tmp_path):

@@ -16,10 +16,13 @@ static struct state_program *program;
 
 static void start_program(const char *command)
 {
+    char lock_path[128];
+    snprintf(lock_path, sizeof lock_path, "%s/program.lock", ALONE->directory);
     struct state_program_config config = {.loop = &test_loop,
                                           .queen = ALONE->queen,
                                           .command = command,
                                           .directory = ALONE->directory,
+                                          .lock_path = lock_path,
                                           .timeout_ms = 20000};
     assert_int_equal(state_program_start(&config, &program, NULL), 0);
 }
