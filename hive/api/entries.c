@@ -31,17 +31,22 @@ static void reply_result(const struct append *append, const char *result)
     hive_request_reply_json(append->request, 200, &json);
 }
 
-static void on_program_answer(const char *answer, const char *reason, void *context)
+static void on_program_answer(const char *answer, bool is_late, void *context)
 {
     struct append *append = context;
     if (answer)
         reply_result(append, answer);
+    else if (is_late)
+        hive_request_reply_problem(append->request, 504, "unknown-result",
+                                   "the entry is committed, but the state machine program has not answered "
+                                   "it in time (entry %" PRIu64 "): repeat the request with the same "
+                                   "Idempotency-Key, or read the state machine",
+                                   append->index);
     else
         hive_request_reply_problem(append->request, 504, "unknown-result",
-                                   "%s (entry %" PRIu64
-                                   "): repeat the request with the same Idempotency-Key, "
-                                   "or read the state machine",
-                                   reason, append->index);
+                                   "the entry was applied, but its result is no longer known (entry %" PRIu64
+                                   "): read the state machine",
+                                   append->index);
     free(append);
 }
 

@@ -110,10 +110,10 @@ struct state_program {
 /* ---- answers ---- */
 
 static void finish_waiter(struct state_program *program, struct waiter *waiter, const char *answer,
-                          const char *reason)
+                          bool is_late)
 {
     TAILQ_REMOVE(&program->waiters, waiter, link);
-    waiter->done(answer, reason, waiter->context);
+    waiter->done(answer, is_late, waiter->context);
     free(waiter);
 }
 
@@ -138,15 +138,12 @@ static void keep_answer(struct state_program *program, uint64_t index, char *tex
     for (waiter = TAILQ_FIRST(&program->waiters); waiter; waiter = next) {
         next = TAILQ_NEXT(waiter, link);
         if (waiter->index == index)
-            finish_waiter(program, waiter, text, NULL);
+            finish_waiter(program, waiter, text, false);
     }
     while (program->answer_count > 1 &&
            (program->answer_count > ANSWERS || program->answer_bytes > ANSWER_BYTES))
         drop_answer(program, TAILQ_FIRST(&program->answers));
 }
-
-#define LATE "the entry is committed, but the state machine program has not answered it in time"
-#define LOST "the entry was applied, but its result is no longer known"
 
 void state_program_let_others_lead(struct state_program *program)
 {
@@ -162,9 +159,9 @@ static void expire_waiters(struct state_program *program)
     for (waiter = TAILQ_FIRST(&program->waiters); waiter; waiter = next) {
         next = TAILQ_NEXT(waiter, link);
         if (program->is_ready && waiter->index <= program->answered)
-            finish_waiter(program, waiter, NULL, LOST);
+            finish_waiter(program, waiter, NULL, false);
         else if (now_ms >= waiter->due_ms || program->is_stopping) {
-            finish_waiter(program, waiter, NULL, LATE);
+            finish_waiter(program, waiter, NULL, true);
             state_program_let_others_lead(program);
         }
     }
@@ -177,7 +174,7 @@ void state_program_await(struct state_program *program, uint64_t index, state_pr
     TAILQ_FOREACH_REVERSE(answer, &program->answers, answer_list, link) {
         if (answer->index != index)
             continue;
-        done(answer->text, NULL, context);
+        done(answer->text, false, context);
         return;
     }
     struct waiter *waiter = hive_malloc(sizeof *waiter);

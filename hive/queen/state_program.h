@@ -42,8 +42,8 @@ void state_program_stop(struct state_program *program);
 void state_program_destroy(struct state_program *program);
 
 /* `answer` is `"result":VALUE` or `"error":"TEXT"`, as JSON, valid during the call. NULL: there is none, and
- * `reason` says why. The entry is applied in any case, now or later. */
-typedef void state_program_done(const char *answer, const char *reason, void *context);
+ * `is_late` is true if it may still come. The entry is applied in any case, now or later. */
+typedef void state_program_done(const char *answer, bool is_late, void *context);
 
 /* Calls back once with the program's answer to entry `index`, which this queen has applied; possibly before
  * this function returns. The newest answers are kept, so that a request can be repeated. */

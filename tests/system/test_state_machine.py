@@ -142,6 +142,15 @@ def test_two_copies_of_the_program_never_share_its_state(start_cluster, tmp_path
     assert victim == "queen" or copies() == len(applied) + 1, "the first copy was killed"
 
 
+def test_a_result_that_is_no_longer_known_is_not_worth_a_repetition(start_counters):
+    cluster = start_counters(queens=1)
+    assert append(cluster, b"add x 1", key="old").json()["result"] == 1
+    for _ in range(1000):
+        append(cluster, b"get x")
+    answer = cluster.await_leader().call("POST", "/entries", b"add x 1", headers={"Idempotency-Key": "old"})
+    assert answer.status == 504 and b"no longer known" in answer.body and b"repeat" not in answer.body
+
+
 def test_a_program_can_answer_with_any_entry(start_counters, tmp_path):
     echo = tmp_path / "echo.py"
     echo.write_text(

@@ -50,11 +50,11 @@ static void start_alone(void)
     LOOP_UNTIL(fsm_format(queen_state(ALONE->queen)) == FSM_FORMAT);
 }
 
-static void on_answer(const char *answer, const char *reason, void *context)
+static void on_answer(const char *answer, bool is_late, void *context)
 {
     bool *is_answered = context;
     if (!answer)
-        fail_msg("%s", reason);
+        fail_msg("the answer is %s", is_late ? "late" : "lost");
     *is_answered = true;
 }
 
@@ -188,11 +188,11 @@ static void a_state_that_cannot_be_given_back_causes_no_flood(void **state)
     stop_program();
 }
 
-static void on_ready(const char *answer, const char *reason, void *context)
+static void on_ready(const char *answer, bool is_late, void *context)
 {
     bool *is_ready = context;
     assert_null(answer);
-    assert_non_null(reason);
+    assert_false(is_late);
     *is_ready = true;
 }
 
