@@ -19,6 +19,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "hosts.h"
 #include "verbs.h"
 
 /* ---- status ---- */
@@ -426,6 +427,23 @@ static enum hive_exit confirm(const struct candidates *candidates)
     return HIVE_EXIT_FAILED;
 }
 
+/* Only a running launcher connects to the hosts, and they keep the data of a named cluster. */
+static void print_data_on_hosts(const struct hive_cluster_file *cluster_file)
+{
+    for (size_t i = 0; cluster_file->keep && i < cluster_file->node_count; i++) {
+        const char *host = cluster_file->nodes[i].host;
+        bool is_new = host != NULL;
+        for (size_t j = 0; is_new && j < i; j++)
+            is_new = !cluster_file->nodes[j].host || strcmp(cluster_file->nodes[j].host, host) != 0;
+        if (!is_new)
+            continue;
+        char *directory = hosts_directory(cluster_file, host);
+        printf("its data remains on %s: delete ${XDG_STATE_HOME:-~/.local/state}/hive-hosts/%s\n", host,
+               directory);
+        free(directory);
+    }
+}
+
 static enum hive_exit remove_all(const struct candidates *candidates)
 {
     enum hive_exit status = HIVE_EXIT_OK;
@@ -435,10 +453,12 @@ static enum hive_exit remove_all(const struct candidates *candidates)
     if (lock < 0)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     for (size_t i = 0; i < candidates->count; i++) {
-        if (cluster_remove(&candidates->items[i], &error))
+        if (cluster_remove(&candidates->items[i], &error)) {
             status = hive_options_fail(HIVE_EXIT_FAILED, &error);
-        else
-            printf("removed %s (%s)\n", candidates->items[i].name, candidates->items[i].directory);
+            continue;
+        }
+        printf("removed %s (%s)\n", candidates->items[i].name, candidates->items[i].directory);
+        print_data_on_hosts(&candidates->items[i]);
     }
     if (cluster_remove_fragments(&fragments, &error))
         status = hive_options_fail(HIVE_EXIT_FAILED, &error);

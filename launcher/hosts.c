@@ -339,22 +339,36 @@ static void add_session(struct words *command, const struct hosts *hosts, const 
     words_add(command, script);
 }
 
+/* The name of a host as that of a file. The caller owns it. */
+static char *safe_name(const char *destination)
+{
+    char *safe = hive_strdup(destination);
+    for (char *at = safe; *at; at++)
+        if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-", *at))
+            *at = '_';
+    return safe;
+}
+
+char *hosts_directory(const struct hive_cluster_file *cluster_file, const char *destination)
+{
+    char *safe = safe_name(destination);
+    char *directory = hive_format("%s-%" PRId64 "/%s", cluster_file->name, cluster_file->created_at_ms, safe);
+    free(safe);
+    return directory;
+}
+
 static struct connection *find_connection(struct hosts *hosts, const char *destination)
 {
     for (size_t i = 0; i < hosts->count; i++)
         if (strcmp(hosts->items[i].destination, destination) == 0)
             return &hosts->items[i];
-    char *safe = hive_strdup(destination);
-    for (char *at = safe; *at; at++)
-        if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-", *at))
-            *at = '_';
+    char *safe = safe_name(destination);
     hosts->items = hive_realloc(hosts->items, hosts->count + 1, sizeof *hosts->items);
     struct connection *connection = &hosts->items[hosts->count++];
     *connection = (struct connection){.destination = hive_strdup(destination), .input = -1};
     connection->socket = hive_format("%s/h%zu", hosts->cluster_file->directory, hosts->count);
     connection->log_path = hive_format("%s/logs/host-%s", hosts->cluster_file->directory, safe);
-    connection->directory =
-        hive_format("%s-%" PRId64 "/%s", hosts->cluster_file->name, hosts->cluster_file->created_at_ms, safe);
+    connection->directory = hosts_directory(hosts->cluster_file, destination);
     free(safe);
     return connection;
 }

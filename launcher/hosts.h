@@ -34,6 +34,9 @@ int host_list_read(const struct hive_strings *texts, const struct hive_strings *
                    struct hive_error *error);
 void host_list_finish(struct host_list *list);
 
+/* The cluster's directory on a host, relative to $XDG_STATE_HOME/hive-hosts there. The caller owns it. */
+char *hosts_directory(const struct hive_cluster_file *cluster_file, const char *destination);
+
 /* The connections. NULL if all nodes run on this machine; all functions here accept that. */
 struct hosts;
 

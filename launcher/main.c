@@ -486,7 +486,8 @@ static const struct hive_command verbs[] = {
      .synopsis = "[CLUSTER...]",
      .description = "Without CLUSTER and --all, removes only unnamed clusters whose launcher died. Clusters "
                     "kept under a name are removed, with their data, only if they are named here or --all is "
-                    "given, and after a confirmation. A running cluster is never touched.",
+                    "given, and after a confirmation. A running cluster is never touched. Data on other "
+                    "hosts (--hosts) is not removed: its directories are printed.",
      .options = prune_options,
      .arguments_max = -1,
      .run = prune_run,

@@ -300,6 +300,10 @@ def test_a_named_cluster_keeps_its_data_on_the_hosts(state, hosts):
     again.await_text(READY)
     assert hive("get", "a", environment=state.environment).stdout == b"1"
     assert again.end() == 0
+    lines = state.order("prune", "lab", "--yes").splitlines()[1:]
+    assert [line.split(":")[0].split()[-1] for line in lines] == ["h1", "h2", "h3"]
+    for line in lines:
+        assert os.path.isdir(line.split()[-1].replace("${XDG_STATE_HOME:-~/.local/state}", str(hosts.state))), line
 
 
 def test_hosts_can_be_named_in_a_file_with_their_addresses(state, hosts, tmp_path):
