@@ -467,6 +467,10 @@ static int find_origin(struct identity *identity, const struct node_config *conf
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
     bool is_alone = is_queen && !config->queens.count && !config->join.count && !config->standby;
+    if (!is_queen && access(identity->authority_key, F_OK) == 0)
+        return hive_error_set(error, -EEXIST,
+                              "%s is the data directory of a queen: give this drone another --data-dir",
+                              config->data_directory);
     if (access(identity->certificate, F_OK) == 0) {
         identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
         return check_cluster(identity, config, error);
@@ -496,6 +500,21 @@ static int find_origin(struct identity *identity, const struct node_config *conf
         "--insecure does without)");
 }
 
+/* $HIVE_TOKEN may be set for the clients of another cluster, and must not replace the token of this one. */
+static int check_token(const struct identity *identity, const struct node_config *config,
+                       struct hive_error *error)
+{
+    char stored[HIVE_TOKEN_BYTES];
+    if (config->mode != HIVE_MODE_QUEEN || !identity->is_token_of_environment ||
+        hive_token_read(identity->token, stored, NULL) || strcmp(stored, config->token) == 0 ||
+        (config->second_token && strcmp(stored, config->second_token) == 0))
+        return 0;
+    return hive_error_set(error, -EINVAL,
+                          "$HIVE_TOKEN differs from the cluster's token in %s: unset it. To change the "
+                          "token, use --token-file: see docs/operations.md",
+                          identity->token);
+}
+
 int identity_open(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
     char *directory = identity->directory = hive_format("%s/tls", config->data_directory);
@@ -508,11 +527,11 @@ int identity_open(struct identity *identity, const struct node_config *config, s
     identity->connect = hive_format("%s/connect", directory);
     int result = hive_file_make_directories(directory, 0700, error);
     if (!result)
+        result = check_token(identity, config, error);
+    if (!result)
         result = find_origin(identity, config, error);
     if (!result && !*config->token)
         result = hive_token_read(identity->token, config->token, error);
-    else if (!result && config->mode == HIVE_MODE_QUEEN) /* it is being changed */
-        result = save(identity->token, config->token, error);
     if (!result)
         result = renew_at_start(identity, config, error);
     if (!result && access(identity->second_token, F_OK) == 0)
@@ -522,7 +541,6 @@ int identity_open(struct identity *identity, const struct node_config *config, s
         result = save_addresses(identity, config, error);
     if (result)
         return result;
-    link_for_clients(identity, config->mode == HIVE_MODE_QUEEN);
     const struct hive_tls_files files = files_of(identity);
     return hive_tls_use(&files, error);
 }
@@ -587,11 +605,17 @@ static void on_timer(uv_timer_t *timer)
     on_renewed(&identity->work, 0);
 }
 
-void identity_start(struct identity *identity, struct node *node)
+int identity_start(struct identity *identity, struct node *node, struct hive_error *error)
 {
+    bool is_queen = node->config->mode == HIVE_MODE_QUEEN;
+    int result = is_queen ? save(identity->token, node->config->token, error) : 0; /* it may have changed */
+    if (result)
+        return result;
+    link_for_clients(identity, is_queen);
     uv_timer_init(node->loop, &identity->timer);
     identity->timer.data = node;
     uv_timer_start(&identity->timer, on_timer, 0, 0);
+    return 0;
 }
 
 void identity_stop(struct identity *identity)

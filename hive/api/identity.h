@@ -28,6 +28,8 @@ struct node_config;
 struct identity {
     /* The token that this node was started with, to join a cluster; or NULL. */
     const struct hive_join_token *joining;
+    /* The node's token is from $HIVE_TOKEN, and not one to join. */
+    bool is_token_of_environment;
     /* Lifetime of the certificates that this queen signs. */
     int64_t lifetime_s;
 
@@ -67,8 +69,9 @@ void identity_finish(struct identity *identity);
 int identity_issue(const struct identity *identity, const char *request, const char *const *hosts,
                    bool is_drone, struct hive_buffer *certificate, struct hive_error *error);
 
-/* Renews the certificate in time while the loop runs. */
-void identity_start(struct identity *identity, struct node *node);
+/* Saves a queen's token, and makes this the cluster that `hive` finds on this machine. Call it last, so that
+ * a start that fails does neither. Then renews the certificate in time while the loop runs. */
+int identity_start(struct identity *identity, struct node *node, struct hive_error *error);
 void identity_stop(struct identity *identity);
 
 #endif

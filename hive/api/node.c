@@ -390,7 +390,7 @@ int node_start(struct node *node, const struct node_config *config, uv_loop_t *l
     if (!code && node->drone)
         code = node->others ? hollow_drones_start(node, error) : drone_start(node->drone, error);
     if (!code && config->identity)
-        identity_start(config->identity, node);
+        code = identity_start(config->identity, node, error);
     if (code)
         node_stop(node);
     else

@@ -370,6 +370,10 @@ static int read_token_file(struct cli_node *node, struct hive_error *error)
 /* The token is the cluster's token, a drone's key, or a token to join a cluster. */
 static int configure_token(struct cli_node *node, struct node_config *config, struct hive_error *error)
 {
+    if (node->join_token && node->token_file)
+        return hive_error_set(
+            error, -EINVAL,
+            "--token and --token-file cannot be combined: once the node has joined, leave out --token");
     if (node->second_token_file) {
         int result = hive_token_read(node->second_token_file, node->second_token, error);
         if (result)
@@ -435,6 +439,7 @@ static int check_exposure(struct cli_node *node, struct node_config *config, str
         return 0;
     if (!has_choice) {
         node->identity = (struct identity){.joining = node->has_join_token ? &node->joining : NULL,
+                                           .is_token_of_environment = *node->token && !node->token_file,
                                            .lifetime_s = node->certificate_lifetime_ms / 1000};
         config->identity = &node->identity;
         config->token = node->token;

@@ -56,11 +56,12 @@ spec:
           whenUnsatisfiable: DoNotSchedule
           labelSelector:
             matchLabels: {app.kubernetes.io/name: hive, app.kubernetes.io/component: queen}
-      # With the cluster's certificate authority, each queen makes its own certificate.
+      # With the cluster's certificate authority, each queen makes its own certificate. The stored token is
+      # removed, so that the one in the secret applies even if it was changed.
       initContainers:
         - name: authority
           image: hive
-          command: [sh, -c, "umask 077; mkdir -p /data/queen/tls; cp -fL /authority/ca.pem /authority/ca-key.pem /data/queen/tls"]
+          command: [sh, -c, "umask 077; mkdir -p /data/queen/tls; cp -fL /authority/ca.pem /authority/ca-key.pem /data/queen/tls && rm -f /data/queen/tls/token"]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -524,6 +524,60 @@ def test_the_token_of_the_cluster_can_be_changed(machines, tmp_path):
     assert key.read_text() != first_key
 
 
+def files_in(directory):
+    return {file.name: file.read_bytes() for file in directory.iterdir()}
+
+
+@needs_hosts
+def test_a_drone_refuses_the_directory_of_a_queen(machines, tmp_path):
+    first = machines[0]
+    first.start("--queen", "--listen", f"{first.host.ip}:8080", "--data-dir", str(tmp_path / "queen"))
+    as_drone = commands(first)[1]
+    before = files_in(tmp_path / "queen/tls")
+    for words in (as_drone, as_drone[:2]):
+        drone, log = first.start(*words, "--data-dir", str(tmp_path / "queen"))
+        await_(lambda d=drone, file=log: d.poll() is not None or "started" in file.read_text(), "it starts or ends")
+        assert files_in(tmp_path / "queen/tls") == before
+        assert drone.wait(PATIENCE_S) and "is the data directory of a queen" in log.read_text()
+
+
+@needs_hosts
+def test_a_queen_that_cannot_start_changes_nothing_for_clients(machines, tmp_path):
+    first = machines[0]
+    options = ("--queen", "--listen", f"{first.host.ip}:8080")
+    first.start(*options, "--data-dir", str(tmp_path / "queen"))
+    commands(first)
+    (tmp_path / "new").write_text("another-secret-word")
+    for more in ([], ["--data-dir", str(tmp_path / "queen"), "--token-file", str(tmp_path / "new")]):
+        assert "in use" in first.hive(*options, *more).stderr
+        result = first.hive("put", "a", "1")
+        assert result.returncode == 0, (more, result)
+
+
+@needs_hosts
+def test_a_token_in_the_environment_does_not_replace_that_of_a_queen_by_accident(machines, tmp_path):
+    """It may be there for the clients of another cluster."""
+    first = machines[0]
+    options = ("--queen", "--listen", f"{first.host.ip}:8080", "--data-dir", str(tmp_path / "queen"))
+    stored = tmp_path / "queen/tls/token"
+
+    def starts(token, *more):
+        first.environment["HIVE_TOKEN"] = token
+        queen, log = first.start(*options, *more)
+        await_(lambda: queen.poll() is not None or " started " in log.read_text(), "it starts or ends")
+        queen.terminate()
+        queen.wait()
+        return "$HIVE_TOKEN differs" not in log.read_text()
+
+    assert starts("the-first-secret-word") and starts("the-first-secret-word")
+    assert not starts("another-secret-word") and stored.read_text() == "the-first-secret-word"
+    shutil.copy(stored, tmp_path / "old")
+    assert starts("another-secret-word", "--second-token-file", str(tmp_path / "old"))
+    assert stored.read_text() == "another-secret-word"
+    stored.unlink()  # as on Kubernetes
+    assert starts("the-third-secret-word") and stored.read_text() == "the-third-secret-word"
+
+
 class FalseQueen(http.server.BaseHTTPRequestHandler):
     """Somebody on the way to the queen, who can answer in its place."""
 

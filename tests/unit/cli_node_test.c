@@ -236,6 +236,7 @@ static void every_invalid_combination_is_reported_with_advice(void **state)
         {"hive --queen --listen 0.0.0.0:8080", "--advertise"},
         {"hive --queen --listen 0.0.0.0:8080 --advertise 127.0.0.1:8080 --insecure", "--token-file"},
         {"hive --queen --token secret", "'hive token'"},
+        {"hive --queen --token hive-queen-4 --token-file new", "leave out --token"},
         {"hive --queen --token hive-queen-4-c7dd9f1eef666d2f", "incomplete"},
         {"hive --queen --tls-ca ca.pem", "give all three"},
         {"hive --queen --log-level loud", "--log-level"},
