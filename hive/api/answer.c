@@ -30,7 +30,7 @@ bool answer_redirect(struct hive_request *request, const struct queen_answer *an
 
 bool answer_is_own_key(const char *key, size_t bytes)
 {
-    return bytes == strlen(ANSWER_JOIN_TOKENS_KEY) && memcmp(key, ANSWER_JOIN_TOKENS_KEY, bytes) == 0;
+    return bytes == strlen(FSM_JOIN_TOKENS_KEY) && memcmp(key, FSM_JOIN_TOKENS_KEY, bytes) == 0;
 }
 
 bool answer_if_own_key(struct hive_request *request, struct fsm_command command)

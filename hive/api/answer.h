@@ -50,9 +50,8 @@ void answer_full(struct hive_request *request, int cap, const char *what);
 /* Answers 401 to a client without the token, which needs it for `action`: "run programs". */
 void answer_needs_token(struct hive_request *request, const char *action);
 
-/* The index of this key is the number of the tokens to join (certificates.c). Clients can read it, but
- * neither list nor change it, so that deleting all keys does not invalidate the tokens. */
-#define ANSWER_JOIN_TOKENS_KEY "hive/join-tokens"
+/* FSM_JOIN_TOKENS_KEY: clients can read it, but neither list nor change it, so that deleting all keys does
+ * not invalidate the tokens. */
 bool answer_is_own_key(const char *key, size_t bytes);
 /* Answers 403 and returns true if the command would change that key. */
 bool answer_if_own_key(struct hive_request *request, struct fsm_command command);

@@ -20,8 +20,8 @@
 #define KEY_VALUE "The tokens of 'hive token' are good while this key has its index"
 #define CA_BYTES  ((size_t)1024 * 1024)
 
-static const struct fsm_bytes number_key = {.data = ANSWER_JOIN_TOKENS_KEY,
-                                            .size = sizeof ANSWER_JOIN_TOKENS_KEY - 1};
+static const struct fsm_bytes number_key = {.data = FSM_JOIN_TOKENS_KEY,
+                                            .size = sizeof FSM_JOIN_TOKENS_KEY - 1};
 
 /* The file may be the user's own, and can also have a private key. */
 void handle_get_authority(struct hive_request *request, void *context)

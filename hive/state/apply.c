@@ -263,6 +263,9 @@ void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format)
     if (format >= 1) { /* else some members may not know held tasks */
         tasks_hold(fsm);
         drones_clear(fsm);
+        kv_delete(fsm, index,
+                  &(struct fsm_command){.type = FSM_KV_DELETE, .key = fsm_bytes_of(FSM_JOIN_TOKENS_KEY)},
+                  &(struct fsm_result){0});
     }
     log_hash->index = index;
     log_hash->hash = bytes_hash_number(log_hash->hash, index);

@@ -280,10 +280,14 @@ struct fsm_entry {
 };
 /* Called for each entry, in order, before it is applied. */
 void fsm_log_hash_take(struct fsm *fsm, const struct fsm_entry *entry);
+/* The index of this key is the number of the tokens with which machines join (api/certificates.c). */
+#define FSM_JOIN_TOKENS_KEY "hive/join-tokens"
+
 /* Called after the state was loaded from a snapshot that covers the log up to `index`, in a cluster that uses
  * `format`. If the log hash ends at another index, this is a restored backup, and a new cluster begins with
  * another hash. The original cluster may still run, so the new one has no drones until they register, and
- * holds back all unfinished tasks until they are released. Those that were stopping are stopped. */
+ * holds back all unfinished tasks until they are released. Those that were stopping are stopped.
+ * FSM_JOIN_TOKENS_KEY is deleted, since the tokens may have been revoked after the backup. */
 void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format);
 struct fsm_log_hash fsm_log_hash(const struct fsm *fsm);
 

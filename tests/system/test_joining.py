@@ -473,7 +473,8 @@ def test_a_restored_cluster_keeps_its_drones_if_it_gets_the_old_certificates(mac
     old, new, backup = (tmp_path / name for name in ("old", "new", "backup"))
     options = ("--queen", "--listen", f"{first.host.ip}:8080", "--data-dir")
     queen, _ = first.start(*options, str(old))
-    third.start(*commands(first)[1])
+    before = commands(first)
+    third.start(*before[1])
     await_(lambda: first.hive("wait", "--drones", "1").returncode == 0, "the drone is there")
     queen.kill()
     queen.wait()
@@ -482,6 +483,7 @@ def test_a_restored_cluster_keeps_its_drones_if_it_gets_the_old_certificates(mac
     shutil.copytree(old / "tls", new / "tls")
     first.start(*options, str(new), "--restore", str(backup))
     await_(lambda: first.hive("wait", "--drones", "1").returncode == 0, "the drone has come back")
+    assert commands(first)[0] != before[0], "the tokens to join may have been revoked after the backup"
 
 
 @needs_hosts

@@ -458,8 +458,8 @@ static void the_clusters_own_key_is_left_out(void **state)
     struct watch_hub *hub = watch_hub_create(7);
     struct watcher *watcher = watch_hub_join(hub, bytes(""), wake_nobody, NULL);
     struct watch_feed feed;
-    struct watch_event put = {.type = WATCH_PUT, .index = 8, .key = bytes(ANSWER_JOIN_TOKENS_KEY)};
-    struct fsm_kv entry = {.key = bytes(ANSWER_JOIN_TOKENS_KEY), .modified_index = 3, .version = 1};
+    struct watch_event put = {.type = WATCH_PUT, .index = 8, .key = bytes(FSM_JOIN_TOKENS_KEY)};
+    struct fsm_kv entry = {.key = bytes(FSM_JOIN_TOKENS_KEY), .modified_index = 3, .version = 1};
     (void)state;
     watch_feed_list(&feed);
     assert_true(watch_feed_entry(&feed, &entry));
