@@ -696,7 +696,8 @@ const struct hive_option cli_node_options[] = {
              "docs/state-machine.md). Use it on all queens of a group, or on none"},
     {OPTION("read-lease", FLAG, read_lease, NULL), .group = QUEENS,
      .help = "Let the leader answer reads from a lease, without contacting the others. This relies on the "
-             "clocks staying within --clock-drift. Use it on all queens of a group, or on none"},
+             "clocks staying within --clock-drift. Use it on all queens of a group, or on none: to change "
+             "that, stop all of them"},
     {OPTION("clock-drift", INT, clock_drift_percent, "PERCENT"), .group = QUEENS,
      .help = "Maximum difference in speed between the clocks of two queens in percent, for --read-lease (10)",
      .max = 90},

@@ -374,7 +374,7 @@ static int check_may_leave(const struct queen_new_cluster *config, const struct 
     if (has_mark(config->directory))
         return hive_error_set(error, -EEXIST,
                               "%s was made by --force-new-cluster, and others have joined since: leave out "
-                              "that option (or add --force to drop the others again)",
+                              "that option (or, if the majority is lost again, add --force)",
                               config->directory);
     return check_others(data, error);
 }
