@@ -273,17 +273,18 @@ static enum hive_exit drain(const struct drones *drones, const char *word)
 /* Fails if one of the tasks was lost with its drone, instead of being moved. */
 static enum hive_exit check_for_lost(const struct drones *drones)
 {
-    enum hive_exit exit_status = HIVE_EXIT_OK;
-    for (const cJSON *id = drones->moved->child; id && exit_status == HIVE_EXIT_OK; id = id->next) {
-        const char *state = "";
-        char *path = cli_path("/tasks/", id->string, "");
-        cJSON *json = cli_get_json(&drones->cli, path, &exit_status);
-        hive_json_string(json, "state", &state, NULL);
-        if (strcmp(state, "lost") == 0)
-            exit_status = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run", id->string);
-        cJSON_Delete(json);
-        free(path);
+    enum hive_exit exit_status;
+    cJSON *json = cli_get_pages(&drones->cli, "/tasks?state=lost", "tasks", &exit_status);
+    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
+    cJSON_ArrayForEach(entry, entries) {
+        const char *id = "", *detail = "";
+        hive_json_string(entry, "id", &id, NULL);
+        hive_json_string(entry, "detail", &detail, NULL);
+        if (cJSON_HasObjectItem(drones->moved, id))
+            exit_status =
+                cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", id, detail);
     }
+    cJSON_Delete(json);
     return exit_status;
 }
 
@@ -294,12 +295,12 @@ static enum hive_exit wait_until_drained(const struct drones *drones)
     enum hive_exit exit_status = HIVE_EXIT_OK;
     for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++) {
         exit_status = wait_until_empty(cli, cli->arguments.items[i]);
-        if (exit_status == HIVE_EXIT_NOT_FOUND) {
-            cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime",
-                     cli->arguments.items[i]);
-            exit_status = check_for_lost(drones);
-        }
+        if (exit_status == HIVE_EXIT_NOT_FOUND)
+            exit_status = cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime",
+                                   cli->arguments.items[i]);
     }
+    if (exit_status == HIVE_EXIT_OK)
+        exit_status = check_for_lost(drones);
     if (exit_status == HIVE_EXIT_OK)
         exit_status = wait_until_moved(drones);
     if (exit_status == HIVE_EXIT_UNAVAILABLE)
