@@ -184,6 +184,17 @@ static void answer_no_task(struct hive_request *request)
                                HIVE_TASKS_FINISHED);
 }
 
+static void answer_update_failing(struct hive_request *request, uint64_t instance)
+{
+    char id[HIVE_ID_BYTES];
+    fsm_task_id(instance, id);
+    hive_request_reply_problem(
+        request, 409, "update-failing",
+        "cannot scale down while the new instance %s does not stay up, as a healthy one would be "
+        "replaced next: wait for it, or first use 'hive update' with a program that works",
+        id);
+}
+
 /* A command for a task that exists was applied. Its answer names the task that a restart has begun. */
 static void on_changed(const struct queen_answer *answer, void *context)
 {
@@ -196,13 +207,7 @@ static void on_changed(const struct queen_answer *answer, void *context)
         answer_tasks_full(request);
     } else if (answer->result->status == FSM_CONFLICT && answer->result->type == FSM_TASK_SCALE &&
                answer->result->task) {
-        char id[HIVE_ID_BYTES];
-        fsm_task_id(answer->result->task, id);
-        hive_request_reply_problem(
-            request, 409, "update-failing",
-            "cannot scale down while the new instance %s does not stay up, as a healthy one would be "
-            "replaced next: wait for it, or first use 'hive update' with a program that works",
-            id);
+        answer_update_failing(request, answer->result->task);
     } else if (answer->result->status != FSM_OK) {
         const char *id = hive_request_path(request) + strlen("/tasks/"), *action = strrchr(id, '/');
         hive_request_reply_problem(
@@ -268,6 +273,22 @@ void handle_update_task(struct hive_request *request, void *context)
     cJSON_Delete(json);
 }
 
+/* The state machine refuses to scale down while a new instance fails. But it does not know of one that only
+ * seems to run. */
+static bool answer_if_unconfirmed(struct hive_request *request, const struct node *node,
+                                  const struct fsm_command *command)
+{
+    const struct fsm *fsm = queen_state(node->queen);
+    struct fsm_task service;
+    if (!fsm_task_get(fsm, command->task, &service) || !service.outdated || !command->replicas ||
+        command->replicas >= service.instances || fsm_has_session(fsm, command->idempotency_key))
+        return false;
+    uint64_t instance = controller_find_unconfirmed(node->controller, fsm, &service);
+    if (instance)
+        answer_update_failing(request, instance);
+    return instance != 0;
+}
+
 void handle_scale_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
@@ -285,7 +306,8 @@ void handle_scale_task(struct hive_request *request, void *context)
         hive_request_reply_problem(request, 404, "not-found", "\"%.40s\" is not the id of a task", id);
     } else if (answer_idempotency_key(request, &command.idempotency_key)) {
         command.replicas = (uint32_t)replicas;
-        queen_propose(node->queen, &command, on_changed, request);
+        if (!answer_if_unconfirmed(request, node, &command))
+            queen_propose(node->queen, &command, on_changed, request);
     }
     cJSON_Delete(json);
 }

@@ -1000,6 +1000,14 @@ bool controller_is_up(struct controller *controller, uint64_t task)
     return scheduler_is_up(&controller->scheduler, task);
 }
 
+uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
+                                     const struct fsm_task *service)
+{
+    int64_t now_ms = hive_clock_monotonic_ms() + controller->scheduler.offset_ms;
+    return controller->is_leading ? scheduler_find_unconfirmed(&controller->scheduler, fsm, service, now_ms)
+                                  : 0;
+}
+
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)
 {
     const struct live_drone *live = drone_health_find(&controller->drone_health, address);

@@ -355,6 +355,7 @@ struct instances {
     int64_t now_ms;
     uint64_t running, broken; /* outdated ones */
     uint32_t up_to_date;
+    uint64_t unconfirmed;
 };
 
 static bool add_instance(const struct fsm_task *task, void *context)
@@ -363,8 +364,11 @@ static bool add_instance(const struct fsm_task *task, void *context)
     if (task->service != instances->service->number || task->is_stopping)
         return true;
     bool is_up = fsm_task_is_up(task, instances->now_ms);
-    if (task->changed_index == instances->service->changed_index)
-        instances->up_to_date += is_up && scheduler_is_up(instances->scheduler, task->number);
+    bool is_new = task->changed_index == instances->service->changed_index;
+    if (is_new && is_up && !scheduler_is_up(instances->scheduler, task->number))
+        instances->unconfirmed = task->number;
+    else if (is_new)
+        instances->up_to_date += is_up;
     else if (is_up)
         instances->running = task->number;
     else
@@ -380,6 +384,14 @@ uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, c
     if (instances.up_to_date < service->instances - service->outdated)
         return 0;
     return instances.broken ? instances.broken : instances.running;
+}
+
+uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fsm *fsm,
+                                    const struct fsm_task *service, int64_t now_ms)
+{
+    struct instances instances = {.scheduler = scheduler, .service = service, .now_ms = now_ms};
+    fsm_task_each_unfinished(fsm, add_instance, &instances);
+    return instances.unconfirmed;
 }
 
 void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_before_ms)

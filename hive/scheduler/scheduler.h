@@ -107,6 +107,10 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
 uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, const struct fsm_task *service,
                            int64_t now_ms);
 
+/* An instance of the service's present program that should be up by its age, but is not; 0: none. */
+uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fsm *fsm,
+                                    const struct fsm_task *service, int64_t now_ms);
+
 /* Sets and reads `is_up` of the task. Each new leader begins with false. */
 void scheduler_set_up(struct scheduler *scheduler, uint64_t task);
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);

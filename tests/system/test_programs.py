@@ -1061,8 +1061,9 @@ def test_an_update_that_is_repeated_after_a_newer_one_does_not_ask_for_a_rollbac
 def test_an_update_halts_if_the_new_program_leaves_a_slow_process_behind(cluster):
     service, _ = run(cluster, "--replicas", "2", "sleep", "600")
     await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
-    crash = '(trap "" TERM; sleep 5) & sleep 0.2; exit 1'
+    crash = '(trap "" TERM; sleep 8) & sleep 0.2; exit 1'
     assert verb(cluster, "update", service, "--wait", "--timeout", "5s", "--", "sh", "-c", crash).returncode == 9
+    assert verb(cluster, "scale", service, "1").returncode == 6
     assert cluster.task(service)["outdated"] == 1
 
 
@@ -1284,6 +1285,17 @@ def test_draining_fails_if_a_program_is_lost_with_the_drone(cluster):
     result = verb(cluster, "drain", "--wait", "--timeout", "1m", cluster.drones[0].address)
     cluster.drones[0].resume()
     assert result.returncode == 1 and b"may still run" in result.stderr, result
+
+
+def test_draining_fails_if_the_drone_is_stopped_with_a_program(cluster):
+    task, mark = run(cluster, "sleep", "600")
+    await_program(cluster, task, mark)
+    command = [HIVE, "drain", "--connect", cluster.queens[0].address, "--wait", "--timeout", "1m", cluster.drones[0].address]
+    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE) as drain:
+        while b"task left" not in drain.stdout.readline():
+            assert drain.poll() is None
+        cluster.drones[0].terminate()
+        assert drain.wait(PATIENCE_S) == 1
 
 
 def test_the_restart_of_a_text_can_be_awaited(cluster):

@@ -86,6 +86,22 @@ bool queen_is_leader(const struct queen *queen, raft_term *term)
     return true;
 }
 
+bool controller_is_up(struct controller *controller, uint64_t task)
+{
+    (void)controller;
+    (void)task;
+    return false;
+}
+
+uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
+                                     const struct fsm_task *service)
+{
+    (void)controller;
+    (void)fsm;
+    (void)service;
+    return 0;
+}
+
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task)
 {
     (void)controller;
