@@ -192,10 +192,11 @@ static void draw_transitions(struct page *page, const struct node *node)
 }
 
 /* In one line, since there may be many. */
-static void draw_running(struct page *page, const struct view *view, const char *id, const char *label)
+static void draw_running(struct page *page, const struct view *view, const struct node *node, const char *id,
+                         const char *label)
 {
     char name[HIVE_NAME_BYTES], age[FORMAT_BYTES], text[TASK_TEXT_BYTES + 128];
-    const struct task *task = view_running_task(view, id, name, age);
+    const struct task *task = view_running_task(view, node, id, name, age);
     int left = LABEL_COLUMNS + 2, row = page->row++;
     if (page->is_old) /* another drone may run it by now */
         age[0] = '\0';
@@ -222,7 +223,7 @@ static void draw_drone(struct page *page, const struct view *view, const struct 
     }
     if (!node->has_health)
         return;
-    draw_field(page, "queen", STYLE_NORMAL, "%s", queen[0] ? queen : "not registered yet");
+    draw_field(page, "queen", STYLE_NORMAL, "%s", queen[0] ? queen : "not registered");
     draw_field(page, "tasks", STYLE_NORMAL, "%d of %d running, %" PRId64 " ended, %" PRId64 " of them failed",
                health->running, health->capacity, health->done, health->failed);
     if (health->cpus) /* it runs programs */
@@ -232,7 +233,7 @@ static void draw_drone(struct page *page, const struct view *view, const struct 
     if (health->labels[0])
         draw_field(page, "labels", STYLE_NORMAL, "%s", health->labels);
     for (size_t i = 0; i < health->running_task_count; i++)
-        draw_running(page, view, health->running_tasks[i], i == 0 ? "runs" : "");
+        draw_running(page, view, node, health->running_tasks[i], i == 0 ? "runs" : "");
 }
 
 void view_details(const struct view *view, struct cells *cells, struct area area)

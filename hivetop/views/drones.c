@@ -42,7 +42,7 @@ static void fill_tasks(const struct view *view, const struct node *node, int wid
     for (size_t i = 0; i < node->health.running_task_count; i++) {
         char age[FORMAT_BYTES], label[HIVE_NAME_BYTES];
         int at = 0;
-        const struct task *task = view_running_task(view, node->health.running_tasks[i], label, age);
+        const struct task *task = view_running_task(view, node, node->health.running_tasks[i], label, age);
         while (at < LABELS && kinds[at].count && strcmp(kinds[at].label, label) != 0)
             at++;
         bool is_first = kinds[at].count++ == 0;

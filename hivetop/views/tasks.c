@@ -406,8 +406,8 @@ void view_tasks(const struct view *view, struct cells *cells, struct area area)
 
 /* ---- on the main screen ---- */
 
-const struct task *view_running_task(const struct view *view, const char *id, char label[HIVE_NAME_BYTES],
-                                     char age[FORMAT_BYTES])
+const struct task *view_running_task(const struct view *view, const struct node *drone, const char *id,
+                                     char label[HIVE_NAME_BYTES], char age[FORMAT_BYTES])
 {
     const struct tasks *tasks = view->ui->unfinished;
     const struct task *task = tasks ? task_list_find(&tasks->list, task_number(id)) : NULL;
@@ -417,7 +417,10 @@ const struct task *view_running_task(const struct view *view, const char *id, ch
         return NULL;
     int64_t ran_ms = view->model->unix_ms + tasks_clock_ms(tasks) - task->started_ms;
     task_label(task, label);
-    if (task->started_ms && ran_ms >= 0)
+    /* The time of an attempt on another drone says nothing about the copy on this one. */
+    bool is_elsewhere =
+        task->drone[0] && strcmp(task->drone, drone->name) != 0 && strcmp(task->drone, drone->address) != 0;
+    if (task->started_ms && ran_ms >= 0 && !is_elsewhere)
         format_age(ran_ms, age);
     return task;
 }

@@ -136,8 +136,8 @@ void view_fill_note(const struct view *view, const struct node *node, int width,
 
 /* The task with that id, which a drone runs: what it is in a word, and for how long it has run. Returns
  * NULL if only the id is known: the list of tasks is not recorded, and not there yet at first. */
-const struct task *view_running_task(const struct view *view, const char *id, char label[HIVE_NAME_BYTES],
-                                     char age[FORMAT_BYTES]);
+const struct task *view_running_task(const struct view *view, const struct node *drone, const char *id,
+                                     char label[HIVE_NAME_BYTES], char age[FORMAT_BYTES]);
 
 /* The width of the longest name, within these limits. */
 int view_name_width(const struct rows *rows, int least, int most);

@@ -832,6 +832,11 @@ SCREEN_TEST(drones_name_what_they_run_and_how_full_they_are)
     assert_shows(scene, "runs      web for 41s, task-100: nginx -g x\n");
     leader->drones[0].memory_used_mb = 1000;
     assert_shows(scene, "######## web 41s");
+    snprintf(tasks.list.items[0]->drone, HIVE_NAME_BYTES,
+             "d2"); /* d1 is cut off, and still runs an old copy */
+    assert_shows(scene, "runs      web, task-100: nginx -g x\n");
+    snprintf(tasks.list.items[0]->drone, HIVE_NAME_BYTES, "d1");
+    assert_shows(scene, "runs      web for 41s, task-100: nginx -g x\n");
     fixture_node(&scene->model, "d1")->condition = CONDITION_DOWN;
     assert_shows(scene, "runs      web, task-100: nginx -g x\n"); /* it may run elsewhere */
 }
