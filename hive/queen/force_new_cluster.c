@@ -319,7 +319,7 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
                    struct hive_error *error)
 {
     char *made = hive_format("%s.new", config->directory), *old = hive_format("%s.old", config->directory);
-    char *backup = hive_format("%s.backup", made);
+    char *work = hive_format("%s.backup", made), *backup = hive_format("%s/backup", work);
     int result = 0;
     const char *in_the_way = access(made, F_OK) == 0 ? made : access(old, F_OK) == 0 ? old : NULL;
     if (in_the_way)
@@ -329,13 +329,16 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
     if (!result && access(parent, W_OK) < 0)
         result = cannot_rename(config->directory, -errno, error);
     free(parent);
+    hive_file_remove_tree(work, NULL); /* of an attempt that was killed */
+    if (!result)
+        result = hive_file_make_directories(work, 0700, error);
     if (!result)
         result = queen_data_save(data, backup, error);
     if (!result) {
         result = make_directory(made, config->directory, error);
         if (!result)
             result = store_restore(made, backup, config->address, FSM_FORMAT, error);
-        unlink(backup);
+        hive_file_remove_tree(work, NULL);
         if (!result)
             result = write_mark(made, data, old, error);
         if (!result)
@@ -351,7 +354,10 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
                          LOG_S("advice",
                                "data that only the lost queens had is gone; the others can rejoin with empty "
                                "directories and --join; leave out --force-new-cluster from now on"));
+    if (result)
+        hive_file_remove_tree(work, NULL);
     free(backup);
+    free(work);
     free(old);
     free(made);
     return result;

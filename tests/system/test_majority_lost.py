@@ -213,6 +213,14 @@ def test_a_mount_point_is_refused_without_leaving_a_copy(survivor):
     assert has_all(last)
 
 
+def test_what_a_killed_attempt_has_left_is_removed(survivor):
+    _, last = survivor
+    last.kill()
+    os.makedirs(directory_of(last) + ".new.backup/backup.1.part")
+    force(last)
+    assert has_all(last) and glob.glob(directory_of(last) + ".new*") == []
+
+
 def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
