@@ -130,6 +130,19 @@ static bool has_too_many_remains(const struct exec *exec)
             exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize);
 }
 
+static void delete_oldest_remains(struct exec *exec)
+{
+    struct remains *oldest;
+    pthread_mutex_lock(&exec->lock);
+    while (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec)) {
+        take_remains(exec, oldest = TAILQ_FIRST(&exec->ended));
+        pthread_mutex_unlock(&exec->lock);
+        delete_remains(oldest);
+        pthread_mutex_lock(&exec->lock);
+    }
+    pthread_mutex_unlock(&exec->lock);
+}
+
 static void *remove_work(void *work)
 {
     supervisor_remove_work(work);
@@ -151,7 +164,7 @@ static void begin_work_removal(const char *directory)
 
 static void remember(struct exec *exec, char *directory)
 {
-    struct remains *remains = hive_calloc(1, sizeof *remains), *oldest;
+    struct remains *remains = hive_calloc(1, sizeof *remains);
     begin_work_removal(directory);
     *remains =
         (struct remains){.directory = directory, .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
@@ -159,13 +172,8 @@ static void remember(struct exec *exec, char *directory)
     TAILQ_INSERT_TAIL(&exec->ended, remains, link);
     exec->ended_count++;
     exec->ended_bytes += remains->bytes;
-    while (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec)) {
-        take_remains(exec, oldest = TAILQ_FIRST(&exec->ended));
-        pthread_mutex_unlock(&exec->lock);
-        delete_remains(oldest);
-        pthread_mutex_lock(&exec->lock);
-    }
     pthread_mutex_unlock(&exec->lock);
+    delete_oldest_remains(exec);
 }
 
 /* True if the directory was that of another cluster's task, which has ended. */
@@ -466,6 +474,7 @@ static void start(struct task *task)
     snprintf(program->id, sizeof program->id, "%s", task_id(task));
     program->directory = task_directory_path(exec->directory, program->id, program->attempt);
     const char *cluster = task_cluster(task);
+    delete_oldest_remains(exec); /* others may have filled the disk */
     int result = mkdir(program->directory, 0700) < 0 ? -errno : 0;
     if (result == -EEXIST && forget_other_cluster(exec, program->directory, cluster))
         result = mkdir(program->directory, 0700) < 0 ? -errno : 0;

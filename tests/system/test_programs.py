@@ -1491,6 +1491,9 @@ def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_pat
     cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
     for _ in range(12):
         assert verb(cluster, "run", "--wait", "--", "head", "-c", "1000000", "/dev/zero").returncode == 0
+    with pytest.raises(OSError):
+        (disk / "filler").write_bytes(bytes(8 << 20))
+    assert verb(cluster, "run", "--wait", "--", "true").returncode == 0
 
 
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):

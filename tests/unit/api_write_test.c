@@ -93,11 +93,11 @@ bool controller_is_up(struct controller *controller, uint64_t task)
     return false;
 }
 
-uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
+uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *state,
                                      const struct fsm_task *service)
 {
     (void)controller;
-    (void)fsm;
+    (void)state;
     (void)service;
     return 0;
 }
