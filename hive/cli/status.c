@@ -574,18 +574,17 @@ int cli_open_signals(void)
     return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static void end_at_once(int number)
+static void exit_at_signal(int number)
 {
-    if (number == SIGINT)
-        raise(number); /* so that a shell ends its loop, too */
     _exit(128 + number);
 }
 
 void cli_end_at_signals(void)
 {
-    const struct sigaction action = {.sa_handler = end_at_once, .sa_flags = (int)(SA_RESETHAND | SA_NODEFER)};
-    sigaction(SIGINT, &action, NULL);
-    sigaction(SIGTERM, &action, NULL);
+    /* The first process of a container gets no signals whose action is the default. */
+    void (*action)(int) = getpid() == 1 ? exit_at_signal : SIG_DFL;
+    signal(SIGINT, action);
+    signal(SIGTERM, action);
 }
 
 /* ---- wait ---- */

@@ -38,7 +38,7 @@ bool cli_seek_is_refused(struct cli_seek *seek, int status);
  * caller closes it. */
 int cli_open_signals(void);
 /* Instead, for verbs with nothing to clean up: SIGINT and SIGTERM end the process even while it writes to a
- * full pipe. Their default action is not enough for the first process of a container. */
+ * full pipe, and even if they were ignored. */
 void cli_end_at_signals(void);
 
 #endif

@@ -1311,7 +1311,7 @@ def test_sigterm_ends_a_write_to_a_full_pipe(cluster, command):
         try:
             assert writer.stdout.read(1)
             writer.terminate()
-            assert writer.wait(PATIENCE_S) == 128 + signal.SIGTERM
+            assert writer.wait(PATIENCE_S) == -signal.SIGTERM
         finally:
             writer.kill()
 

@@ -79,7 +79,20 @@ def test_a_signal_ends_watch_and_the_loops_of_shells(shared, number):
     # A follower that has not applied the write yet lists nothing, and reports it as a change.
     assert verb.line().split("\t")[1:] in (["entry", "told/a", "1\n"], ["put", "told/a", "1\n"])
     status, _, errors = verb.end(number)
-    assert (status, errors) == (-signal.SIGINT if number == signal.SIGINT else 128 + number, "")
+    assert (status, errors) == (-number, "")
+
+
+def test_sigterm_ends_watch_as_the_first_process_of_a_container(shared):
+    shared.put("first/a", b"1")
+    command = ["unshare", "--pid", "--kill-child", HIVE, "watch", "--list", "first/"]
+    with subprocess.Popen(command, env=environment(shared), stdout=subprocess.PIPE) as container:
+        if not container.stdout.readline():
+            pytest.skip("no pid namespace can be made here")
+        try:
+            os.kill(int(subprocess.check_output(["ps", "--ppid", str(container.pid), "-o", "pid="])), signal.SIGTERM)
+            assert container.wait(PATIENCE_S) == 128 + signal.SIGTERM
+        finally:
+            container.kill()
 
 
 def test_watch_continues_at_another_queen(start_cluster):
