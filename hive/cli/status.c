@@ -565,8 +565,6 @@ int cli_open_signals(void)
 {
     sigset_t ends;
     sigemptyset(&ends);
-    sigaddset(&ends, SIGINT);
-    sigaddset(&ends, SIGTERM);
     if (hive_process_hangup() != HIVE_HANGUP_IGNORED) /* else it is under nohup */
         sigaddset(&ends, SIGHUP);
     cli_add_ending_signals(&ends);
@@ -581,10 +579,10 @@ static void exit_at_signal(int number)
 
 void cli_end_at_signals(void)
 {
-    /* The first process of a container gets no signals whose action is the default. */
-    void (*action)(int) = getpid() == 1 ? exit_at_signal : SIG_DFL;
-    signal(SIGINT, action);
-    signal(SIGTERM, action);
+    if (getpid() != 1)
+        return;
+    signal(SIGINT, exit_at_signal);
+    signal(SIGTERM, exit_at_signal);
 }
 
 /* ---- wait ---- */

@@ -82,6 +82,21 @@ def test_a_signal_ends_watch_and_the_loops_of_shells(shared, number):
     assert (status, errors) == (-number, "")
 
 
+@pytest.mark.parametrize("command", [[], ["--", "sh", "-c", "echo changed"]], ids=["printing", "with a command"])
+def test_watch_in_the_background_of_a_script_is_spared_by_ctrl_c(shared, command):
+    shared.put("spared/a", b"1")
+    script = ["sh", "-c", 'trap "" INT; exec "$@"', "sh", HIVE, "watch", "--list", "spared/", *command]
+    with subprocess.Popen(script, env=environment(shared), stdout=subprocess.PIPE) as watch:
+        try:
+            assert watch.stdout.readline()
+            watch.send_signal(signal.SIGINT)
+            for _ in range(3):
+                shared.put("spared/a", b"2")
+                assert watch.stdout.readline()
+        finally:
+            watch.kill()
+
+
 def test_sigterm_ends_watch_as_the_first_process_of_a_container(shared):
     shared.put("first/a", b"1")
     command = ["unshare", "--pid", "--kill-child", HIVE, "watch", "--list", "first/"]
