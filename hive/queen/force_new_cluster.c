@@ -319,7 +319,7 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
                    struct hive_error *error)
 {
     char *made = hive_format("%s.new", config->directory), *old = hive_format("%s.old", config->directory);
-    char *work = hive_format("%s.backup", made), *backup = hive_format("%s/backup", work);
+    char *work = hive_format("%s.hive-work.tmp", made), *backup = hive_format("%s/backup", work);
     int result = 0;
     const char *in_the_way = access(made, F_OK) == 0 ? made : access(old, F_OK) == 0 ? old : NULL;
     if (in_the_way)

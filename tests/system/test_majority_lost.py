@@ -216,9 +216,11 @@ def test_a_mount_point_is_refused_without_leaving_a_copy(survivor):
 def test_what_a_killed_attempt_has_left_is_removed(survivor):
     _, last = survivor
     last.kill()
-    os.makedirs(directory_of(last) + ".new.backup/backup.1.part")
+    users_own = directory_of(last) + ".new.backup"
+    os.makedirs(users_own)
+    os.makedirs(directory_of(last) + ".new.hive-work.tmp/backup.1.part")
     force(last)
-    assert has_all(last) and glob.glob(directory_of(last) + ".new*") == []
+    assert has_all(last) and glob.glob(directory_of(last) + ".new*") == [users_own]
 
 
 def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
