@@ -109,9 +109,41 @@ int hive_json_check_body(const char *data, size_t bytes, struct hive_error *erro
                : hive_error_set(error, -EINVAL, "too many values: a request may have %d", HIVE_BODY_VALUES);
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* A name that an object in `json` has twice, or NULL. cJSON would use the first value, while most other
+ * parsers use the last. The depth is limited by cJSON. */
+static const char *find_repeated_name(const cJSON *json)
+{
+    const char *repeated = NULL;
+    if (cJSON_IsObject(json) && json->child && json->child->next) {
+        const char **names = hive_calloc((size_t)cJSON_GetArraySize(json), sizeof *names);
+        size_t count = 0;
+        for (const cJSON *field = json->child; field; field = field->next)
+            names[count++] = field->string;
+        qsort(names, count, sizeof *names, compare_names);
+        for (size_t i = 1; i < count && !repeated; i++)
+            repeated = strcmp(names[i - 1], names[i]) == 0 ? names[i] : NULL;
+        free(names);
+    }
+    for (const cJSON *child = json->child; child && !repeated; child = child->next)
+        repeated = find_repeated_name(child);
+    return repeated;
+}
+
 cJSON *hive_json_parse_body(const char *data, size_t bytes, struct hive_error *error)
 {
-    return hive_json_check_body(data, bytes, error) ? NULL : hive_json_parse_object(data, bytes, error);
+    cJSON *body =
+        hive_json_check_body(data, bytes, error) ? NULL : hive_json_parse_object(data, bytes, error);
+    const char *repeated = body ? find_repeated_name(body) : NULL;
+    if (!repeated)
+        return body;
+    hive_error_set(error, -EINVAL, "the field \"%.40s\" appears twice", repeated);
+    cJSON_Delete(body);
+    return NULL;
 }
 
 static const char *type_name(const cJSON *item)
@@ -218,7 +250,6 @@ int hive_json_check_names(const cJSON *object, const char *name, const char *con
         size_t i = 0;
         while (known[i] && strcmp(field->string, known[i]) != 0)
             i++;
-        /* cJSON would use the first one, while most other parsers use the last. */
         if (known[i] && cJSON_GetObjectItemCaseSensitive(object, known[i]) != field)
             return hive_error_set(error, -EINVAL, "%s has the field \"%s\" twice", name, known[i]);
         if (known[i])

@@ -75,6 +75,12 @@ static void a_field_must_not_appear_twice(void **state)
     cJSON *once = parse_text("{\"a\":1,\"b\":2}"), *twice = parse_text("{\"a\":1,\"b\":2,\"a\":3}");
     assert_int_equal(hive_json_check_names(once, "it", known, NULL), 0);
     assert_int_equal(hive_json_check_names(twice, "it", known, NULL), -EINVAL);
+    static const char nested[] = "{\"a\":[{\"a\":1},{\"b\":1,\"a\":2,\"b\":3}]}",
+                      apart[] = "{\"a\":[{\"a\":1},{\"b\":1,\"a\":2}]}";
+    assert_null(hive_json_parse_body(nested, strlen(nested), NULL));
+    cJSON *body = hive_json_parse_body(apart, strlen(apart), NULL);
+    assert_non_null(body);
+    cJSON_Delete(body);
     cJSON_Delete(once);
     cJSON_Delete(twice);
 }
