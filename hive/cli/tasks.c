@@ -263,7 +263,8 @@ const struct hive_option cli_submit_options[] = {
      .letter = 'w',
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct submit, wait),
-     .help = "Wait until the task is finished, at most --timeout. Exit status 0: it succeeded, 1: it failed, "
+     .help = "Wait until the task is finished, at most --timeout (10s). Exit status 0: it succeeded, 1: it "
+             "failed, "
              "9: it is not finished yet (to keep waiting: 'hive tasks ID --wait')"},
     CLI_KEY_OPTION,
     CLI_OPTIONS,
@@ -398,9 +399,9 @@ const struct hive_option cli_tasks_options[] = {
      .letter = 'w',
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct tasks, wait),
-     .help =
-         "Wait until task ID is finished, at most --timeout. Exit status 0: it succeeded, 1: it failed or "
-         "was stopped, 9: it is not finished yet. Without ID: follow the list until Ctrl-C"},
+     .help = "Wait until task ID is finished, at most --timeout (10s). Exit status 0: it succeeded, 1: it "
+             "failed or "
+             "was stopped, 9: it is not finished yet. Without ID: follow the list until Ctrl-C"},
     CLI_OPTIONS,
 };
 
