@@ -485,7 +485,8 @@ static int locked_by_other(int file, const char *path, struct hive_error *error)
 int hive_file_lock(const char *path, struct hive_error *error)
 {
     for (;;) {
-        int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        /* Root may lock the directory of another user, whose link could lead to any file. */
+        int file = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
         if (file < 0)
             return failed(error, "open", path);
         int result = 0;

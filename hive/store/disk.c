@@ -60,6 +60,9 @@ static int system_open(const struct disk *disk, const char *path, int flags)
 {
     (void)disk;
     struct stat status;
+    /* Root may open the directory of another user, whose links could lead to any file. */
+    if ((flags & O_ACCMODE) != O_RDONLY)
+        flags |= O_NOFOLLOW;
     /* Only regular files: a pipe would block, and a directory would fail later. */
     int file = open(path, flags | O_CLOEXEC | O_NONBLOCK, 0600);
     if (file < 0 || fstat(file, &status) < 0)

@@ -213,6 +213,19 @@ def test_a_mount_point_is_refused_without_leaving_a_copy(survivor):
     assert has_all(last)
 
 
+@pytest.mark.parametrize("name", ["lock", "segment-0000000001"])
+def test_a_link_in_the_directory_is_not_written_through(survivor, tmp_path, name):
+    """Root runs this on the directory of the queen's user."""
+    _, last = survivor
+    last.kill()
+    link, victim = os.path.join(directory_of(last), name), tmp_path / "victim"
+    os.rename(link, victim)
+    os.symlink(victim, link)
+    before = victim.stat().st_mtime_ns
+    assert run(last, "snapshot", "verify", directory_of(last)).returncode == 1
+    assert victim.stat().st_mtime_ns == before
+
+
 def test_what_a_killed_attempt_has_left_is_removed(survivor):
     _, last = survivor
     last.kill()
