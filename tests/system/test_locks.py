@@ -338,7 +338,8 @@ def test_fg_is_not_missed_while_the_command_is_being_suspended(cluster):
         def is_suspending():
             with open(f"/proc/{lock.pid}/status", encoding="utf-8") as file:
                 status = dict(line.split(":", 1) for line in file)
-            return int(status["ShdPnd"], 16) == 0 and state_of(lock.pid) in "ST"
+            is_pending = int(status["ShdPnd"], 16) >> (signal.SIGTSTP - 1) & 1
+            return not is_pending and state_of(lock.pid) != "R"
 
         lock.stdin.write(b"runs\n")
         lock.stdin.flush()
