@@ -844,6 +844,7 @@ struct parser {
     struct common common;
     const struct hive_option *list; /* the last list that took its value from argv[list_end - 1], or NULL */
     int list_end;
+    bool has_selector;
     struct hive_strings *arguments;
     struct hive_error *error;
 };
@@ -936,6 +937,10 @@ static int take_value(struct parser *parser, const struct hive_option *option, c
     void *field = (char *)(is_common ? &parser->common : parser->target) + option->offset;
     if (option->type == HIVE_OPTION_FLAG && attached)
         return hive_error_set(parser->error, -EINVAL, "--%s takes no value", option->name);
+    if (option->is_selector && parser->has_selector)
+        return hive_error_set(parser->error, -EINVAL,
+                              "--%s can be given only once: use one command for each value", option->name);
+    parser->has_selector |= option->is_selector;
     if (attached && is_list(option)) {
         parser->list = option;
         parser->list_end = parser->next;

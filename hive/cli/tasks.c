@@ -264,8 +264,7 @@ const struct hive_option cli_submit_options[] = {
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct submit, wait),
      .help = "Wait until the task is finished, at most --timeout (10s). Exit status 0: it succeeded, 1: it "
-             "failed, "
-             "9: it is not finished yet (to keep waiting: 'hive tasks ID --wait')"},
+             "failed, 9: it is not finished yet (to keep waiting: 'hive tasks ID --wait')"},
     CLI_KEY_OPTION,
     CLI_OPTIONS,
 };
@@ -387,6 +386,7 @@ const struct hive_option cli_tasks_options[] = {
      .letter = 's',
      .type = HIVE_OPTION_CHOICE,
      .offset = offsetof(struct tasks, state),
+     .is_selector = true,
      .argument = "STATE",
      .help = "List only tasks in this state: pending, running, succeeded, failed … A task that is 'stopping' "
              "is also in the state 'assigned' or 'running'",
@@ -400,8 +400,7 @@ const struct hive_option cli_tasks_options[] = {
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct tasks, wait),
      .help = "Wait until task ID is finished, at most --timeout (10s). Exit status 0: it succeeded, 1: it "
-             "failed or "
-             "was stopped, 9: it is not finished yet. Without ID: follow the list until Ctrl-C"},
+             "failed or was stopped, 9: it is not finished yet. Without ID: follow the list until Ctrl-C"},
     CLI_OPTIONS,
 };
 

@@ -62,6 +62,7 @@ const struct hive_option cli_watch_options[] = {
      .letter = 'k',
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct watch, key),
+     .is_selector = true,
      .argument = "KEY",
      .completion = "key",
      .help = "Only this key, instead of all that start with PREFIX"},

@@ -82,6 +82,9 @@ struct hive_option {
      * "leader" and so on), a kind that the program's `offer` knows, or any other word itself. '|' separates
      * several. */
     const char *completion;
+    /* It selects what the command acts on, so a second value is refused instead of replacing the first. At
+     * most one option of a command. */
+    bool is_selector;
 };
 
 /* A program, or one of its verbs. */

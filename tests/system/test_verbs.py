@@ -197,6 +197,14 @@ def test_conditions_end_with_a_status_of_their_own(run, run_json):
     assert run("del", "v/cas", f"--if-match={updated['index']}")[0] == OK
 
 
+@pytest.mark.parametrize("line", ["del --prefix x/ --prefix y/", "get --prefix=x/ --prefix y/", "tasks -s failed --state lost",
+                                  "watch --list -n 1 --key a --key b"])  # fmt: skip
+def test_a_second_selection_does_not_silently_replace_the_first(run, line):
+    assert run("put", "b", "1")[0] == OK
+    status, _, errors = run(*line.split())
+    assert status == 2 and "only once" in errors
+
+
 def test_keys_are_listed_and_removed_by_prefix(run, run_json):
     for key in ("many/a", "many/b c", "manyfold", "lines/\nmanyfold", "lines/manyfold\n"):
         assert run("put", key, "value")[0] == OK
