@@ -447,8 +447,10 @@ static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
             end++;
         return end < text->size && text->data[end] == '\033' ? end + 1 : end;
     }
-    end += end < text->size && text->data[end] == '[';
-    while (end < text->size && text->data[end] >= ' ' && text->data[end] <= '?')
+    /* Only sequences with '[' have parameters. In others, such as ESC 7, a digit is the last character. */
+    bool has_parameters = end < text->size && text->data[end] == '[';
+    end += has_parameters;
+    while (end < text->size && text->data[end] >= ' ' && text->data[end] <= (has_parameters ? '?' : '/'))
         end++;
     return end;
 }
