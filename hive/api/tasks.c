@@ -283,9 +283,16 @@ static bool answer_if_unconfirmed(struct hive_request *request, const struct nod
     if (!fsm_task_get(fsm, command->task, &service) || !service.outdated || !command->replicas ||
         command->replicas >= service.instances || fsm_has_session(fsm, command->idempotency_key))
         return false;
-    uint64_t instance = controller_find_unconfirmed(node->controller, fsm, &service);
-    if (instance)
+    bool was_asked;
+    uint64_t instance = controller_find_unconfirmed(node->controller, fsm, &service, &was_asked);
+    if (instance && was_asked) {
         answer_update_failing(request, instance);
+    } else if (instance) {
+        hive_request_set_header(request, "Retry-After", "1");
+        hive_request_reply_problem(
+            request, 503, "busy",
+            "the leader does not know yet whether the new instances are up: try again in a second");
+    }
     return instance != 0;
 }
 
@@ -865,7 +872,7 @@ void handle_stop_task(struct hive_request *request, void *context)
         propose(request, node, FSM_TASK_STOP);
         return;
     }
-    cJSON *json = hive_json_parse_object(body, bytes, &error);
+    cJSON *json = hive_json_parse_body(body, bytes, &error);
     if (!json || hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, &error) ||
         parse_leadership(json, &order, &error)) {
         hive_request_reply_problem(request, 400, "bad-request",

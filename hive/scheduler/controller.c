@@ -560,8 +560,9 @@ static void on_sent(struct hive_http_response *response, void *context)
         record(request, &report);
         return;
     }
-    if (report.state == FSM_TASK_RUNNING && request->is_old && !request->is_stop && !report.is_ending)
-        scheduler_set_up(&controller->scheduler, request->task);
+    if (request->is_old && !request->is_stop)
+        scheduler_set_up(&controller->scheduler, request->task,
+                         report.state == FSM_TASK_RUNNING && !report.is_ending);
     bool was_refused = response->status > 0 && !report.state && request->state == FSM_TASK_ASSIGNED;
     if (was_refused &&
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {
@@ -1001,11 +1002,14 @@ bool controller_is_up(struct controller *controller, uint64_t task)
 }
 
 uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
-                                     const struct fsm_task *service)
+                                     const struct fsm_task *service, bool *was_asked)
 {
-    int64_t now_ms = hive_clock_monotonic_ms() + controller->scheduler.offset_ms;
-    return controller->is_leading ? scheduler_find_unconfirmed(&controller->scheduler, fsm, service, now_ms)
-                                  : 0;
+    struct scheduler *scheduler = &controller->scheduler;
+    int64_t now_ms = hive_clock_monotonic_ms() + scheduler->offset_ms;
+    uint64_t instance =
+        controller->is_leading ? scheduler_find_unconfirmed(scheduler, fsm, service, now_ms) : 0;
+    *was_asked = scheduler_was_asked(scheduler, instance);
+    return instance;
 }
 
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)

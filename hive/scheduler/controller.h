@@ -65,8 +65,8 @@ const char *controller_explain_pending(struct controller *controller, const stru
 
 /* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */
 bool controller_is_up(struct controller *controller, uint64_t task);
-/* See scheduler_find_unconfirmed. 0 on a follower. */
+/* See scheduler_find_unconfirmed. 0 on a follower. `*was_asked` is false until its drone was asked. */
 uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
-                                     const struct fsm_task *service);
+                                     const struct fsm_task *service, bool *was_asked);
 
 #endif

@@ -192,7 +192,7 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
         put_on(scheduler, item, NULL);
     if (has_changed) {
         item->pause_ms = 0;
-        item->is_up = false;
+        item->is_up = item->was_asked = false;
     }
     if (has_changed && !item->is_busy)
         move_to(scheduler, item, 0);
@@ -336,11 +336,19 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
                                               : SCHEDULER_REPLACE;
 }
 
-void scheduler_set_up(struct scheduler *scheduler, uint64_t task)
+void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up)
 {
     struct scheduler_item *item = find(scheduler, task);
-    if (item && item->state == FSM_TASK_RUNNING)
-        item->is_up = true;
+    if (!item || item->state != FSM_TASK_RUNNING)
+        return;
+    item->is_up |= is_up;
+    item->was_asked = true;
+}
+
+bool scheduler_was_asked(struct scheduler *scheduler, uint64_t task)
+{
+    const struct scheduler_item *item = find(scheduler, task);
+    return item && item->was_asked;
 }
 
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task)

@@ -30,6 +30,8 @@ struct scheduler_item {
     /* Its drone has reported that the program still runs after HIVE_UPDATE_UP_MS. Its age alone does not
      * prove that: no report may have arrived meanwhile. */
     bool is_up;
+    /* This leader has requested that report, whatever the answer was. */
+    bool was_asked;
     /* Monotonic: the next step is delayed until then, because the last one had no effect. */
     int64_t not_before_ms;
     /* How often its drone has rejected it. */
@@ -111,8 +113,9 @@ uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, c
 uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fsm *fsm,
                                     const struct fsm_task *service, int64_t now_ms);
 
-/* Sets and reads `is_up` of the task. Each new leader begins with false. */
-void scheduler_set_up(struct scheduler *scheduler, uint64_t task);
+/* Set and read `is_up` and `was_asked` of the task. Each new leader begins with false. */
+void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up);
+bool scheduler_was_asked(struct scheduler *scheduler, uint64_t task);
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);
 
 /* The step has ended. The next one may start at `not_before_ms`. */

@@ -1081,6 +1081,19 @@ def test_an_update_halts_if_the_end_of_the_new_program_is_not_reported(start_clu
     assert outdated == 1
 
 
+def test_a_new_leader_does_not_take_a_healthy_instance_for_a_failing_one(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=["--drone-suspect", "1m", "--drone-lost", "2m"])
+    start_drone(cluster, "--capacity", "8")
+    service, _ = run(cluster, "--replicas", "4", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 4, "all instances run")
+    assert verb(cluster, "restart", service).returncode == 0
+    await_(lambda: cluster.task(service)["outdated"] == 2, "the first new instance is up")
+    leader = cluster.await_leader()
+    assert leader.call("POST", "/members/best/transfer").status == 200
+    result = verb(cluster, "scale", service, "3")
+    assert result.returncode == 0, result
+
+
 def test_scaling_down_stops_an_instance_that_is_moving_first(cluster):
     service, mark = run(cluster, "--replicas", "2", "--grace", "1m", "--", "sh", "-c", 'trap "" TERM; sleep 600')
     older, newer = await_(lambda: len(found := instances_of(cluster, service)) == 2 and found, "both instances run")

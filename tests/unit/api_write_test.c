@@ -94,11 +94,12 @@ bool controller_is_up(struct controller *controller, uint64_t task)
 }
 
 uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *state,
-                                     const struct fsm_task *service)
+                                     const struct fsm_task *service, bool *was_asked)
 {
     (void)controller;
     (void)state;
     (void)service;
+    *was_asked = false;
     return 0;
 }
 

@@ -652,7 +652,7 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
     scheduler_take(&scheduler, instance.number, &instance);
     /* Its age is not enough: its drone may be silent. */
     assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS), 0);
-    scheduler_set_up(&scheduler, instance.number);
+    scheduler_set_up(&scheduler, instance.number, true);
     assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 999 + HIVE_UPDATE_KNOWN_UP_MS), 0);
     assert_int_not_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS),
                          0);
