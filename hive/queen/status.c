@@ -267,8 +267,14 @@ static bool check_task(const struct fsm_task *task, void *context)
             write_label(task, problems->waiting_label);
         }
     }
-    if (is_unstable(task, problems->time_ms) && problems->unstable++ == 0)
+    if (!is_unstable(task, problems->time_ms))
+        return true;
+    if (problems->unstable++ == 0) {
         write_label(task, problems->label);
+        problems->service = *task->name ? task->service : 0;
+    } else if (task->service != problems->service) {
+        problems->service = 0;
+    }
     return true;
 }
 
@@ -320,6 +326,8 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
         warn(status, "certificate", "%s", expiry.message);
     if (tasks->unstable == 1)
         warn(status, "tasks-failing", "%s does not stay up", tasks->label);
+    else if (tasks->service)
+        warn(status, "tasks-failing", "%zu instances of %s do not stay up", tasks->unstable, tasks->label);
     else if (tasks->unstable)
         warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
              tasks->label);

@@ -76,6 +76,8 @@ struct task_problems {
     /* Programs that fail again and again, and the name or id of the first one. */
     size_t unstable;
     char label[HIVE_NAME_BYTES];
+    /* The service with that name, if all of them are its instances; else 0. */
+    uint64_t service;
 };
 
 /* What the status needs from the past, which the replica does not keep. Only for status.c. */

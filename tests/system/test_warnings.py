@@ -280,6 +280,8 @@ def test_a_program_that_fails_again_and_again_is_named(start_cluster):
     for task in cluster.request("GET", "/tasks").json()["tasks"]:
         cluster.request("POST", f"/tasks/{task['id']}/stop")
     await_(lambda: not warnings(queen), "all is well")
+    run(cluster, "--name", "web", "--replicas", "2", "--", "false")
+    await_(lambda: warnings(queen) == {"tasks-failing": "2 instances of web do not stay up"}, "it is one service")
 
 
 @pytest.mark.slow
