@@ -337,11 +337,11 @@ static int find_identity(struct store *store, const struct directory_listing *li
         return hive_error_set(error, -EBADMSG, "%s/" DIRECTORY_IDENTITY_NAME " is missing: " DIRECTORY_ADVICE,
                               store->directory, store->directory);
     if (segments || snapshots)
-        return hive_error_set(
-            error, -ENOTSUP,
-            "%s was written by an earlier version of hive, whose queens had no `" DIRECTORY_IDENTITY_NAME
-            "` of their own: " DIRECTORY_ADVICE,
-            store->directory, store->directory);
+        return hive_error_set(error, -ENOTSUP,
+                              "%s has no `" DIRECTORY_IDENTITY_NAME
+                              "`, so files were removed from it, or it was written by an earlier version of "
+                              "hive: " DIRECTORY_ADVICE,
+                              store->directory, store->directory);
     *is_new = true;
     store->id = identity_draw(store->disk);
     return identity_write(store->disk, store->directory, store->id, error);

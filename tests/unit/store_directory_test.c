@@ -120,7 +120,7 @@ TEST(directories_without_an_id_are_refused)
     remove_file(DIRECTORY "/identity");
     assert_refused(-EBADMSG, "/identity is missing");
     remove_file(DIRECTORY "/log-end");
-    assert_refused(-ENOTSUP, "was written by an earlier version of hive");
+    assert_refused(-ENOTSUP, "removed from it, or it was written by an earlier version of hive");
 }
 
 /* The queen may have voted. */
