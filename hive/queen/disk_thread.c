@@ -14,6 +14,8 @@
 
 /* The record of the log's durable end is synced at most this long after a write (store_settle). */
 #define SETTLE_MS 1000
+/* Without writes, the free space is looked up this often: others can fill the disk, too. */
+#define IDLE_LOOK_MS 10000
 /* A buffer that has become larger than this is freed after its write. */
 #define KEPT_BYTES    ((size_t)4 * 1024 * 1024)
 #define RECENT_WRITES 8 /* of log_writer_disk */
@@ -102,6 +104,12 @@ static void settle_soon(uv_timer_t *timer)
     log_writer_flush(writer);
 }
 
+static void settle_within(struct log_writer *writer, uint64_t most_ms)
+{
+    if (!uv_is_active((uv_handle_t *)&writer->settle) || uv_timer_get_due_in(&writer->settle) > most_ms)
+        uv_timer_start(&writer->settle, settle_soon, most_ms, 0);
+}
+
 static void count_time(struct sync_times *times, double seconds)
 {
     times->count++;
@@ -137,9 +145,8 @@ static void finish_write(uv_async_t *finished)
     hive_buffer_clear(&writer->written);
     if (writer->written.capacity > KEPT_BYTES)
         hive_buffer_finish(&writer->written);
-    bool must_look = writer->is_nearly_full; /* until there is room again */
-    if ((was_write || must_look) && !writer->is_closing && !uv_is_active((uv_handle_t *)&writer->settle))
-        uv_timer_start(&writer->settle, settle_soon, SETTLE_MS, 0);
+    if (!writer->is_closing)
+        settle_within(writer, was_write || writer->is_nearly_full ? SETTLE_MS : IDLE_LOOK_MS);
     if (was_write && !writer->is_closing)
         writer->durable(writer->context, writer->written_write);
     log_writer_flush(writer);
@@ -160,6 +167,7 @@ struct log_writer *log_writer_open(uv_loop_t *loop, struct store *store, log_wri
     if (uv_async_init(loop, &writer->finished, finish_write) || uv_sem_init(&writer->start, 0) ||
         uv_thread_create(&writer->thread, run, writer))
         abort(); /* only if there is no memory or file descriptor left */
+    settle_within(writer, IDLE_LOOK_MS);
     return writer;
 }
 

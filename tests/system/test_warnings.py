@@ -132,6 +132,16 @@ def test_a_queen_starts_on_a_full_disk(start_cluster, small_disk, file):
     assert cluster.get("a") == b"1"
 
 
+def test_a_queen_without_writes_notices_that_its_disk_fills_up(start_cluster, mount_disk, tmp_path):
+    disk = mount_disk(tmp_path / "disk", "size=1g")
+    _, queen = queen_on(disk, start_cluster)
+    written_ms = queen.health()["uptime_ms"]
+    await_(lambda: queen.health()["uptime_ms"] > written_ms + 2500, "the look that follows a write is over")
+    assert "low-space" not in warnings(queen)
+    subprocess.run(["mount", "-o", "remount,size=20m", disk], check=True)
+    await_(lambda: "low-space" in warnings(queen), "it warns")
+
+
 def test_a_disk_without_inodes_is_full(start_cluster, small_disk):
     cluster, queen = queen_on(small_disk, start_cluster)
     with pytest.raises(OSError, match="space"):
