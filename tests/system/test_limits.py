@@ -172,7 +172,7 @@ def test_a_write_that_is_refused_as_too_long_has_no_effect(shared, node):
 
 
 def test_refused_requests_leave_no_connections_behind(node):
-    """So many that they do not fit into one turn of the loop."""
+    """The requests exceed the time of one turn of the event loop, so the server would suspend some of them."""
 
     def count():
         return len(os.listdir(f"/proc/{node.process.pid}/fd"))
