@@ -77,7 +77,9 @@ def test_a_stale_backup_reports_what_it_lacks(start_cluster, tmp_path):
         cluster.put(f"k{number}", b"%d" % number)
     await_(lambda: leader.health()["log"]["snapshot"] > 0, "there is a snapshot")
     for queen in cluster.queens:
-        queen.kill()
+        if queen is not leader:
+            queen.kill()
+    leader.terminate()  # SIGKILL could lose its last entries: the followers alone can commit them
     leader.start()
     await_(leader.is_up, "the last queen answers")
     log = leader.health()["log"]
