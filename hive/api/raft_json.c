@@ -126,13 +126,6 @@ const struct hive_json_field raft_piece_reply_fields[] = {
 };
 /* clang-format on */
 
-static int parse(const char *json, size_t bytes, const struct hive_json_field *fields, void *target,
-                 struct hive_error *error)
-{
-    int code = hive_json_check_body(json, bytes, error);
-    return code ? code : hive_json_parse(json, bytes, fields, target, error);
-}
-
 static int decode_entry(const struct json_entry *source, raft_index index, struct raft_entry *entry,
                         struct hive_error *error)
 {
@@ -153,7 +146,7 @@ static int parse_append(const char *json, size_t bytes, struct raft_json_request
     struct json_append append = {.message = request->message};
     struct raft_append_entries *message = &request->message.append_entries;
     append.message.context = 1; /* no heartbeat, whose sender knows what this queen has acknowledged */
-    int code = parse(json, bytes, raft_append_fields, &append, error);
+    int code = hive_json_read_body(json, bytes, raft_append_fields, &append, error);
     request->message = append.message;
     request->entries = hive_calloc(append.entry_count, sizeof *request->entries);
     message->entries = request->entries;
@@ -171,8 +164,9 @@ int raft_json_parse(enum raft_message_type type, const char *json, size_t bytes,
     *request = (struct raft_json_request){.message = {.type = type}};
     if (type == RAFT_APPEND_ENTRIES)
         return parse_append(json, bytes, request, error);
-    return parse(json, bytes, type == RAFT_REQUEST_VOTE ? raft_vote_fields : raft_timeout_fields,
-                 &request->message, error);
+    return hive_json_read_body(json, bytes,
+                               type == RAFT_REQUEST_VOTE ? raft_vote_fields : raft_timeout_fields,
+                               &request->message, error);
 }
 
 void raft_json_finish(struct raft_json_request *request)
@@ -198,7 +192,7 @@ int raft_json_parse_piece(const char *json, size_t bytes, struct snapshot_piece 
                           struct hive_buffer *data, struct hive_error *error)
 {
     struct json_piece read = {0};
-    int code = parse(json, bytes, raft_piece_fields, &read, error);
+    int code = hive_json_read_body(json, bytes, raft_piece_fields, &read, error);
     if (!code && hive_base64_decode(data, read.data, strlen(read.data)))
         code = hive_error_set(error, -EINVAL, "data must be base64");
     hive_json_finish(raft_piece_fields, &read);

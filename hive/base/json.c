@@ -488,6 +488,15 @@ int hive_json_parse(const char *data, size_t bytes, const struct hive_json_field
     return result;
 }
 
+int hive_json_read_body(const char *data, size_t bytes, const struct hive_json_field *fields, void *target,
+                        struct hive_error *error)
+{
+    cJSON *object = hive_json_parse_body(data, bytes, error);
+    int result = object ? hive_json_read(object, fields, target, error) : -EINVAL;
+    cJSON_Delete(object);
+    return result;
+}
+
 void hive_json_finish(const struct hive_json_field *fields, void *target)
 {
     for (const struct hive_json_field *field = fields; field->name; field++) {

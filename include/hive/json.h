@@ -95,6 +95,10 @@ int hive_json_read(const cJSON *object, const struct hive_json_field *fields, vo
 int hive_json_parse(const char *data, size_t bytes, const struct hive_json_field *fields, void *target,
                     struct hive_error *error);
 
+/* The same from the body of a request, with the checks of hive_json_parse_body. */
+int hive_json_read_body(const char *data, size_t bytes, const struct hive_json_field *fields, void *target,
+                        struct hive_error *error);
+
 /* Frees the strings and lists of the struct. */
 void hive_json_finish(const struct hive_json_field *fields, void *target);
 

@@ -203,7 +203,7 @@ def control(state, method, path, body=None, cluster="hive-a"):
     connection.sock = socket.socket(socket.AF_UNIX)
     connection.sock.settimeout(PATIENCE_S)
     connection.sock.connect(state.path(cluster, "control.sock"))
-    connection.request(method, path, body=None if body is None else json.dumps(body))
+    connection.request(method, path, body=body if body is None or isinstance(body, str) else json.dumps(body))
     response = connection.getresponse()
     answer = json.loads(response.read())
     connection.close()

@@ -202,6 +202,11 @@ def test_links_over_the_control_socket(lab):
     assert json.loads(lab.order("status", "--json"))["links"] == []
 
 
+def test_the_control_socket_refuses_a_field_that_appears_twice(lab):
+    status, answer = control(lab.state, "POST", "/links", '{"kind": "cut", "from": "q1", "to": "q2", "to": "q3"}')
+    assert status == 400 and "appears twice" in answer["detail"]
+
+
 # ---- with real nodes ----
 
 
