@@ -463,14 +463,35 @@ static bool has_run(const struct node_config *config)
     return exists;
 }
 
+/* Only queens have the authority's key, and they get it before their certificate. */
+static int check_kind(const struct identity *identity, const struct node_config *config,
+                      struct hive_error *error)
+{
+    bool is_queen = config->mode == HIVE_MODE_QUEEN, has_key = access(identity->authority_key, F_OK) == 0;
+    if (!is_queen && has_key)
+        return hive_error_set(error, -EEXIST,
+                              "%s is the data directory of a queen: give this drone another --data-dir",
+                              config->data_directory);
+    if (is_queen && !has_key && !has_run(config) && access(identity->certificate, F_OK) == 0)
+        return hive_error_set(error, -EEXIST,
+                              "%s is the data directory of a drone: give this queen another --data-dir",
+                              config->data_directory);
+    return 0;
+}
+
+/* Otherwise a second start with another address would replace the certificate of the running node. */
+static int lock_directory(struct identity *identity, struct hive_error *error)
+{
+    char *path = hive_format("%s/lock", identity->directory);
+    identity->lock = hive_file_lock(path, error);
+    free(path);
+    return identity->lock < 0 ? identity->lock : 0;
+}
+
 static int find_origin(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
     bool is_alone = is_queen && !config->queens.count && !config->join.count && !config->standby;
-    if (!is_queen && access(identity->authority_key, F_OK) == 0)
-        return hive_error_set(error, -EEXIST,
-                              "%s is the data directory of a queen: give this drone another --data-dir",
-                              config->data_directory);
     if (access(identity->certificate, F_OK) == 0) {
         identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
         return check_cluster(identity, config, error);
@@ -525,7 +546,12 @@ int identity_open(struct identity *identity, const struct node_config *config, s
     identity->token = hive_format("%s/token", directory);
     identity->second_token = hive_format("%s/second-token", directory);
     identity->connect = hive_format("%s/connect", directory);
+    identity->lock = -1;
     int result = hive_file_make_directories(directory, 0700, error);
+    if (!result)
+        result = check_kind(identity, config, error);
+    if (!result)
+        result = lock_directory(identity, error);
     if (!result)
         result = check_token(identity, config, error);
     if (!result)
@@ -547,6 +573,8 @@ int identity_open(struct identity *identity, const struct node_config *config, s
 
 void identity_finish(struct identity *identity)
 {
+    if (identity->directory && identity->lock >= 0)
+        close(identity->lock);
     char *const texts[] = {identity->directory,    identity->authority, identity->authority_key,
                            identity->certificate,  identity->key,       identity->token,
                            identity->second_token, identity->connect};

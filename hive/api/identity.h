@@ -8,7 +8,8 @@
  *     node-key.pem
  *     token        the cluster's token, or the key of this drone
  *     second-token another key of this drone, while the cluster's token is being changed
- *     connect      addresses of queens, for `hive` on this machine */
+ *     connect      addresses of queens, for `hive` on this machine
+ *     lock         held while the node runs */
 #ifndef API_IDENTITY_H
 #define API_IDENTITY_H
 
@@ -36,6 +37,7 @@ struct identity {
     /* ---- set by identity_open; strings are owned ---- */
 
     char *directory, *authority, *authority_key, *certificate, *key, *token, *second_token, *connect;
+    int lock;
     /* The key in the file second-token when this drone was started, or "". */
     char second_key[HIVE_TOKEN_BYTES];
     /* This queen has just created the cluster. */

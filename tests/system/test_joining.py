@@ -544,14 +544,41 @@ def test_a_drone_refuses_the_directory_of_a_queen(machines, tmp_path):
 
 
 @needs_hosts
+def test_a_queen_refuses_the_directory_of_a_drone(machines, tmp_path):
+    first = machines[0]
+    first.start("--queen", "--listen", f"{first.host.ip}:8080")
+    directory = ("--data-dir", str(tmp_path / "drone"))
+    drone, log = first.start(*commands(first)[1], *directory)
+    await_(lambda: "started" in log.read_text(), "the drone has started")
+    drone.terminate()
+    drone.wait(PATIENCE_S)
+    queen, log = first.start("--queen", "--listen", f"{first.host.ip}:8081", *directory)
+    await_(lambda: queen.poll() is not None or "started" in log.read_text(), "it starts or ends")
+    assert "is the data directory of a drone" in log.read_text()
+
+
+@needs_hosts
+def test_a_second_start_at_another_address_leaves_the_certificate_alone(machines, tmp_path):
+    first = machines[0]
+    options = ("--queen", "--listen", f"{first.host.ip}:8080", "--data-dir", str(tmp_path / "queen"))
+    first.start(*options)
+    commands(first)
+    before = (tmp_path / "queen/tls/node.pem").read_text()
+    second = first.hive(*options, "--advertise", "192.0.2.1:8080")
+    assert (tmp_path / "queen/tls/node.pem").read_text() == before
+    assert second.returncode == 1 and "is locked by process" in second.stderr
+
+
+@needs_hosts
 def test_a_queen_that_cannot_start_changes_nothing_for_clients(machines, tmp_path):
     first = machines[0]
     options = ("--queen", "--listen", f"{first.host.ip}:8080")
     first.start(*options, "--data-dir", str(tmp_path / "queen"))
     commands(first)
     (tmp_path / "new").write_text("another-secret-word")
-    for more in ([], ["--data-dir", str(tmp_path / "queen"), "--token-file", str(tmp_path / "new")]):
-        assert "in use" in first.hive(*options, *more).stderr
+    same_directory = ["--data-dir", str(tmp_path / "queen"), "--token-file", str(tmp_path / "new")]
+    for more, reason in (([], "in use"), (same_directory, "is locked")):
+        assert reason in first.hive(*options, *more).stderr
         result = first.hive("put", "a", "1")
         assert result.returncode == 0, (more, result)
 
