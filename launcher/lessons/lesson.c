@@ -31,8 +31,6 @@
 
 #define COLUMNS       78
 #define POLL_EVERY_MS 25
-#define AWAIT_MS      10000
-#define NEVER_MS      2000
 
 struct options {
     const char *cluster;
@@ -275,20 +273,6 @@ static enum outcome ask(struct run *run, size_t question)
 
 /* ---- checks ---- */
 
-/* Separates "… within 5s" from the condition. */
-static int parse_time(const struct lesson_step *step, struct hive_strings *condition, int64_t *time_ms)
-{
-    *condition = step->words;
-    if (condition->count < 2 || strcmp(condition->items[condition->count - 2], "within") != 0)
-        return 0;
-    char *end;
-    double number = strtod(condition->items[condition->count - 1], &end);
-    double unit = strcmp(end, "ms") == 0 ? 1 : strcmp(end, "s") == 0 ? 1000 : 0;
-    condition->count -= 2;
-    *time_ms = (int64_t)(number * unit);
-    return unit > 0 && number > 0 ? 0 : -EINVAL;
-}
-
 static void print_result(const struct run *run, const struct lesson_step *step, bool has_passed,
                          int64_t took_ms, const struct hive_buffer *explanation)
 {
@@ -310,27 +294,22 @@ static void print_result(const struct run *run, const struct lesson_step *step, 
 
 static enum outcome check(struct run *run, const struct lesson_step *step)
 {
-    struct hive_error error;
     struct hive_buffer explanation = {0};
-    struct hive_strings condition;
-    bool is_never = step->word == LESSON_NEVER, holds = false;
-    int64_t limit_ms = step->word == LESSON_AWAIT ? AWAIT_MS : is_never ? NEVER_MS : 0;
-    if (parse_time(step, &condition, &limit_ms))
-        return fail_step(run, step, "write a time as 500ms or 5s");
     int64_t began_ms = hive_clock_monotonic_ms(), took_ms = 0;
-    int result;
-    while (!(result = lesson_cluster_check(run->cluster, &condition, &holds, &explanation, &error))) {
+    bool is_running, holds = false;
+    while ((is_running = lesson_cluster_refresh(run->cluster))) {
+        holds = lesson_cluster_check(run->cluster, step, &explanation);
         took_ms = hive_clock_monotonic_ms() - began_ms;
-        if (holds || took_ms >= limit_ms)
+        if (holds || took_ms >= step->within_ms)
             break;
         poll(NULL, 0, POLL_EVERY_MS);
     }
-    bool has_passed = !result && holds != is_never;
-    if (!result)
+    bool has_passed = is_running && holds != (step->word == LESSON_NEVER);
+    if (is_running)
         print_result(run, step, has_passed, took_ms, &explanation);
     hive_buffer_finish(&explanation);
     run->passed += has_passed;
-    return has_passed ? CONTINUE : result ? fail_step(run, step, error.message) : FAILED;
+    return has_passed ? CONTINUE : is_running ? FAILED : fail_step(run, step, "the cluster has ended");
 }
 
 /* ---- running a lesson ---- */
@@ -426,6 +405,18 @@ static int check_size(const struct lesson *lesson, const struct lesson_cluster *
         (long long)drones);
 }
 
+/* Such steps cannot be undone: a queen that was removed has lost its data. */
+static bool changes_members(const struct lesson *lesson)
+{
+    for (size_t i = 0; i < lesson->count; i++) {
+        const struct lesson_step *step = &lesson->steps[i];
+        if (step->word == LESSON_DO &&
+            (strcmp(step->words.items[0], "add") == 0 || strcmp(step->words.items[0], "remove") == 0))
+            return true;
+    }
+    return false;
+}
+
 /* The cluster stays until the learner leaves. A command that is typed here must not end it. */
 static void wait_at_end(struct run *run)
 {
@@ -473,6 +464,9 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
                           .cluster = &cluster,
                           .is_auto = options->is_auto,
                           .has_colour = hive_terminal_has_colour(stdout)};
+        if (options->cluster && changes_members(lesson))
+            printf("This lesson adds or removes nodes of cluster %s. That is not undone at its end.\n\n",
+                   cluster.name);
         if (options->has_top)
             result = tmux_open_above(&cluster.file, pane, &error);
         if (result)
@@ -487,6 +481,17 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
     lesson_cluster_close(&cluster);
     temporary_cluster_end(&temporary);
     return status;
+}
+
+/* A message in the new session would vanish with it, so the chosen cluster is checked before. */
+static int start_in_tmux(const struct lesson *lesson, const struct options *options, int argc, char **argv)
+{
+    struct hive_error error = {0};
+    struct lesson_cluster cluster = {0};
+    bool has_failed = options->cluster && (lesson_cluster_open(&cluster, options->cluster, &error) ||
+                                           check_size(lesson, &cluster, &error));
+    lesson_cluster_close(&cluster);
+    return has_failed ? hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error) : tmux_run_again(argc, argv);
 }
 
 /* ---- the verb ---- */
@@ -592,7 +597,7 @@ int lesson_run(const struct hive_command *command, int argc, char **argv)
     else if (options.is_check)
         status = HIVE_EXIT_OK;
     else if (options.has_top && !tmux_is_inside())
-        status = tmux_run_again(argc, argv);
+        status = start_in_tmux(&lesson, &options, argc, argv);
     else
         status = start_lesson(&lesson, &options);
     lesson_finish(&lesson);

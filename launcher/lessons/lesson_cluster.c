@@ -70,10 +70,10 @@ void lesson_cluster_close(struct lesson_cluster *cluster)
     *cluster = (struct lesson_cluster){0};
 }
 
-void lesson_cluster_refresh(struct lesson_cluster *cluster)
+bool lesson_cluster_refresh(struct lesson_cluster *cluster)
 {
     if (load(cluster, NULL))
-        return;
+        return false;
     struct hive_http_client *client = hive_http_client_create();
     for (size_t i = 0; i < cluster->file.node_count; i++) {
         const struct hive_cluster_file_node *node = &cluster->file.nodes[i];
@@ -88,6 +88,7 @@ void lesson_cluster_refresh(struct lesson_cluster *cluster)
     while (hive_http_client_pending(client))
         hive_http_client_wait(client, NULL, 0, POLL_MS);
     hive_http_client_destroy(client);
+    return true;
 }
 
 /* ---- variables ---- */
@@ -356,26 +357,23 @@ void lesson_cluster_value(struct lesson_cluster *cluster, const char *word, stru
 
 /* ---- conditions ---- */
 
-enum { IS, IS_NOT, HAS, LESS, LESS_OR_EQUAL, MORE, MORE_OR_EQUAL, OPERATORS };
-static const char *const operators[OPERATORS] = {"is", "is-not", "has", "<", "<=", ">", ">="};
-
-static bool compare(const char *left, int operation, const char *right)
+static bool compare(const char *left, enum lesson_operator comparison, const char *right)
 {
     char *left_end, *right_end;
     double left_number = strtod(left, &left_end), right_number = strtod(right, &right_end);
     bool are_numbers = *left && *right && !*left_end && !*right_end;
-    switch (operation) {
-    case IS:
+    switch (comparison) {
+    case LESSON_IS:
         return strcmp(left, right) == 0;
-    case IS_NOT:
+    case LESSON_IS_NOT:
         return strcmp(left, right) != 0;
-    case HAS:
+    case LESSON_HAS:
         return strstr(left, right) != NULL;
-    case LESS:
+    case LESSON_LESS:
         return are_numbers && left_number < right_number;
-    case LESS_OR_EQUAL:
+    case LESSON_LESS_OR_EQUAL:
         return are_numbers && left_number <= right_number;
-    case MORE:
+    case LESSON_MORE:
         return are_numbers && left_number > right_number;
     default:
         return are_numbers && left_number >= right_number;
@@ -402,30 +400,24 @@ static void append_explanation(struct lesson_cluster *cluster, const char *word,
     free(named);
 }
 
-int lesson_cluster_check(struct lesson_cluster *cluster, const struct hive_strings *words, bool *holds,
-                         struct hive_buffer *explanation, struct hive_error *error)
+bool lesson_cluster_check(struct lesson_cluster *cluster, const struct lesson_step *step,
+                          struct hive_buffer *explanation)
 {
     struct hive_buffer left = {0}, right = {0};
-    int operation = 0;
-    while (words->count == 3 && operation < OPERATORS && strcmp(operators[operation], words->items[1]) != 0)
-        operation++;
-    if ((words->count != 1 && words->count != 3) || operation == OPERATORS)
-        return hive_error_set(
-            error, -EINVAL,
-            "a condition is one word, or two with is, is-not, has, <, <=, > or >= between them");
-    lesson_cluster_refresh(cluster);
+    const struct hive_strings *words = &step->words;
+    bool holds;
     lesson_cluster_value(cluster, words->items[0], &left);
     hive_buffer_clear(explanation);
-    if (words->count == 1) {
-        *holds = left.size && strcmp(left.data, "0") != 0 && strcmp(left.data, "no") != 0;
+    if (step->comparison == LESSON_NO_OPERATOR) {
+        holds = left.size && strcmp(left.data, "0") != 0 && strcmp(left.data, "no") != 0;
         append_explanation(cluster, words->items[0], &left, explanation);
     } else {
         lesson_cluster_value(cluster, words->items[2], &right);
-        *holds = compare(left.data, operation, right.data);
+        holds = compare(left.data, step->comparison, right.data);
         bool is_about_leader =
             strcmp(words->items[0], "leader") == 0 || strncmp(words->items[0], "all.", 4) == 0;
-        if (operation == IS_NOT && !left.size && is_about_leader)
-            *holds = false; /* "leader is-not q1" requires another leader */
+        if (step->comparison == LESSON_IS_NOT && !left.size && is_about_leader)
+            holds = false; /* "leader is-not q1" requires another leader */
 
         append_explanation(cluster, words->items[0], &left, explanation);
         if (strcmp(left.data, right.data) != 0)
@@ -433,7 +425,7 @@ int lesson_cluster_check(struct lesson_cluster *cluster, const struct hive_strin
     }
     hive_buffer_finish(&left);
     hive_buffer_finish(&right);
-    return 0;
+    return holds;
 }
 
 /* ---- writing ---- */

@@ -10,7 +10,7 @@
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/limits.h"
-#include "hive/options.h"
+#include "lessons/lesson_file.h"
 
 /* $answer after a write that got no answer. */
 #define LESSON_NO_ANSWER "none"
@@ -32,8 +32,8 @@ struct lesson_cluster {
 int lesson_cluster_open(struct lesson_cluster *cluster, const char *name, struct hive_error *error);
 void lesson_cluster_close(struct lesson_cluster *cluster);
 
-/* Takes half a second at most, even if nodes do not answer. */
-void lesson_cluster_refresh(struct lesson_cluster *cluster);
+/* Takes half a second at most, even if nodes do not answer. False: the cluster has ended. */
+bool lesson_cluster_refresh(struct lesson_cluster *cluster);
 
 /* Sets $NAME. */
 void lesson_cluster_set(struct lesson_cluster *cluster, const char *name, const char *value);
@@ -48,10 +48,10 @@ void lesson_cluster_highlight(const struct lesson_cluster *cluster, const char *
  * such field or key. */
 void lesson_cluster_value(struct lesson_cluster *cluster, const char *word, struct hive_buffer *value);
 
-/* Refreshes the state and evaluates a condition. `explanation` gets the values, for people. 0, or -EINVAL and
- * a message if it is malformed. */
-int lesson_cluster_check(struct lesson_cluster *cluster, const struct hive_strings *words, bool *holds,
-                         struct hive_buffer *explanation, struct hive_error *error);
+/* True if the condition of the step holds, as of the last refresh. `explanation` gets the values, for
+ * people. */
+bool lesson_cluster_check(struct lesson_cluster *cluster, const struct lesson_step *step,
+                          struct hive_buffer *explanation);
 
 /* Writes a key through the leader, or to `node` only, and sets $answer to the HTTP status. */
 void lesson_cluster_put(struct lesson_cluster *cluster, const char *key, const char *value, const char *node);

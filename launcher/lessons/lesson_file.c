@@ -17,6 +17,8 @@
 #include "words.h"
 
 #define FILE_BYTES (256 * 1024) /* far more than a lesson needs */
+#define AWAIT_MS   10000
+#define NEVER_MS   2000
 #define SUFFIX     ".lesson"
 
 #define WITHIN "[within TIME] [-- WHY]"
@@ -153,6 +155,32 @@ static int split(struct lesson *lesson, struct lesson_step *step, const char *re
     return 0;
 }
 
+/* "VALUE [OP VALUE] [within TIME]" */
+static int take_condition(const struct lesson *lesson, struct lesson_step *step, struct hive_error *error)
+{
+    static const char *const operators[LESSON_NO_OPERATOR] = {"is", "is-not", "has", "<", "<=", ">", ">="};
+    const char **words = step->words.items;
+    size_t count = step->words.count;
+    step->within_ms = step->word == LESSON_AWAIT ? AWAIT_MS : step->word == LESSON_NEVER ? NEVER_MS : 0;
+    if (count >= 2 && strcmp(words[count - 2], "within") == 0) {
+        char *unit;
+        double time_ms = strtod(words[count - 1], &unit);
+        time_ms *= strcmp(unit, "ms") == 0 ? 1 : strcmp(unit, "s") == 0 ? 1000 : 0;
+        if (!(time_ms > 0 && time_ms <= INT32_MAX))
+            return fail(lesson, step->line, error, "write a time as 500ms or 5s");
+        step->within_ms = (int64_t)time_ms;
+        count -= 2;
+    }
+    step->comparison = LESSON_NO_OPERATOR;
+    for (enum lesson_operator each = 0; count == 3 && each < LESSON_NO_OPERATOR; each++)
+        if (strcmp(operators[each], words[1]) == 0)
+            step->comparison = each;
+    if (count != 1 && step->comparison == LESSON_NO_OPERATOR)
+        return fail(lesson, step->line, error,
+                    "a condition is one word, or two with is, is-not, has, <, <=, > or >= between them");
+    return 0;
+}
+
 static int take_line(struct lesson *lesson, int number, const char *line, struct hive_error *error)
 {
     line += strspn(line, " \t");
@@ -165,6 +193,8 @@ static int take_line(struct lesson *lesson, int number, const char *line, struct
                     line);
     const char *rest = line + bytes + strspn(line + bytes, " \t");
     int result = split(lesson, &step, rest, error);
+    if (!result && (step.word == LESSON_AWAIT || step.word == LESSON_CLAIM || step.word == LESSON_NEVER))
+        result = take_condition(lesson, &step, error);
     if (!result && instructions[step.word].is_head) {
         result = take_head(lesson, &step, error);
         step_finish(&step);

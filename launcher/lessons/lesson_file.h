@@ -32,6 +32,17 @@ enum lesson_word {
     LESSON_WORDS
 };
 
+enum lesson_operator {
+    LESSON_IS,
+    LESSON_IS_NOT,
+    LESSON_HAS,
+    LESSON_LESS,
+    LESSON_LESS_OR_EQUAL,
+    LESSON_MORE,
+    LESSON_MORE_OR_EQUAL,
+    LESSON_NO_OPERATOR /* the condition is one word */
+};
+
 /* Owns its strings. */
 struct lesson_step {
     enum lesson_word word;
@@ -40,6 +51,9 @@ struct lesson_step {
     struct hive_strings words;
     /* The text after " -- "; or NULL. */
     char *reason;
+    /* Of await, claim and never: what compares the first word with the third, and for how long. */
+    enum lesson_operator comparison;
+    int64_t within_ms;
 };
 
 /* Owns its strings and steps. */

@@ -50,7 +50,7 @@ def test_a_shipped_lesson_passes(state, lesson, name):
     state.cluster(queens, 0, "--election-timeout", f"{timeout_ms}-{2 * timeout_ms}ms",
                   *(f"--queen-args={option.strip(chr(34))}" for option in options))  # fmt: skip
     said = lesson(name, "--auto", "--cluster", "hive-a")
-    assert "checks passed" in said
+    assert "checks passed" in said and ("is not undone" in said) == (name == "membership")
     assert "$" not in re.sub(r"  \$ (launcher|hive) ", "", said) and "{" not in said, "no variables or JSON for students"
 
 
@@ -99,6 +99,21 @@ def test_it_does_not_go_on_with_another_cluster_of_that_name(state, tmp_path):
     lesson.process.stdin.close()
     assert lesson.await_end() == 1 and "the cluster has ended" in lesson.text
     assert state.node("q1")["state"] == "running"
+
+
+@pytest.mark.parametrize("step", ["claim leader == q1", "await leader within 1m", "never within 1s", "await a within infs"])
+def test_malformed_conditions_are_found_before_the_lesson_runs(lesson, step):
+    assert "mine.lesson:2: " in lesson(f"title T\n{step}\n", "--check", status=1)
+
+
+def test_no_check_passes_because_the_cluster_has_ended(state, tmp_path):
+    path = tmp_path / "mine.lesson"
+    path.write_text("title T\nqueens 1\nsay Wait.\nnever leaders > 1 within 20s\n", encoding="utf-8")
+    state.cluster(1)
+    lesson = state.start("lesson", path, "--auto", "--cluster", "hive-a")
+    lesson.await_text("Wait")
+    state.order("stop")
+    assert lesson.await_end() == 1 and "the cluster has ended" in lesson.text
 
 
 def test_its_own_cluster_ends_with_the_lesson(state, lesson, tmp_path):

@@ -123,31 +123,21 @@ static void conditions_compare_texts_and_numbers(void **state)
     lesson_cluster_set(&cluster, "answer", "200");
     lesson_cluster_set(&cluster, "roles", "[{\"state\":\"LEADER\"}]");
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const char *items[] = {cases[i].left, cases[i].operation, cases[i].right};
-        const struct hive_strings words = {.items = items, .count = cases[i].operation ? 3 : 1};
-        bool holds;
-        assert_int_equal(lesson_cluster_check(&cluster, &words, &holds, &explanation, NULL), 0);
+        char source[128];
+        struct lesson lesson;
+        if (cases[i].operation)
+            snprintf(source, sizeof source, "title T\nclaim '%s' %s '%s'", cases[i].left, cases[i].operation,
+                     cases[i].right);
+        else
+            snprintf(source, sizeof source, "title T\nclaim %s", cases[i].left);
+        assert_int_equal(lesson_parse("test", source, &lesson, NULL), 0);
+        bool holds = lesson_cluster_check(&cluster, &lesson.steps[0], &explanation);
+        lesson_finish(&lesson);
         const char *text = explanation.size ? explanation.data : "";
         if (holds != cases[i].holds || (cases[i].explanation && strcmp(text, cases[i].explanation) != 0))
             fail_msg("case %zu: %d, '%s'", i, holds, text);
     }
     hive_buffer_finish(&explanation);
-    lesson_cluster_close(&cluster);
-}
-
-static void a_malformed_condition_is_refused(void **state)
-{
-    (void)state;
-    struct lesson_cluster cluster = {.name = "no-such-cluster"};
-    const char *items[] = {"leader", "equals", "q1", "now"};
-    struct hive_buffer said = {0};
-    struct hive_error error;
-    bool it_holds;
-    for (size_t count = 2; count <= 4; count++) {
-        const struct hive_strings words = {.items = items, .count = count};
-        assert_int_equal(lesson_cluster_check(&cluster, &words, &it_holds, &said, &error), -EINVAL);
-    }
-    hive_buffer_finish(&said);
     lesson_cluster_close(&cluster);
 }
 
@@ -158,7 +148,6 @@ int main(void)
         cmocka_unit_test(a_lesson_has_a_head_and_steps),
         cmocka_unit_test(errors_are_reported_with_their_line),
         cmocka_unit_test(conditions_compare_texts_and_numbers),
-        cmocka_unit_test(a_malformed_condition_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
