@@ -228,6 +228,35 @@ static enum hive_exit send_for_this_process(const struct hive_cluster_file *clus
     return control_send(cluster_file, &request, NULL, error);
 }
 
+static bool is_queen(const struct hive_cluster_file *cluster_file, const char *name)
+{
+    for (size_t i = 0; i < cluster_file->node_count; i++)
+        if (strcmp(cluster_file->nodes[i].name, name) == 0)
+            return cluster_file->nodes[i].role == HIVE_ROLE_QUEEN;
+    return false;
+}
+
+int control_check_connected(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+{
+    const struct control_request request = {.verb = CONTROL_SHOW_LINKS};
+    struct hive_buffer answer = {0};
+    struct links links = {0};
+    struct hive_error ignored; /* the caller's next request reports it */
+    int result = 0;
+    if (control_send(cluster_file, &request, &answer, &ignored) == HIVE_EXIT_OK)
+        hive_json_parse(answer.data, answer.size, links_fields, &links, &ignored);
+    for (size_t i = 0; i < links.count && !result; i++) {
+        const struct link *link = &links.items[i];
+        if ((link->is_cut || link->loss_percent >= 100) && is_queen(cluster_file, link->from) &&
+            is_queen(cluster_file, link->to))
+            result = hive_error_set(error, -EBUSY, "%s cannot reach %s: run 'launcher heal' first",
+                                    link->from, link->to);
+    }
+    hive_json_finish(links_fields, &links);
+    hive_buffer_finish(&answer);
+    return result;
+}
+
 enum hive_exit control_begin(const struct hive_cluster_file *cluster_file, struct hive_error *error)
 {
     unsetenv(SENDER_VARIABLE);
@@ -322,7 +351,7 @@ static int parse(struct control_request *request, struct hive_error *error)
     if (!result)
         result = take_names(request->to, sizeof request->to, hive_request_query(http, "to"), error);
     if (!result && fields && (bytes || fields != process_fields))
-        result = hive_json_parse(bytes ? body : "{}", bytes ? bytes : 2, fields, request, error);
+        result = hive_json_read_body(bytes ? body : "{}", bytes ? bytes : 2, fields, request, error);
     if (!result && request->verb == CONTROL_LINK)
         result = check_change(&request->change, error);
     return result;

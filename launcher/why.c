@@ -18,6 +18,7 @@
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "hive/process.h"
 #include "verbs.h"
 
 #define TIMEOUT_MS   1000
@@ -317,23 +318,25 @@ static int64_t print_new(const struct why *why, int64_t from_us, int64_t until_u
     return until_us;
 }
 
-/* Follows the elections until there is a leader in a later term. True if no queen has won the first
- * election. */
-static bool watch_elections(struct why *why, uint64_t term)
+/* Follows the elections until there is a leader in a later term. False: there is none in time, or the cluster
+ * has ended. `was_split`: no queen has won the first election. */
+static bool watch_elections(struct why *why, uint64_t term, bool *was_split)
 {
     int64_t printed_us = hive_clock_monotonic_us(), end_us = printed_us + SPLIT_TIMEOUT_MS * INT64_C(1000);
-    const struct hive_event *last = NULL;
-    bool was_split = false;
-    while (hive_clock_monotonic_us() < end_us &&
-           !(last && last->kind == HIVE_EVENT_LEADER && last->term > term && last->time_us < printed_us)) {
+    const struct hive_process launcher = why->verb.cluster_file.launcher;
+    *was_split = false;
+    while (hive_clock_monotonic_us() < end_us && hive_process_is_alive(launcher)) {
         poll(NULL, 0, POLL_MS);
         refresh(why);
         printed_us = print_new(why, printed_us, hive_clock_monotonic_us() - LATE_US);
-        last = hive_story_election(&why->story, 0);
         for (size_t i = 0; i < why->story.count; i++)
-            was_split |= why->story.items[i].kind == HIVE_EVENT_NOBODY_WON && why->story.items[i].term > term;
+            *was_split |=
+                why->story.items[i].kind == HIVE_EVENT_NOBODY_WON && why->story.items[i].term > term;
+        const struct hive_event *last = hive_story_election(&why->story, 0);
+        if (last && last->kind == HIVE_EVENT_LEADER && last->term > term && last->time_us < printed_us)
+            return true;
     }
-    return was_split;
+    return false;
 }
 
 static int split_vote(struct why *why)
@@ -342,14 +345,18 @@ static int split_vote(struct why *why)
     const struct hive_event *last = last_election(why);
     struct hive_error error;
     char leader[HIVE_NAME_BYTES];
-    size_t queens = 0;
-    for (size_t i = 0; i < file->node_count; i++)
-        queens += file->nodes[i].role == HIVE_ROLE_QUEEN && file->nodes[i].state == HIVE_NODE_RUNNING;
-    if (!last || last->kind != HIVE_EVENT_LEADER || queens < 3) {
-        fprintf(stderr,
-                "launcher: this needs a leader and two other queens that run: see 'launcher status'\n");
+    size_t running = 0, queens = 0;
+    for (size_t i = 0; i < file->node_count; i++) {
+        queens += file->nodes[i].role == HIVE_ROLE_QUEEN;
+        running += file->nodes[i].role == HIVE_ROLE_QUEEN && file->nodes[i].state == HIVE_NODE_RUNNING;
+    }
+    if (!last || last->kind != HIVE_EVENT_LEADER || running < 3 || running - 1 <= queens / 2) {
+        fprintf(stderr, "launcher: this needs a leader and two other queens that run, and a majority without "
+                        "the leader: see 'launcher status'\n");
         return HIVE_EXIT_CONFLICT;
     }
+    if (control_check_connected(file, &error))
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     snprintf(leader, sizeof leader, "%.*s", (int)sizeof leader - 1, last->node);
     uint64_t term = last->term;
     struct control_request slow = {
@@ -366,11 +373,16 @@ static int split_vote(struct why *why)
         hive_options_print_error(&error);
         return status;
     }
-    bool was_split = watch_elections(why, term);
+    bool was_split, has_leader = watch_elections(why, term, &was_split);
     status = control_undo(&why->verb.cluster_file, &error);
     if (status != HIVE_EXIT_OK) {
         hive_options_print_error(&error);
         return status;
+    }
+    if (!has_leader) {
+        fprintf(stderr, "launcher: no leader was elected within %d s: see 'launcher why'\n",
+                SPLIT_TIMEOUT_MS / 1000);
+        return HIVE_EXIT_FAILED;
     }
     puts(was_split ? "In the second election, the timeouts were random again."
                    : "This time, the votes were not split: try again.");

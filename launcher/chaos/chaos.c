@@ -215,6 +215,7 @@ static void inject_faults(struct chaos *chaos, struct chaos_report *report)
     injector_stop(injector);
     for (int kind = 0; kind < CHAOS_KINDS; kind++)
         report->faults[kind] = injector_count(injector, (enum chaos_kind)kind);
+    report->skipped += injector_failed(injector);
     injector_destroy(injector);
     report->ran_ms = hive_clock_monotonic_ms() - chaos->began_ms;
 }
@@ -281,6 +282,8 @@ static int run(struct chaos *chaos)
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
+    if (control_check_connected(&chaos->cluster_file, &error))
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     if (control_begin(&chaos->cluster_file, &error) != HIVE_EXIT_OK)
         return hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
     fprintf(chaos->out,

@@ -29,12 +29,12 @@ struct injection {
 struct injector {
     struct injector_config config;
     atomic_bool is_stopping;
-    int by_kind[CHAOS_KINDS];
     pthread_mutex_t lock;   /* for the rest */
     pthread_cond_t has_run; /* a thread has ended */
     size_t running;         /* threads */
     uint64_t away;
     bool is_one_wiped;
+    int by_kind[CHAOS_KINDS], failed;
 };
 
 struct injector *injector_create(const struct injector_config *config)
@@ -216,8 +216,8 @@ static void *run(void *context)
     struct hive_error error = {0};
     report(injector, "", fault, NULL);
     observer_lose(injector->config.observer, lost);
-    bool is_done = inject(injector, fault, &error);
-    if (!is_done)
+    bool is_injected = inject(injector, fault, &error);
+    if (!is_injected)
         report(injector, "failed: ", fault, error.message);
     while (!atomic_load(&injector->is_stopping) && hive_clock_monotonic_ms() < until_ms &&
            fault->kind != CHAOS_WIPE)
@@ -228,12 +228,14 @@ static void *run(void *context)
         poll(NULL, 0, RETRY_MS);
         is_undone = undo(injector, fault, &error);
     }
-    is_done = is_done && is_undone;
+    bool is_done = is_injected && is_undone;
     observer_return(injector->config.observer, lost);
     if (fault->kind != CHAOS_TRANSFER)
         report(injector, is_done ? "ended: " : "ended with an error: ", fault,
                is_done ? NULL : error.message);
     pthread_mutex_lock(&injector->lock);
+    injector->by_kind[fault->kind] += is_injected;
+    injector->failed += !is_injected;
     injector->away &= ~lost;
     if (fault->kind == CHAOS_WIPE)
         injector->is_one_wiped = false;
@@ -273,7 +275,6 @@ bool injector_start(struct injector *injector, const struct chaos_fault *fault)
     pthread_mutex_unlock(&injector->lock);
     if (!can_start)
         return false;
-    injector->by_kind[fault->kind]++;
     struct injection *injection = hive_calloc(1, sizeof *injection);
     *injection = (struct injection){.injector = injector, .fault = started};
     pthread_t thread;
@@ -295,6 +296,11 @@ void injector_stop(struct injector *injector)
 int injector_count(const struct injector *injector, enum chaos_kind kind)
 {
     return injector->by_kind[kind];
+}
+
+int injector_failed(const struct injector *injector)
+{
+    return injector->failed;
 }
 
 void injector_destroy(struct injector *injector)

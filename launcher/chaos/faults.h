@@ -40,8 +40,10 @@ bool injector_start(struct injector *injector, const struct chaos_fault *fault);
 /* Removes all faults, and waits until that is done. */
 void injector_stop(struct injector *injector);
 
-/* How many faults of this kind were injected. */
+/* After injector_stop: how many faults of this kind were injected, and how many of any kind were started, but
+ * could not be injected. */
 int injector_count(const struct injector *injector, enum chaos_kind kind);
+int injector_failed(const struct injector *injector);
 
 void injector_destroy(struct injector *injector);
 

@@ -43,13 +43,19 @@ static int compare_times(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
+/* A gap can also begin with the run, at time 0, or end with the last write that was tried. */
 static int64_t find_longest_gap_ms(const struct hive_history *history)
 {
-    int64_t *times_us = hive_calloc(history->count + 1, sizeof *times_us), longest_us = 0;
-    size_t count = 0;
-    for (uint64_t number = 1; number <= history->count; number++)
-        if (is_acknowledged(&history->ops[number]))
-            times_us[count++] = history->ops[number].returned_us;
+    int64_t *times_us = hive_calloc(history->count + 2, sizeof *times_us), longest_us = 0, end_us = 0;
+    size_t count = 1;
+    for (uint64_t number = 1; number <= history->count; number++) {
+        const struct hive_history_op *op = &history->ops[number];
+        if (is_acknowledged(op))
+            times_us[count++] = op->returned_us;
+        if (is_write(op) && op->invoked_us > end_us)
+            end_us = op->invoked_us;
+    }
+    times_us[count++] = end_us;
     qsort(times_us, count, sizeof *times_us, compare_times);
     for (size_t i = 1; i < count; i++)
         if (times_us[i] - times_us[i - 1] > longest_us)

@@ -70,6 +70,21 @@ def test_a_running_cluster_gets_the_same_faults_with_the_same_seed_and_is_restor
     assert (keys.returncode, keys.stdout.count("\n")) == (0, 1), "its keys are deleted"
 
 
+def test_a_fault_that_was_refused_does_not_count(state):
+    state.cluster(2, 0, "--election-timeout", ELECTION)  # so a wipe would cost the majority
+    report = report_of(state.start("chaos", "--harsh", "--kinds", "wipe", "--for", "4s", "--every", "1s", "--json"), status=8)
+    assert not any(report["faults"].values()) and report["left_out"] == len(report["plan"]) > 0
+
+
+def test_a_cluster_with_cut_links_is_refused(state):
+    """It could not recover at the end, nor elect a leader after a split vote."""
+    start(state)
+    state.order("partition", "follower")
+    for arguments in (("chaos", "--for", "1s"), ("split-vote",)):
+        refused = state.start(*arguments)
+        assert refused.await_end() == 6 and "run 'launcher heal' first" in refused.text
+
+
 def test_a_run_without_a_fault_does_not_pass(state):
     start(state)
     said = state.order("chaos", "--for", "1s", status=8)

@@ -67,6 +67,21 @@ def test_after_ctrl_c_no_vote_is_split_any_more(state):
     await_(lambda: set(states(state).values()) == {"running"} and state.ledger()["slow"] == 0, "it is resumed")
 
 
+def test_a_split_vote_ends_with_its_cluster(state):
+    state.cluster(3, 0, "--election-timeout", ELECTION)
+    split_vote = state.start("split-vote")
+    await_(lambda: "paused" in states(state).values(), "the leader is paused")
+    state.order("stop")
+    assert split_vote.await_end() != 0 and "second election" not in split_vote.text
+
+
+def test_a_split_vote_needs_a_majority_without_the_leader(state):
+    state.cluster(4, 0, "--election-timeout", ELECTION)
+    state.order("kill", "follower")
+    split_vote = state.start("split-vote")
+    assert split_vote.await_end() == 6 and "a majority without the leader" in split_vote.text
+
+
 def test_lessons_at_the_same_time_leave_nothing_behind(state, tmp_path):
     state.cluster(3, 0, "--election-timeout", ELECTION)
 

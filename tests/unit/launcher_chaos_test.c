@@ -251,6 +251,15 @@ static void only_acknowledged_writes_end_a_gap(void **state)
     assert_int_equal(report.longest_gap_ms, 3500);
 }
 
+static void a_gap_can_begin_with_the_run(void **state)
+{
+    (void)state;
+    const struct hive_history_op answer = {.outcome = HIVE_HISTORY_DONE, .index = 5, .created = true};
+    hive_history_return(&history, begin(HIVE_HISTORY_PUT, 0), &answer, 4000 * 1000);
+    chaos_report_check(&report);
+    assert_in_range(report.longest_gap_ms, 3990, 4000);
+}
+
 static void a_lost_write_is_found(void **state)
 {
     (void)state;
@@ -416,6 +425,7 @@ int main(void)
         CASE(a_possible_history_passes),
         CASE(an_hour_of_many_keys_can_be_checked),
         CASE(only_acknowledged_writes_end_a_gap),
+        CASE(a_gap_can_begin_with_the_run),
         CASE(a_lost_write_is_found),
         CASE(a_missing_key_is_lost_unless_it_may_have_been_deleted),
         CASE(a_run_without_an_acknowledged_write_decides_nothing),
