@@ -288,10 +288,12 @@ static bool answer_if_unconfirmed(struct hive_request *request, const struct nod
     if (instance && was_asked) {
         answer_update_failing(request, instance);
     } else if (instance) {
+        char id[HIVE_ID_BYTES];
+        fsm_task_id(instance, id);
         hive_request_set_header(request, "Retry-After", "1");
         hive_request_reply_problem(
             request, 503, "busy",
-            "the leader does not know yet whether the new instances are up: try again in a second");
+            "cannot scale down until the drone of the new instance %s has confirmed that it is up", id);
     }
     return instance != 0;
 }

@@ -113,6 +113,7 @@ static void give_up(struct hive_pending_call *pending)
     bool is_read = strcmp(pending->call.method, "GET") == 0;
     bool is_alone = !pending->reason_is_answer && pending->target.count == 1;
     const char *reason = *pending->reason.message ? pending->reason.message : "no queen was reached";
+    const char *effect = is_read || strstr(reason, "nothing was changed") ? "" : ", so nothing was changed";
     enum hive_exit exit_status = pending->is_in_doubt ? HIVE_EXIT_UNKNOWN
                                  : pending->is_busy   ? HIVE_EXIT_FAILED
                                                       : HIVE_EXIT_UNAVAILABLE;
@@ -122,10 +123,11 @@ static void give_up(struct hive_pending_call *pending)
         hive_error_set(&error, 0,
                        "the change may or may not have been made: no queen confirmed it within %g s: %s",
                        limit_s, reason);
+    else if (pending->reason_is_answer && strcmp(pending->answer.problem.type, "busy") == 0)
+        hive_error_set(&error, 0, "still busy after %g s%s: %s", limit_s, effect, reason);
     else
         hive_error_set(&error, 0, "no %s within %g s%s: %s; %s%s", is_alone ? "answer" : "leader", limit_s,
-                       is_read || strstr(reason, "nothing was changed") ? "" : ", so nothing was changed",
-                       reason, is_alone ? HIVE_TARGET_HINT : "see 'hive status'",
+                       effect, reason, is_alone ? HIVE_TARGET_HINT : "see 'hive status'",
                        !is_alone              ? ""
                        : pending->call.option ? pending->call.option
                                               : HIVE_TARGET_OPTION);

@@ -821,6 +821,11 @@ def test_a_program_below_hive_gets_sigterm_once(cluster, words):
     assert verb(cluster, "logs", identity).stdout == b"ready\nTERM\n"
 
 
+def test_a_program_that_is_not_found_names_the_path_that_was_searched(cluster):
+    assert b"that the task sets" in verb(cluster, "run", "--wait", "--env", "PATH=/nowhere", "ls").stderr
+    assert b"the drone's $PATH" in verb(cluster, "run", "--wait", "no-such-program").stderr
+
+
 def test_a_health_check_needs_no_shell_in_the_path_of_the_program(cluster):
     identity, _ = run(cluster, "--env", "PATH=/nowhere", "--check", "true", "--", "/bin/sleep", "600")
     cluster.await_task(identity, "running")
@@ -1092,6 +1097,20 @@ def test_a_new_leader_does_not_take_a_healthy_instance_for_a_failing_one(start_c
     assert leader.call("POST", "/members/best/transfer").status == 200
     result = verb(cluster, "scale", service, "3")
     assert result.returncode == 0, result
+
+
+def test_a_leader_that_waits_for_a_drone_is_not_called_missing(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=["--drone-lost", "2m"])
+    drone = start_drone(cluster, "--capacity", "8")
+    service, _ = run(cluster, "--replicas", "4", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 4, "all instances run")
+    assert verb(cluster, "restart", service).returncode == 0
+    await_(lambda: cluster.task(service)["outdated"] == 2, "the first new instance is up")
+    drone.pause()
+    assert cluster.await_leader().call("POST", "/members/best/transfer").status == 200
+    result = verb(cluster, "scale", service, "3", "--timeout", "1s")
+    drone.resume()
+    assert result.returncode and b"the new instance task-" in result.stderr and b"no leader" not in result.stderr, result
 
 
 def test_scaling_down_stops_an_instance_that_is_moving_first(cluster):
