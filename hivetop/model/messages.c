@@ -458,15 +458,17 @@ static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
 /* Leaves what a terminal would show: no colours, and of a progress bar only its last state. */
 static void drop_control(struct hive_buffer *text)
 {
-    size_t kept = 0;
+    size_t kept = 0, column = 0;
     for (size_t i = 0; i < text->size; i++) {
         unsigned char byte = (unsigned char)text->data[i];
-        if (byte == '\033')
+        if (byte == '\033') {
             i = end_of_sequence(text, i);
-        else if (byte == '\r')
-            kept = 0;
-        else
-            text->data[kept++] = (char)(byte == '\t' ? ' ' : byte < ' ' || byte == 0x7f ? '?' : byte);
+        } else if (byte == '\r') {
+            column = 0; /* the text stays until something replaces it */
+        } else {
+            text->data[column++] = (char)(byte == '\t' ? ' ' : byte < ' ' || byte == 0x7f ? '?' : byte);
+            kept = column;
+        }
     }
     text->size = kept;
     if (text->data)

@@ -216,6 +216,8 @@ FILE_TEST(lines_are_shown_as_a_terminal_would_show_them)
     } cases[] = {{"\033[1;31mred\033[0m and \033(Bplain\n", "red and plain"},
                  {"\033]0;title\a$ \033]8;;http://x\033\\link\033]8;;\033\\\n", "$ link"},
                  {" 10%\r 55%\r100%\r\n", "100%"},
+                 {"from ssh -t\r\r\n", "from ssh -t"},
+                 {"100%\r\033[0m\n", "100%"},
                  {"bell\a\ttab\n", "bell? tab"},
                  {"\033=500 errors, \0337saved\0338 done\n", "500 errors, saved done"},
                  {"cut off \033[3\n", "cut off "},
