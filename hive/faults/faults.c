@@ -163,9 +163,13 @@ int64_t faults_delay(struct faults *faults, const char *to)
     return delay_ms > 0 ? delay_ms : 0;
 }
 
-bool faults_is_healed(struct faults *faults, const char *to)
+int64_t faults_longest_delay(struct faults *faults, const char *to)
 {
-    return !faults_has_rules(faults) || !find(faults, to).to[0];
+    if (!faults_has_rules(faults))
+        return 0;
+    struct hive_fault rule = find(faults, to);
+    return rule.cut ? FAULTS_LOST
+                    : rule.delay_ms + rule.jitter_ms + (rule.loss_percent > 0 ? RESENT_MAX_MS : 0);
 }
 
 static int64_t delay_ms(void *context, const char *address)

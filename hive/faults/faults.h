@@ -53,8 +53,9 @@ void faults_append(struct faults *faults, struct hive_buffer *json);
 #define FAULTS_LOST INT64_MAX
 int64_t faults_delay(struct faults *faults, const char *to);
 
-/* True if messages to that node are neither delayed nor dropped. */
-bool faults_is_healed(struct faults *faults, const char *to);
+/* The longest delay that the present rule gives a message; FAULTS_LOST if the link is cut. Messages that an
+ * earlier rule has delayed need not wait any longer than this. */
+int64_t faults_longest_delay(struct faults *faults, const char *to);
 
 /* From now on, the requests of `client` name this node as their sender and are subject to the rules. `faults`
  * must outlive the client. NULL is allowed. */

@@ -60,7 +60,7 @@ struct lane {
 /* A message that a rule of `faults` delays. */
 struct delayed {
     TAILQ_ENTRY(delayed) link;
-    int64_t due_ms;
+    int64_t sent_ms, due_ms;
     enum stream_lane lane;
     struct hive_buffer message;
 };
@@ -258,13 +258,14 @@ static void await_delay(struct stream *stream, int64_t delay_ms)
     set_timer(stream, delay_ms < HEALED_CHECK_MS ? delay_ms : HEALED_CHECK_MS);
 }
 
-/* Sends the delayed messages that are due; all of them if the link was healed. */
+/* Sends the delayed messages that are due; sooner if the delay was lowered or the link healed. */
 static void send_delayed(struct stream *stream)
 {
     struct delayed *delayed;
     int64_t now_ms = hive_clock_monotonic_ms();
-    bool is_healed = faults_is_healed(stream->config.faults, stream->address);
-    while ((delayed = TAILQ_FIRST(&stream->delayed)) && (delayed->due_ms <= now_ms || is_healed)) {
+    int64_t longest_ms = faults_longest_delay(stream->config.faults, stream->address);
+    while ((delayed = TAILQ_FIRST(&stream->delayed)) &&
+           (delayed->due_ms <= now_ms || now_ms - delayed->sent_ms >= longest_ms)) {
         TAILQ_REMOVE(&stream->delayed, delayed, link);
         queue_message(stream, delayed->lane, delayed->message.data, delayed->message.size);
         hive_buffer_finish(&delayed->message);
@@ -286,7 +287,8 @@ void stream_send(struct stream *stream, enum stream_lane lane, const void *messa
         return;
     }
     struct delayed *delayed = hive_calloc(1, sizeof *delayed);
-    delayed->due_ms = hive_clock_monotonic_ms() + delay_ms;
+    delayed->sent_ms = hive_clock_monotonic_ms();
+    delayed->due_ms = delayed->sent_ms + delay_ms;
     if (last && last->due_ms > delayed->due_ms)
         delayed->due_ms = last->due_ms; /* a connection keeps the order */
     delayed->lane = lane;
@@ -704,7 +706,7 @@ static void on_timer(uv_timer_t *timer)
         send_delayed(stream);
     else if (stream->state == FAILED)
         fail(stream, stream->failure, strerror(-stream->failure));
-    else if (left_ms > 0 && !faults_is_healed(stream->config.faults, stream->address))
+    else if (left_ms > 0 && left_ms <= faults_longest_delay(stream->config.faults, stream->address))
         await_delay(stream, left_ms);
     else if (stream->connect_at_ms)
         start_connecting(stream);

@@ -145,7 +145,8 @@ def test_the_status_names_a_queen_that_the_leader_does_not_hear(start_faulty):
     await_(lambda: not notes(), "the note is gone")
 
 
-def test_healing_a_link_releases_its_delayed_messages(start_faulty):
+@pytest.mark.parametrize("is_healed", [True, False])
+def test_healing_a_link_or_lowering_its_delay_releases_its_delayed_messages(start_faulty, is_healed):
     """Packet loss delays some for most of a minute, and all others would wait behind them."""
     cluster = start_faulty(queens=2, queen_options=Cluster.calm_timers())
     leader = cluster.await_leader()
@@ -155,7 +156,7 @@ def test_healing_a_link_releases_its_delayed_messages(start_faulty):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         write = pool.submit(leader.call, "PUT", "/kv/a", b"1")
         await_(lambda: leader.health()["log"]["last"] > last, "the entry is on its way")
-        heal(cluster)
+        set_faults(leader, *([] if is_healed else [{"to": follower.address, "delay_ms": 1}]))
         assert write.result().status == 201
 
 
