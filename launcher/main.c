@@ -347,7 +347,7 @@ static int start_run(const struct hive_command *command, int argc, char **argv)
 
 #define FAULTS                                                                                               \
     "The nodes apply the fault themselves, so no root is needed. It lasts until 'launcher heal' or the end " \
-    "of the cluster, also across restarts of a node."
+    "of the cluster, also across restarts of a node. It does not apply to nodes that are added later."
 
 static const struct hive_command verbs[] = {
     {.name = "add",

@@ -229,11 +229,27 @@ static enum hive_exit send_and_print(const struct verb *verb, const struct contr
     return status;
 }
 
-static enum hive_exit change_node(const struct verb *verb, enum control_verb change, const char *node)
+/* The result of a verb for several nodes. */
+struct outcome {
+    bool has_changed;
+    /* The first one; or HIVE_EXIT_OK. */
+    enum hive_exit failure;
+};
+
+static void add_failure(struct outcome *outcome, int status)
+{
+    if (outcome->failure == HIVE_EXIT_OK)
+        outcome->failure = (enum hive_exit)status;
+}
+
+static void change_node(const struct verb *verb, enum control_verb change, const char *node,
+                        struct outcome *outcome)
 {
     struct control_request request = {.verb = change, .is_forced = verb->is_forced};
     snprintf(request.node, sizeof request.node, "%s", node);
-    return send_and_print(verb, &request);
+    enum hive_exit status = send_and_print(verb, &request);
+    outcome->has_changed |= status == HIVE_EXIT_OK;
+    add_failure(outcome, status);
 }
 
 /* Of several nodes, those that are already in the requested state are left out. */
@@ -247,17 +263,19 @@ static bool is_due(enum control_verb change, const struct hive_cluster_file_node
 
 /* Changes all nodes that a word means. What depends on the state of the queens, such as `leader`, is looked
  * up by the launcher. */
-static enum hive_exit change_group(const struct verb *verb, enum control_verb change, const char *word)
+static void change_group(const struct verb *verb, enum control_verb change, const char *word,
+                         struct outcome *outcome)
 {
     struct hive_cluster_file file; /* loaded again, since an earlier word may have changed these nodes */
     struct hive_error error;
-    if (hive_cluster_file_load(verb->cluster_file.name, &file, &error))
-        return (enum hive_exit)hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
+    if (hive_cluster_file_load(verb->cluster_file.name, &file, &error)) {
+        add_failure(outcome, hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error));
+        return;
+    }
     struct target_query query = {.cluster_file = &file, .allows_many = true};
     size_t *nodes = hive_calloc(file.node_count, sizeof *nodes), count;
-    enum hive_exit status = HIVE_EXIT_OK, result;
     if (target_find(&query, word, nodes, &count, &error)) {
-        status = (enum hive_exit)hive_options_fail(HIVE_EXIT_NOT_FOUND, &error);
+        add_failure(outcome, hive_options_fail(HIVE_EXIT_NOT_FOUND, &error));
         count = 0;
     }
     size_t due = 0;
@@ -265,28 +283,28 @@ static enum hive_exit change_group(const struct verb *verb, enum control_verb ch
         if (!is_due(change, &file.nodes[nodes[i]]))
             continue;
         due++;
-        result = change_node(verb, change, file.nodes[nodes[i]].name);
-        status = status == HIVE_EXIT_OK ? result : status;
+        change_node(verb, change, file.nodes[nodes[i]].name, outcome);
     }
     if (count && !due)
         printf("%s: nothing to do; 'launcher status' shows the nodes\n", word);
     free(nodes);
     hive_cluster_file_finish(&file);
-    return status;
 }
 
-/* Changes all nodes that were named, even if one of them fails, and returns the first error. */
+/* Changes all nodes that were named, even if one of them fails. If none was changed, returns the first
+ * error. */
 static enum hive_exit change_nodes(const struct verb *verb, enum control_verb change)
 {
     bool allows_many = change != CONTROL_WIPE && change != CONTROL_REMOVE; /* these delete data */
-    enum hive_exit status = HIVE_EXIT_OK;
+    struct outcome outcome = {.failure = HIVE_EXIT_OK};
     for (size_t i = 0; i < verb->words.count; i++) {
         const char *word = verb->words.items[i];
-        enum hive_exit result = allows_many && target_means_many(word) ? change_group(verb, change, word)
-                                                                       : change_node(verb, change, word);
-        status = status == HIVE_EXIT_OK ? result : status;
+        if (allows_many && target_means_many(word))
+            change_group(verb, change, word, &outcome);
+        else
+            change_node(verb, change, word, &outcome);
     }
-    return status;
+    return outcome.has_changed && outcome.failure != HIVE_EXIT_OK ? HIVE_EXIT_INCOMPLETE : outcome.failure;
 }
 
 int node_run(const struct hive_command *command, int argc, char **argv)
@@ -336,6 +354,10 @@ int add_run(const struct hive_command *command, int argc, char **argv)
             status = hive_options_usage_error(command, &error);
         } else {
             status = (int)send_and_print(&verb, &request);
+            if (status == HIVE_EXIT_OK && control_check_connected(&verb.cluster_file, NULL))
+                fputs("launcher: the cuts in 'launcher links' do not apply to new nodes, which reach all "
+                      "others\n",
+                      stderr);
         }
     }
     return verb_finish(&verb, status);

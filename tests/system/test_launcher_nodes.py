@@ -47,7 +47,7 @@ def test_kill_stop_pause_resume_and_restart(state):
 
     state.order("kill", "q1", "q2")
     assert [state.node(name)["state"] for name in ("q1", "q2", "q3")] == ["stopped", "stopped", "running"]
-    said = state.order("restart", "q1", "q9", "q2", status=5)  # a mistake does not keep the others down
+    said = state.order("restart", "q1", "q9", "q2", status=8)  # a mistake does not keep the others down
     assert all(text in said for text in ("q1 is running", "no node 'q9'", "q2 is running")), said
     assert "no node 'q9'" in state.order("kill", "q9", status=5)
     assert "did you mean 'kill'" in state.order("kil", "q1", status=2)
@@ -59,6 +59,19 @@ def test_kill_stop_pause_resume_and_restart(state):
     assert state.order("kill", "q1", "queens").count("is killed") == 3 and state.node("d1")["state"] == "running"
     assert state.order("restart", "all").count("is running") == 4
     assert "several nodes" in state.order("wipe", "all", status=5)
+
+
+def test_the_exit_status_says_if_only_some_nodes_were_changed(state):
+    state.cluster(1, 2)
+    state.order("kill", "d1")
+    assert [state.start("kill", "d1", "d2").await_end() for _ in range(2)] == [8, 6]
+
+
+def test_a_node_that_is_added_during_a_partition_is_said_to_reach_both_sides(state):
+    state.cluster(3)
+    state.order("partition", "follower")
+    added = state.start("add", "drone")
+    assert added.await_end() == 0 and "do not apply to new nodes" in added.text
 
 
 def test_a_drone_whose_data_directory_was_removed_can_be_restarted(state):
