@@ -242,6 +242,7 @@ static bool log_file_peek(struct log_file *file, bool is_final)
 static bool log_file_refresh(struct log_file *file)
 {
     struct stat status;
+    file->is_finished = false;
     bool is_there = stat(file->path, &status) == 0;
     bool is_other = is_there && (file->descriptor < 0 || status.st_ino != file->inode);
     if (is_other && log_file_peek(file, false))
@@ -361,7 +362,11 @@ static struct log_file *log_set_next(struct log_set *set, bool is_final)
     struct log_file *next = NULL;
     for (size_t i = 0; i < set->count; i++) {
         struct log_file *file = &set->files[i];
-        if (log_file_peek(file, is_final) && (!next || file->line.time_ms < next->line.time_ms))
+        if (file->is_finished)
+            continue;
+        if (!log_file_peek(file, is_final))
+            file->is_finished = is_final;
+        else if (!next || file->line.time_ms < next->line.time_ms)
             next = file;
     }
     return next;

@@ -77,6 +77,8 @@ struct log_file {
     struct log_line line;
     /* A line without a time has the time of the one before. */
     int64_t time_ms;
+    /* All of it was taken, and it is not read again until the next refresh. */
+    bool is_finished;
 };
 
 struct log_set {
