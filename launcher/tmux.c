@@ -131,8 +131,8 @@ static int tmux_call(struct tmux *tmux, char *output, size_t bytes)
 }
 
 /* Appends the start of a pane's command. It sets the environment, because panes get that of tmux's server,
- * which may have been started long ago. */
-static void tmux_add_environment(struct tmux *tmux)
+ * which may have been started long ago. `more` is NAME=VALUE, or NULL. */
+static void tmux_add_environment(struct tmux *tmux, const char *more)
 {
     static const char *const names[] = {
         "HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "NO_COLOR", "LC_ALL", "LANG"};
@@ -146,14 +146,14 @@ static void tmux_add_environment(struct tmux *tmux)
         tmux_add(tmux, text);
         free(text);
     }
+    tmux_add(tmux, more);
+    tmux_add(tmux, "sh", "-c", "exec \"$0\" \"$@\""); /* env would take a path with '=' for a variable */
 }
 
 /* Appends 'launcher attach' for the node, or (NULL) for the launcher, as the command of a pane. */
 static void tmux_add_attach(struct tmux *tmux, const char *node)
 {
-    tmux_add_environment(tmux);
-    if (!node)
-        tmux_add(tmux, KEEP_VARIABLE "=1");
+    tmux_add_environment(tmux, node ? NULL : KEEP_VARIABLE "=1");
     tmux_add(tmux, tmux->launcher, "attach", "--cluster", tmux->cluster_file->name, node);
 }
 
@@ -304,7 +304,7 @@ static int open_main(struct tmux *tmux, struct tmux_place *top)
     } else {
         tmux_begin_window(tmux, cluster_file->name);
     }
-    tmux_add_environment(tmux);
+    tmux_add_environment(tmux, NULL);
     tmux_add(tmux, tmux->hivetop, "--cluster", cluster_file->name);
     if (*tmux->session)
         keep_unattached(tmux);
@@ -405,11 +405,12 @@ static int open_all(struct tmux *tmux)
     return result;
 }
 
-/* Shows the session on this terminal until it is closed or detached. */
-static int show(const struct tmux *tmux)
+/* Shows the session on this terminal until it is closed or detached. `has_failed` (or NULL): tmux has ended
+ * with an error, which it has printed. */
+static int show(const struct tmux *tmux, bool *has_failed)
 {
     pid_t pid;
-    int status;
+    int status = 0;
     char *target = hive_format("=%s", tmux->session),
          *argv[5] = {hive_strdup("tmux"), hive_strdup("attach-session"), hive_strdup("-t"), target};
     posix_spawn_file_actions_t actions;
@@ -421,6 +422,8 @@ static int show(const struct tmux *tmux)
         hive_error_set(tmux->error, result, "cannot run tmux: %s", strerror(-result));
     while (!result && waitpid(pid, &status, 0) < 0 && errno == EINTR)
         continue;
+    if (has_failed)
+        *has_failed = result || status;
     for (char **word = argv; *word; word++)
         free(*word);
     return result;
@@ -434,7 +437,7 @@ static int show_session(const struct tmux *tmux)
     struct hive_error gone;
     char state[64];
     char *target = hive_format("=%s", tmux->session);
-    int result = show(tmux);
+    int result = show(tmux, NULL);
     words_copy(&words, "tmux", "has-session", "-t", target, ";", "show-options", "-sv", "exit-unattached",
                ";", "list-clients", "-F", "client");
     /* "on", and no clients: the server is just ending. */
@@ -507,7 +510,7 @@ int tmux_run_again(int argc, char **argv)
         choose_session(&tmux);
         measure(&tmux);
         tmux_begin_session(&tmux, "lesson");
-        tmux_add_environment(&tmux);
+        tmux_add_environment(&tmux, NULL);
         tmux_add(&tmux, tmux.launcher);
         for (int i = 0; i < argc; i++)
             tmux_add(&tmux, argv[i]);
@@ -523,12 +526,19 @@ int tmux_run_again(int argc, char **argv)
         free(target);
         result = tmux_call(&tmux, NULL, 0);
     }
+    bool has_failed = false;
     if (!result)
-        result = show(&tmux);
+        result = show(&tmux, &has_failed);
     if (result)
         hive_options_print_error(&error);
+    if (has_failed) { /* the hook does not run for a terminal that was never attached */
+        char *target = hive_format("=%s", tmux.session);
+        tmux_add(&tmux, "tmux", "kill-session", "-t", target);
+        tmux_call(&tmux, NULL, 0);
+        free(target);
+    }
     tmux_finish(&tmux);
-    return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+    return result || has_failed ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
 }
 
 static char pane_above[TMUX_NAME_BYTES];
@@ -548,7 +558,7 @@ int tmux_open_above(const struct hive_cluster_file *cluster_file, char pane[TMUX
     tmux_init(&tmux, cluster_file, error);
     tmux_add(&tmux, "tmux", "split-window", "-d", "-b", "-v", "-l", "60%", "-P", "-F", "#{pane_id}", "-t",
              getenv("TMUX_PANE"));
-    tmux_add_environment(&tmux);
+    tmux_add_environment(&tmux, NULL);
     tmux_add(&tmux, tmux.hivetop, "--cluster", cluster_file->name);
     int result = tmux_call(&tmux, pane, TMUX_NAME_BYTES);
     if (!result) {

@@ -154,6 +154,20 @@ def test_a_lesson_in_another_terminal_goes_on(tmux, tmp_path, open_terminal):
     await_(lambda: tmux.state.clusters() == [], "the lesson has ended with its terminal")
 
 
+def test_a_lesson_that_cannot_be_shown_fails_and_leaves_nothing_behind(tmux):
+    missing = tmux.state.start("lesson", "first-election", "--top", "--cluster", "nope")
+    assert missing.await_end() == 3 and "nope" in missing.text
+    assert tmux.state.start("lesson", "first-election", "--top").await_end() == 1, "there is no terminal"
+    await_(lambda: tmux.state.clusters() == [] and tmux.windows() == [], "everything is closed")
+
+
+def test_the_path_of_the_programs_may_have_an_equals_sign(tmux, tmp_path):
+    programs = shutil.copytree(os.path.dirname(LAUNCHER), tmp_path / "a=b")
+    subprocess.run([programs / "launcher", "--tmux", "--queens", "1", "--drones", "0"], env=tmux.state.environment,
+                   check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE_S)  # fmt: skip
+    await_(lambda: "queens 1/1" in tmux.run("capture-pane", "-p", "-t", "cluster.{top}").stdout, "hivetop runs")
+
+
 def test_it_keeps_no_lock_of_the_caller_and_finds_another_name_for_the_session(tmux):
     lock = os.path.join(tmux.state.home, "lock")
     tmux.run("new-session", "-d", "-s", "lab_1")
