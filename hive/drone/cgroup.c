@@ -211,7 +211,7 @@ void cgroup_remove(const char *group)
 {
     DIR *files = group ? opendir(group) : NULL;
     for (struct dirent *entry; files && (entry = readdir(files));) {
-        if (entry->d_type != DT_DIR || *entry->d_name == '.')
+        if (entry->d_type != DT_DIR || strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
         char *inner = hive_format("%s/%s", group, entry->d_name);
         cgroup_remove(inner);

@@ -89,9 +89,16 @@ static int check_rest(const cJSON *spec, struct hive_error *error)
     if (result)
         return result;
     cJSON_ArrayForEach(variable, env) {
-        if (strchr(variable->valuestring, '\n') || strchr(variable->string, '\n'))
-            return hive_error_set(error, -EINVAL, "\"env\" of a container cannot have newlines: \"%.40s\"",
-                                  variable->string);
+        /* The engine reads them from a file of lines, and drops comments and blanks. */
+        if (strpbrk(variable->valuestring, "\r\n"))
+            return hive_error_set(
+                error, -EINVAL, "\"env\" of a container cannot have newlines or carriage returns: \"%.40s\"",
+                variable->string);
+        if (*variable->string == '#' || strpbrk(variable->string, " \t\v\f\r\n"))
+            return hive_error_set(
+                error, -EINVAL,
+                "names in \"env\" of a container cannot have blanks or begin with '#': \"%.40s\"",
+                variable->string);
     }
     return 0;
 }

@@ -461,7 +461,9 @@ static const char *explain_missing(const struct exec_spec *spec, enum start_step
     if (strchr(name, ' ')) /* "a | b", as one word */
         return " (there is no shell: to run a line, use sh -c)";
     if (!strchr(name, '/'))
-        return " (it is in no directory of the drone's $PATH)";
+        return cJSON_GetObjectItemCaseSensitive(spec->env, "PATH")
+                   ? " (it is in no directory of the $PATH that the task sets)"
+                   : " (it is in no directory of the drone's $PATH)";
     return *name != '/' && !spec->cwd
                ? " (it was looked for in an empty directory: give the full path, or --cwd DIR)"
                : "";
@@ -523,15 +525,6 @@ static bool start_program(struct supervisor *supervisor)
 
 /* ---- while it runs ---- */
 
-static void remove_container(const struct supervisor *supervisor)
-{
-    struct pollfd done = {.fd = supervisor_begin_removal(supervisor->directory), .events = POLLIN};
-    if (done.fd < 0)
-        return;
-    poll(&done, 1, -1);
-    close(done.fd);
-}
-
 /* Copies what the program has written. */
 static void copy_output(struct supervisor *supervisor)
 {
@@ -545,6 +538,21 @@ static void copy_output(struct supervisor *supervisor)
         close(supervisor->pipe);
         supervisor->pipe = -1;
     }
+}
+
+/* The output is copied meanwhile: the engine does not finish while it waits to write some. */
+static void remove_container(struct supervisor *supervisor)
+{
+    struct pollfd events[] = {{.fd = supervisor_begin_removal(supervisor->directory), .events = POLLIN},
+                              {.events = POLLIN}};
+    if (events[0].fd < 0)
+        return;
+    while (!events[0].revents) {
+        events[1].fd = supervisor->pipe;
+        if (poll(events, 2, -1) > 0 && events[1].revents)
+            copy_output(supervisor);
+    }
+    close(events[0].fd);
 }
 
 /* The drone, and the longest grace period that programs get when it stops. */

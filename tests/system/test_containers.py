@@ -56,6 +56,12 @@ def test_a_container_runs_like_a_program(cluster, engine, tmp_path):
     assert containers(engine) == []
 
 
+@pytest.mark.parametrize("variable", ["A=x\r", "A=x\ny", "#B=1", " C=2"])
+def test_a_variable_that_the_engine_would_change_is_refused(cluster, variable):
+    result = verb(cluster, "run", "--wait", "--image", "box", "--env", variable, "--", "true")
+    assert result.returncode and b'"env" of a container cannot' in result.stderr, result
+
+
 def test_the_engine_keeps_no_copy_of_the_output_and_allows_no_swap(cluster, engine):
     identity = verb(cluster, "run", "--image", "box", "--memory", "20", "--grace", "0", "--", "sleep", "600").stdout.decode().strip()
     cluster.await_task(identity, "running")

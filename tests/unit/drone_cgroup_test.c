@@ -72,7 +72,7 @@ TEST(groups_that_a_program_has_made_are_removed_with_its_own)
 {
     snprintf(folder, sizeof folder, "/tmp/hive-cgroup-XXXXXX");
     assert_non_null(mkdtemp(folder));
-    char *inner = hive_format("%s/engine/container", folder);
+    char *inner = hive_format("%s/engine/.container", folder);
     assert_int_equal(hive_file_make_directories(inner, 0700, NULL), 0);
     cgroup_remove(folder);
     assert_int_equal(access(folder, F_OK), -1);
