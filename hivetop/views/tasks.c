@@ -289,10 +289,9 @@ static const char *find_reason(const struct view *view, const struct tasks *task
         return "Only the present tasks can be shown. Press 0 to return to now.";
     if (tasks->shown_count)
         return NULL;
-    if (tasks->list.count)
-        return "No task is in that state; Esc shows all.";
     if (tasks->is_complete)
-        return "There are no tasks; S submits one.";
+        return tasks->list.count ? "No task is in that state; Esc shows all."
+                                 : "There are no tasks; S submits one.";
     if (!tasks->address[0])
         return "There is no leader to get the tasks from.";
     return tasks->problem[0] ? tasks->problem : "loading ...";
@@ -347,6 +346,8 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
         snprintf(title, sizeof title, "TASK %s", tasks->shown[tasks_selected(tasks)]->id);
     else if (view->ui->shown_ms || (!tasks->is_complete && tasks->filter == TASKS_ALL))
         snprintf(title, sizeof title, "TASKS");
+    else if (!tasks->is_complete)
+        snprintf(title, sizeof title, "TASKS %s, as far as known", task_filter_names[tasks->filter]);
     else if (tasks->filter != TASKS_ALL)
         snprintf(title, sizeof title, "TASKS %s: %zu of %zu%s", task_filter_names[tasks->filter],
                  tasks->shown_count, tasks->list.count, tasks->list.is_cut ? " kept" : "");

@@ -361,6 +361,15 @@ SCREEN_TEST(the_main_screen_says_why_it_has_no_list_of_tasks)
     assert_shows_at(scene, 120, 36, "There is no leader to get the tasks from.");
 }
 
+SCREEN_TEST(a_partial_list_does_not_claim_that_no_task_has_failed)
+{
+    tasks.is_complete = false;
+    tasks.address[0] = '\0';
+    press(scene, "4");
+    assert_shows_at(scene, 120, 36, "There is no leader to get the tasks from.");
+    assert_shows_at(scene, 120, 36, "TASKS failed, as far as known");
+}
+
 SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
 {
     static const char *const cases[][2] = {
