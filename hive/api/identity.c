@@ -636,7 +636,13 @@ static void on_timer(uv_timer_t *timer)
 int identity_start(struct identity *identity, struct node *node, struct hive_error *error)
 {
     bool is_queen = node->config->mode == HIVE_MODE_QUEEN;
-    int result = is_queen ? save(identity->token, node->config->token, error) : 0; /* it may have changed */
+    int result = 0;
+    if (node->config->force_new_cluster) { /* the directory may have been replaced by a copy */
+        close(identity->lock);
+        result = lock_directory(identity, error);
+    }
+    if (!result && is_queen)
+        result = save(identity->token, node->config->token, error); /* it may have changed */
     if (result)
         return result;
     link_for_clients(identity, is_queen);

@@ -315,6 +315,14 @@ static int copy_certificates(const char *from, const char *to, struct hive_error
     return result;
 }
 
+static bool has_mark(const char *directory)
+{
+    char *path = hive_format("%s/" MARK_NAME, directory);
+    bool is_there = access(path, F_OK) == 0;
+    free(path);
+    return is_there;
+}
+
 static int replace(const struct queen_new_cluster *config, const struct queen_data *data,
                    struct hive_error *error)
 {
@@ -322,7 +330,13 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
     char *work = hive_format("%s.hive-work.tmp", made), *backup = hive_format("%s/backup", work);
     int result = 0;
     const char *in_the_way = access(made, F_OK) == 0 ? made : access(old, F_OK) == 0 ? old : NULL;
-    if (in_the_way)
+    if (in_the_way == made && !has_mark(config->directory))
+        result = hive_error_set(
+            error, -EEXIST,
+            "%s already exists. If an earlier --force-new-cluster was interrupted, this is its "
+            "unfinished copy, and %s is unchanged: move the copy away",
+            made, config->directory);
+    else if (in_the_way)
         result = hive_error_set(
             error, -EEXIST, "%s already exists: save what you need from it, then move it away", in_the_way);
     char *parent = hive_format("%s/..", config->directory);
@@ -361,14 +375,6 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
     free(old);
     free(made);
     return result;
-}
-
-static bool has_mark(const char *directory)
-{
-    char *path = hive_format("%s/" MARK_NAME, directory);
-    bool is_there = access(path, F_OK) == 0;
-    free(path);
-    return is_there;
 }
 
 /* If the option was left in a unit file, it must not split the group at every restart. */

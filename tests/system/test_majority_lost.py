@@ -228,6 +228,14 @@ def test_a_link_in_the_directory_is_not_written_through(survivor, tmp_path, name
     assert victim.stat().st_mtime_ns == before
 
 
+def test_an_unfinished_copy_is_explained(survivor):
+    _, last = survivor
+    last.kill()
+    os.makedirs(directory_of(last) + ".new")
+    result = hive("--queen", "--listen", last.address, "--data-dir", directory_of(last), "--force-new-cluster")
+    assert result.returncode == 1 and f"{directory_of(last)} is unchanged".encode() in result.stderr, result
+
+
 def test_what_a_killed_attempt_has_left_is_removed(survivor):
     _, last = survivor
     last.kill()
