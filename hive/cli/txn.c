@@ -26,8 +26,8 @@ const struct hive_option cli_txn_options[] = {
      .type = HIVE_OPTION_MS,
      .offset = offsetof(struct txn, ttl_ms),
      .argument = "TIME",
-     .help =
-         "Delete the keys that it writes after this time, unless 'hive lease renew INDEX' is called before",
+     .help = "Delete the keys that it writes after this time (up to 24h), unless 'hive lease renew INDEX' is "
+             "called before",
      .min = 100,
      .max = HIVE_LEASE_MAX_S * INT64_C(1000)},
     {.name = "lease",
