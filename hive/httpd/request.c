@@ -340,14 +340,24 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
 
 /* ---- the body ---- */
 
-/* Rejects a client that sends an unlimited body. libmicrohttpd accepts no answer in the middle of a body, so
- * this short one is written to the socket directly before the connection is closed. */
-static enum MHD_Result cut_off(const struct hive_request *request)
+#define TINY_PIECE_BYTES 512
+#define TINY_PIECES      256
+
+/* Rejects a client without reading the rest of its body. libmicrohttpd accepts no answer in the middle of a
+ * body, so this short one is written to the socket directly before the connection is closed. `detail` has
+ * nothing that JSON must escape. */
+static enum MHD_Result cut_off(const struct hive_request *request, const char *detail)
 {
-    static const char answer[] =
-        "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
-    if (send(request->connection->socket, answer, sizeof answer - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+    char *problem = hive_format("{\"type\":\"" HIVE_PROBLEM_URI
+                                "payload-too-large\",\"title\":\"%s\",\"status\":413,\"detail\":\"%s\"}",
+                                MHD_get_reason_phrase_for(MHD_HTTP_CONTENT_TOO_LARGE), detail);
+    char *answer = hive_format("HTTP/1.1 413 Content Too Large\r\nConnection: close\r\n"
+                               "Content-Type: application/problem+json\r\nContent-Length: %zu\r\n\r\n%s",
+                               strlen(problem), problem);
+    if (send(request->connection->socket, answer, strlen(answer), MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
         hive_log_debug("connection closed without a response");
+    free(answer);
+    free(problem);
     return MHD_NO;
 }
 
@@ -362,8 +372,18 @@ static bool has_body_room(const struct hive_request *request, size_t bytes)
                                                               HIVE_CONNECTION_BYTES, request));
 }
 
+/* Each chunk costs a call, and libmicrohttpd parses all that it has read without a pause. With chunks of one
+ * byte, a few hundred connections would keep the loop from sending heartbeats. */
+static bool has_too_many_chunks(struct hive_request *request, size_t bytes)
+{
+    return bytes < TINY_PIECE_BYTES && (request->is_answered || request->is_anonymous) &&
+           ++request->tiny_pieces > TINY_PIECES && request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING);
+}
+
 static enum MHD_Result receive_body(struct hive_request *request, const char *data, size_t bytes)
 {
+    if (has_too_many_chunks(request, bytes))
+        return cut_off(request, "the body has too many small chunks: send it with Content-Length");
     request->body_bytes += bytes;
     if (!request->is_answered && request->body_bytes > request->route->body_bytes)
         refuse_too_large(request);
@@ -374,7 +394,7 @@ static enum MHD_Result receive_body(struct hive_request *request, const char *da
     if (request->is_answered) {
         if (request->connection->phase == CONNECTION_RECEIVING)
             connection_enter(request->connection, CONNECTION_REFUSED);
-        return request->body_bytes > HIVE_DISCARD_BYTES ? cut_off(request) : MHD_YES;
+        return request->body_bytes > HIVE_DISCARD_BYTES ? cut_off(request, "the body is too large") : MHD_YES;
     }
     hive_buffer_append(&request->body, data, bytes);
     budget_change(request->body_budget, bytes, request->is_anonymous);

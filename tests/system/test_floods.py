@@ -51,6 +51,24 @@ def flood(stack, queen, data):
             connection.sendall(data)
 
 
+def send_in_chunks_of_one_byte(queen, head, count):
+    """Returns the status."""
+    host, port = queen.address.split(":")
+    with socket.create_connection((host, int(port)), timeout=PATIENCE_S) as connection:
+        connection.sendall(f"{head}\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n".encode()
+                           + b"1\r\na\r\n" * count + b"0\r\n\r\n")  # fmt: skip
+        return int(connection.recv(100).split()[1])
+
+
+def test_only_clients_with_the_token_may_send_many_tiny_chunks(start_cluster):
+    """Parsing them kept the leader from sending heartbeats."""
+    queen = start_cluster(queens=1).await_leader()
+    for path, status in (("/kv/a", 201), ("/no-such-route", 404)):
+        assert send_in_chunks_of_one_byte(queen, f"PUT {path} HTTP/1.1", 256) == status
+        assert send_in_chunks_of_one_byte(queen, f"PUT {path} HTTP/1.1", 257) == 413
+    assert send_in_chunks_of_one_byte(queen, f"PUT /kv/a HTTP/1.1\r\nAuthorization: Bearer {TOKEN}", 1000) == 200
+
+
 @pytest.mark.parametrize("data", FLOODS.values(), ids=FLOODS.keys())
 def test_a_group_elects_and_answers_while_every_queen_is_flooded(start_cluster, enough_descriptors, data):
     cluster = start_cluster(descriptors=DESCRIPTORS)
