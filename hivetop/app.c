@@ -549,7 +549,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
         snprintf(app->ui.own_cluster, sizeof app->ui.own_cluster, "%s", app->model.cluster);
         app->ui.keeps_own_data = app->model.is_kept;
     }
-    if (screen_open(options->ends_cluster, error))
+    if (screen_open(error))
         return HIVE_EXIT_FAILED;
     if (!options->has_no_mouse && app->config.settings.has_mouse)
         screen_use_mouse();
@@ -558,6 +558,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
     if (app->offers_clusters)
         offer_clusters(app);
     while (!live.is_over) {
+        screen_take_interrupt_key(input_wants_interrupt_key(&app->ui));
         int wait_ms = app_turn(app);
         if (playback_turn(&app->playback, &app->ui, app->model.now_ms, &wait_ms)) {
             live.is_urgent = true;

@@ -309,7 +309,7 @@ static int draw_into_memory(void)
     return result;
 }
 
-int screen_open(bool has_interrupt_key, struct hive_error *error)
+int screen_open(struct hive_error *error)
 {
     if (tcgetattr(STDOUT_FILENO, &saved.modes) || !isatty(STDIN_FILENO))
         return hive_error_set(error, -ENOTTY,
@@ -338,8 +338,6 @@ int screen_open(bool has_interrupt_key, struct hive_error *error)
     nonl();
     tcgetattr(STDOUT_FILENO, &own_modes);
     own_modes.c_cc[VSUSP] = _POSIX_VDISABLE; /* see suspend() */
-    if (has_interrupt_key)
-        own_modes.c_cc[VINTR] = _POSIX_VDISABLE;
     if (draw_into_memory() < 0) {
         int result = -errno;
         endwin();
@@ -364,6 +362,15 @@ int screen_open(bool has_interrupt_key, struct hive_error *error)
 
 /* The mask has all events that terminals report: after any other one, ncurses waits for the next key, and
  * nothing is polled or drawn meanwhile. */
+void screen_take_interrupt_key(bool is_key)
+{
+    cc_t character = is_key ? _POSIX_VDISABLE : saved.modes.c_cc[VINTR];
+    if (own_modes.c_cc[VINTR] == character)
+        return;
+    own_modes.c_cc[VINTR] = character;
+    tcsetattr(STDOUT_FILENO, TCSANOW, &own_modes);
+}
+
 void screen_use_mouse(void)
 {
     mmask_t presses = BUTTON1_PRESSED | BUTTON2_PRESSED | BUTTON3_PRESSED | BUTTON4_PRESSED | BUTTON5_PRESSED;

@@ -8,9 +8,11 @@
 #include "cells.h"
 #include "hive/error.h"
 
-/* Takes over the terminal. With `has_interrupt_key`, Ctrl-C is a key (KEYS_CONTROL_C) and not a signal.
- * -ENOTTY or -ENOTSUP with a message if the terminal cannot show a screen. */
-int screen_open(bool has_interrupt_key, struct hive_error *error);
+/* Takes over the terminal. -ENOTTY or -ENOTSUP with a message if it cannot show a screen. */
+int screen_open(struct hive_error *error);
+
+/* Whether Ctrl-C is a key (KEYS_CONTROL_C) from now on, and not a signal. Call after screen_open. */
+void screen_take_interrupt_key(bool is_key);
 
 /* Receives clicks and the wheel, which the terminal cannot use for itself then. Call after screen_open. */
 void screen_use_mouse(void);

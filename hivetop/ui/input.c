@@ -135,14 +135,26 @@ bool input_is_answer(const struct ui *ui, int key)
     return ui->mode == UI_MENU && ui->menu.kind != MENU_PALETTE && (is_enter || ui->menu.kind == MENU_LEAVE);
 }
 
+static bool has_something_open(struct ui *ui)
+{
+    size_t capacity;
+    return ui->mode != UI_TABLES || open_field(ui, &capacity);
+}
+
+bool input_wants_interrupt_key(struct ui *ui)
+{
+    return ui->own_cluster[0] || has_something_open(ui);
+}
+
 /* To whatever is open. */
 static unsigned pass_key(struct ui *ui, const struct model *model, int key)
 {
-    size_t capacity;
-    if (key == KEYS_CONTROL_C && ui->own_cluster[0]) { /* otherwise, it is a signal */
+    if (key == KEYS_CONTROL_C) {
         if (ui->mode == UI_MENU && ui->menu.kind == MENU_LEAVE)
             return menu_key(ui, model, 'y');
-        if (ui->mode == UI_TABLES && !open_field(ui, &capacity)) {
+        if (!input_wants_interrupt_key(ui))
+            return REACTION_QUIT; /* it was typed just before it became a signal again */
+        if (!has_something_open(ui)) {
             ui_open_menu(ui, MENU_LEAVE);
             return REACTION_NONE;
         }

@@ -324,6 +324,14 @@ int messages_turn(struct messages *messages, const struct ui *ui, const struct m
             close_logs(messages);
         return -1;
     }
+    if (messages->are_for_output != messages_is_output(messages)) {
+        messages->are_for_output = messages_is_output(messages);
+        messages->filter.source[0] = messages->find.source[0] = '\0';
+        pattern_compile(&messages->filter);
+        pattern_compile(&messages->find);
+        messages->has_found = false;
+        restart_filter(messages);
+    }
     /* With a thousand nodes, there are thousands of turns per second, so the expensive steps are done less
      * often. */
     bool is_due = messages->read_ms == 0 || model->now_ms - messages->read_ms >= MESSAGES_READ_MS;

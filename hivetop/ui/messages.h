@@ -73,6 +73,8 @@ struct messages {
     bool has_news;
 
     struct pattern filter, find;
+    /* They were typed for the output of a task, and not for the messages of nodes. */
+    bool are_for_output;
     /* The lowest level that is shown: enum hive_log_level. */
     int level;
     unsigned filter_serial;

@@ -51,6 +51,21 @@ def test_the_terminal_is_as_it_was_after(way, open_terminal):
     assert "alive-2" in terminal.run("echo alive-$((1+1))")
 
 
+def test_control_c_cancels_a_prompt_and_then_quits(open_terminal):
+    terminal = open_terminal()
+    before = terminal.modes()
+    terminal.start("--connect", "127.0.0.1:1")
+    terminal.await_text("NO WRITES")
+    for _ in range(2):
+        terminal.press("s")
+        terminal.await_text("save the last hour as:")
+        terminal.press("C-c")
+        await_(lambda: "save the last hour as:" not in terminal.text(), "the prompt is closed")
+    terminal.press("C-c")
+    terminal.await_prompt()
+    assert terminal.modes() == before
+
+
 @pytest.mark.parametrize("way", ["q", "TERM", "SEGV", "USR1", "ALRM", "TSTP"])
 def test_the_terminal_no_longer_marks_pasted_text_after(way):
     with RawTerminal("--connect", "127.0.0.1:1") as terminal:

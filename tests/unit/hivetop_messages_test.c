@@ -576,6 +576,17 @@ SCREEN_TEST(a_search_also_finds_newer_lines)
     shows(scene, "line 77.");
 }
 
+SCREEN_TEST(a_filter_for_messages_does_not_hide_the_output_of_a_task)
+{
+    const struct output output = {.task = "task-1"};
+    type(scene, "felect\r");
+    assert_string_equal(messages.filter.source, "elect");
+    messages.output = &output;
+    turn(scene);
+    assert_string_equal(messages.filter.source, "");
+    messages.output = NULL;
+}
+
 /* A drone keeps up to 8 MB of the output of a program. */
 SCREEN_TEST(long_output_is_there_from_its_first_line)
 {
