@@ -76,7 +76,7 @@ static int parse_work(const cJSON *json, struct fsm_command *command, char **spe
         command->replicas = (uint32_t)replicas;
         if (replicas)
             command->restart = FSM_RESTART_ALWAYS; /* the number of instances is to be kept */
-        *spec = cJSON_PrintUnformatted(work);
+        *spec = hive_json_print_sorted(work);      /* a repetition may have its fields in another order */
         command->type = FSM_TASK_CREATE;
         command->kind = (struct fsm_bytes){.data = program->name, .size = strlen(program->name)};
         command->spec = (struct fsm_bytes){.data = *spec, .size = strlen(*spec)};

@@ -134,6 +134,34 @@ static const char *find_repeated_name(const cJSON *json)
     return repeated;
 }
 
+static int compare_fields(const void *a, const void *b)
+{
+    return strcmp((*(cJSON *const *)a)->string, (*(cJSON *const *)b)->string);
+}
+
+static void sort_fields(cJSON *json)
+{
+    for (cJSON *item = json->child; item; item = item->next)
+        sort_fields(item);
+    if (!cJSON_IsObject(json))
+        return;
+    size_t count = (size_t)cJSON_GetArraySize(json);
+    cJSON **fields = hive_calloc(count + 1, sizeof(cJSON *));
+    for (size_t i = 0; i < count; i++)
+        fields[i] = cJSON_DetachItemViaPointer(json, json->child);
+    qsort(fields, count, sizeof(cJSON *), compare_fields);
+    for (size_t i = 0; i < count; i++)
+        cJSON_AddItemToArray(json, fields[i]); /* it keeps its name */
+    free(fields);
+}
+
+char *hive_json_print_sorted(const cJSON *json)
+{
+    cJSON *copy = cJSON_Duplicate(json, true);
+    sort_fields(copy);
+    return hive_json_print_and_delete(copy);
+}
+
 cJSON *hive_json_parse_body(const char *data, size_t bytes, struct hive_error *error)
 {
     cJSON *body =

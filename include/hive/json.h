@@ -21,6 +21,10 @@ cJSON *hive_json_parse_object(const char *data, size_t bytes, struct hive_error 
 cJSON *hive_json_parse_body(const char *data, size_t bytes, struct hive_error *error);
 int hive_json_check_body(const char *data, size_t bytes, struct hive_error *error);
 
+/* The document with the fields of each object sorted by name, so that equal documents have equal texts. The
+ * caller owns the string. */
+char *hive_json_print_sorted(const cJSON *json);
+
 /* Field NAME of `object`. 0; -ENOENT if it is missing or null; -EINVAL if it has another type or is out of
  * range. An error does not change `*value`, which can hold a default: if (hive_json_int(o, "limit", 1, 1000,
  * &limit, &error) == -EINVAL) … The document owns the strings. Integers are within ±2^53. */

@@ -1030,6 +1030,12 @@ def test_a_restart_of_two_services_notices_a_change_of_the_second(cluster, other
     assert restart.result().returncode == 6
 
 
+def test_a_repetition_may_have_its_variables_in_another_order(cluster):
+    first, again = (verb(cluster, "run", "--idempotency-key", "k", "--env", one, "--env", other, "true")
+                    for one, other in (("A=1", "B=2"), ("B=2", "A=1")))  # fmt: skip
+    assert (again.returncode, again.stdout) == (0, first.stdout), again
+
+
 def test_a_repeated_update_from_a_file_does_not_scale_again(cluster, tmp_path):
     service, _ = run(cluster, "--replicas", "1", "sleep", "600")
     (tmp_path / "task").write_text('{"exec": {"argv": ["sleep", "601"]}, "replicas": 2}')
