@@ -161,8 +161,11 @@ static char *read_document(struct txn *txn, enum hive_exit *exit_status)
         cli_fail(HIVE_EXIT_USAGE, "--ttl and --lease cannot be combined");
     else if (!txn->file && txn->cli.arguments.count > 0)
         return read_words(txn);
-    else if (!txn->file || txn->cli.arguments.count > 0 || txn->ttl_ms || txn->lease)
+    else if (!txn->file || txn->cli.arguments.count > 0)
         cli_fail(HIVE_EXIT_USAGE, "give either words, such as 'put KEY VALUE', or --file FILE");
+    else if (txn->ttl_ms || txn->lease)
+        cli_fail(HIVE_EXIT_USAGE, "--ttl and --lease cannot be combined with --file: give each put in the "
+                                  "file a \"ttl_s\" or a \"lease\"");
     else if (cli_read_input(txn->file, HIVE_BODY_BYTES, &text, &error) == 0)
         return hive_buffer_take(&text);
     else

@@ -257,6 +257,8 @@ def test_a_transaction_comes_from_a_file(shared, run, tmp_path):
     assert run("--file", str(tmp_path / "txn.json"))[0].startswith("created at")
     assert run("--file", "-", stdin=document)[0].startswith("updated at")
     run("--file", "-", status=2, stdin=b"{")
+    refused = hive("txn", "--ttl", "1", "--file", str(tmp_path / "txn.json"), "--connect", shared.queens[0].address)
+    assert refused.returncode == 2 and b'"ttl_s"' in refused.stderr
     run("--file", str(tmp_path / "none"), status=2)
 
 
