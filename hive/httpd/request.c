@@ -527,18 +527,25 @@ static enum MHD_Result call_handler(struct hive_request *request)
                                    "this node is stopping: use another one");
         return send_answer(request);
     }
-    uint64_t start_ns = uv_hrtime();
     request->is_admitted = true;
     request->server->unanswered++;
     request->server->unsent++;
     request->route->handle(request, request->context);
-    server_spend(request->server, start_ns, request->is_anonymous);
     if (!request->is_answered) {
         connection_hold(request->connection);
         return MHD_YES;
     }
     request->answer_at_ms = delay_until_ms(request);
     return send_answer_in_time(request);
+}
+
+/* The request is complete, and it is its turn. */
+static enum MHD_Result serve(struct hive_request *request)
+{
+    uint64_t start_ns = uv_hrtime();
+    enum MHD_Result result = access_check_body(request) ? call_handler(request) : send_answer(request);
+    server_spend(request->server, start_ns, request->is_anonymous);
+    return result;
 }
 
 enum MHD_Result request_handle(void *context, struct MHD_Connection *handle, const char *url,
@@ -568,7 +575,7 @@ enum MHD_Result request_handle(void *context, struct MHD_Connection *handle, con
                                  request->is_anonymous))
         result = suspend_until_next_turn(request);
     else
-        result = access_check_body(request) ? call_handler(request) : send_answer(request);
+        result = serve(request);
     request->is_current = false;
     return result;
 }

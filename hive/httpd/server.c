@@ -37,7 +37,7 @@
 #define ACCEPTED_AT_ONCE 32
 /* Delay before accepting again if there was no room, or no descriptor or memory. */
 #define RETRY_MS 10
-/* Handlers of clients' requests start within this time of a turn; others have more shares. */
+/* Time of a turn for the handlers of clients' requests; others have more shares. */
 #define TURN_NS ((uint64_t)10 * 1000 * 1000)
 /* Maximum size of the answers started in one turn. The system copies up to some megabytes of each at once. */
 #define TURN_BYTES ((size_t)2 * 1024 * 1024)
@@ -312,8 +312,7 @@ static void run_daemon(uv_idle_t *run_soon)
     struct hive_server *server = run_soon->data;
     MHD_UNSIGNED_LONG_LONG pending_ms;
     uv_idle_stop(run_soon);
-    server->turn_ns = uv_hrtime();
-    server->anonymous_ns = 0;
+    server->spent_ns = server->anonymous_ns = 0;
     server->turn_bytes = 0;
     server->was_called = false;
     MHD_run(server->daemon);
@@ -328,13 +327,15 @@ static void run_daemon(uv_idle_t *run_soon)
 
 bool server_turn_is_over(const struct hive_server *server, unsigned shares, bool is_anonymous)
 {
-    uint64_t used_ns = uv_hrtime() - server->turn_ns - (is_anonymous ? 0 : server->anonymous_ns);
+    uint64_t used_ns = server->spent_ns - (is_anonymous ? 0 : server->anonymous_ns);
     return !server->is_ending && used_ns >= shares * TURN_NS;
 }
 
 void server_spend(struct hive_server *server, uint64_t start_ns, bool is_anonymous)
 {
-    server->anonymous_ns += is_anonymous ? uv_hrtime() - start_ns : 0;
+    uint64_t spent_ns = uv_hrtime() - start_ns;
+    server->spent_ns += spent_ns;
+    server->anonymous_ns += is_anonymous ? spent_ns : 0;
 }
 
 bool server_may_send(struct hive_server *server, size_t answer_bytes)

@@ -71,10 +71,9 @@ struct hive_server {
     /* Epoll set of suspended connections, to detect clients that close their side. */
     int hangups;
     uv_poll_t daemon_events, hangup_events, listener_events;
-    /* When libmicrohttpd was last called, by uv_hrtime. */
-    uint64_t turn_ns;
-    /* How long the handlers of clients without the token have taken since then. */
-    uint64_t anonymous_ns;
+    /* How long handlers have taken since libmicrohttpd was last called: all of them, and those of clients
+     * without the token. */
+    uint64_t spent_ns, anonymous_ns;
     /* Of the answers started since then. */
     size_t turn_bytes;
     /* Active while libmicrohttpd has something to do. Then the loop does not block. */
@@ -122,7 +121,8 @@ static inline int64_t server_now_ms(const struct hive_server *server)
  * next turn. Thus many expensive requests delay neither timers nor other connections, such as a queen's
  * heartbeats. Requests of clients get one share of the time, health checks two, and requests of other nodes
  * three, so that the former cannot delay the latter repeatedly. The time of clients without the token counts
- * only for them: otherwise each request of the others would wait until all of theirs are answered. */
+ * only for them: otherwise each request of the others would wait until all of theirs are answered.
+ * The time for reading and parsing does not count, or input that is slow to parse would leave none. */
 bool server_turn_is_over(const struct hive_server *server, unsigned shares, bool is_anonymous);
 
 /* Counts the time since `start_ns`, which a handler has taken. */

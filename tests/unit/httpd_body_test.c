@@ -6,6 +6,10 @@
 
 #include <assert.h>
 #include <cmocka.h>
+#include <dlfcn.h>
+#include <microhttpd.h>
+#include <poll.h>
+#include <stdatomic.h>
 #include <sys/resource.h>
 
 #include "hive/memory.h"
@@ -184,6 +188,25 @@ static void malformed_requests_are_refused(void **state)
     serve_expect(*state, "GET /fine HTTP/1.1\r\nHost: localhost\r\n\r\n", 200, "fine");
 }
 
+static atomic_int parsing_ms;
+
+/* Replaces that of the library, to make each turn as long as it is with much input that is slow to parse. */
+enum MHD_Result MHD_run(struct MHD_Daemon *daemon)
+{
+    enum MHD_Result (*real)(struct MHD_Daemon *);
+    *(void **)&real = dlsym(RTLD_NEXT, "MHD_run");
+    if (parsing_ms)
+        poll(NULL, 0, parsing_ms);
+    return real(daemon);
+}
+
+static void requests_are_served_however_long_parsing_takes(void **state)
+{
+    parsing_ms = 50;
+    serve_expect(*state, "GET /fine HTTP/1.1\r\nHost: localhost\r\n\r\n", 200, "fine");
+    parsing_ms = 0;
+}
+
 #define WITH_SERVER(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
@@ -194,6 +217,7 @@ int main(void)
         WITH_SERVER(oversized_bodies_are_dropped_unstored_and_then_refused),
         WITH_SERVER(endless_bodies_are_cut_off),
         WITH_SERVER(malformed_requests_are_refused),
+        WITH_SERVER(requests_are_served_however_long_parsing_takes),
     };
     return cmocka_run_group_tests_name("server_body", tests, NULL, NULL);
 }
