@@ -83,7 +83,7 @@ static void take_answer(struct poller *poller, struct node *node, struct hive_ht
             /* Another process has the port, or the node was restarted and the cluster state file is not
              * updated yet. */
             hive_health_finish(&health);
-            take_failure(poller, node, -EPROTO, "another process answers at this address");
+            take_failure(poller, node, -EPROTO, "a new process answers at this address");
             return;
         }
         model_take_health(poller->model, node, &health, response->round_trip_us);
