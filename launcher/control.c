@@ -236,7 +236,7 @@ static bool is_queen(const struct hive_cluster_file *cluster_file, const char *n
     return false;
 }
 
-int control_check_connected(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+int control_check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error)
 {
     const struct control_request request = {.verb = CONTROL_SHOW_LINKS};
     struct hive_buffer answer = {0};
@@ -247,10 +247,12 @@ int control_check_connected(const struct hive_cluster_file *cluster_file, struct
         hive_json_parse(answer.data, answer.size, links_fields, &links, &ignored);
     for (size_t i = 0; i < links.count && !result; i++) {
         const struct link *link = &links.items[i];
-        if ((link->is_cut || link->loss_percent >= 100) && is_queen(cluster_file, link->from) &&
-            is_queen(cluster_file, link->to))
-            result = hive_error_set(error, -EBUSY, "%s cannot reach %s: run 'launcher heal' first",
-                                    link->from, link->to);
+        char fault[96];
+        link_describe(link, fault, sizeof fault);
+        if (is_queen(cluster_file, link->from) && is_queen(cluster_file, link->to))
+            result = hive_error_set(error, -EBUSY,
+                                    "the link from %s to %s has a fault (%s): run 'launcher heal' first",
+                                    link->from, link->to, fault);
     }
     hive_json_finish(links_fields, &links);
     hive_buffer_finish(&answer);

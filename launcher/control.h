@@ -80,8 +80,8 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
 enum hive_exit control_send_to_node(const struct hive_cluster_file *cluster_file, enum control_verb verb,
                                     const char *node, struct hive_error *error);
 
-/* 0, or -EBUSY and a message if a link between two queens is cut. */
-int control_check_connected(const struct hive_cluster_file *cluster_file, struct hive_error *error);
+/* 0, or -EBUSY and a message if a link between two queens has a fault. */
+int control_check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error);
 
 /* What happens to nodes and links from here on is undone by control_undo, or when this process ends. Call it
  * before other threads start, as it changes the environment. */

@@ -354,10 +354,8 @@ int add_run(const struct hive_command *command, int argc, char **argv)
             status = hive_options_usage_error(command, &error);
         } else {
             status = (int)send_and_print(&verb, &request);
-            if (status == HIVE_EXIT_OK && control_check_connected(&verb.cluster_file, NULL))
-                fputs("launcher: the cuts in 'launcher links' do not apply to new nodes, which reach all "
-                      "others\n",
-                      stderr);
+            if (status == HIVE_EXIT_OK && control_check_links(&verb.cluster_file, NULL))
+                fputs("launcher: the faults in 'launcher links' do not apply to new nodes\n", stderr);
         }
     }
     return verb_finish(&verb, status);

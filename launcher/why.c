@@ -355,7 +355,7 @@ static int split_vote(struct why *why)
                         "the leader: see 'launcher status'\n");
         return HIVE_EXIT_CONFLICT;
     }
-    if (control_check_connected(file, &error))
+    if (control_check_links(file, &error))
         return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     snprintf(leader, sizeof leader, "%.*s", (int)sizeof leader - 1, last->node);
     uint64_t term = last->term;

@@ -282,7 +282,7 @@ static int run(struct chaos *chaos)
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
-    if (control_check_connected(&chaos->cluster_file, &error))
+    if (control_check_links(&chaos->cluster_file, &error))
         return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     if (control_begin(&chaos->cluster_file, &error) != HIVE_EXIT_OK)
         return hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);

@@ -76,10 +76,11 @@ def test_a_fault_that_was_refused_does_not_count(state):
     assert not any(report["faults"].values()) and report["left_out"] == len(report["plan"]) > 0
 
 
-def test_a_cluster_with_cut_links_is_refused(state):
+@pytest.mark.parametrize("fault", [("partition", "follower"), ("delay", "q1", "queens", "30s")])
+def test_a_cluster_with_faults_on_its_links_is_refused(state, fault):
     """It could not recover at the end, nor elect a leader after a split vote."""
     start(state)
-    state.order("partition", "follower")
+    state.order(*fault)
     for arguments in (("chaos", "--for", "1s"), ("split-vote",)):
         refused = state.start(*arguments)
         assert refused.await_end() == 6 and "run 'launcher heal' first" in refused.text
