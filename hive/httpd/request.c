@@ -287,19 +287,27 @@ static bool take_place(struct hive_request *request)
     return true;
 }
 
+/* Chunks and trailers can be made slow to parse, so they are read from such a client only if its request is
+ * accepted. */
+static bool sends_chunks_anonymously(const struct hive_request *request)
+{
+    return access_is_anonymous(request) && request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING);
+}
+
 /* Rejects requests of clients that would use up what other nodes and health checks need. */
 static void check_room(struct hive_request *request, uint64_t announced)
 {
     struct hive_server *server = request->server;
     const struct hive_route *route = request->route;
     bool is_peer = access_is_for_peers(route->access);
+    bool is_open_without_body = route->access == HIVE_ACCESS_ANYONE && route->body_bytes == 0;
     /* It is answered at once, unless a body follows, which may never end, or the client first wants
      * "100 Continue", which it may never read. */
-    bool is_health_check = route->access == HIVE_ACCESS_ANYONE && route->body_bytes == 0 &&
+    bool is_health_check = is_open_without_body &&
                            !request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) &&
                            !request_header(request, MHD_HTTP_HEADER_EXPECT);
     request->body_budget = is_peer ? &server->peer_body_bytes : &server->client_body_bytes;
-    if (announced > route->body_bytes)
+    if (announced > route->body_bytes || (is_open_without_body && sends_chunks_anonymously(request)))
         refuse_too_large(request);
     else if (!is_peer && !is_health_check && !take_place(request))
         refuse_busy(request, "too many requests are in progress: try again later");
@@ -335,7 +343,8 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
     connection_enter(request->connection, CONNECTION_REFUSED);
     const char *expect = request_header(request, MHD_HTTP_HEADER_EXPECT);
     bool waits = expect && strcasecmp(expect, "100-continue") == 0;
-    return waits || announced > HIVE_DISCARD_BYTES ? send_answer(request) : MHD_YES;
+    bool reads_body = !waits && announced <= HIVE_DISCARD_BYTES && !sends_chunks_anonymously(request);
+    return reads_body ? MHD_YES : send_answer(request); /* libmicrohttpd closes the connection after that */
 }
 
 /* ---- the body ---- */
