@@ -4,7 +4,11 @@
  * slows the writer down, as without TLS.
  *
  * Handshakes run on another thread. Anybody who reaches the port can begin one, and it may take long: the
- * other side chooses the size of its certificates and keys. */
+ * other side chooses the size of its certificates and keys.
+ *
+ * Anybody can also send data that is slow to parse, on a thousand connections at once, and the HTTP library
+ * parses all that it can read before the loop continues. So unknown clients take turns, and together get only
+ * SHARED_BYTES in each iteration of the loop. */
 #include "base/tls.h"
 
 #include <arpa/inet.h>
@@ -28,6 +32,10 @@
 #define REQUEST_BYTES (64 * 1024)
 /* Records that are moved in one iteration of the loop. */
 #define RECORDS_AT_ONCE 32
+/* What unknown clients may send in one iteration. The slowest input of this size takes about 10 ms to parse. */
+#define SHARED_BYTES ((size_t)256 * 1024)
+/* A small record counts as this many bytes more, for the work of decrypting and passing it on. */
+#define RECORD_COST_BYTES 512
 /* Size of the buffer for data that the network has not accepted yet. It is small, because urgent messages
  * wait behind these data. */
 #define UNSENT_BYTES (64 * 1024)
@@ -84,6 +92,14 @@ struct hive_tls {
         RUNNING, /* the other thread uses the session, and may change everything that belongs to it */
     } handshake_state;
     LIST_ENTRY(hive_tls) link;
+    /* A client without a valid certificate, until hive_tls_exempt. */
+    bool is_unknown;
+    /* In `unknown.queue`; just taken from there. */
+    bool is_queued, has_turn;
+    bool has_received;
+    TAILQ_ENTRY(hive_tls) queue_link;
+    /* Active if this is the first in the queue. */
+    uv_idle_t next_turn;
     /* Ends a flush. */
     uv_timer_t timer;
     /* What must end before the connection can be freed. */
@@ -160,6 +176,75 @@ static int check_key(gnutls_session_t session, unsigned type, unsigned when, uns
     return bytes > left || is_quick_key(&first) ? 0 : GNUTLS_E_UNSUPPORTED_CERTIFICATE_TYPE;
 }
 
+/* ---- turns of unknown clients ---- */
+
+/* Of this thread's loop. */
+static _Thread_local struct {
+    TAILQ_HEAD(, hive_tls) queue;
+    /* Received since the queue was served last. */
+    size_t bytes;
+} unknown;
+
+static void run(struct hive_tls *tls);
+static void serve_queue(uv_idle_t *next_turn);
+
+/* The first record comes first, since it shows whether the client has the token. */
+static void enter_queue(struct hive_tls *tls)
+{
+    struct hive_tls *first = TAILQ_FIRST(&unknown.queue);
+    tls->is_queued = true;
+    if (first && tls->has_received) {
+        TAILQ_INSERT_TAIL(&unknown.queue, tls, queue_link);
+        return;
+    }
+    if (first)
+        uv_idle_stop(&first->next_turn);
+    else
+        TAILQ_INIT(&unknown.queue);
+    TAILQ_INSERT_HEAD(&unknown.queue, tls, queue_link);
+    uv_idle_start(&tls->next_turn, serve_queue);
+}
+
+static void leave_queue(struct hive_tls *tls)
+{
+    tls->is_queued = false;
+    TAILQ_REMOVE(&unknown.queue, tls, queue_link);
+    uv_idle_stop(&tls->next_turn);
+    if (!TAILQ_EMPTY(&unknown.queue))
+        uv_idle_start(&TAILQ_FIRST(&unknown.queue)->next_turn, serve_queue);
+}
+
+static void serve_queue(uv_idle_t *next_turn)
+{
+    struct hive_tls *tls;
+    (void)next_turn;
+    unknown.bytes = 0;
+    while (unknown.bytes < SHARED_BYTES && (tls = TAILQ_FIRST(&unknown.queue))) {
+        leave_queue(tls);
+        tls->has_turn = true;
+        run(tls);
+    }
+}
+
+/* False: it waits in the queue. */
+static bool may_receive(struct hive_tls *tls)
+{
+    bool has_turn = tls->has_turn || (unknown.bytes < SHARED_BYTES && TAILQ_EMPTY(&unknown.queue));
+    tls->has_turn = false;
+    if (tls->is_unknown && !has_turn && !tls->is_queued)
+        enter_queue(tls);
+    return !tls->is_queued;
+}
+
+void hive_tls_exempt(struct hive_tls *tls)
+{
+    tls->is_unknown = false;
+    if (!tls->is_queued)
+        return;
+    leave_queue(tls);
+    run(tls);
+}
+
 /* ---- the end ---- */
 
 static void end_use(struct hive_tls *tls)
@@ -188,6 +273,9 @@ static void close_all(struct hive_tls *tls)
     tls->is_closing = true;
     if (tls->handshake_state == WAITING)
         LIST_REMOVE(tls, link);
+    if (tls->is_queued)
+        leave_queue(tls);
+    uv_close((uv_handle_t *)&tls->next_turn, on_handle_closed);
     uv_close((uv_handle_t *)&tls->network.poll, on_handle_closed);
     uv_close((uv_handle_t *)&tls->caller.poll, on_handle_closed);
     uv_close((uv_handle_t *)&tls->timer, on_handle_closed);
@@ -268,9 +356,13 @@ static void receive(struct hive_tls *tls)
     struct half *half = &tls->received;
     if (half->is_ended || half->sent < half->size)
         return;
+    half->sent = half->size = 0;
+    if (!may_receive(tls))
+        return;
     ssize_t count = gnutls_record_recv(tls->session, half->data, sizeof half->data);
-    half->sent = 0;
     half->size = count > 0 ? (size_t)count : 0;
+    tls->has_received |= count > 0;
+    unknown.bytes += tls->is_unknown ? half->size + RECORD_COST_BYTES : 0;
     half->is_ended = count == 0;
     if (count < 0 && gnutls_error_is_fatal((int)count))
         break_off(tls, (int)count);
@@ -350,8 +442,8 @@ static void wait_for_events(struct hive_tls *tls)
         wait_for(&tls->network, gnutls_record_get_direction(tls->session) ? UV_WRITABLE : UV_READABLE);
         return;
     }
-    wait_for(&tls->network,
-             (received->is_ended || has_received ? 0 : UV_READABLE) | (has_written ? UV_WRITABLE : 0));
+    bool can_receive = !received->is_ended && !has_received && !tls->is_queued;
+    wait_for(&tls->network, (can_receive ? UV_READABLE : 0) | (has_written ? UV_WRITABLE : 0));
     wait_for(&tls->caller,
              (written->is_ended || has_written ? 0 : UV_READABLE) | (has_received ? UV_WRITABLE : 0));
 }
@@ -473,6 +565,7 @@ static void on_shaken(uv_work_t *handshake, int status)
     start_handshake();
     tls->handshake_state = IDLE;
     tls->is_open = result == 0;
+    tls->is_unknown = tls->is_server && (tls->peer == HIVE_TLS_CLIENT || tls->peer == HIVE_TLS_REFUSED);
     if (gnutls_error_is_fatal(result)) {
         gnutls_alert_send_appropriate(tls->session, result);
         fail(tls, -EPROTO, explain_handshake(tls, result));
@@ -560,8 +653,9 @@ struct hive_tls *hive_tls_start(uv_loop_t *loop, int socket, const char *host, u
     open_end(tls, loop, &tls->network, socket);
     open_end(tls, loop, &tls->caller, pair[0]);
     uv_timer_init(loop, &tls->timer);
-    tls->timer.data = tls->handshake.data = tls;
-    tls->users = 3; /* the handles */
+    uv_idle_init(loop, &tls->next_turn);
+    tls->timer.data = tls->next_turn.data = tls->handshake.data = tls;
+    tls->users = 4; /* the handles */
     tls->count = count;
     (*count)++;
     *plain = pair[1];

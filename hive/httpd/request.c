@@ -287,27 +287,19 @@ static bool take_place(struct hive_request *request)
     return true;
 }
 
-/* Chunks and trailers can be made slow to parse, so they are read from such a client only if its request is
- * accepted. */
-static bool sends_chunks_anonymously(const struct hive_request *request)
-{
-    return access_is_anonymous(request) && request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING);
-}
-
 /* Rejects requests of clients that would use up what other nodes and health checks need. */
 static void check_room(struct hive_request *request, uint64_t announced)
 {
     struct hive_server *server = request->server;
     const struct hive_route *route = request->route;
     bool is_peer = access_is_for_peers(route->access);
-    bool is_open_without_body = route->access == HIVE_ACCESS_ANYONE && route->body_bytes == 0;
     /* It is answered at once, unless a body follows, which may never end, or the client first wants
      * "100 Continue", which it may never read. */
-    bool is_health_check = is_open_without_body &&
+    bool is_health_check = route->access == HIVE_ACCESS_ANYONE && route->body_bytes == 0 &&
                            !request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) &&
                            !request_header(request, MHD_HTTP_HEADER_EXPECT);
     request->body_budget = is_peer ? &server->peer_body_bytes : &server->client_body_bytes;
-    if (announced > route->body_bytes || (is_open_without_body && sends_chunks_anonymously(request)))
+    if (announced > route->body_bytes)
         refuse_too_large(request);
     else if (!is_peer && !is_health_check && !take_place(request))
         refuse_busy(request, "too many requests are in progress: try again later");
@@ -326,6 +318,8 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
     }
     uint64_t announced = announced_body_bytes(request);
     access_identify(request);
+    if (request->connection->tls && !access_is_anonymous(request))
+        hive_tls_exempt(request->connection->tls);
     if (!request->is_answered) {
         request->is_anonymous = access_is_anonymous(request);
         find_route(request);
@@ -343,30 +337,19 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
     connection_enter(request->connection, CONNECTION_REFUSED);
     const char *expect = request_header(request, MHD_HTTP_HEADER_EXPECT);
     bool waits = expect && strcasecmp(expect, "100-continue") == 0;
-    bool reads_body = !waits && announced <= HIVE_DISCARD_BYTES && !sends_chunks_anonymously(request);
-    return reads_body ? MHD_YES : send_answer(request); /* libmicrohttpd closes the connection after that */
+    return waits || announced > HIVE_DISCARD_BYTES ? send_answer(request) : MHD_YES;
 }
 
 /* ---- the body ---- */
 
-#define TINY_PIECE_BYTES 512
-#define TINY_PIECES      256
-
-/* Rejects a client without reading the rest of its body. libmicrohttpd accepts no answer in the middle of a
- * body, so this short one is written to the socket directly before the connection is closed. `detail` has
- * nothing that JSON must escape. */
-static enum MHD_Result cut_off(const struct hive_request *request, const char *detail)
+/* Rejects a client that sends an unlimited body. libmicrohttpd accepts no answer in the middle of a body, so
+ * this short one is written to the socket directly before the connection is closed. */
+static enum MHD_Result cut_off(const struct hive_request *request)
 {
-    char *problem = hive_format("{\"type\":\"" HIVE_PROBLEM_URI
-                                "payload-too-large\",\"title\":\"%s\",\"status\":413,\"detail\":\"%s\"}",
-                                MHD_get_reason_phrase_for(MHD_HTTP_CONTENT_TOO_LARGE), detail);
-    char *answer = hive_format("HTTP/1.1 413 Content Too Large\r\nConnection: close\r\n"
-                               "Content-Type: application/problem+json\r\nContent-Length: %zu\r\n\r\n%s",
-                               strlen(problem), problem);
-    if (send(request->connection->socket, answer, strlen(answer), MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+    static const char answer[] =
+        "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+    if (send(request->connection->socket, answer, sizeof answer - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
         hive_log_debug("connection closed without a response");
-    free(answer);
-    free(problem);
     return MHD_NO;
 }
 
@@ -381,18 +364,8 @@ static bool has_body_room(const struct hive_request *request, size_t bytes)
                                                               HIVE_CONNECTION_BYTES, request));
 }
 
-/* Each chunk costs a call, and libmicrohttpd parses all that it has read without a pause. With chunks of one
- * byte, a few hundred connections would keep the loop from sending heartbeats. */
-static bool has_too_many_chunks(struct hive_request *request, size_t bytes)
-{
-    return bytes < TINY_PIECE_BYTES && (request->is_answered || request->is_anonymous) &&
-           ++request->tiny_pieces > TINY_PIECES && request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING);
-}
-
 static enum MHD_Result receive_body(struct hive_request *request, const char *data, size_t bytes)
 {
-    if (has_too_many_chunks(request, bytes))
-        return cut_off(request, "the body has too many small chunks: send it with Content-Length");
     request->body_bytes += bytes;
     if (!request->is_answered && request->body_bytes > request->route->body_bytes)
         refuse_too_large(request);
@@ -403,7 +376,7 @@ static enum MHD_Result receive_body(struct hive_request *request, const char *da
     if (request->is_answered) {
         if (request->connection->phase == CONNECTION_RECEIVING)
             connection_enter(request->connection, CONNECTION_REFUSED);
-        return request->body_bytes > HIVE_DISCARD_BYTES ? cut_off(request, "the body is too large") : MHD_YES;
+        return request->body_bytes > HIVE_DISCARD_BYTES ? cut_off(request) : MHD_YES;
     }
     hive_buffer_append(&request->body, data, bytes);
     budget_change(request->body_budget, bytes, request->is_anonymous);

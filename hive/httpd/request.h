@@ -40,8 +40,6 @@ struct hive_request {
     struct hive_buffer body;
     /* Received bytes, kept or dropped. */
     uint64_t body_bytes;
-    /* How many of its pieces were tiny, if it is refused or anonymous. */
-    unsigned tiny_pieces;
     /* The counter to which the size of `body` was added; NULL: none yet. */
     struct budget *body_budget;
     /* HTTP/1.0. */

@@ -74,6 +74,10 @@ enum hive_tls_peer {
 enum hive_tls_peer hive_tls_peer(const struct hive_tls *tls);
 const char *hive_tls_refusal(const struct hive_tls *tls);
 
+/* The clients of a server that have no valid certificate share a limited number of bytes in each iteration of
+ * the loop. This exempts one that has proven its rights in another way. */
+void hive_tls_exempt(struct hive_tls *tls);
+
 /* Whether the certificate of the other side is for this name or IP address. */
 bool hive_tls_is_for(const struct hive_tls *tls, const char *host);
 

@@ -51,32 +51,6 @@ def flood(stack, queen, data):
             connection.sendall(data)
 
 
-def send_in_chunks_of_one_byte(queen, head, count):
-    """Returns the status."""
-    host, port = queen.address.split(":")
-    with socket.create_connection((host, int(port)), timeout=PATIENCE_S) as connection:
-        connection.sendall(f"{head}\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n".encode()
-                           + b"1\r\na\r\n" * count + b"0\r\n\r\n")  # fmt: skip
-        return int(connection.recv(100).split()[1])
-
-
-def test_only_clients_with_the_token_may_send_many_tiny_chunks(start_cluster):
-    """Parsing them kept the leader from sending heartbeats."""
-    queen = start_cluster(queens=1).await_leader()
-    assert send_in_chunks_of_one_byte(queen, "PUT /kv/a HTTP/1.1", 256) == 201
-    assert send_in_chunks_of_one_byte(queen, "PUT /kv/a HTTP/1.1", 257) == 413
-    assert send_in_chunks_of_one_byte(queen, f"PUT /kv/a HTTP/1.1\r\nAuthorization: Bearer {TOKEN}", 1000) == 200
-
-
-@pytest.mark.parametrize("line, status", [("PUT /no-such-route", 404), ("POST /members", 401), ("GET /healthz", 413)])
-def test_no_chunk_of_a_refused_request_without_the_token_is_read(start_cluster, line, status):
-    """Trailers that are slow to parse deposed the leader."""
-    host, port = start_cluster(queens=1).await_leader().address.split(":")
-    with socket.create_connection((host, int(port)), timeout=PATIENCE_S) as connection:
-        connection.sendall(f"{line} HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n".encode())
-        assert connection.makefile("rb").read().startswith(b"HTTP/1.1 %d " % status), "and then it is closed"
-
-
 @pytest.mark.parametrize("data", FLOODS.values(), ids=FLOODS.keys())
 def test_a_group_elects_and_answers_while_every_queen_is_flooded(start_cluster, enough_descriptors, data):
     cluster = start_cluster(descriptors=DESCRIPTORS)

@@ -583,6 +583,68 @@ TEST(an_authority_can_have_another_kind_of_key)
     }
 }
 
+enum { CROWD = 64, CROWD_BYTES = 48000 };
+
+/* All clients, which have no certificate, send at once. Returns the most that the server has received in one
+ * iteration of the loop. */
+static size_t receive_from_crowd(bool is_exempt)
+{
+    struct side clients[CROWD] = {0}, servers[CROWD] = {0};
+    int sockets[CROWD][2];
+    size_t most = 0;
+    use_certificates();
+    char *ca = hive_format("%s/ca.pem", directory), *own = hive_format("%s/node.pem", directory),
+         *key = hive_format("%s/node-key.pem", directory);
+    uv_loop_init(&loop);
+    assert_int_equal(hive_tls_use(&(struct hive_tls_files){.ca = ca}, NULL), 0);
+    for (size_t i = 0; i < CROWD; i++) {
+        connect_sockets(sockets[i]);
+        assert_int_equal(fcntl(sockets[i][0], F_SETFL, O_NONBLOCK), 0);
+        clients[i].tls = hive_tls_start(&loop, sockets[i][0], "127.0.0.1", &count, &clients[i].plain);
+    }
+    assert_int_equal(hive_tls_use(&(struct hive_tls_files){ca, own, key}, NULL), 0);
+    for (size_t i = 0; i < CROWD; i++) {
+        servers[i].tls = hive_tls_start(&loop, sockets[i][1], NULL, &count, &servers[i].plain);
+        while (!servers[i].received) {
+            uv_run(&loop, UV_RUN_NOWAIT);
+            talk(&clients[i], 1, 1);
+            talk(&servers[i], 0, 1);
+        }
+        assert_int_equal(hive_tls_peer(servers[i].tls), HIVE_TLS_CLIENT);
+        if (is_exempt)
+            hive_tls_exempt(servers[i].tls);
+    }
+    for (size_t total = CROWD, before = total; total < (size_t)CROWD * CROWD_BYTES; before = total) {
+        total = 0;
+        uv_run(&loop, UV_RUN_NOWAIT);
+        for (size_t i = 0; i < CROWD; i++) {
+            talk(&clients[i], CROWD_BYTES, 1);
+            talk(&servers[i], 0, CROWD_BYTES);
+            assert_false(servers[i].has_ended);
+            total += servers[i].received;
+        }
+        most = total - before > most ? total - before : most;
+    }
+    for (size_t i = 1; i < CROWD; i++) {
+        close(clients[i].plain);
+        close(servers[i].plain);
+        hive_tls_release(clients[i].tls, false);
+        hive_tls_release(servers[i].tls, false);
+    }
+    end(&clients[0], &servers[0]);
+    free(ca);
+    free(own);
+    free(key);
+    return most;
+}
+
+/* A thousand of them could keep the leader in the HTTP parser until it was deposed. */
+TEST(unknown_clients_share_a_limited_number_of_bytes_in_each_iteration)
+{
+    assert_in_range(receive_from_crowd(false), 1, 300 * 1024);
+    assert_in_range(receive_from_crowd(true), 1024 * 1024, SIZE_MAX);
+}
+
 TEST(the_certificates_are_removed)
 {
     assert_int_equal(hive_file_remove_tree(directory, NULL), 0);
