@@ -31,9 +31,8 @@ static void source_refresh(struct source *source, struct model *model);
 #define TIMEOUT_MAX_MS 2000 /* a longer wait for an answer is of no use */
 #define TIMEOUT_TRIPS  4    /* on a new connection, an answer takes up to four round trips */
 /* A timeout that is noticed this late means that hivetop itself was stopped (^Z). */
-#define LATE_MS      250
-#define PATIENT_MS   250 /* if a round takes longer, some nodes are far away or down */
-#define HEALTH_BYTES (8L * 1024 * 1024)
+#define LATE_MS    250
+#define PATIENT_MS 250 /* if a round takes longer, some nodes are far away or down */
 
 /* Only a signed request gets the hashes of a queen's log. */
 enum poll_kind { POLL_HEALTH, POLL_SIGNED_HEALTH, POLL_EVENTS };
@@ -238,7 +237,7 @@ static void poll_node(struct poller *poller, struct node *node, size_t place, in
         .url = url,
         .token = kind != POLL_HEALTH && poller->source->token[0] ? poller->source->token : NULL,
         .timeout_ms = poll->timeout_ms,
-        .response_bytes = HEALTH_BYTES,
+        .response_bytes = HIVE_HEALTH_BYTES,
     };
     hive_http_client_start(poller->client, &request, finish, poll);
 }

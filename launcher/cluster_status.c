@@ -7,7 +7,6 @@
 #include "hive/memory.h"
 
 #define STATUS_TIMEOUT_MS 1000
-#define HEALTH_BYTES      (4L * 1024 * 1024) /* with the log hashes and peers of a large cluster */
 
 void cluster_status_get_health(struct hive_http_client *client, const char *address, const char *token,
                                int64_t timeout_ms, hive_http_done *done, void *context)
@@ -18,7 +17,7 @@ void cluster_status_get_health(struct hive_http_client *client, const char *addr
                                               .url = url,
                                               .token = token,
                                               .timeout_ms = timeout_ms,
-                                              .response_bytes = HEALTH_BYTES};
+                                              .response_bytes = HIVE_HEALTH_BYTES};
     hive_http_client_start(client, &request, done, context);
 }
 

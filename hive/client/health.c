@@ -243,6 +243,9 @@ static int read_health(const cJSON *json, struct hive_health *health, struct hiv
 int hive_health_parse(const char *json, size_t bytes, struct hive_health *health, struct hive_error *error)
 {
     *health = (struct hive_health){0};
+    if (bytes > HIVE_HEALTH_BYTES)
+        return hive_error_set(error, -EINVAL, "/healthz: the answer is larger than %ld bytes",
+                              HIVE_HEALTH_BYTES);
     cJSON *document = hive_json_parse_object(json, bytes, error);
     int result = document ? read_health(document, health, error) : -EINVAL;
     cJSON_Delete(document);

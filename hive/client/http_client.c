@@ -930,7 +930,8 @@ bool hive_problem_read(const struct hive_http_response *response, struct hive_pr
         snprintf(problem->detail, sizeof problem->detail, "%s", response->failure);
         return false;
     }
-    cJSON *json = hive_json_parse_object(response->body.data, response->body.size, NULL);
+    /* Refusals need no signature, so anybody at that port can send one with millions of values. */
+    cJSON *json = hive_json_parse_body(response->body.data, response->body.size, NULL);
     if (json && hive_json_string(json, "detail", &detail, NULL))
         hive_json_string(json, "title", &detail, NULL);
     if (json)

@@ -63,7 +63,9 @@
 
 /* HTTP, client side. */
 #define HIVE_RESPONSE_BYTES (64L * 1024 * 1024) /* maximum size of an answer that a client keeps in memory */
-#define HIVE_REDIRECTS      5                   /* redirects that the leader client follows in a row */
+/* The answer to GET /healthz, with the drones of a large cluster. Parsing can take 40 times its size. */
+#define HIVE_HEALTH_BYTES (8L * 1024 * 1024)
+#define HIVE_REDIRECTS    5 /* redirects that the leader client follows in a row */
 
 /* The replicated state. */
 #define HIVE_KEY_BYTES   512   /* longest key, without NUL */

@@ -82,7 +82,7 @@ bool lesson_cluster_refresh(struct lesson_cluster *cluster)
         char url[HIVE_ADDRESS_BYTES + 32];
         snprintf(url, sizeof url, "http://%s/healthz", node->address);
         const struct hive_http_request request = {
-            .method = "GET", .url = url, .timeout_ms = POLL_MS, .response_bytes = 4 << 20};
+            .method = "GET", .url = url, .timeout_ms = POLL_MS, .response_bytes = HIVE_HEALTH_BYTES};
         hive_http_client_start(client, &request, take_health, &cluster->healths[i]);
     }
     while (hive_http_client_pending(client))

@@ -10,11 +10,13 @@ import os
 import re
 import resource
 import socket
+import subprocess
+import sys
 import time
 
 import pytest
 from busy_loop import BusyLoop
-from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, hive
+from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, hive
 from signature import drone_key, sign
 from strangers import serve
 from watcher import Watch
@@ -309,7 +311,8 @@ def test_commands_go_on_if_a_stranger_at_the_address_of_a_queen_claims_to_lead(s
             self.send_response(200 if self.path.startswith("/healthz") else status)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
-            self.wfile.write(body)
+            with contextlib.suppress(ConnectionError):  # the client has given up
+                self.wfile.write(body)
 
         do_PUT = do_GET
 
@@ -337,6 +340,26 @@ def test_a_read_goes_on_to_the_next_queen_if_one_only_answers_health_checks(star
         assert hive("get", "--timeout", f"{4 + SLOWNESS}s", connect, "a").stdout == b"1"
         # A short time is not divided: a lock could then never be renewed in a slow cluster.
         assert hive("get", "--timeout", "2s", connect, "a").returncode == 3
+
+
+@pytest.mark.parametrize("status", [200, 503])
+def test_a_stranger_cannot_make_commands_parse_millions_of_values(status):
+    """It took 2.5 GB."""
+
+    class Stranger(Braggart):
+        def do_GET(self):
+            body = b'{"a":[' + b"0," * 8_000_000 + b"0]}"
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            with contextlib.suppress(ConnectionError):
+                self.wfile.write(body)
+
+    with serve(Stranger) as address:
+        # Measured by a new process, since a child starts with the peak of its parent.
+        measure = "import os, sys; print(os.wait4(os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ), 0)[2].ru_maxrss)"
+        printed = subprocess.check_output([sys.executable, "-c", measure, HIVE, "status", "--connect", address, "--timeout", "2s"])
+        assert int(printed.split()[-1]) < 550 * 1024
 
 
 def test_a_stranger_cannot_make_commands_sign_requests_for_another_path(start_cluster):
@@ -377,7 +400,8 @@ class Braggart(http.server.BaseHTTPRequestHandler):
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(body)
+        with contextlib.suppress(ConnectionError):  # the client has given up
+            self.wfile.write(body)
 
     def log_message(self, *_):
         pass
