@@ -360,8 +360,6 @@ int screen_open(struct hive_error *error)
     return 0;
 }
 
-/* The mask has all events that terminals report: after any other one, ncurses waits for the next key, and
- * nothing is polled or drawn meanwhile. */
 void screen_take_interrupt_key(bool is_key)
 {
     cc_t character = is_key ? _POSIX_VDISABLE : saved.modes.c_cc[VINTR];
@@ -371,6 +369,8 @@ void screen_take_interrupt_key(bool is_key)
     tcsetattr(STDOUT_FILENO, TCSANOW, &own_modes);
 }
 
+/* The mask has all events that terminals report: after any other one, ncurses waits for the next key, and
+ * nothing is polled or drawn meanwhile. */
 void screen_use_mouse(void)
 {
     mmask_t presses = BUTTON1_PRESSED | BUTTON2_PRESSED | BUTTON3_PRESSED | BUTTON4_PRESSED | BUTTON5_PRESSED;

@@ -660,6 +660,23 @@ static void write_answer(struct recording_writer *writer, const struct model *mo
         recording_write(writer, model, &(struct update){.kind = UPDATE_STOPPED, .node = node, .flag = true});
 }
 
+/* The events that this queen has reported so far. */
+static void write_story(struct recording_writer *writer, const struct model *model, const struct node *node)
+{
+    struct hive_event *events = hive_calloc(model->story.count + 1, sizeof *events);
+    size_t count = 0;
+    for (size_t i = 0; i < model->story.count; i++) {
+        const struct hive_event *event = &model->story.items[i];
+        if (event->kind < HIVE_EVENT_KILLED && strcmp(event->node, node->name) == 0)
+            events[count++] = *event;
+    }
+    if (count)
+        recording_write(
+            writer, model,
+            &(struct update){.kind = UPDATE_STORY, .node = node, .events = events, .event_count = count});
+    free(events);
+}
+
 void recording_start_file(struct recording_writer *writer, const struct model *model)
 {
     recording_start(writer, model);
@@ -667,6 +684,8 @@ void recording_start_file(struct recording_writer *writer, const struct model *m
     write_nodes(writer, model);
     for (size_t i = 0; i < model->node_count; i++)
         write_answer(writer, model, model->nodes[i]);
+    for (size_t i = 0; i < model->queen_count; i++)
+        write_story(writer, model, model->nodes[i]);
 }
 
 struct recorder *recorder_open(const char *path, const struct model *model, struct hive_error *error)

@@ -81,6 +81,14 @@ static bool has_column(enum ui_panel panel, enum sort_column sort)
     return false;
 }
 
+/* Queens by their role, the leader first; then by the beginning of the word that is shown. */
+static int64_t rank_of_state(const struct summary *summary, const struct node *node)
+{
+    const char *word = summary_state(summary, node);
+    int64_t role = node->condition == CONDITION_UP ? node->health.raft_state : 0;
+    return (8 - role) << 16 | word[0] << 8 | (word[0] ? word[1] : 0);
+}
+
 /* The value of the column, for sorting. INT64_MAX: not known, which comes last. */
 static int64_t number_of(const struct summary *summary, const struct node *node, enum sort_column sort)
 {
@@ -90,8 +98,7 @@ static int64_t number_of(const struct summary *summary, const struct node *node,
     int64_t lag;
     switch (sort) {
     case SORT_STATE:
-        return (int64_t)node->condition * 8 +
-               (node->condition == CONDITION_UP ? -(int64_t)health->raft_state : 0);
+        return (int64_t)node->condition << 32 | rank_of_state(summary, node);
     case SORT_HEARTBEAT:
         return drone ? -drone->last_seen_ms : INT64_MAX;
     case SORT_LAG:

@@ -106,16 +106,25 @@ static void draw_consensus(struct page *page, const struct view *view, const str
                    "%" PRId64 " tasks from a backup; 'hive tasks release --all' starts them", tasks->held);
 }
 
+static bool is_same_fault(const struct hive_fault *one, const struct hive_fault *other)
+{
+    return one->cut == other->cut &&
+           (one->cut || (one->delay_ms == other->delay_ms && one->jitter_ms == other->jitter_ms &&
+                         one->loss_percent == other->loss_percent));
+}
+
+/* Equal faults that follow each other share a line. */
 static void draw_faults(struct page *page, const struct view *view, const struct hive_health *health)
 {
-    for (size_t i = 0; i < health->fault_count; i++) {
-        const struct hive_fault *fault = &health->faults[i];
-        char what[96] = "cut";
+    for (size_t first = 0, end; first < health->fault_count; first = end) {
+        const struct hive_fault *fault = &health->faults[first];
+        char what[96] = "cut", names[900] = "";
         if (!fault->cut)
             snprintf(what, sizeof what, "delay %" PRId64 "ms +-%" PRId64 ", loss %g%%", fault->delay_ms,
                      fault->jitter_ms, fault->loss_percent);
-        draw_field(page, i == 0 ? "faults" : "", STYLE_WARNING, "to %s: %s",
-                   model_name(view->model, fault->to), what);
+        for (end = first; end < health->fault_count && is_same_fault(fault, &health->faults[end]); end++)
+            format_append(names, sizeof names, " %s", model_name(view->model, health->faults[end].to));
+        draw_field(page, first == 0 ? "faults" : "", STYLE_WARNING, "to%s: %s", names, what);
     }
 }
 
@@ -236,26 +245,33 @@ static void draw_drone(struct page *page, const struct view *view, const struct 
         draw_running(page, view, node, health->running_tasks[i], i == 0 ? "runs" : "");
 }
 
+static void draw_node(struct page *page, const struct view *view, const struct node *node)
+{
+    draw_process(page, view, node);
+    if (node->role == HIVE_ROLE_DRONE) {
+        draw_drone(page, view, node);
+    } else if (node->has_health) {
+        draw_consensus(page, view, node);
+        draw_faults(page, view, &node->health);
+        draw_peers(page, view, node);
+        draw_transitions(page, node);
+    }
+}
+
 void view_details(const struct view *view, struct cells *cells, struct area area)
 {
     const struct node *node = view->selected;
     if (area.rows < 1)
         return;
-    char title[2 * HIVE_ADDRESS_BYTES + 16];
+    char title[2 * HIVE_ADDRESS_BYTES + 16], tail[32] = "";
     struct page page = {.cells = cells, .area = area, .row = 1};
     snprintf(title, sizeof title, "DETAILS%s%s", node ? " " : "", node ? node->name : "");
     if (node && strcmp(node->name, node->address) != 0)
         snprintf(title, sizeof title, "DETAILS %s %s", node->name, node->address);
-    view_heading(cells, area, &(struct heading){.title = title});
-    if (!node)
-        return;
-    draw_process(&page, view, node);
-    if (node->role == HIVE_ROLE_DRONE) {
-        draw_drone(&page, view, node);
-    } else if (node->has_health) {
-        draw_consensus(&page, view, node);
-        draw_faults(&page, view, &node->health);
-        draw_peers(&page, view, node);
-        draw_transitions(&page, node);
-    }
+    if (node)
+        draw_node(&page, view, node);
+    if (page.row > area.rows)
+        snprintf(tail, sizeof tail, "%d more line%s", page.row - area.rows,
+                 page.row - area.rows > 1 ? "s" : "");
+    view_heading(cells, area, &(struct heading){.title = title, .tail = tail, .tail_style = STYLE_DIM});
 }

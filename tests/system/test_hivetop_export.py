@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import xml.etree.ElementTree as ElementTree
 
 import pytest
@@ -199,6 +200,29 @@ def test_what_was_seen_can_be_saved_afterwards(start_local, open_terminal, tmp_p
     terminal.press("Enter")
     terminal.await_text("hive-a.jsonl already exists")
     assert recording.read_bytes() == before
+
+
+def test_elections_from_before_the_start_are_saved_too(start_local, open_terminal, tmp_path):
+    cluster = start_local(queens=3, drones=1)
+    terminal = open_terminal(cluster.environment, columns=120, rows=50)
+    terminal.run(f"cd {tmp_path}")
+    terminal.start()
+    terminal.await_queens(3)
+    cluster.launcher("partition", "leader")
+    await_(lambda: terminal.text().count("became leader") >= 2, "there was another election")
+    cluster.launcher("heal")
+    terminal.press("q")
+    terminal.await_prompt()
+    cluster.signal("d1", signal.SIGSTOP)  # the history begins once it has timed out: after the queens' events
+    terminal.start()
+    terminal.await_text("d1 .*PAUSED")
+    await_(lambda: terminal.text().count("became leader") >= 2, "both elections are shown")
+    terminal.press("s")
+    terminal.await_text("save the last hour as: hive-a.jsonl")
+    terminal.press("Enter")
+    terminal.await_text("saved: play it with")
+    shown = run_hivetop("--replay", str(tmp_path / "hive-a.jsonl"), "--once").stdout.decode()
+    assert shown.count("became leader") >= 2, shown
 
 
 def test_notes_are_added_to_a_recording_and_exported(open_terminal, tmp_path):

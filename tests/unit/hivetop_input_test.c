@@ -472,6 +472,14 @@ static void expect_order(struct scene *scene, enum ui_panel panel, const char *w
     assert_string_equal(names, wanted);
 }
 
+TEST(drones_in_the_same_state_are_sorted_together)
+{
+    for (size_t i = 0; i < 3; i++)
+        fixture_node(&scene->model, (const char *[]){"d1", "d2", "d3"}[i])->health.running = i != 1;
+    scene->ui.sort = SORT_STATE;
+    expect_order(scene, UI_PANEL_DRONES, "d1 d3 d2");
+}
+
 TEST(rows_are_sorted_by_the_chosen_column)
 {
     fixture_node(&scene->model, "q2")->health.log_commit = 12;
