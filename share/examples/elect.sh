@@ -1,3 +1,3 @@
 #!/bin/sh
 # Start this on several machines: one of them runs the program, and another one takes over if that fails.
-exec hive elect "$(basename "$1")" -- "$@"
+exec hive elect "$(basename "${1:?PROGRAM}")" -- "$@"

@@ -59,6 +59,7 @@ def test_programs_run_one_at_a_time_or_once(scripts, tmp_path):
     assert log.read_text().split() == ["begin", "end"] * 2
     scripts.run("elect.sh", "sh", "-c", append)
     assert len(log.read_text().split()) == 6
+    scripts.run("run-once.sh", "migration", status=2)  # without a program, it must not count as done
     assert scripts.run("run-once.sh", "migration", "echo", "a  b") == "a  b\n"
     assert scripts.run("run-once.sh", "migration", "echo", "a  b") == ""
     scripts.run("run-once.sh", "broken", "false", status=1)
