@@ -38,6 +38,8 @@ static bool parse_port(const char *text, uint16_t *port)
 int hive_address_parse(const char *text, struct hive_address *address, struct hive_error *error)
 {
     const char *colon = strrchr(text, ':');
+    if (strstr(text, "://"))
+        return hive_error_set(error, -EINVAL, "'%.300s' is a URL: write " FORM, text);
     if (!colon)
         return hive_error_set(error, -EINVAL, "'%.300s' has no port: write " FORM, text);
     size_t bytes = (size_t)(colon - text);

@@ -474,6 +474,23 @@ static void add_words(cJSON *object, const char *name, const struct hive_strings
         cJSON_AddItemToArray(array, cJSON_CreateString(words->items[i]));
 }
 
+static int compare_words(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* For a set: with the same idempotency key, another order would be another write. */
+static void add_sorted_words(cJSON *object, const char *name, const struct hive_strings *words)
+{
+    struct hive_strings sorted = {.items = hive_calloc(words->count + 1, sizeof *words->items),
+                                  .count = words->count};
+    for (size_t i = 0; i < words->count; i++)
+        sorted.items[i] = words->items[i];
+    qsort(sorted.items, sorted.count, sizeof *sorted.items, compare_words);
+    add_words(object, name, &sorted);
+    free(sorted.items);
+}
+
 static bool is_set(const struct hive_strings *env, const char *variable)
 {
     size_t bytes = strlen(variable);
@@ -651,8 +668,8 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
             wrong = "--port takes a name, such as 'http': the drone chooses the number, and passes it in "
                     "$PORT_http";
     }
-    add_words(exec, "ports", &run->ports);
-    add_words(exec, "labels", &run->labels);
+    add_sorted_words(exec, "ports", &run->ports);
+    add_sorted_words(exec, "labels", &run->labels);
     if (run->placement >= 0)
         cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
     keep_options(exec, old);

@@ -219,6 +219,16 @@ static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enu
     return is_done;
 }
 
+/* A service that nobody has stopped. */
+static bool is_live_service(const cJSON *json)
+{
+    struct cli_task task;
+    bool is_live = cli_task_read(json, &task, NULL) == 0 && task.replicas >= 0 && !task.is_stopping &&
+                   !cli_task_is_finished(&task);
+    cli_task_finish(&task);
+    return is_live;
+}
+
 /* Waits until the task is finished. Returns HIVE_EXIT_OK if it succeeded, HIVE_EXIT_FAILED with `*json` if it
  * failed, and HIVE_EXIT_PENDING if it is not finished; otherwise, it could not be read. `*json` is its last
  * known state, for the caller to delete, or NULL. */
@@ -230,6 +240,13 @@ static enum hive_exit wait_for_task(const struct cli *cli, const char *id, cJSON
     *json = NULL;
     while (!poll_task(cli, path, json, &exit_status)) {
         int64_t left_ms = cli->deadline_ms - hive_clock_monotonic_ms();
+        if (left_ms <= 0 && is_live_service(*json)) {
+            exit_status =
+                cli_fail(HIVE_EXIT_PENDING,
+                         "%s has not ended after %g s: it is a service, which runs until 'hive stop %s'", id,
+                         (double)cli->timeout_ms / 1000, id);
+            break;
+        }
         if (left_ms <= 0) {
             exit_status = cli_fail(
                 HIVE_EXIT_PENDING,

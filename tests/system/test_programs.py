@@ -1030,9 +1030,16 @@ def test_a_restart_of_two_services_notices_a_change_of_the_second(cluster, other
     assert restart.result().returncode == 6
 
 
-def test_a_repetition_may_have_its_variables_in_another_order(cluster):
-    first, again = (verb(cluster, "run", "--idempotency-key", "k", "--env", one, "--env", other, "true")
-                    for one, other in (("A=1", "B=2"), ("B=2", "A=1")))  # fmt: skip
+def test_waiting_for_the_end_of_a_service_says_that_it_is_one(cluster):
+    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
+    result = verb(cluster, "tasks", "--wait", "--timeout", "1s", service)
+    assert result.returncode == 9 and b"it is a service" in result.stderr, result
+
+
+@pytest.mark.parametrize("option, values", [("--env", ["A=1", "B=2"]), ("--label", ["a=1", "b=2"]), ("--port", ["a", "b"])])
+def test_a_repetition_may_have_its_options_in_another_order(cluster, option, values):
+    first, again = (verb(cluster, "run", "--idempotency-key", "k", option, one, option, other, "true")
+                    for one, other in (values, reversed(values)))  # fmt: skip
     assert (again.returncode, again.stdout) == (0, first.stdout), again
 
 
