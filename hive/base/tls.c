@@ -34,8 +34,8 @@
 #define RECORDS_AT_ONCE 32
 /* What unknown clients may send in one iteration. The slowest input of this size takes about 10 ms to parse. */
 #define SHARED_BYTES ((size_t)256 * 1024)
-/* A small record counts as this many bytes more, for the work of decrypting and passing it on. */
-#define RECORD_COST_BYTES 512
+/* Each read counts as this many bytes more, for the work that even an empty record causes. */
+#define READ_COST_BYTES 256
 /* Size of the buffer for data that the network has not accepted yet. It is small, because urgent messages
  * wait behind these data. */
 #define UNSENT_BYTES (64 * 1024)
@@ -96,7 +96,8 @@ struct hive_tls {
     bool is_unknown;
     /* In `unknown.queue`; just taken from there. */
     bool is_queued, has_turn;
-    bool has_received;
+    /* It has been in the queue before. */
+    bool was_queued;
     TAILQ_ENTRY(hive_tls) queue_link;
     /* Active if this is the first in the queue. */
     uv_idle_t next_turn;
@@ -188,12 +189,12 @@ static _Thread_local struct {
 static void run(struct hive_tls *tls);
 static void serve_queue(uv_idle_t *next_turn);
 
-/* The first record comes first, since it shows whether the client has the token. */
+/* A connection may go first once, since its first request shows whether the client has the token. */
 static void enter_queue(struct hive_tls *tls)
 {
     struct hive_tls *first = TAILQ_FIRST(&unknown.queue);
     tls->is_queued = true;
-    if (first && tls->has_received) {
+    if (first && tls->was_queued) {
         TAILQ_INSERT_TAIL(&unknown.queue, tls, queue_link);
         return;
     }
@@ -208,6 +209,7 @@ static void enter_queue(struct hive_tls *tls)
 static void leave_queue(struct hive_tls *tls)
 {
     tls->is_queued = false;
+    tls->was_queued = true;
     TAILQ_REMOVE(&unknown.queue, tls, queue_link);
     uv_idle_stop(&tls->next_turn);
     if (!TAILQ_EMPTY(&unknown.queue))
@@ -361,8 +363,6 @@ static void receive(struct hive_tls *tls)
         return;
     ssize_t count = gnutls_record_recv(tls->session, half->data, sizeof half->data);
     half->size = count > 0 ? (size_t)count : 0;
-    tls->has_received |= count > 0;
-    unknown.bytes += tls->is_unknown ? half->size + RECORD_COST_BYTES : 0;
     half->is_ended = count == 0;
     if (count < 0 && gnutls_error_is_fatal((int)count))
         break_off(tls, (int)count);
@@ -571,7 +571,8 @@ static void on_shaken(uv_work_t *handshake, int status)
         fail(tls, -EPROTO, explain_handshake(tls, result));
         hive_log_debug("no TLS connection", LOG_S("reason", tls->failure));
     }
-    if (tls->is_open || tls->failure)
+    /* An unknown client has sent nothing yet, and would only use up its place at the head of the queue. */
+    if ((tls->is_open && (!tls->is_unknown || tls->is_released)) || tls->failure)
         run(tls);
     else if (!tls->is_closing)
         wait_for_events(tls);
@@ -611,6 +612,9 @@ static ssize_t pull(gnutls_transport_ptr_t context, void *data, size_t bytes)
     ssize_t count = recv(tls->network.socket, data, bytes, 0);
     if (!tls->is_open && count > 0)
         tls->handshake_bytes += (size_t)count;
+    /* Counted here, since GnuTLS reads and drops hundreds of empty records in one call. */
+    if (tls->is_open && tls->is_unknown)
+        unknown.bytes += READ_COST_BYTES + (count > 0 ? (size_t)count : 0);
     return count;
 }
 

@@ -1,7 +1,9 @@
 /* One connection with TLS, and the certificates that the cluster makes. */
 #include "hive/tls.h"
 
+#include <endian.h>
 #include <errno.h>
+#include <gnutls/crypto.h>
 #include <gnutls/x509.h>
 #include <limits.h>
 #include <netinet/in.h>
@@ -28,9 +30,12 @@ static atomic_bool is_looking;
 /* The sockets of the server, in the order in which it has begun their handshakes. */
 static int begun[8];
 static atomic_uint begun_count;
+/* Of all sockets. */
+static atomic_uint reads;
 
 ssize_t recv(int socket, void *data, size_t bytes, int flags)
 {
+    reads++;
     if (flags & MSG_PEEK) {
         is_looking = true;
         begun[begun_count++ % 8] = socket;
@@ -643,6 +648,75 @@ TEST(unknown_clients_share_a_limited_number_of_bytes_in_each_iteration)
 {
     assert_in_range(receive_from_crowd(false), 1, 300 * 1024);
     assert_in_range(receive_from_crowd(true), 1024 * 1024, SIZE_MAX);
+}
+
+/* Appends a record with up to 16 bytes of data (RFC 5288, section 3). GnuTLS would not send an empty one. */
+static void append_record(struct hive_buffer *records, gnutls_session_t session, uint64_t number,
+                          const char *data, size_t bytes)
+{
+    enum { DATA = 23, TAG_BYTES = 16 };
+    gnutls_datum_t salt, key;
+    gnutls_aead_cipher_hd_t cipher;
+    uint64_t sequence = htobe64(number);
+    uint8_t nonce[12], sealed[32], covered[13] = {[8] = DATA, 3, 3, 0, (uint8_t)bytes};
+    size_t sealed_bytes = sizeof sealed;
+    assert_int_equal(gnutls_record_get_state(session, 0, NULL, &salt, &key, NULL), 0);
+    memcpy(nonce, salt.data, 4);
+    memcpy(nonce + 4, &sequence, sizeof sequence);
+    memcpy(covered, &sequence, sizeof sequence);
+    gnutls_aead_cipher_init(&cipher, GNUTLS_CIPHER_AES_256_GCM, &key);
+    gnutls_aead_cipher_encrypt(cipher, nonce, sizeof nonce, covered, sizeof covered, TAG_BYTES, data, bytes,
+                               sealed, &sealed_bytes);
+    gnutls_aead_cipher_deinit(cipher);
+    const uint8_t head[] = {DATA, 3, 3, 0, (uint8_t)(sizeof sequence + sealed_bytes)};
+    hive_buffer_append(records, head, sizeof head);
+    hive_buffer_append(records, &sequence, sizeof sequence);
+    hive_buffer_append(records, sealed, sealed_bytes);
+}
+
+/* GnuTLS drops them without returning. Four connections could depose the leader. */
+TEST(empty_records_count_for_the_share_of_unknown_clients)
+{
+    enum { ROUNDS = 10, EMPTY = 150 };
+    struct side server = {0};
+    int sockets[2];
+    gnutls_session_t client;
+    gnutls_certificate_credentials_t none;
+    struct hive_buffer records = {0};
+    use_certificates();
+    uv_loop_init(&loop);
+    connect_sockets(sockets);
+    assert_int_equal(fcntl(sockets[0], F_SETFL, O_NONBLOCK), 0);
+    server.tls = hive_tls_start(&loop, sockets[1], NULL, &count, &server.plain);
+    gnutls_certificate_allocate_credentials(&none);
+    gnutls_init(&client, GNUTLS_CLIENT | GNUTLS_NONBLOCK);
+    gnutls_priority_set_direct(client, "NORMAL:-CIPHER-ALL:+AES-256-GCM", NULL);
+    gnutls_credentials_set(client, GNUTLS_CRD_CERTIFICATE, none);
+    gnutls_transport_set_int(client, sockets[0]);
+    while (gnutls_handshake(client) == GNUTLS_E_AGAIN)
+        uv_run(&loop, UV_RUN_NOWAIT);
+    for (size_t i = 0; i < (size_t)ROUNDS * (EMPTY + 1); i++) {
+        char byte = byte_at(i / (EMPTY + 1));
+        size_t bytes = i % (EMPTY + 1) == EMPTY;
+        append_record(&records, client, i + 1, &byte, bytes);
+    }
+    assert_int_equal(send(sockets[0], records.data, records.size, 0), records.size);
+    hive_buffer_finish(&records);
+    while (server.received < ROUNDS) {
+        reads = 0;
+        uv_run(&loop, UV_RUN_NOWAIT);
+        assert_in_range(reads, 0, 1500); /* of about 3,000 */
+        talk(&server, 0, ROUNDS);
+        assert_false(server.has_ended);
+    }
+    gnutls_deinit(client);
+    gnutls_certificate_free_credentials(none);
+    close(sockets[0]);
+    close(server.plain);
+    hive_tls_release(server.tls, false);
+    while (count)
+        uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(uv_loop_close(&loop), 0);
 }
 
 TEST(the_certificates_are_removed)
