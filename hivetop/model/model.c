@@ -726,6 +726,21 @@ static void report_lost_drones(struct model *model, const struct hive_health *be
 
 static void settle_story(struct model *model);
 
+/* A queen does not know that it was paused, but its launcher does. */
+static void take_earlier_pauses(struct model *model, const struct node *node)
+{
+    int64_t paused_ms = 0;
+    for (size_t i = 0; i < model->story.count; i++) {
+        const struct hive_event *event = &model->story.items[i];
+        if (strcmp(event->node, node->name) != 0)
+            continue;
+        if (event->kind == HIVE_EVENT_RESUMED && paused_ms)
+            timeline_take_pause(&model->timeline, node->address, paused_ms, event->time_us / 1000);
+        if (event->kind == HIVE_EVENT_PAUSED || event->kind == HIVE_EVENT_RESUMED)
+            paused_ms = event->kind == HIVE_EVENT_PAUSED ? event->time_us / 1000 : 0;
+    }
+}
+
 void model_take_health(struct model *model, struct node *node, struct hive_health *health,
                        int64_t round_trip_us)
 {
@@ -760,6 +775,8 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
         node->role = node->health.mode == HIVE_MODE_DRONE ? HIVE_ROLE_DRONE : HIVE_ROLE_QUEEN;
     if (node->role == HIVE_ROLE_QUEEN)
         timeline_take_health(&model->timeline, node->address, &node->health, node->clock_ms, model->unix_ms);
+    if (node->role == HIVE_ROLE_QUEEN && is_first)
+        take_earlier_pauses(model, node);
     update_condition(model, node);
     check(model, node);
     check_links(model, node, is_first);

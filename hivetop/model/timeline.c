@@ -216,6 +216,15 @@ void timeline_take_presence(struct timeline *timeline, const char *address, enum
     spans_trim(&row->presence, unix_ms - TIMELINE_KEPT_MS);
 }
 
+void timeline_take_pause(struct timeline *timeline, const char *address, int64_t from_ms, int64_t until_ms)
+{
+    struct timeline_row *row = find_or_add(timeline, address);
+    if (last_change_ms(row) > from_ms)
+        return;
+    spans_add(&row->presence, from_ms, TIMELINE_PAUSED, 0);
+    spans_add(&row->presence, until_ms, TIMELINE_FOLLOWER, 0);
+}
+
 /* ---- reading ---- */
 
 /* The first sample after that moment. */

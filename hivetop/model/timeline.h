@@ -78,6 +78,10 @@ void timeline_take_health(struct timeline *timeline, const char *address, const 
 void timeline_take_presence(struct timeline *timeline, const char *address, enum timeline_state state,
                             int64_t unix_ms);
 
+/* A pause that was over before the queen's first answer. Call after that answer, in order of time. A pause
+ * of an earlier process is ignored. */
+void timeline_take_pause(struct timeline *timeline, const char *address, int64_t from_ms, int64_t until_ms);
+
 /* The commit index at that time, interpolated; negative if unknown. */
 double timeline_commit(const struct timeline *timeline, int64_t unix_ms);
 

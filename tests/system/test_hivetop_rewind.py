@@ -4,6 +4,7 @@ import json
 import os
 import re
 import signal
+import time
 import subprocess
 
 import pytest
@@ -70,6 +71,16 @@ def test_the_past_can_be_looked_at(start_local, open_terminal):
     terminal.press("z")
     terminal.await_text("LIVE")
     press_until(terminal, "[", "the history goes back only ")
+
+
+def test_the_timeline_has_a_pause_from_before_the_start(start_local, open_terminal):
+    cluster = start_local(queens=3, drones=0)
+    cluster.launcher("pause", "q2")
+    time.sleep(3)  # the length of the pause: in a cell of one second, an election would hide it
+    cluster.launcher("resume", "q2")
+    terminal = open_terminal(cluster.environment, columns=110, rows=34)
+    terminal.start()
+    terminal.await_text(r"^ *q2 .*z")
 
 
 def test_recording_continues_while_the_display_is_frozen(start_local, open_terminal):
