@@ -349,6 +349,8 @@ static void print_json(const struct queens_status *status, const struct cli_quee
     if (leader)
         cJSON_AddNumberToObject(json, "now_ms", (double)leader->health.now_ms);
     cJSON_AddItemToObject(json, "leader", leader ? cJSON_CreateString(leader->address) : cJSON_CreateNull());
+    if (leader && *leader->name)
+        cJSON_AddStringToObject(json, "leader_name", leader->name);
     cJSON *queens = cJSON_AddArrayToObject(json, "queens");
     for (size_t i = 0; i < status->count; i++)
         if (!status->queens[i]->is_drone)

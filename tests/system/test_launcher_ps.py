@@ -7,7 +7,7 @@ import signal
 import subprocess
 import time
 
-from cluster import PATIENCE_S, await_
+from cluster import PATIENCE_S, await_, hive
 from launched import LAUNCHER
 
 
@@ -44,6 +44,7 @@ def test_ps_and_status_show_running_ended_and_dead_clusters(state):
     assert running["queens"] == {"up": 3, "total": 3} and running["drones"] == {"up": 0, "total": 2}
     assert running["leader_name"] in ("q1", "q2", "q3") and running["term"] >= 1
     assert running["leader"] == state.node(running["leader_name"])["address"]
+    assert json.loads(hive("status", "--json", "--cluster", "hive-a", environment=state.environment).stdout)["leader_name"] == running["leader_name"]
     ledger = state.ledger()
     assert (ledger["leader"], ledger["leader_name"]) == (running["leader"], running["leader_name"])
     assert running["directory"] == state.path("hive-a") and running["created_at_ms"] <= time.time() * 1000
