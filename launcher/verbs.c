@@ -387,7 +387,8 @@ static const char *describe_data(const struct hive_cluster_file *cluster_file)
     bool is_there = access(cluster_file->directory, F_OK) == 0;
     if (cluster_file->keep)
         return is_there ? "; its data is kept" : "";
-    return is_there ? "" : "; its data was deleted (a cluster started with --name keeps its data)";
+    return is_there ? "; some of its files could not be deleted: try 'launcher prune'"
+                    : "; its data was deleted (a cluster started with --name keeps its data)";
 }
 
 static enum hive_exit stop_cluster(const struct verb *verb)

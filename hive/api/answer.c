@@ -175,8 +175,7 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
         else if (!answer_if_removed(request))
             reply_unavailable(
                 request, "no-leader",
-                "there is no leader now, and nothing was changed: try again in a second. If that does "
-                "not help, see /healthz of the queens (a majority of them must be up)");
+                "there is no leader now, so nothing was changed: an election needs a majority of the queens");
         return true;
     case QUEEN_DISCARDED: /* only for peers */
     case QUEEN_UNKNOWN:

@@ -153,7 +153,7 @@ static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
     if (exists && S_ISDIR(status.st_mode))
         return verify_directory(snapshot, path);
     if (exists ? S_ISFIFO(status.st_mode) : strcmp(path, "-") == 0)
-        return cli_fail(HIVE_EXIT_FAILED, "a pipe cannot be verified: write the backup to a file first");
+        return cli_fail(HIVE_EXIT_USAGE, "a pipe cannot be verified: write the backup to a file first");
     struct raft_snapshot *content = hive_calloc(1, sizeof *content);
     struct hive_error error = {{0}};
     enum hive_exit exit_status;

@@ -347,7 +347,10 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
 static enum MHD_Result cut_off(const struct hive_request *request)
 {
     static const char answer[] =
-        "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
+        "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\nContent-Type: "
+        "application/problem+json\r\n\r\n"
+        "{\"type\":\"" HIVE_PROBLEM_URI "payload-too-large\",\"title\":\"Content Too Large\",\"status\":413,"
+        "\"detail\":\"the body is too large\"}";
     if (send(request->connection->socket, answer, sizeof answer - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
         hive_log_debug("connection closed without a response");
     return MHD_NO;

@@ -1,3 +1,4 @@
 #!/bin/sh
 # Start this on several machines: one of them runs the program, and another one takes over if that fails.
-exec hive elect "$(basename "${1:?PROGRAM}")" -- "$@"
+: "${1:?PROGRAM}"
+exec hive elect "$(basename "$1")" -- "$@"
