@@ -186,6 +186,22 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
                   (int)ui->tasks->shown_count, tasks_area(screen.columns, screen.rows).rows);
 }
 
+/* The page keys scroll details that are cut off. But if these are only beside a list that is cut off too, or
+ * beside the events that have the focus, the keys are for that list. */
+static void scroll_details(const struct view *view, struct ui *ui, struct area area)
+{
+    bool are_shown = area.rows > 1 && !ui->picture && ui->screen == UI_SCREEN_MAIN;
+    bool is_for_list =
+        ui->panel == UI_PANEL_EVENTS || (ui->is_wide && view->rows[ui->panel].count > ui->room[ui->panel]);
+    if (strcmp(ui->details_of, ui->selected) != 0)
+        ui->details_first = 0;
+    memcpy(ui->details_of, ui->selected, sizeof ui->details_of);
+    ui->details_rows = area.rows - 1;
+    ui->details_first_max =
+        are_shown && !is_for_list ? larger(view_details_lines(view, area.columns) - ui->details_rows, 0) : 0;
+    ui->details_first = larger(smaller(ui->details_first, ui->details_first_max), 0);
+}
+
 static void place_panels(const struct model *model, struct ui *ui, int columns, int rows,
                          struct panels *panels)
 {
@@ -254,6 +270,7 @@ void render(const struct model *model, struct ui *ui, int columns, int rows, boo
     make_rows(&view);
     struct area all = {0, 0, columns, rows};
     scroll_lists(&view, ui, view.rows, all);
+    scroll_details(&view, ui, panels.details);
 
     cells_init(cells, columns, rows, unicode);
     if (ui->screen == UI_SCREEN_MESSAGES && ui->messages)

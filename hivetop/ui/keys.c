@@ -60,8 +60,13 @@ static unsigned move_to_end(struct ui *ui, const struct model *model, int rows)
 
 static unsigned move_page(struct ui *ui, const struct model *model, int pages)
 {
-    int rows = ui->room[ui->panel] - 1; /* one row stays */
-    ui_move(ui, model, pages * (rows > 1 ? rows : 1));
+    bool is_for_details = ui->details_first_max > 0;
+    int rows = (is_for_details ? ui->details_rows : ui->room[ui->panel]) - 1; /* one row stays */
+    rows = pages * (rows > 1 ? rows : 1);
+    if (is_for_details)
+        ui->details_first += rows; /* render() keeps it in range */
+    else
+        ui_move(ui, model, rows);
     return REACTION_NONE;
 }
 
@@ -461,7 +466,7 @@ const struct key keys_table[] = {
     {{'k', KEYS_UP},   "k Up",   "Up",    "previous node", MOVE, move, -1},
     {{'g', KEYS_HOME}, "g Home", "First", "first node", MOVE, move_to_end, INT_MIN / 2},
     {{'G', KEYS_END},  "G End",  "Last",  "last node", MOVE, move_to_end, INT_MAX / 2},
-    {{KEYS_PAGE_DOWN, KEYS_CONTROL_D}, "PgDn ^D", "Page down", "one page down", MOVE, move_page, 1},
+    {{KEYS_PAGE_DOWN, KEYS_CONTROL_D}, "PgDn ^D", "Page down", "one page down, also in long details", MOVE, move_page, 1},
     {{KEYS_PAGE_UP, KEYS_CONTROL_U},   "PgUp ^U", "Page up",   "one page up", MOVE, move_page, -1},
     {{KEYS_TAB, KEYS_RIGHT},     "Tab",   "Panel",      "next panel; also the right arrow", MOVE, next_panel, 1},
     {{KEYS_BACK_TAB, KEYS_LEFT}, "S-Tab", "Panel back", "previous panel; also the left arrow", MOVE, next_panel, -1},

@@ -435,7 +435,8 @@ void ui_next_panel(struct ui *ui, const struct model *model, int direction)
     enum ui_panel panel = panel_after(ui->panel, direction);
     const struct node **rows = hive_calloc(model->node_count + 1, sizeof *rows);
     size_t count = ui_rows(ui, model, panel, rows);
-    if (panel != UI_PANEL_EVENTS && count == 0) {
+    /* Skips panels without nodes, and the events if the details cover them. */
+    while (panel != ui->panel && (panel == UI_PANEL_EVENTS ? ui->room[panel] < 0 : count == 0)) {
         panel = panel_after(panel, direction);
         count = ui_rows(ui, model, panel, rows);
     }

@@ -162,6 +162,12 @@ struct ui {
     bool is_help_typed;
     /* The user has opened the details on a narrow screen, or closed them on a wide one. */
     bool has_details, hides_details;
+    /* The details of this node are scrolled by so many lines. */
+    char details_of[HIVE_ADDRESS_BYTES];
+    int details_first;
+    /* What render() has found: the rows of the details, and how far PgDn can scroll them; 0: it moves the
+     * selection instead. */
+    int details_rows, details_first_max;
     /* The events have the whole screen, with every step of the elections. */
     bool has_all_events;
     enum ui_picture picture;

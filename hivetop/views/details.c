@@ -211,7 +211,7 @@ static void draw_running(struct page *page, const struct view *view, const struc
         age[0] = '\0';
     snprintf(text, sizeof text, "%s%s%s%s%s%s%s", name, age[0] ? " for " : "", age, task ? ", " : "",
              task ? id : "", task ? ": " : "", task ? task->text : "");
-    if (row >= page->area.rows || left >= page->area.columns)
+    if (row < 0 || row >= page->area.rows || left >= page->area.columns)
         return;
     cells_put(page->cells, page->area.column + 1, page->area.row + row, LABEL_COLUMNS, STYLE_DIM, label);
     cells_put(page->cells, page->area.column + left, page->area.row + row, page->area.columns - left,
@@ -258,20 +258,33 @@ static void draw_node(struct page *page, const struct view *view, const struct n
     }
 }
 
+int view_details_lines(const struct view *view, int columns)
+{
+    struct page page = {.area = {.columns = columns}}; /* without rows, nothing is drawn */
+    if (view->selected)
+        draw_node(&page, view, view->selected);
+    return page.row;
+}
+
 void view_details(const struct view *view, struct cells *cells, struct area area)
 {
     const struct node *node = view->selected;
     if (area.rows < 1)
         return;
-    char title[2 * HIVE_ADDRESS_BYTES + 16], tail[32] = "";
-    struct page page = {.cells = cells, .area = area, .row = 1};
+    char title[2 * HIVE_ADDRESS_BYTES + 16], tail[48] = "";
+    struct page page = {.cells = cells,
+                        .area = {area.column, area.row + 1, area.columns, area.rows - 1},
+                        .row = -view->ui->details_first};
     snprintf(title, sizeof title, "DETAILS%s%s", node ? " " : "", node ? node->name : "");
     if (node && strcmp(node->name, node->address) != 0)
         snprintf(title, sizeof title, "DETAILS %s %s", node->name, node->address);
     if (node)
         draw_node(&page, view, node);
-    if (page.row > area.rows)
-        snprintf(tail, sizeof tail, "%d more line%s", page.row - area.rows,
-                 page.row - area.rows > 1 ? "s" : "");
+    int below = page.row - page.area.rows;
+    if (below > 0)
+        snprintf(tail, sizeof tail, "%d more line%s%s", below, below > 1 ? "s" : "",
+                 view->ui->details_first_max ? ": PgDn" : "");
+    else if (view->ui->details_first > 0)
+        snprintf(tail, sizeof tail, "more above: PgUp");
     view_heading(cells, area, &(struct heading){.title = title, .tail = tail, .tail_style = STYLE_DIM});
 }

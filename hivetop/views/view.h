@@ -49,6 +49,8 @@ void view_commits(const struct view *view, struct cells *cells, struct area area
 void view_drones(const struct view *view, struct cells *cells, struct area area);
 void view_events(const struct view *view, struct cells *cells, struct area area);
 void view_details(const struct view *view, struct cells *cells, struct area area);
+/* How many lines they have at this width, without the heading. */
+int view_details_lines(const struct view *view, int columns);
 void view_newest_tasks(const struct view *view, struct cells *cells, struct area area);
 void view_messages_tail(const struct view *view, struct cells *cells, struct area area);
 void view_footer(const struct view *view, struct cells *cells, struct area area);

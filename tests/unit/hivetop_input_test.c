@@ -472,6 +472,27 @@ static void expect_order(struct scene *scene, enum ui_panel panel, const char *w
     assert_string_equal(names, wanted);
 }
 
+TEST(details_that_are_cut_off_can_be_scrolled)
+{
+    press(scene, "\r");
+    assert_shows_at(scene, 80, 12, "more lines: PgDn");
+    for (int i = 0; i < 10; i++)
+        press_key(scene, KEYS_PAGE_DOWN);
+    assert_shows_at(scene, 80, 12, "more above: PgUp");
+    assert_shows_at(scene, 80, 12, "DETAILS q1");
+    press(scene, "j");
+    assert_shows_at(scene, 80, 12, "more lines: PgDn");
+    assert_int_equal(scene->ui.details_first, 0);
+}
+
+TEST(tab_skips_the_events_while_the_details_cover_them)
+{
+    press(scene, "\r");
+    assert_shows_at(scene, 80, 24, "DETAILS q1");
+    expect_selected(scene, "\t\t", "q1");
+    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+}
+
 TEST(drones_in_the_same_state_are_sorted_together)
 {
     for (size_t i = 0; i < 3; i++)
