@@ -964,9 +964,9 @@ static struct drone_status describe(const struct controller *controller, const s
         .is_suspect = controller->is_leading && live->is_suspect,
         .is_draining = live->is_draining,
         .silent_ms = is_known ? hive_clock_monotonic_ms() - live->last_seen_ms : -1,
-        .running = !is_known          ? 0
-                   : live->has_strays ? live->running
-                                      : (int)live->task_count,
+        .running = !controller->is_leading        ? 0
+                   : is_known && live->has_strays ? live->running
+                                                  : (int)live->task_count,
         .cpus_used_milli = controller->is_leading ? live->cpus_used_milli : 0,
         .memory_used_mb = controller->is_leading ? live->memory_used_mb : 0,
         .warnings = controller->is_leading ? live->warnings : NULL,

@@ -1112,6 +1112,19 @@ def test_a_new_leader_does_not_take_a_healthy_instance_for_a_failing_one(start_c
     assert result.returncode == 0, result
 
 
+def test_a_new_leader_counts_the_tasks_of_a_drone_that_has_not_answered_it(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=["--drone-lost", "2m"])
+    drone = start_drone(cluster)
+    task, _ = run(cluster, "sleep", "600")
+    cluster.await_task(task, "running")
+    drone.pause()
+    old = cluster.await_leader()
+    assert old.call("POST", "/members/best/transfer").status == 200
+    new = cluster.await_leader(other_than=old)
+    await_(lambda: new.health()["drones"][drone.address]["running"] == 1, "its task is counted")
+    drone.resume()
+
+
 def test_a_leader_that_waits_for_a_drone_is_not_called_missing(start_cluster):
     cluster = start_cluster(queens=3, queen_options=["--drone-lost", "2m"])
     drone = start_drone(cluster, "--capacity", "8")
