@@ -100,6 +100,16 @@ def test_backups_are_rotated_and_other_files_stay(scripts, tmp_path):
     assert {path for path in tmp_path.rglob("*") if path.is_file()} == {*made, future, *others}
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_files_of_other_users_do_not_displace_backups(scripts, tmp_path):
+    planted = tmp_path / "99999999-999999-000000000.snapshot"
+    planted.touch()
+    os.chown(planted, 65534, 65534)
+    for _ in range(3):
+        scripts.run("backup.sh", tmp_path, 2)
+    assert len(set(tmp_path.iterdir()) - {planted}) == 2
+
+
 def test_backups_are_rotated_in_a_directory_behind_a_link(scripts, tmp_path):
     (tmp_path / "disk").mkdir()
     (tmp_path / "link").symlink_to("disk")
