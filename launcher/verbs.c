@@ -382,13 +382,16 @@ static void report_waiting(const char *cluster, int64_t waited_ms)
 }
 
 /* After the end of the launcher, which may have failed to delete the data. */
-static const char *describe_data(const struct hive_cluster_file *cluster_file)
+static void report_end(const struct hive_cluster_file *cluster_file)
 {
     bool is_there = access(cluster_file->directory, F_OK) == 0;
+    printf("%s has ended", cluster_file->name);
     if (cluster_file->keep)
-        return is_there ? "; its data is kept" : "";
-    return is_there ? "; some of its files could not be deleted: try 'launcher prune'"
-                    : "; its data was deleted (a cluster started with --name keeps its data)";
+        puts(is_there ? "; its data is kept" : "");
+    else if (is_there)
+        printf("; %s could not be deleted completely\n", cluster_file->directory);
+    else
+        puts("; its data was deleted (a cluster started with --name keeps its data)");
 }
 
 static enum hive_exit stop_cluster(const struct verb *verb)
@@ -401,7 +404,7 @@ static enum hive_exit stop_cluster(const struct verb *verb)
         if (waited_ms > 0)
             report_waiting(cluster_file->name, waited_ms);
         if (await_end(cluster_file->launcher, END_REPORT_MS)) {
-            printf("%s has ended%s\n", cluster_file->name, describe_data(cluster_file));
+            report_end(cluster_file);
             return HIVE_EXIT_OK;
         }
     }
