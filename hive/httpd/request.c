@@ -346,13 +346,15 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
  * this short one is written to the socket directly before the connection is closed. */
 static enum MHD_Result cut_off(const struct hive_request *request)
 {
-    static const char answer[] =
-        "HTTP/1.1 413 Content Too Large\r\nConnection: close\r\nContent-Type: "
-        "application/problem+json\r\n\r\n"
-        "{\"type\":\"" HIVE_PROBLEM_URI "payload-too-large\",\"title\":\"Content Too Large\",\"status\":413,"
-        "\"detail\":\"the body is too large\"}";
-    if (send(request->connection->socket, answer, sizeof answer - 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+    static const char problem[] =
+        "{\"type\":\"" HIVE_PROBLEM_URI "payload-too-large\",\"title\":\"Content Too "
+        "Large\",\"status\":413,\"detail\":\"the body is too large\"}";
+    char *answer = hive_format("HTTP/1.1 413 Content Too Large\r\nConnection: close\r\n"
+                               "Content-Type: application/problem+json\r\nContent-Length: %zu\r\n\r\n%s",
+                               strlen(problem), problem);
+    if (send(request->connection->socket, answer, strlen(answer), MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
         hive_log_debug("connection closed without a response");
+    free(answer);
     return MHD_NO;
 }
 

@@ -152,15 +152,12 @@ static void oversized_bodies_are_dropped_unstored_and_then_refused(void **state)
 static void endless_bodies_are_cut_off(void **state)
 {
     struct wire wire;
-    struct wire_message answer;
     serve_expect(*state, "POST /body HTTP/1.1\r\nHost: localhost\r\nContent-Length: 268435457\r\n\r\n", 413,
                  "problems/payload-too-large");
     wire_connect(&wire, hive_server_port(*state));
     wire_send_text(&wire, "POST /body HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n");
     assert_false(send_mebibytes(&wire, 1024, true));
-    assert_true(wire_receive(&wire, &answer));
-    assert_int_equal(answer.status, 413);
-    wire_message_finish(&answer);
+    wire_expect(&wire, "", 413, "problems/payload-too-large");
     wire_close(&wire);
     serve_expect(*state, "GET /fine HTTP/1.1\r\nHost: localhost\r\n\r\n", 200, "fine");
 }
