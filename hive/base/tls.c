@@ -32,7 +32,7 @@
 #define REQUEST_BYTES (64 * 1024)
 /* Records that are moved in one iteration of the loop. */
 #define RECORDS_AT_ONCE 32
-/* What unknown clients may send in one iteration. The slowest input of this size takes about 10 ms to parse. */
+/* What unknown clients may send in one iteration. That much can take about 10 ms to parse. */
 #define SHARED_BYTES ((size_t)256 * 1024)
 /* Each read counts as this many bytes more, for the work that even an empty record causes. */
 #define READ_COST_BYTES 256

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call
+from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, hive
 
 TINY = ["--snapshot-entries", "50"]
 CALM = Cluster.calm_timers()
@@ -281,3 +281,8 @@ def test_a_queen_without_a_majority_reports_why_it_is_not_ready(start_cluster):
     health = leader.health()
     assert (health["status"], health["leader"], health["raft_state"] != "LEADER") == ("NOT_READY", None, True)
     assert "reason=\"lost contact with the majority\"" in leader.log_text()
+
+
+def test_verifying_a_pipe_is_a_usage_error():
+    """With 1, a script would take the backup for damaged."""
+    assert hive("snapshot", "verify", "-").returncode == 2
