@@ -536,7 +536,8 @@ enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hiv
     enum hive_exit exit_status = hive_call(&cli->target, &call, answer, &error);
     for (bool is_told = false; exit_status == HIVE_EXIT_UNAVAILABLE && cli->is_patient; is_told = true) {
         if (!is_told)
-            cli_fail(HIVE_EXIT_OK, "%s; waiting until there is one", error.message);
+            cli_fail(HIVE_EXIT_OK, "%s; waiting until there is one",
+                     has_changed ? "the request was accepted, but no leader answers now" : error.message);
         hive_answer_finish(answer);
         cli_pause(cli_longer_pause(0));
         exit_status = hive_call(&cli->target, &call, answer, &error);

@@ -638,8 +638,9 @@ def test_who_waits_for_a_program_also_waits_for_the_cluster(cluster, tmp_path):
         waiting.append(subprocess.Popen([HIVE, *command], env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         assert waiting[-1].stdout.readline() == b"begin\n"
     cluster.queens[0].kill()
-    for process in waiting:
-        assert b"waiting until there is one" in process.stderr.readline()
+    said = [process.stderr.readline() for process in waiting]
+    assert all(b"waiting until there is one" in line for line in said)
+    assert b"was accepted" in said[0] and b"nothing was changed" not in said[0], "it must not be submitted again"
     cluster.queens[0].start()
     end.touch()
     assert [process.communicate(timeout=PATIENCE_S) for process in waiting] == [(b"", b"")] * 2
