@@ -780,7 +780,13 @@ static int add_instance(struct cli_table *table, const cJSON *json, const cJSON 
         cli_table_add(table, "%d", task.attempt);
         cli_table_add(table, "%s", drone_of(&task));
         add_ports(table, entry);
-        cli_table_add(table, "%s", has_ended ? cli_task_failure(&task) : or_dash(task.detail));
+        int64_t now_ms = cli_now_ms(json);
+        bool is_pausing = has_ended && now_ms && task.restart_at_ms > now_ms;
+        char left[HIVE_AGE_BYTES] = "";
+        if (is_pausing)
+            hive_format_age(task.restart_at_ms - now_ms, left);
+        cli_table_add(table, "%s%s%s", has_ended ? cli_task_failure(&task) : or_dash(task.detail),
+                      is_pausing ? "; next attempt in " : "", left);
     }
     cli_task_finish(&task);
     return result;

@@ -1031,6 +1031,11 @@ def test_a_restart_of_two_services_notices_a_change_of_the_second(cluster, other
     assert restart.result().returncode == 6
 
 
+def test_a_service_says_when_a_failed_instance_is_tried_again(cluster):
+    service, _ = run(cluster, "--replicas", "1", "false")
+    await_(lambda: b"exit code 1; next attempt in " in verb(cluster, "tasks", service).stdout, "it pauses")
+
+
 def test_waiting_for_the_end_of_a_service_says_that_it_is_one(cluster):
     service, _ = run(cluster, "--replicas", "1", "sleep", "600")
     result = verb(cluster, "tasks", "--wait", "--timeout", "1s", service)
