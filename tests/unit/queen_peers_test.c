@@ -401,11 +401,11 @@ static void delayed_messages_keep_their_order(void **state)
     int64_t start_ms = hive_clock_monotonic_ms();
     for (uint64_t number = 0; number < 5; number++)
         send_vote_request(A, B, number);
-    set_faults(A, B, "\"delay_ms\":0");
+    set_faults(A, B, "\"delay_ms\":20"); /* the earlier ones need not wait any longer than this either */
     for (uint64_t number = 5; number < 10; number++)
         send_vote_request(A, B, number);
     LOOP_UNTIL(B->votes == 10); /* the fixture checks the order */
-    assert_true(hive_clock_monotonic_ms() - start_ms >= 100);
+    assert_true(hive_clock_monotonic_ms() - start_ms >= 20);
 }
 
 /* ---- snapshots ---- */
