@@ -155,6 +155,7 @@ def test_a_lesson_in_another_terminal_goes_on(tmux, tmp_path, open_terminal):
 
 
 def test_a_lesson_that_cannot_be_shown_fails_and_leaves_nothing_behind(tmux):
+    os.makedirs(tmux.state.directory, mode=0o700, exist_ok=True)  # the lesson may end before it has made this
     missing = tmux.state.start("lesson", "first-election", "--top", "--cluster", "nope")
     assert missing.await_end() == 3 and "nope" in missing.text
     assert tmux.state.start("lesson", "first-election", "--top").await_end() == 1, "there is no terminal"
