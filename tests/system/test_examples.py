@@ -110,6 +110,22 @@ def test_files_of_other_users_do_not_displace_backups(scripts, tmp_path):
     assert len(set(tmp_path.iterdir()) - {planted}) == 2
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_backups_are_rotated_if_the_file_system_gives_them_another_owner(scripts, tmp_path):
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/hive").write_text(f'#!/bin/sh\n{BUILD}/bin/hive "$@" && chown 65534 "$3"\n')
+    (tmp_path / "bin/hive").chmod(0o755)
+    environment = {**scripts.environment, "PATH": f"{tmp_path}/bin:/usr/bin:/bin"}
+    for _ in range(3):
+        subprocess.run([os.path.join(EXAMPLES, "backup.sh"), tmp_path, "2"], env=environment, check=True, timeout=PATIENCE_S)
+    assert len(list(tmp_path.glob("*.snapshot"))) == 2
+
+
+@pytest.mark.parametrize("number", ["0", "08", "abc"])
+def test_a_wrong_number_of_backups_is_refused(scripts, tmp_path, number):
+    scripts.run("backup.sh", tmp_path, number, status=2)
+
+
 def test_backups_are_rotated_in_a_directory_behind_a_link(scripts, tmp_path):
     (tmp_path / "disk").mkdir()
     (tmp_path / "link").symlink_to("disk")
