@@ -150,7 +150,8 @@ const struct hive_event *hive_story_add(struct hive_story *story, const struct h
 static const struct hive_event *find(const struct hive_story *story, const struct hive_event *end,
                                      enum hive_event_kind kind, const char *node, uint64_t term)
 {
-    for (const struct hive_event *event = end; event-- > story->items;) {
+    for (const struct hive_event *event = end; event != story->items;) {
+        event--;
         if (event->kind == kind && (!node || strcmp(event->node, node) == 0) &&
             (!term || event->term == term))
             return event;
