@@ -1,11 +1,9 @@
 #!/bin/sh
-# Saves a backup and keeps the newest ones, for cron: backup.sh DIRECTORY [NUMBER]
+# Saves a backup and keeps the newest ones, for cron: backup.sh DIRECTORY [NUMBER]. Files of other users are ignored.
 PATH=$PATH:/usr/local/bin # where 'make install' puts hive, and cron does not look
-directory=${1:?DIRECTORY} number=${2:-7} new=$(date +%Y%m%d-%H%M%S-%N).snapshot
+directory=${1:?DIRECTORY} number=${2:-7} new=$(date +%Y%m%d-%H%M%S-%N).snapshot own='.*/[0-9]{8}-[0-9]{6}-[0-9]{9}\.snapshot'
 case $number in 0* | *[!0-9]*) echo "backup.sh: NUMBER must be 1 or more, without a leading 0" >&2; exit 2 ;; esac
-own='.*/[0-9]{8}-[0-9]{6}-[0-9]{9}\.snapshot' # other files, and those of other users, neither count nor are removed
 find -H "$directory" -maxdepth 1 -regextype posix-extended -regex "$own\.[0-9]+\.part" -mmin +60 -delete # of killed ones
-hive snapshot save "$directory/$new" || exit
-owner=$(stat -c %u -- "$directory/$new") || exit # on a network file system, this need not be our user
+hive snapshot save "$directory/$new" && owner=$(stat -c %u -- "$directory/$new") || exit # on NFS, it need not be our user
 find -H "$directory" -maxdepth 1 -uid "$owner" -regextype posix-extended -regex "$own" ! -name "$new" |
     sort | head -n "-$((number - 1))" | xargs -r -d '\n' rm --
