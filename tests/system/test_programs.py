@@ -1197,7 +1197,7 @@ def test_a_script_waits_for_a_service(cluster):
     for script, reason in [("exit 0", b"exit code 0"), ("sleep 600 &", b"exit code 0, but what it left in the background was stopped")]:
         result = verb(cluster, "update", "--wait", "one", "--", "sh", "-c", script)
         assert result.returncode == 1 and b"does not stay up: " + reason + b";" in result.stderr
-        await_(lambda reason=reason: reason + b"\n" in verb(cluster, "tasks", "one").stdout, "its list of instances says why, too")
+        await_(lambda reason=reason: reason + b"; next attempt" in verb(cluster, "tasks", "one").stdout, "its list of instances says why, too")
 
 
 def test_a_program_runs_once_it_is_healthy_and_fails_when_it_no_longer_is(cluster):
