@@ -150,7 +150,7 @@ const struct hive_event *hive_story_add(struct hive_story *story, const struct h
 static const struct hive_event *find(const struct hive_story *story, const struct hive_event *end,
                                      enum hive_event_kind kind, const char *node, uint64_t term)
 {
-    for (const struct hive_event *event = end; event != story->items;) {
+    for (const struct hive_event *event = end; event > story->items;) {
         event--;
         if (event->kind == kind && (!node || strcmp(event->node, node) == 0) &&
             (!term || event->term == term))
@@ -203,7 +203,8 @@ static const struct hive_event *settle_term(struct hive_story *story, uint64_t t
     if (!last)
         return NULL;
     /* What follows from it comes later. Somebody may try again before the last candidate gives up. */
-    for (const struct hive_event *event = last; event-- > story->items;) {
+    for (const struct hive_event *event = last; event > story->items;) {
+        event--;
         if (event->kind == HIVE_EVENT_PRE_VOTE && event->term == term + 1)
             last = event;
     }
@@ -258,7 +259,8 @@ bool hive_story_is_open(const struct hive_story *story, int64_t since_us)
 const struct hive_event *hive_story_find(const struct hive_story *story, int64_t time_us,
                                          enum hive_event_kind kind, const char *node)
 {
-    for (const struct hive_event *event = end_of(story); event-- > story->items;) {
+    for (const struct hive_event *event = end_of(story); event > story->items;) {
+        event--;
         if (event->time_us == time_us && event->kind == kind && strcmp(event->node, node) == 0)
             return event;
     }
@@ -528,7 +530,8 @@ static const struct hive_event *loss_of_leader(const struct hive_story *story,
                                                const struct hive_event *effect)
 {
     bool is_any = effect->kind == HIVE_EVENT_FOLLOWER; /* a leader without a majority */
-    for (const struct hive_event *event = effect; event-- > story->items;) {
+    for (const struct hive_event *event = effect; event > story->items;) {
+        event--;
         bool is_link = event->kind >= HIVE_EVENT_CUT && event->kind <= HIVE_EVENT_HEALED;
         if (event->kind < HIVE_EVENT_KILLED || event->kind > HIVE_EVENT_HEALED)
             continue;
@@ -559,7 +562,8 @@ static bool needs_loss(const struct hive_event *event)
 static const struct hive_event *begin_of_search(const struct hive_story *story,
                                                 const struct hive_event *effect)
 {
-    for (const struct hive_event *event = effect; event-- > story->items;) {
+    for (const struct hive_event *event = effect; event > story->items;) {
+        event--;
         if (strcmp(event->node, effect->node) != 0)
             continue;
         if (event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_FOLLOWS ||
@@ -588,7 +592,8 @@ static void mark_causes(const struct hive_story *story, const struct hive_event 
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         if (rules[i].effect != effect->kind || has_lost_majority(effect)) /* not because it was elected */
             continue;
-        for (const struct hive_event *event = effect; event-- > story->items;) {
+        for (const struct hive_event *event = effect; event > story->items;) {
+            event--;
             if (!is_cause(&rules[i], event, effect))
                 continue;
             marks[event - story->items] = true;
@@ -655,7 +660,8 @@ void hive_story_conclude(const struct hive_story *story, const struct hive_event
 const struct hive_event *hive_story_election(const struct hive_story *story, uint64_t term)
 {
     const struct hive_event *attempt = NULL;
-    for (const struct hive_event *event = end_of(story); event-- > story->items;) {
+    for (const struct hive_event *event = end_of(story); event > story->items;) {
+        event--;
         if (term && event->term != term)
             continue;
         if (event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_NOBODY_WON)
