@@ -505,6 +505,8 @@ int tmux_run_again(int argc, char **argv)
     struct hive_cluster_file none = {.name = "lesson"};
     struct tmux tmux;
     int result = tmux_check(&error);
+    if (!result && !isatty(STDIN_FILENO))
+        result = hive_error_set(&error, -ENOTTY, "--top needs a terminal");
     tmux_init(&tmux, &none, &error);
     if (!result) {
         choose_session(&tmux);

@@ -155,10 +155,11 @@ def test_a_lesson_in_another_terminal_goes_on(tmux, tmp_path, open_terminal):
 
 
 def test_a_lesson_that_cannot_be_shown_fails_and_leaves_nothing_behind(tmux):
-    os.makedirs(tmux.state.directory, mode=0o700, exist_ok=True)  # the lesson may end before it has made this
+    os.makedirs(tmux.state.directory, mode=0o700, exist_ok=True)
     missing = tmux.state.start("lesson", "first-election", "--top", "--cluster", "nope")
     assert missing.await_end() == 3 and "nope" in missing.text
-    assert tmux.state.start("lesson", "first-election", "--top").await_end() == 1, "there is no terminal"
+    without_terminal = tmux.state.start("lesson", "first-election", "--top")
+    assert without_terminal.await_end() == 1 and "needs a terminal" in without_terminal.text
     await_(lambda: tmux.state.clusters() == [] and tmux.windows() == [], "everything is closed")
 
 
