@@ -219,7 +219,7 @@ static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enu
     return is_done;
 }
 
-/* A service that nobody has stopped. */
+/* True for a service that has not ended and is not stopping. */
 static bool is_live_service(const cJSON *json)
 {
     struct cli_task task;

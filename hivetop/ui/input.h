@@ -20,7 +20,7 @@ unsigned input_mouse(struct ui *ui, const struct model *model, uint32_t tag, int
  * the user has pressed it on purpose, after the question was shown. */
 bool input_is_answer(const struct ui *ui, int key);
 
-/* Ctrl-C must not end the program: it cancels what is open, or asks whether to stop the cluster. */
+/* True if Ctrl-C is a key instead of a signal: it then cancels the open prompt, or opens the quit menu. */
 bool input_wants_interrupt_key(struct ui *ui);
 
 #endif

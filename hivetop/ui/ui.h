@@ -162,7 +162,7 @@ struct ui {
     bool is_help_typed;
     /* The user has opened the details on a narrow screen, or closed them on a wide one. */
     bool has_details, hides_details;
-    /* The details of this node are scrolled by so many lines. */
+    /* The node whose details are shown, and their first visible line, from 0. */
     char details_of[HIVE_ADDRESS_BYTES];
     int details_first;
     /* What render() has found: the rows of the details, and how far PgDn can scroll them; 0: it moves the
