@@ -53,6 +53,7 @@ def dashboard(state, open_terminal):
     terminal = open_terminal(state.environment)
     terminal.type(f"{LAUNCHER} --queens 1 --drones 0 --top; echo status-$?")
     terminal.press("Enter")
+    terminal.await_text("QUEENS 1/1")  # only on the dashboard: the launcher prints the leader, too
     terminal.await_text("leader q1")
     yield terminal
     state.end_background()

@@ -71,6 +71,11 @@ def alive(mark):
     return [pid for pid in processes_with("MARK", mark) if is_alive(pid)]
 
 
+def remove_control_group(path):
+    """A process that was killed leaves its group a little later than it stops being alive."""
+    await_(lambda: not os.path.isdir(path) or not os.rmdir(path), f"{path} is empty")
+
+
 def await_program(cluster, identity, mark, count=1):
     cluster.await_task(identity, "running")
     return await_(lambda: len(alive(mark)) >= count and alive(mark), f"{count} processes of {identity} run")
@@ -1584,8 +1589,7 @@ def test_a_killed_supervisor_is_reported_once_nothing_of_its_task_runs(cluster, 
     os.kill(process, signal.SIGKILL)
     assert "supervisor was killed" in cluster.await_task(identity, "lost")["detail"]
     assert not alive(mark)
-    if os.path.isdir(name):
-        os.rmdir(name)
+    remove_control_group(name)
 
 
 @pytest.mark.parametrize("is_drone_killed", [False, True])
@@ -1632,8 +1636,7 @@ def test_the_session_of_a_program_ends_with_its_supervisor(cluster, case):
         for pid in alive(mark):
             os.kill(pid, signal.SIGKILL)
         await_(lambda: not alive(mark), "nothing is left")
-        if os.path.isdir(name):
-            os.rmdir(name)
+        remove_control_group(name)
 
 
 def test_a_container_whose_supervisor_was_killed_is_removed_before_another_one_begins(start_cluster, tmp_path):
@@ -1753,8 +1756,8 @@ def control_group():
         has_limits = False
     yield path if has_limits else None
     if has_limits:
-        os.rmdir(f"{path}/hive")
-        os.rmdir(path)
+        remove_control_group(f"{path}/hive")
+        remove_control_group(path)
 
 
 def running_detail(cluster, identity):
@@ -1779,7 +1782,7 @@ def test_a_drone_makes_no_groups_in_which_systemd_could_not_restart_it(cluster):
             assert file.read().partition("0::")[2].strip().endswith(os.path.basename(group))
     assert "DelegateSubgroup=hive" in running_detail(cluster, identity)
     assert drone.terminate() == 0
-    await_(lambda: not os.rmdir(group), "the group is empty")
+    remove_control_group(group)
 
 
 def test_a_program_is_limited_to_what_it_reserves_or_its_task_says_that_it_is_not(control_group, cluster):
