@@ -87,6 +87,15 @@ static void print_held(const struct cli *cli, struct reader *reader)
     hive_buffer_finish(&reader->held);
 }
 
+/* The drone has not reported a start of this attempt, or has refused it. A short program can end without such
+ * a report, so the state counts, too. */
+static bool has_not_started(const struct cli_task *task)
+{
+    return !task->started_at_ms &&
+           (strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ||
+            strcmp(task->state, "stopped") == 0);
+}
+
 /* Prints a part of the output, and returns how many bytes that were, or a negative errno. */
 static int64_t print_part(const struct cli *cli, const struct cli_task *task, struct reader *reader)
 {
@@ -116,7 +125,7 @@ static int64_t print_part(const struct cli *cli, const struct cli_task *task, st
         result = -EINVAL;
     /* The drone has dropped the rest of what was there at first. */
     bool is_over = !result && reader->is_once && reader->has_begun && (uint64_t)from > reader->end;
-    bool is_starting = strcmp(task->state, "assigned") == 0; /* there may be no output yet */
+    bool is_starting = has_not_started(task); /* there may be no output yet */
     if (result && !reader->has_failed && !is_starting)
         cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s", task->id, reader->drone,
                  error.message);

@@ -1478,6 +1478,18 @@ def test_a_program_does_not_begin_if_its_status_cannot_be_written(cluster):
     await_program(cluster, identity, mark)
 
 
+def test_run_waits_without_an_error_while_the_drone_refuses_the_task(cluster):
+    """There is no output yet that could be read."""
+    limit = ["prlimit", f"--pid={cluster.drones[0].process.pid}"]
+    subprocess.run([*limit, "--fsize=1:"], check=True)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        waiting = pool.submit(verb, cluster, "run", "--wait", "--name", "refused", "echo", "hello")
+        await_(lambda: verb(cluster, "tasks", "refused").stdout.count(b"did not accept it") >= 2, "it was refused twice")
+        subprocess.run([*limit, "--fsize=unlimited:"], check=True)
+    result = waiting.result()
+    assert (result.returncode, result.stdout) == (0, b"hello\n") and b"cannot read" not in result.stderr
+
+
 def test_a_program_continues_if_its_output_cannot_be_written(cluster):
     # For new files of the drone and its programs, this is like a full disk.
     subprocess.run(["prlimit", f"--pid={cluster.drones[0].process.pid}", "--fsize=100000"], check=True)
