@@ -459,6 +459,11 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
         result = check_size(lesson, &cluster, &error);
     if (result) {
         status = hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
+        if (options->has_top && !options->is_auto && isatty(STDIN_FILENO)) {
+            fputs("[Enter: end it] ",
+                  stderr); /* the window of tmux, and the message, may end with the lesson */
+            getchar();
+        }
     } else {
         struct run run = {.lesson = lesson,
                           .cluster = &cluster,

@@ -154,6 +154,17 @@ def test_a_lesson_in_another_terminal_goes_on(tmux, tmp_path, open_terminal):
     await_(lambda: tmux.state.clusters() == [], "the lesson has ended with its terminal")
 
 
+def test_a_lesson_that_fails_in_its_own_session_shows_why(tmux, tmp_path, open_terminal):
+    path = tmp_path / "mine.lesson"
+    path.write_text("title T\nqueens 1\noptions --no-such-option\npause\n", encoding="utf-8")
+    terminal = open_terminal(tmux.state.environment)
+    terminal.type(f"unset TMUX; {LAUNCHER} lesson {path} --top")
+    terminal.press("Enter")
+    terminal.await_text(r"(?s)no-such-option.*Enter: end it")
+    terminal.press("Enter")
+    await_(lambda: tmux.windows() == [], "the session has ended")
+
+
 def test_a_lesson_that_cannot_be_shown_fails_and_leaves_nothing_behind(tmux):
     os.makedirs(tmux.state.directory, mode=0o700, exist_ok=True)
     missing = tmux.state.start("lesson", "first-election", "--top", "--cluster", "nope")
