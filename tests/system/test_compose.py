@@ -91,6 +91,8 @@ def test_without_a_command_it_opens_a_lesson_with_the_dashboard(engine, open_ter
     terminal.press("Enter")
     terminal.await_text("QUEENS 3/3")
     terminal.await_text("Enter")
+    terminal.press("C-c")
+    terminal.await_prompt()
 
 
 def test_a_cluster_that_is_kept_keeps_its_container(engine, open_terminal):
