@@ -28,7 +28,7 @@ const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_CUT] = {"Cut", "no messages in either direction; X heals the link", "cutting", "cut"},
     [ACTION_HEAL] = {"Heal", "messages get through again", "healing", "healed"},
     [ACTION_TRANSFER] = {"Hand the leadership to", "it is elected as soon as it has the whole log",
-                         "handing the leadership to", "made the leader"},
+                         "handing the leadership to", "made leader"},
     [ACTION_ADD_QUEEN] = {"Add", "it joins the cluster, and can vote once it has caught up", "adding",
                           "added"},
     [ACTION_ADD_DRONE] = {"Add", "it gets tasks as soon as it has registered", "adding", "added"},

@@ -97,7 +97,7 @@ def test_the_leadership_is_handed_over_and_nodes_are_added(start_local, open_ter
     terminal.await_text(rf"Hand the leadership to {heir}\?")
     terminal.press("y")
     terminal.await_text(rf"leader {heir}, term", 10 * SLOWNESS)
-    terminal.await_text(f"{heir} made the leader by you")
+    terminal.await_text(f"{heir} made leader by you")
 
     terminal.press("A")
     terminal.await_text("Add a node")

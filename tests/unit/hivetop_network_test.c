@@ -442,7 +442,7 @@ TEST(tasks_and_transfers_follow_redirects_within_the_cluster)
     redirect(1, "/members/7/transfer");
     action_client_act(&app.action_client,
                       &(struct action){.kind = ACTION_TRANSFER, .node = "q2", .member = "7"});
-    UNTIL_STATUS("q2 made the leader");
+    UNTIL_STATUS("q2 made leader");
     assert_post(&nodes[1], "/members/7/transfer", "");
     assert_signed(&nodes[1]);
 
