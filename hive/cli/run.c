@@ -125,7 +125,9 @@ static int64_t print_part(const struct cli *cli, const struct cli_task *task, st
         result = -EINVAL;
     /* The drone has dropped the rest of what was there at first. */
     bool is_over = !result && reader->is_once && reader->has_begun && (uint64_t)from > reader->end;
-    bool is_starting = has_not_started(task); /* there may be no output yet */
+    /* There may be no output yet. A command that waits also ignores the loss of the drone at that stage. */
+    bool is_starting = (response.status == 404 && has_not_started(task)) ||
+                       (!reader->is_once && strcmp(task->state, "assigned") == 0);
     if (result && !reader->has_failed && !is_starting)
         cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s", task->id, reader->drone,
                  error.message);

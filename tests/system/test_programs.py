@@ -1490,6 +1490,17 @@ def test_run_waits_without_an_error_while_the_drone_refuses_the_task(cluster):
     assert (result.returncode, result.stdout) == (0, b"hello\n") and b"cannot read" not in result.stderr
 
 
+def test_logs_fails_if_the_drone_is_down_also_before_the_first_successful_check(cluster):
+    """Such a program has output, although it is not reported as running."""
+    identity, _ = run(cluster, "--check", "false", "--", "sh", "-c", "echo starting; sleep 600")
+    await_(lambda: verb(cluster, "logs", identity).stdout == b"starting\n", "it has begun")
+    cluster.drones[0].kill()
+    result = verb(cluster, "logs", identity)
+    cluster.drones[0].start()  # it ends the program
+    await_(cluster.drones[0].health, "the drone is back")
+    assert result.returncode == 1, result
+
+
 def test_a_program_continues_if_its_output_cannot_be_written(cluster):
     # For new files of the drone and its programs, this is like a full disk.
     subprocess.run(["prlimit", f"--pid={cluster.drones[0].process.pid}", "--fsize=100000"], check=True)
