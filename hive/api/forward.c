@@ -73,15 +73,24 @@ static void take_answer(struct hive_http_response *response, void *context)
                        response->body.size);
 }
 
+bool forward_is_allowed(const struct hive_request *request)
+{
+    const char *value = hive_request_query(request, "forward");
+    return !value || strcmp(value, "1") == 0;
+}
+
 void forward_to_leader(struct hive_request *request, const char *leader)
 {
     const struct node *node = hive_request_context(request);
     const char *target = hive_request_target(request);
-    if (hive_request_query(request, "forward")) {
+    if (!forward_is_allowed(request)) {
         answer_redirect(request, &(struct queen_answer){.outcome = QUEEN_NOT_LEADER, .leader = leader});
         return;
     }
-    char *url = hive_format("http://%s%s%sforward=0", leader, target, strchr(target, '?') ? "&" : "?");
+    /* Of two parameters with the same name, the first one counts. */
+    const char *query = strchrnul(target, '?');
+    char *url = hive_format("http://%s%.*s?forward=0%s%s", leader, (int)(query - target), target,
+                            *query ? "&" : "", *query ? query + 1 : "");
     char *headers[HIVE_SIGNED_HEADERS + 1] = {0};
     for (size_t i = 0, count = 0; i < HIVE_SIGNED_HEADERS; i++) {
         const char *value = hive_request_header(request, hive_signed_headers[i]);

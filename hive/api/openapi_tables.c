@@ -394,7 +394,7 @@ const struct api_parameter api_parameters[] = {
     {"consistency", "query", "text",
      "\"linearizable\" (default), or \"stale\": any queen answers from its own data"},
     {"forward", "query", "int",
-     "0: a queen that does not lead answers 307 instead of forwarding the request"},
+     "0: a queen that does not lead answers 307 instead of forwarding the request (default: 1)"},
     {"lease", "query", "int", "The key goes with this lease"},
     {"ttl_s", "query", "number", "Delete the key after this time, unless its new lease is renewed"},
     {"unfinished", "query", "int", "1: only tasks that have not ended"},

@@ -66,10 +66,19 @@ def test_nobody_gains_rights_by_being_forwarded(shared):
 def test_a_request_is_forwarded_once_at_most(shared):
     """Whatever a client adds to the query: two queens that take each other for the leader would send it to and fro."""
     leader = shared.await_leader()
-    for query in ("forward=0", "x=1&forward=1", "forward"):
+    for query in ("forward=0", "x=1&forward=0", "forward=0&forward=1", "forward"):
         answer = shared.followers()[0].call("GET", f"/kv/a?{query}")
         assert (answer.status, answer.problem) == (307, "not-leader")
         assert answer.headers["location"] == f"http://{leader.address}/kv/a?{query}"
+
+
+def test_a_client_can_ask_for_forwarding(shared):
+    """The parameter is a number, and a generated client may always send it."""
+    shared.await_leader()
+    follower = shared.followers()[0]
+    assert follower.call("PUT", "/kv/asked?forward=1", b"yes").status in (200, 201)
+    assert follower.call("GET", "/kv/asked?x=1&forward=1").body == b"yes"
+    assert follower.call("GET", "/snapshot?forward=1").status == 200
 
 
 def test_a_leader_that_does_not_answer_leaves_a_write_unknown(start_cluster):
