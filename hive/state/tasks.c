@@ -717,7 +717,7 @@ void tasks_on_drone_removed(struct fsm *fsm, const char *drone, int64_t time_ms)
         if (row->task.state == FSM_TASK_RUNNING)
             end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of("its drone was lost while it ran"), time_ms);
         else
-            return_task(fsm, row, "its drone was lost before it began", time_ms);
+            return_task(fsm, row, "its drone was lost before it reported a start", time_ms);
 }
 
 bool fsm_task_get(const struct fsm *fsm, uint64_t number, struct fsm_task *task)
