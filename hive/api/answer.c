@@ -89,8 +89,8 @@ static void refuse(struct hive_request *request, enum raft_status status)
         break;
     case RAFT_TOO_EARLY:
         type = "too-early";
-        detail = "the leader has just been elected, and needs replies of the others before it changes the "
-                 "members: try again in a second";
+        detail = "the leader needs new replies from the other queens before it changes the members: try "
+                 "again in a second";
         passes = true;
         break;
     case RAFT_UNKNOWN_MEMBER:
@@ -115,9 +115,9 @@ static void refuse(struct hive_request *request, enum raft_status status)
         break;
     case RAFT_NO_MAJORITY:
         type = "no-majority";
-        detail =
-            "too few of the other voters answer, so the group would have no majority without this one: first "
-            "start those that are down, or remove them";
+        detail = "too few of the other voters answer, so the group would have no majority after this change: "
+                 "first "
+                 "start those that are down, or remove them";
         break;
     case RAFT_GROUP_FULL:
         type = "group-full";

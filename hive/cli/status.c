@@ -438,12 +438,13 @@ static enum hive_exit fail_without_leader(const struct queens_status *status)
                      "permanently lost, see docs/majority-lost.md (hive --queen --force-new-cluster)",
                      voters, answered, answered == 1 ? "s" : "", names.data ? names.data : "none", majority);
     else
-        exit_status =
-            cli_fail(HIVE_EXIT_UNAVAILABLE,
-                     "no leader: %zu of the group's %zu voters answer, so an election should be under way: "
-                     "try again in a second. If there is still no leader, the queens cannot reach each other "
-                     "within the election timeout",
-                     answered, voters);
+        exit_status = cli_fail(
+            HIVE_EXIT_UNAVAILABLE,
+            "no leader: %zu of the group's %zu voters answer, so an election should be under way: "
+            "try again in a second. If there is still no leader, the queens cannot reach each other "
+            "within the election timeout%s",
+            answered, voters,
+            answered < voters ? ", or an unfinished change of the members needs one that is down" : "");
     hive_buffer_finish(&names);
     return exit_status;
 }

@@ -683,20 +683,40 @@ void replica_propose(struct replica *replica, int64_t now_ms, const struct repli
     free(copies);
 }
 
+/* Passes the waiting change to the core. It keeps waiting if it is too early, until its deadline. */
+static void try_change(struct replica *replica)
+{
+    struct change_client client = replica->change_client;
+    struct raft_update update;
+    if (!client.done)
+        return;
+    replica->change_client.done = NULL;
+    replica_step(replica, &(struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &replica->change}, NULL,
+                 &update);
+    if (update.status == RAFT_OK)
+        add_pending(replica, update.proposed_first, update.term,
+                    &(struct replica_proposal){
+                        .deadline_ms = client.deadline_ms, .done = client.done, .context = client.context});
+    else if (update.status == RAFT_TOO_EARLY && replica->now_ms < client.deadline_ms)
+        replica->change_client = client;
+    else
+        refuse(replica, client.done, client.context,
+               update.status == RAFT_NOT_LEADER ? QUEEN_NOT_LEADER : QUEEN_REFUSED, update.status);
+}
+
 void replica_change(struct replica *replica, int64_t now_ms, const struct raft_change *change,
                     queen_done *done, void *context)
 {
     replica->now_ms = now_ms;
-    struct raft_event event = {.type = RAFT_EVENT_CHANGE, .change = change};
-    struct raft_update update;
-    replica_step(replica, &event, NULL, &update);
-    struct replica_proposal proposal = {
+    if (replica->change_client.done) {
+        refuse(replica, done, context, QUEEN_REFUSED, RAFT_CHANGE_PENDING);
+        return;
+    }
+    replica->change = *change;
+    replica->change.replies_since_ms = now_ms;
+    replica->change_client = (struct change_client){
         .deadline_ms = now_ms + replica->config.request_timeout_ms, .done = done, .context = context};
-    if (update.status == RAFT_OK)
-        add_pending(replica, update.proposed_first, update.term, &proposal);
-    else
-        refuse(replica, done, context, update.status == RAFT_NOT_LEADER ? QUEEN_NOT_LEADER : QUEEN_REFUSED,
-               update.status);
+    try_change(replica);
 }
 
 /* ---- reads ---- */
@@ -849,6 +869,8 @@ static int64_t clients_deadline_ms(const struct replica *replica)
 {
     const struct pending_proposal *proposal = pending_first_waiting(&replica->pending);
     int64_t deadline_ms = proposal ? proposal->deadline_ms : INT64_MAX;
+    if (replica->change_client.done && replica->change_client.deadline_ms < deadline_ms)
+        deadline_ms = replica->change_client.deadline_ms;
     const struct pending_read *read;
     TAILQ_FOREACH(read, &replica->reads, link) {
         if (!read->done)
@@ -862,6 +884,10 @@ static void clients_stop(struct replica *replica)
 {
     answer_unknown_from(replica, 0);
     struct queen_answer answer = {.outcome = QUEEN_STOPPING};
+    struct change_client client = replica->change_client;
+    replica->change_client.done = NULL;
+    if (client.done)
+        client.done(&answer, client.context);
     struct pending_read *read;
     while ((read = TAILQ_FIRST(&replica->reads)))
         finish_read(replica, read, &answer);
@@ -1259,6 +1285,7 @@ void replica_tick(struct replica *replica, int64_t now_ms)
         apply(replica);
     if (now_ms >= replica->raft_deadline_ms && !replica->is_halted)
         handle_event(replica, now_ms, &(struct raft_event){.type = RAFT_EVENT_TICK});
+    try_change(replica);
     messages_expire(replica);
     clients_expire(replica);
     transfer_expire(replica);
@@ -1447,7 +1474,7 @@ uint64_t replica_changes(const struct replica *replica)
 bool replica_has_clients(const struct replica *replica)
 {
     return pending_first_waiting(&replica->pending) || !TAILQ_EMPTY(&replica->reads) ||
-           !TAILQ_EMPTY(&replica->deferred) || replica->transfer_done;
+           !TAILQ_EMPTY(&replica->deferred) || replica->transfer_done || replica->change_client.done;
 }
 
 const struct raft *replica_raft(const struct replica *replica)

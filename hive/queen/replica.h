@@ -183,6 +183,13 @@ struct replica {
     bool has_data;
     /* When it last became the leader. */
     int64_t leader_since_ms;
+    /* A change of the members that waits for replies, unless its client is not set. */
+    struct raft_change change;
+    struct change_client {
+        queen_done *done; /* NULL: not set */
+        void *context;
+        int64_t deadline_ms;
+    } change_client;
     /* See replica_set_disk. */
     bool is_disk_full;
     int64_t free_bytes;
@@ -300,7 +307,8 @@ void replica_read(struct replica *replica, int64_t now_ms, bool stale, queen_don
 /* Reads the local state once entry `index` is applied; answered UNCONFIRMED if that takes too long. */
 void replica_read_after(struct replica *replica, int64_t now_ms, raft_index index, queen_done *done,
                         void *context);
-/* Answered DONE when the membership change is committed. */
+/* Answered DONE when the membership change is committed. It is appended only after a majority of the new voters
+ * has sent another reply, so `replies_since_ms` is ignored. */
 void replica_change(struct replica *replica, int64_t now_ms, const struct raft_change *change,
                     queen_done *done, void *context);
 /* Answered DONE when another queen leads. */

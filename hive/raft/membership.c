@@ -84,9 +84,11 @@ static enum raft_status promote(const struct raft *raft, struct raft_configurati
 }
 
 /* RAFT_OK if a majority of these members replies, so that the change can be committed. Otherwise nothing
- * could be committed any more, not even the way back. A new leader does not know at once who replies. */
+ * could be committed any more, not even the way back. A new leader does not know at once who replies, and a
+ * member that has not replied since `replies_since_ms` may just have died. */
 static enum raft_status check_majority(const struct raft *raft,
-                                       const struct raft_configuration *configuration)
+                                       const struct raft_configuration *configuration,
+                                       int64_t replies_since_ms)
 {
     int64_t since_ms = raft->now_ms - ALIVE_TIMEOUTS * raft->config.election_timeout_max_ms;
     size_t quorum = raft_quorum(raft_configuration_voters(configuration)), live = 0, unknown = 0;
@@ -95,7 +97,7 @@ static enum raft_status check_majority(const struct raft *raft,
         if (configuration->members[i].kind != RAFT_MEMBER_VOTER ||
             (peer && peer->progress.last_ack_ms <= since_ms))
             continue;
-        if (!peer || peer->progress.acknowledged)
+        if (!peer || (peer->progress.acknowledged && peer->progress.last_ack_ms >= replies_since_ms))
             live++;
         else
             unknown++;
@@ -103,14 +105,11 @@ static enum raft_status check_majority(const struct raft *raft,
     return live >= quorum ? RAFT_OK : live + unknown >= quorum ? RAFT_TOO_EARLY : RAFT_NO_MAJORITY;
 }
 
-static enum raft_status remove_member(const struct raft *raft, struct raft_configuration *configuration,
-                                      raft_id id)
+static enum raft_status remove_member(struct raft_configuration *configuration, raft_id id)
 {
     if (!raft_configuration_remove(configuration, id))
         return RAFT_UNKNOWN_MEMBER;
-    if (raft_configuration_voters(configuration) == 0)
-        return RAFT_LAST_VOTER;
-    return check_majority(raft, configuration);
+    return raft_configuration_voters(configuration) == 0 ? RAFT_LAST_VOTER : RAFT_OK;
 }
 
 static enum raft_status change_of(const struct raft *raft, const struct raft_change *change,
@@ -122,7 +121,7 @@ static enum raft_status change_of(const struct raft *raft, const struct raft_cha
     case RAFT_CHANGE_PROMOTE:
         return promote(raft, configuration, change->member.id);
     case RAFT_CHANGE_REMOVE:
-        return remove_member(raft, configuration, change->member.id);
+        return remove_member(configuration, change->member.id);
     }
     return RAFT_UNKNOWN_MEMBER;
 }
@@ -133,6 +132,8 @@ void raft_membership_change(struct raft *raft, const struct raft_change *change)
     enum raft_status status = may_change(raft);
     if (status == RAFT_OK)
         status = change_of(raft, change, &configuration);
+    if (status == RAFT_OK && change->type != RAFT_CHANGE_ADD) /* a new member has no vote */
+        status = check_majority(raft, &configuration, change->replies_since_ms);
     raft->update->status = status;
     if (status != RAFT_OK)
         return;

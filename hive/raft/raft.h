@@ -123,6 +123,9 @@ enum raft_change_type {
 struct raft_change {
     enum raft_change_type type;
     struct raft_member member;
+    /* PROMOTE, REMOVE: a majority of the new voters must have replied at this time or later, on the clock of
+     * `now_ms`. Until then, the status is TOO_EARLY. 0: recent replies are enough. */
+    int64_t replies_since_ms;
 };
 
 /* A snapshot replaces the log up to and including `index`. */
@@ -314,13 +317,13 @@ enum raft_status {
     RAFT_NOT_LEADER,
     RAFT_TRANSFERRING,   /* a leadership transfer is in progress */
     RAFT_CHANGE_PENDING, /* another change is not committed yet */
-    RAFT_TOO_EARLY,      /* no entry of this leader's term is committed yet (rule 13), or for REMOVE: it
-                          * does not know yet which voters reply */
+    RAFT_TOO_EARLY,      /* no entry of this leader's term is committed yet (rule 13), or for PROMOTE and
+                          * REMOVE: it does not know yet which voters reply */
     RAFT_UNKNOWN_MEMBER,
     RAFT_ALREADY_MEMBER, /* an ADD of a member, a PROMOTE of a voter */
     RAFT_NOT_CAUGHT_UP,  /* PROMOTE, TRANSFER: too far behind */
     RAFT_LAST_VOTER,     /* REMOVE: no voter would be left */
-    RAFT_NO_MAJORITY,    /* REMOVE: a majority of the voters that would be left does not reply */
+    RAFT_NO_MAJORITY,    /* PROMOTE, REMOVE: a majority of the new voters does not reply */
     RAFT_GROUP_FULL,     /* HIVE_QUEENS */
     RAFT_NOT_VOTER,      /* TRANSFER to a non-voter, or to itself */
 };

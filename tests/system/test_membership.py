@@ -157,6 +157,25 @@ def test_five_grow_to_six_and_shrink_to_four(start_cluster):
 # ---- going ----
 
 
+@pytest.mark.parametrize("change", ["remove", "promote"])
+def test_a_change_that_needs_a_queen_that_has_just_died_is_refused(start_cluster, change):
+    """The group would have no leader until that queen is back."""
+    cluster = start_cluster(queens=3 if change == "remove" else 1, queen_options=["--election-timeout", f"{SLOWNESS}s"])
+    leader = cluster.await_leader()
+    if change == "remove":
+        dead, member = cluster.followers()
+    else:
+        dead = member = new_queen(cluster, "--standby")
+        dead.start()
+        verb_ok(cluster, "add", dead.address, "--learner", "--wait", via=leader)
+    cluster.await_caught_up(dead)
+    dead.pause()  # as if its machine had died: the connections stay open
+    refused = verb(cluster, change, member.address, "--timeout", f"{30 * SLOWNESS}", via=leader)
+    dead.kill()
+    assert refused.returncode == 6, refused
+    assert leader.call("PUT", "/kv/a", b"1").status == 201
+
+
 def test_a_removed_leader_steps_down_and_does_not_disturb_the_others(start_cluster):
     cluster = start_cluster(queens=4)
     removed = cluster.await_leader()

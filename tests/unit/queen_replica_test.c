@@ -296,6 +296,33 @@ static void a_change_of_members_is_answered_when_it_is_committed(void **state)
     test_destroy(&test);
 }
 
+static void a_removal_waits_for_new_replies_of_the_remaining_voters(void **state)
+{
+    (void)state;
+    struct test_replica test = {0};
+    test_start_leader(&test, 3);
+    test.are_peers_silent = true;
+    test_advance(&test, 10);
+    struct raft_change remove = {.type = RAFT_CHANGE_REMOVE, .member = {.id = 3}};
+    replica_change(test.replica, test.now_ms, &remove, test_done, test_client(&test, 1));
+    replica_change(test.replica, test.now_ms, &remove, test_done, test_client(&test, 2));
+    assert_int_equal(test_answer(&test, 2)->refusal, RAFT_CHANGE_PENDING);
+    test_advance(&test, 60);
+    assert_int_equal(test.members.count, 3);
+    assert_true(replica_has_clients(test.replica));
+    test.are_peers_silent = false;
+    test_advance(&test, 200);
+    assert_int_equal(test_answer(&test, 1)->outcome, QUEEN_DONE);
+    assert_int_equal(test.members.count, 2);
+    test.are_peers_silent = true;
+    test_advance(&test, 10);
+    remove.member.id = 1;
+    replica_change(test.replica, test.now_ms, &remove, test_done, test_client(&test, 3));
+    replica_stop(test.replica);
+    assert_int_equal(test_answer(&test, 3)->outcome, QUEEN_STOPPING);
+    test_destroy(&test);
+}
+
 static void a_follower_names_its_leader(void **state)
 {
     (void)state;
@@ -400,6 +427,7 @@ int main(void)
         cmocka_unit_test(a_read_needs_a_quorum_and_a_stale_read_does_not),
         cmocka_unit_test(a_read_waits_for_an_entry_in_vain_or_not),
         cmocka_unit_test(a_change_of_members_is_answered_when_it_is_committed),
+        cmocka_unit_test(a_removal_waits_for_new_replies_of_the_remaining_voters),
         cmocka_unit_test(a_follower_names_its_leader),
         cmocka_unit_test(a_follower_takes_no_more_entries_if_its_state_machine_program_never_works),
         cmocka_unit_test(stopping_answers_all_clients),
