@@ -246,7 +246,8 @@ static size_t receive(char *data, size_t size, size_t count, void *context)
     size_t bytes = size * count;
     long status = 0;
     curl_easy_getinfo(exchange->easy, CURLINFO_RESPONSE_CODE, &status);
-    exchange->last_piece_ms = hive_clock_monotonic_ms();
+    if (status >= 200 && status < 300) /* an error is short, and anybody at the address can send one */
+        exchange->last_piece_ms = hive_clock_monotonic_ms();
     exchange->is_foreign = exchange->signing && !exchange->cipher && !start_decryption(exchange, status);
     if (!exchange->cipher)
         return !exchange->is_foreign && take_body(exchange, status, data, bytes) ? bytes : 0;

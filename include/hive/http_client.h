@@ -76,7 +76,7 @@ struct hive_http_request {
     size_t body_bytes;
     /* For the whole exchange; > 0, or 0 if there is an idle timeout. */
     int64_t timeout_ms;
-    /* > 0: the longest time without data of the answer's body. */
+    /* > 0: the longest time without data of a successful answer's body. */
     int64_t idle_timeout_ms;
     /* The request is sent after this time; INT64_MAX: never. If that is after the timeout, `done` is called
      * in time, and the request is sent nevertheless, like a late packet. */

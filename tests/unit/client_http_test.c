@@ -746,6 +746,20 @@ static void only_silence_ends_a_stream_without_a_timeout(void **state)
     check_failure(scene, -ETIMEDOUT, true, "timed out after 100 ms");
 }
 
+static void an_endless_error_does_not_keep_a_stream_open(void **state)
+{
+    struct scene *scene = *state;
+    START(scene, "GET", .idle_timeout_ms = 300, .piece = take_piece);
+    drop(receive(scene));
+    wire_send_text(&scene->wire, "HTTP/1.1 503 Busy\r\n\r\n");
+    for (int i = 0; i < 40 && !scene->outcome.calls; i++) {
+        wire_send_text(&scene->wire, " ");
+        drive_for(scene, 50);
+    }
+    assert_int_equal(scene->outcome.calls, 1);
+    assert_int_equal(scene->outcome.response.error_number, -ETIMEDOUT);
+}
+
 static void the_work_of_its_owner_is_no_silence_of_a_stream(void **state)
 {
     struct scene *scene = *state;
@@ -789,6 +803,7 @@ int main(void)
         TEST(pieces_arrive_at_once_and_the_end_after_them),
         TEST(a_stream_can_be_cut_or_cancelled),
         TEST(only_silence_ends_a_stream_without_a_timeout),
+        TEST(an_endless_error_does_not_keep_a_stream_open),
         TEST(the_work_of_its_owner_is_no_silence_of_a_stream),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
