@@ -157,7 +157,9 @@ static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
     struct raft_snapshot *content = hive_calloc(1, sizeof *content);
     struct hive_error error = {{0}};
     enum hive_exit exit_status;
-    int result = store_snapshot_verify(path, content, &error);
+    int result = exists ? hive_file_check_owner(path, &error) : 0; /* as --restore does */
+    if (!result)
+        result = store_snapshot_verify(path, content, &error);
     if (result)
         exit_status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     else

@@ -138,6 +138,20 @@ def test_backups_during_writes_are_valid_and_cause_no_long_delay(shared, tmp_pat
 # ---- the verb ----
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+def test_a_backup_that_another_user_has_planted_is_not_good(start_cluster, tmp_path):
+    """--restore refuses it, too."""
+    cluster = start_cluster(queens=1)
+    cluster.await_leader()
+    path = tmp_path / "public" / "backup"
+    path.parent.mkdir()
+    assert save(cluster, path).returncode == 0
+    os.chown(path, 65534, 65534)
+    path.parent.chmod(0o1777)
+    result = verify(path)
+    assert result.returncode == 1 and b"belongs to another user" in result.stderr
+
+
 def test_a_backup_is_saved_verified_and_restored(start_cluster, tmp_path):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
