@@ -55,12 +55,17 @@ bool answer_ttl(struct hive_request *request, double ttl_s, uint32_t *ttl_ms)
     return false;
 }
 
-bool answer_lease_id(struct hive_request *request, const char *text, uint64_t *id)
+static bool parse_id(const char *text, uint64_t *id)
 {
     char *end;
     errno = 0;
     *id = strtoull(text, &end, 10);
-    if (*text >= '1' && *text <= '9' && !*end && !errno)
+    return *text >= '1' && *text <= '9' && !*end && !errno;
+}
+
+bool answer_lease_id(struct hive_request *request, const char *text, uint64_t *id)
+{
+    if (parse_id(text, id))
         return true;
     hive_request_reply_problem(request, 404, "not-found", "\"%.40s\" is not the id of a lease", text);
     return false;
@@ -219,9 +224,13 @@ static void on_list(const struct queen_answer *answer, void *context)
     struct page page = {0};
     const char *after = hive_request_query(request, "after");
     uint64_t from = 0;
-    if (answer_unless_done(request, answer) || !answer_limit(request, &page.left) ||
-        (after && !answer_lease_id(request, after, &from)))
+    if (answer_unless_done(request, answer) || !answer_limit(request, &page.left))
         return;
+    if (after && *after && !parse_id(after, &from)) {
+        hive_request_reply_problem(request, 400, "bad-request",
+                                   "after must be the id of a lease, such as 12");
+        return;
+    }
     page.passed_ms = since_last_command_ms(request, answer->fsm);
     hive_buffer_append_text(&page.json, "{\"leases\":[");
     fsm_lease_each(answer->fsm, from, add_lease, &page);

@@ -587,7 +587,7 @@ static void list_tasks(struct hive_request *request, const struct node *node, co
         return;
     const char *after = hive_request_query(request, "after");
     page.after = after ? fsm_task_number(after) : 0;
-    if (after && page.after == 0) {
+    if (after && *after && page.after == 0) {
         hive_request_reply_problem(request, 400, "bad-request", "after must be a task's id, such as task-12");
         return;
     }

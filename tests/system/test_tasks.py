@@ -216,6 +216,17 @@ def test_a_task_is_done_although_its_leader_dies_after_accepting_it(start_cluste
         assert lines_of(cluster).count(f"{identity}: survivor") == 1
 
 
+@pytest.mark.parametrize("route", ["/kv", "/drones", "/tasks", "/leases"])
+def test_an_empty_after_means_the_first_page(shared, route):
+    assert shared.request("GET", f"{route}?after=").status == 200
+
+
+@pytest.mark.parametrize("route", ["/tasks", "/leases"])
+def test_a_wrong_after_is_a_bad_request(shared, route):
+    """A client could take "not found" for an empty list."""
+    assert shared.request("GET", f"{route}?after=x").status == 400
+
+
 def test_tasks_are_listed_page_by_page(shared):
     shared.await_drones()
     identities = [shared.submit(f"page {number}") for number in range(7)]
