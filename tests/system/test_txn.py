@@ -118,6 +118,11 @@ def test_keys_and_values_can_be_any_bytes(shared):
     shared.request("DELETE", "/kv/%FF")
 
 
+def test_null_is_like_a_missing_field(shared):
+    assert txn(shared, [put("unleased", "1", ttl_s=None, lease=None)]).status == 200
+    assert not shared.entries("unleased")[0].get("lease")
+
+
 def test_keys_share_a_lease(shared):
     answer = txn(shared, [put("leased/a", "1", ttl_s=100), put("leased/b", "2", ttl_s=100)]).json()
     assert {entry["lease"] for entry in shared.entries("leased/")} == {answer["index"]}
