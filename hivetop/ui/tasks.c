@@ -128,12 +128,11 @@ void tasks_keep_selected(struct tasks *tasks)
         tasks->selected = tasks_find_selected(tasks)->number;
 }
 
-/* In the first row, the selection follows new tasks. */
 static void select_row(struct tasks *tasks, long row)
 {
     long last = (long)tasks->shown_count - 1;
     row = row > last ? last : row;
-    tasks->selected = row > 0 ? tasks->shown[row]->number : 0;
+    tasks->selected = last < 0 ? 0 : tasks->shown[row > 0 ? row : 0]->number;
 }
 
 /* ---- requests ---- */
@@ -496,7 +495,10 @@ unsigned tasks_key(struct tasks *tasks, int key)
         tasks_close_details(tasks);
     }
     if (read_move(tasks, key, &rows)) {
-        select_row(tasks, (long)tasks_selected(tasks) + rows);
+        if (key == 'g' || key == KEYS_HOME)
+            tasks->selected = 0; /* follows new tasks */
+        else
+            select_row(tasks, (long)tasks_selected(tasks) + rows);
         return REACTION_NONE;
     }
     switch (key) {

@@ -204,12 +204,14 @@ SCREEN_TEST(the_newest_task_is_selected_until_the_user_moves)
     add_tasks(106, 5);
     expect_task(scene, "", 103);
     expect_task(scene, "kkkkkkkkkkkk", 110);
+    add_tasks(111, 1);
+    expect_task(scene, "", 110); /* T must not stop another task than the chosen one */
     expect_task(scene, "Gj", 1);
     press_key(scene, KEYS_PAGE_UP);
     assert_in_range(tasks.selected, 15, 25);
-    expect_task(scene, "g", 110);
-    add_tasks(111, 1);
-    expect_task(scene, "", 111);
+    expect_task(scene, "g", 111);
+    add_tasks(112, 1);
+    expect_task(scene, "", 112);
 }
 
 SCREEN_TEST(the_title_counts_the_newer_tasks_above_the_screen)
