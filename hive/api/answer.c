@@ -89,8 +89,9 @@ static void refuse(struct hive_request *request, enum raft_status status)
         break;
     case RAFT_TOO_EARLY:
         type = "too-early";
-        detail = "the leader needs new replies from the other queens before it changes the members: try "
-                 "again in a second";
+        detail =
+            "before the members change, a majority of the voters must answer again and store the whole log: "
+            "try again in a second, or see in 'hive status' (GET /healthz) which queen is behind";
         passes = true;
         break;
     case RAFT_UNKNOWN_MEMBER:
@@ -116,8 +117,7 @@ static void refuse(struct hive_request *request, enum raft_status status)
     case RAFT_NO_MAJORITY:
         type = "no-majority";
         detail = "too few of the other voters answer, so the group would have no majority after this change: "
-                 "first "
-                 "start those that are down, or remove them";
+                 "first start those that are down, or remove them";
         break;
     case RAFT_GROUP_FULL:
         type = "group-full";

@@ -714,6 +714,7 @@ void replica_change(struct replica *replica, int64_t now_ms, const struct raft_c
     }
     replica->change = *change;
     replica->change.replies_since_ms = now_ms;
+    replica->change.stored_index = raft_last_index(replica->raft);
     replica->change_client = (struct change_client){
         .deadline_ms = now_ms + replica->config.request_timeout_ms, .done = done, .context = context};
     try_change(replica);

@@ -307,8 +307,8 @@ void replica_read(struct replica *replica, int64_t now_ms, bool stale, queen_don
 /* Reads the local state once entry `index` is applied; answered UNCONFIRMED if that takes too long. */
 void replica_read_after(struct replica *replica, int64_t now_ms, raft_index index, queen_done *done,
                         void *context);
-/* Answered DONE when the membership change is committed. It is appended only after a majority of the new voters
- * has sent another reply, so `replies_since_ms` is ignored. */
+/* Answered DONE when the membership change is committed. If it changes the voters, it first waits until a majority
+ * of the new ones has replied again and has stored the present log; these two fields of `change` are ignored. */
 void replica_change(struct replica *replica, int64_t now_ms, const struct raft_change *change,
                     queen_done *done, void *context);
 /* Answered DONE when another queen leads. */

@@ -83,12 +83,19 @@ static enum raft_status promote(const struct raft *raft, struct raft_configurati
     return RAFT_OK;
 }
 
+/* An older reply may be from a member that has just died, and one whose disk has stalled still replies to
+ * heartbeats. */
+static bool is_ready_for(const struct raft_progress *progress, const struct raft_change *change)
+{
+    return progress->acknowledged && progress->last_ack_ms >= change->replies_since_ms &&
+           progress->match >= change->stored_index;
+}
+
 /* RAFT_OK if a majority of these members replies, so that the change can be committed. Otherwise nothing
- * could be committed any more, not even the way back. A new leader does not know at once who replies, and a
- * member that has not replied since `replies_since_ms` may just have died. */
+ * could be committed any more, not even the way back. A new leader does not know at once who replies. */
 static enum raft_status check_majority(const struct raft *raft,
                                        const struct raft_configuration *configuration,
-                                       int64_t replies_since_ms)
+                                       const struct raft_change *change)
 {
     int64_t since_ms = raft->now_ms - ALIVE_TIMEOUTS * raft->config.election_timeout_max_ms;
     size_t quorum = raft_quorum(raft_configuration_voters(configuration)), live = 0, unknown = 0;
@@ -97,7 +104,7 @@ static enum raft_status check_majority(const struct raft *raft,
         if (configuration->members[i].kind != RAFT_MEMBER_VOTER ||
             (peer && peer->progress.last_ack_ms <= since_ms))
             continue;
-        if (!peer || (peer->progress.acknowledged && peer->progress.last_ack_ms >= replies_since_ms))
+        if (!peer || is_ready_for(&peer->progress, change))
             live++;
         else
             unknown++;
@@ -132,8 +139,10 @@ void raft_membership_change(struct raft *raft, const struct raft_change *change)
     enum raft_status status = may_change(raft);
     if (status == RAFT_OK)
         status = change_of(raft, change, &configuration);
-    if (status == RAFT_OK && change->type != RAFT_CHANGE_ADD) /* a new member has no vote */
-        status = check_majority(raft, &configuration, change->replies_since_ms);
+    /* Also for an ADD that replaces a voter: the new member has no vote yet. */
+    if (status == RAFT_OK &&
+        raft_configuration_voters(&configuration) != raft_configuration_voters(raft_configuration(raft)))
+        status = check_majority(raft, &configuration, change);
     raft->update->status = status;
     if (status != RAFT_OK)
         return;

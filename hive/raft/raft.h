@@ -123,9 +123,10 @@ enum raft_change_type {
 struct raft_change {
     enum raft_change_type type;
     struct raft_member member;
-    /* PROMOTE, REMOVE: a majority of the new voters must have replied at this time or later, on the clock of
-     * `now_ms`. Until then, the status is TOO_EARLY. 0: recent replies are enough. */
+    /* If the voters change, a majority of the new ones must have replied at this time or later, on the clock
+     * of `now_ms`, and must have stored the log up to this index. Until then, the status is TOO_EARLY. */
     int64_t replies_since_ms;
+    raft_index stored_index;
 };
 
 /* A snapshot replaces the log up to and including `index`. */
@@ -317,13 +318,13 @@ enum raft_status {
     RAFT_NOT_LEADER,
     RAFT_TRANSFERRING,   /* a leadership transfer is in progress */
     RAFT_CHANGE_PENDING, /* another change is not committed yet */
-    RAFT_TOO_EARLY,      /* no entry of this leader's term is committed yet (rule 13), or for PROMOTE and
-                          * REMOVE: it does not know yet which voters reply */
+    RAFT_TOO_EARLY,      /* no entry of this leader's term is committed yet (rule 13), or it does not know
+                          * yet whether the new voters could commit the change */
     RAFT_UNKNOWN_MEMBER,
     RAFT_ALREADY_MEMBER, /* an ADD of a member, a PROMOTE of a voter */
     RAFT_NOT_CAUGHT_UP,  /* PROMOTE, TRANSFER: too far behind */
     RAFT_LAST_VOTER,     /* REMOVE: no voter would be left */
-    RAFT_NO_MAJORITY,    /* PROMOTE, REMOVE: a majority of the new voters does not reply */
+    RAFT_NO_MAJORITY,    /* a majority of the new voters does not reply */
     RAFT_GROUP_FULL,     /* HIVE_QUEENS */
     RAFT_NOT_VOTER,      /* TRANSFER to a non-voter, or to itself */
 };

@@ -118,6 +118,32 @@ TEST(no_removal_leaves_a_group_whose_majority_is_down)
     assert_int_equal(change(1, REMOVE, 2, VOTER), RAFT_OK);
 }
 
+TEST(no_removal_relies_on_a_voter_whose_disk_has_stalled)
+{
+    begin_cluster(3, 0);
+    assert_int_equal(leader(), 1);
+    hold_disk(2);
+    assert_int_equal(change(1, ADD, 9, LEARNER), RAFT_OK); /* an entry that 2 cannot store */
+    run(200);
+    struct raft_change remove = {.type = REMOVE, .member.id = 3, .stored_index = last_of(1)};
+    raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &remove});
+    assert_int_equal(node(1)->status, RAFT_TOO_EARLY);
+    remove.member.id = 2;
+    raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &remove});
+    assert_int_equal(node(1)->status, RAFT_OK);
+}
+
+TEST(no_voter_is_replaced_if_the_others_have_no_majority)
+{
+    begin_cluster(3, 0);
+    assert_int_equal(leader(), 1);
+    crash(3);
+    run(5000);
+    struct raft_change add = {.type = ADD, .member = {.id = 9, .address = "node-2"}};
+    raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &add});
+    assert_int_equal(node(1)->status, RAFT_NO_MAJORITY);
+}
+
 TEST(a_new_leader_removes_nobody_before_it_knows_who_is_down)
 {
     begin_cluster(3, 0);
