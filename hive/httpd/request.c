@@ -400,7 +400,8 @@ static enum MHD_Result send_answer(struct hive_request *request)
 {
     if (!request->response)
         return MHD_NO; /* the answer was lost: close the connection */
-    if (request->is_admitted && !server_may_send(request->server, request->answer_bytes))
+    if (request->is_admitted &&
+        !server_may_send(request->server, request->answer_bytes, request->is_anonymous))
         return suspend_until_next_turn(request);
     if (request->connection->phase != CONNECTION_REFUSED)
         connection_enter(request->connection, CONNECTION_SENDING);

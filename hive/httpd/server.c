@@ -313,7 +313,7 @@ static void run_daemon(uv_idle_t *run_soon)
     MHD_UNSIGNED_LONG_LONG pending_ms;
     uv_idle_stop(run_soon);
     server->spent_ns = server->anonymous_ns = 0;
-    server->turn_bytes = 0;
+    server->turn_bytes = server->anonymous_bytes = 0;
     server->was_called = false;
     MHD_run(server->daemon);
     /* It always wants to run again at once while a connection is held. That would keep a processor busy, so
@@ -338,11 +338,13 @@ void server_spend(struct hive_server *server, uint64_t start_ns, bool is_anonymo
     server->anonymous_ns += is_anonymous ? spent_ns : 0;
 }
 
-bool server_may_send(struct hive_server *server, size_t answer_bytes)
+bool server_may_send(struct hive_server *server, size_t answer_bytes, bool is_anonymous)
 {
-    if (answer_bytes > HIVE_SMALL_BODY_BYTES && server->turn_bytes >= TURN_BYTES && !server->is_ending)
+    size_t used_bytes = server->turn_bytes - (is_anonymous ? 0 : server->anonymous_bytes);
+    if (answer_bytes > HIVE_SMALL_BODY_BYTES && used_bytes >= TURN_BYTES && !server->is_ending)
         return false;
     server->turn_bytes += answer_bytes;
+    server->anonymous_bytes += is_anonymous ? answer_bytes : 0;
     return true;
 }
 

@@ -74,8 +74,8 @@ struct hive_server {
     /* How long handlers have taken since libmicrohttpd was last called: all of them, and those of clients
      * without the token. */
     uint64_t spent_ns, anonymous_ns;
-    /* Of the answers started since then. */
-    size_t turn_bytes;
+    /* The same for the size of the answers started since then. */
+    size_t turn_bytes, anonymous_bytes;
     /* Active while libmicrohttpd has something to do. Then the loop does not block. */
     uv_idle_t run_soon;
     /* libmicrohttpd has called this server since it last began to run. */
@@ -129,8 +129,8 @@ bool server_turn_is_over(const struct hive_server *server, unsigned shares, bool
 void server_spend(struct hive_server *server, uint64_t start_ns, bool is_anonymous);
 
 /* Counts an answer that is about to be sent. False if this turn has already started to send enough large
- * ones: then it must wait for the next turn. */
-bool server_may_send(struct hive_server *server, size_t answer_bytes);
+ * ones: then it must wait for the next turn. Answers to clients without the token count only for them. */
+bool server_may_send(struct hive_server *server, size_t answer_bytes, bool is_anonymous);
 
 /* Whether there is memory for another answer of this size. If not, the slowest readers of large ones are
  * disconnected. `is_anonymous`: see struct budget. */

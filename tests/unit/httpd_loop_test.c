@@ -343,6 +343,27 @@ static void large_answers_are_started_in_several_turns_of_the_loop(void **state)
         wire_close(&wires[i]);
 }
 
+static void large_answers_without_the_token_do_not_delay_one_with_it(void **state)
+{
+    static const char megabyte[1024 * 1024];
+    struct wire wires[20];
+    int count = sizeof wires / sizeof *wires, owner = count / 2;
+    for (many_count = 0; many_count < count;) {
+        int i = many_count;
+        wire_connect(&wires[i], hive_server_port(*state));
+        wire_send_text(&wires[i], "GET /many HTTP/1.1\r\nHost: localhost\r\n%s\r\n",
+                       i == owner ? "Authorization: Bearer " TOKEN "\r\n" : "");
+        while (many_count == i)
+            uv_run(&loop, UV_RUN_ONCE);
+    }
+    for (int i = 0; i < count; i++)
+        hive_request_reply(many_held[i], 200, NULL, megabyte, sizeof megabyte);
+    await_readable(&wires[owner]);
+    assert_true(count_readable(wires, count) <= 6);
+    for (int i = 0; i < count; i++)
+        wire_close(&wires[i]);
+}
+
 static void count_turn(uv_timer_t *handle)
 {
     ++*(int *)handle->data;
@@ -547,6 +568,7 @@ int main(void)
         WITH_SERVER(answers_come_from_any_callback_of_the_loop_and_from_threads),
         WITH_SERVER(a_server_with_nothing_to_do_lets_the_loop_wait),
         WITH_SERVER(large_answers_are_started_in_several_turns_of_the_loop),
+        WITH_SERVER(large_answers_without_the_token_do_not_delay_one_with_it),
         WITH_SERVER(many_slow_requests_let_the_rest_of_the_loop_run_in_between),
         WITH_SERVER(many_health_checks_do_not_delay_one_with_the_token),
         WITH_SERVER(many_clients_without_the_token_do_not_delay_one_that_has_it),
