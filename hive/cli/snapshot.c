@@ -15,6 +15,7 @@
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "hive/random.h"
 #include "queen/force_new_cluster.h"
 #include "store/disk.h"
 #include "store/store.h"
@@ -374,7 +375,7 @@ static enum hive_exit save_file(struct snapshot *snapshot)
     if (result)
         return cli_fail(HIVE_EXIT_FAILED, "%s%s", error.message,
                         result == -EINVAL ? ", or - for standard output" : ""); /* such as /dev/stdout */
-    snapshot->temporary = hive_format("%s.%d.part", snapshot->target, (int)getpid());
+    snapshot->temporary = hive_format("%s.%" PRIu64 ".part", snapshot->target, hive_random_below(UINT32_MAX));
     snapshot->file = open(snapshot->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (snapshot->file < 0)
         return cli_fail(HIVE_EXIT_FAILED, "cannot write %s: %s", snapshot->temporary, strerror(errno));

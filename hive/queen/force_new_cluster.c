@@ -19,6 +19,7 @@
 #include "hive/http_client.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "hive/random.h"
 #include "queen/recover.h"
 #include "queen/replica.h"
 #include "raft/configuration.h"
@@ -144,7 +145,7 @@ static int write_snapshot(const struct queen_data *data, struct store *store, st
 int queen_data_save(const struct queen_data *data, const char *path, struct hive_error *error)
 {
     /* The store writes snapshots only into its own directory. */
-    char *directory = hive_format("%s.%d.part", path, (int)getpid());
+    char *directory = hive_format("%s.%" PRIu64 ".part", path, hive_random_below(UINT32_MAX));
     char *file = hive_format("%s/" DIRECTORY_SNAPSHOT_NAME, directory, (uint64_t)data->end.index,
                              (uint64_t)data->end.term);
     struct store_config config = {.directory = directory};
