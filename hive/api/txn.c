@@ -74,10 +74,8 @@ static int read_comparison(const cJSON *json, struct fsm_command *step, struct h
 
 static int read_lease(const cJSON *json, struct fsm_command *step, struct hive_error *error)
 {
-    const cJSON *ttl = cJSON_GetObjectItemCaseSensitive(json, "ttl_s");
+    const cJSON *ttl = hive_json_find(json, "ttl_s");
     int64_t lease = 0;
-    if (cJSON_IsNull(ttl))
-        ttl = NULL;
     int result = hive_json_int(json, "lease", 1, INT64_MAX, &lease, error);
     if (result == -EINVAL || (result && !ttl))
         return result == -EINVAL ? result : 0;

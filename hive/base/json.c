@@ -183,12 +183,18 @@ static const char *type_name(const cJSON *item)
                                   : "an object";
 }
 
+const cJSON *hive_json_find(const cJSON *object, const char *name)
+{
+    const cJSON *item = cJSON_GetObjectItemCaseSensitive(object, name);
+    return cJSON_IsNull(item) ? NULL : item;
+}
+
 /* Finds a field that is of the type which `is_type` checks. */
 static int find(const cJSON *object, const char *name, cJSON_bool (*is_type)(const cJSON *), const char *type,
                 const cJSON **item, struct hive_error *error)
 {
-    *item = cJSON_GetObjectItemCaseSensitive(object, name);
-    if (!*item || cJSON_IsNull(*item))
+    *item = hive_json_find(object, name);
+    if (!*item)
         return hive_error_set(error, -ENOENT, "\"%s\" is missing: it must be %s", name, type);
     if (!is_type(*item))
         return hive_error_set(error, -EINVAL, "\"%s\" must be %s, not %s", name, type, type_name(*item));

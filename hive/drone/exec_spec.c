@@ -74,7 +74,7 @@ static int read_words(const cJSON *json, const char *name, const char *extra, si
 static int read_seconds(const cJSON *json, const char *name, double least, int64_t *ms,
                         struct hive_error *error)
 {
-    const cJSON *time = cJSON_GetObjectItemCaseSensitive(json, name);
+    const cJSON *time = hive_json_find(json, name);
     if (!time)
         return 0;
     if (!cJSON_IsNumber(time) || !(time->valuedouble >= least && time->valuedouble <= SECONDS_MAX))
@@ -86,7 +86,7 @@ static int read_seconds(const cJSON *json, const char *name, double least, int64
 
 static int read_needs(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
-    const cJSON *cpus = cJSON_GetObjectItemCaseSensitive(json, "cpus"), *labels = NULL, *label;
+    const cJSON *cpus = hive_json_find(json, "cpus"), *labels = NULL, *label;
     const char *placement = "spread";
     if (cpus && !(cJSON_IsNumber(cpus) && cpus->valuedouble >= 0 && cpus->valuedouble <= 1e6))
         return hive_error_set(error, -EINVAL, "\"cpus\" must be a number, such as 0.5");

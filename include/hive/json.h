@@ -32,6 +32,8 @@ int hive_json_string(const cJSON *object, const char *name, const char **value, 
 int hive_json_int(const cJSON *object, const char *name, int64_t min, int64_t max, int64_t *value,
                   struct hive_error *error);
 int hive_json_bool(const cJSON *object, const char *name, bool *value, struct hive_error *error);
+/* The field, of any type; NULL if it is missing or null. The document owns it. */
+const cJSON *hive_json_find(const cJSON *object, const char *name);
 int hive_json_object(const cJSON *object, const char *name, const cJSON **value, struct hive_error *error);
 int hive_json_array(const cJSON *object, const char *name, const cJSON **value, struct hive_error *error);
 

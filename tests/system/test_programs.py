@@ -1501,6 +1501,12 @@ def test_logs_fails_if_the_drone_is_down_also_before_the_first_successful_check(
     assert result.returncode == 1, result
 
 
+def test_null_in_a_task_is_like_a_missing_field(cluster, tmp_path):
+    path = tmp_path / "task.json"
+    path.write_text(json.dumps({"exec": {"argv": ["true"], "timeout_s": None, "grace_s": None, "cpus": None}}))
+    assert verb(cluster, "run", "--wait", "--file", str(path)).returncode == 0
+
+
 def test_a_program_continues_if_its_output_cannot_be_written(cluster):
     # For new files of the drone and its programs, this is like a full disk.
     subprocess.run(["prlimit", f"--pid={cluster.drones[0].process.pid}", "--fsize=100000"], check=True)
