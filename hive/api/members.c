@@ -16,7 +16,7 @@
 #define UNKNOWN_ID UINT64_MAX
 /* Instead of an id: the most up-to-date voter. */
 #define BEST "best"
-/* A queen that has answered the leader within this time is considered alive. */
+/* A queen that has answered the leader within this time, or within an election timeout, counts as alive. */
 #define ALIVE_MS 1000
 
 /* A membership change that is being made. */
@@ -131,11 +131,12 @@ static bool is_address_taken(const struct node *node, const struct raft_member *
         return member->id != queen_id(node->queen);
     struct queen_status *status = hive_malloc(sizeof *status);
     queen_status(node->queen, status);
+    int64_t alive_ms = status->election_timeout_ms > ALIVE_MS ? status->election_timeout_ms : ALIVE_MS;
     bool is_so = false;
     for (size_t i = 0; i < status->peer_count && status->role == RAFT_LEADER; i++) {
         const struct queen_peer *peer = &status->peers[i];
         is_so = is_so || (peer->id != member->id && strcmp(peer->address, member->address) == 0 &&
-                          status->now_ms - peer->last_ack_ms < ALIVE_MS);
+                          status->now_ms - peer->last_ack_ms < alive_ms);
     }
     free(status);
     return is_so;

@@ -173,3 +173,16 @@ bool hive_address_is_loopback(const struct sockaddr_storage *socket_address)
     }
     return false;
 }
+
+bool hive_address_text_is_loopback(const char *text)
+{
+    struct hive_address address;
+    struct sockaddr_storage ipv4 = {.ss_family = AF_INET}, ipv6 = {.ss_family = AF_INET6};
+    if (hive_address_parse(text, &address, NULL))
+        return false;
+    if (inet_pton(AF_INET, address.host, &((struct sockaddr_in *)&ipv4)->sin_addr) == 1)
+        return hive_address_is_loopback(&ipv4);
+    if (inet_pton(AF_INET6, address.host, &((struct sockaddr_in6 *)&ipv6)->sin6_addr) == 1)
+        return hive_address_is_loopback(&ipv6);
+    return strcmp(address.host, "localhost") == 0;
+}

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "hive/address.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/log.h"
@@ -173,6 +174,7 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
         .term = raft_current_term(raft),
         .durable_term = tracker->durable_term,
         .last_heartbeat_ms = unix_ms(contact_ms > tracker->led_ms ? contact_ms : tracker->led_ms),
+        .election_timeout_ms = input->election_timeout_ms,
         .first = raft_first_index(raft),
         .last = raft_last_index(raft),
         .commit = raft_commit_index(raft),
@@ -301,6 +303,18 @@ __attribute__((format(printf, 3, 4))) static void warn(struct queen_status *stat
     va_end(arguments);
 }
 
+/* If the queen with this id has a loopback address: that of a member that has none. Otherwise NULL. */
+static const char *find_remote_member(const struct raft_configuration *members, raft_id id)
+{
+    const struct raft_member *own = raft_configuration_find(members, id);
+    if (!own || !hive_address_text_is_loopback(own->address))
+        return NULL;
+    for (size_t i = 0; i < members->count; i++)
+        if (!hive_address_text_is_loopback(members->members[i].address))
+            return members->members[i].address;
+    return NULL;
+}
+
 void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
                          int64_t clock_offset_ms, struct queen_status *status)
 {
@@ -322,6 +336,9 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
              entries_bytes >> 20);
     if (with_other_token)
         warn(status, "wrong-token", "%s has another token than this queen", with_other_token);
+    const char *remote = find_remote_member(raft_configuration(replica_raft(tracker->replica)), status->id);
+    if (remote)
+        warn(status, "loopback", "this queen has a loopback address, so %s may not reach it", remote);
     if (hive_tls_expires_soon(&expiry))
         warn(status, "certificate", "%s", expiry.message);
     if (tasks->unstable == 1)

@@ -31,7 +31,7 @@ struct queen_warning {
     const char *type;
     char detail[HIVE_ADDRESS_BYTES + 128];
 };
-#define QUEEN_WARNINGS 7
+#define QUEEN_WARNINGS 8
 
 struct queen_status {
     /* Unix time of this status; ages are relative to it. */
@@ -45,6 +45,8 @@ struct queen_status {
     char leader[HIVE_ADDRESS_BYTES], voted_for[HIVE_ADDRESS_BYTES];
     /* When there was a leader for this queen last, which may have been itself. Unix time; 0: never. */
     int64_t last_heartbeat_ms;
+    /* The longest one. */
+    int64_t election_timeout_ms;
     raft_index first, last, commit, applied, snapshot;
     /* Once since its start; see raft_has_caught_up. */
     bool has_caught_up;

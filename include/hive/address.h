@@ -43,4 +43,7 @@ int hive_address_of_socket(int descriptor, struct hive_address *address);
 /* True for a loopback address. */
 bool hive_address_is_loopback(const struct sockaddr_storage *socket_address);
 
+/* The same for HOST:PORT. Names other than "localhost" are not resolved, and count as false. */
+bool hive_address_text_is_loopback(const char *text);
+
 #endif

@@ -506,6 +506,21 @@ def test_invalid_member_requests_are_refused(start_cluster):
     assert len(members(cluster)) == 2
 
 
+def test_a_live_queen_keeps_its_address_also_with_rare_heartbeats(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=["--heartbeat", "2s", "--election-timeout", "6-8s"])
+    leader = cluster.await_leader()
+    follower = cluster.followers()[0]
+    cluster.await_caught_up(follower)
+
+    def silence_ms():
+        health = leader.health()
+        return health["now_ms"] - next(p["last_ack_ms"] for p in health["peers"] if p["address"] == follower.address)
+
+    await_(lambda: 1100 < silence_ms() < 1700, "the last heartbeat is more than a second ago")
+    answer = leader.call("POST", "/members", {"id": "77", "address": follower.address})
+    assert answer.problem == "address-taken", answer
+
+
 def test_a_queen_that_is_too_old_for_the_group_is_refused(start_cluster):
     cluster = start_cluster(queens=1)
     leader = cluster.await_leader()

@@ -31,6 +31,15 @@ def status_of(cluster):
     return hive("status", "--connect", cluster.queens[0].address, environment=cluster.environment).stdout.decode()
 
 
+def test_a_queen_on_loopback_warns_of_members_that_may_be_on_other_machines(start_cluster):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    for number, (host, is_warned) in enumerate([("localhost", False), ("[::1]", False), ("other.localhost", True)]):
+        member = {"id": str(number + 1), "address": f"{host}:1", "kind": "learner"}
+        await_(lambda member=member: queen.call("POST", "/members", member).status == 200, "it is added")
+        assert ("loopback" in warnings(queen)) == is_warned
+
+
 def test_the_status_says_that_all_drones_are_gone(start_cluster):
     """Lost drones are no longer listed, and the warning about waiting tasks takes a minute."""
     cluster = start_cluster(queens=1)
