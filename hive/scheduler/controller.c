@@ -566,7 +566,9 @@ static void on_sent(struct hive_http_response *response, void *context)
     bool was_refused = response->status > 0 && !report.state && request->state == FSM_TASK_ASSIGNED;
     if (was_refused &&
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {
-        give_back(request, response->status, report.detail);
+        struct hive_problem problem;
+        hive_problem_read(response, &problem);
+        give_back(request, response->status, *report.detail ? report.detail : problem.detail);
         return;
     }
     if (drone && response->error_number == -ETIMEDOUT && request->state == FSM_TASK_ASSIGNED)
