@@ -76,7 +76,7 @@ static void take_answer(struct hive_http_response *response, void *context)
 bool forward_is_allowed(const struct hive_request *request)
 {
     const char *value = hive_request_query(request, "forward");
-    return !value || strcmp(value, "1") == 0;
+    return !value || strcmp(value, "1") == 0 || strcasecmp(value, "true") == 0;
 }
 
 void forward_to_leader(struct hive_request *request, const char *leader)

@@ -226,7 +226,7 @@ static void on_list(const struct queen_answer *answer, void *context)
     uint64_t from = 0;
     if (answer_unless_done(request, answer) || !answer_limit(request, &page.left))
         return;
-    if (after && *after && !parse_id(after, &from)) {
+    if (after && *after && (!parse_id(after, &from) || from == UINT64_MAX)) {
         hive_request_reply_problem(request, 400, "bad-request",
                                    "after must be the id of a lease, such as 12");
         return;

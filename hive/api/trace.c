@@ -95,7 +95,7 @@ void handle_list_events(struct hive_request *request, void *context)
     uint64_t number = after ? strtoull(after, &end, 10) : 0;
     if (answer_if_drone(request, node))
         return;
-    if (after && (*end || *after < '0' || *after > '9')) {
+    if (after && *after && (*end || *after < '0' || *after > '9')) {
         hive_request_reply_problem(request, 400, "bad-request", "after must be the number of an event");
         return;
     }

@@ -90,9 +90,9 @@ int cli_lease(const struct hive_command *command, int argc, char **argv)
             change(&cli, (struct hive_call){.method = is_renewal ? "POST" : "DELETE", .path = path});
         free(path);
     } else {
-        exit_status =
-            cli_fail(HIVE_EXIT_USAGE, "write 'hive lease', 'hive lease grant TIME', 'hive lease renew ID' "
-                                      "or 'hive lease revoke ID'");
+        exit_status = cli_fail(
+            HIVE_EXIT_USAGE, "write 'hive lease' for a list, 'hive lease grant TIME', 'hive lease renew ID' "
+                             "or 'hive lease revoke ID'");
     }
     cli_end(&cli);
     return exit_status;

@@ -426,7 +426,9 @@ static enum hive_exit run(const struct members *members)
         char address[HIVE_ADDRESS_BYTES];
         return actions[i].run(members, hive_address_normalize(count ? arguments->items[1] : NULL, address));
     }
-    return cli_fail(HIVE_EXIT_USAGE, "unknown action '%s': use add, promote, remove or transfer", name);
+    return cli_fail(HIVE_EXIT_USAGE,
+                    "unknown action '%s': use add, promote, remove or transfer, or none to list the members",
+                    name);
 }
 
 int cli_members(const struct hive_command *command, int argc, char **argv)

@@ -77,7 +77,7 @@ def test_a_client_can_ask_for_forwarding(shared):
     shared.await_leader()
     follower = shared.followers()[0]
     assert follower.call("PUT", "/kv/asked?forward=1", b"yes").status in (200, 201)
-    assert follower.call("GET", "/kv/asked?x=1&forward=1").body == b"yes"
+    assert follower.call("GET", "/kv/asked?x=1&forward=true").body == b"yes"
     assert follower.call("GET", "/snapshot?forward=1").status == 200
 
 

@@ -216,7 +216,7 @@ def test_a_task_is_done_although_its_leader_dies_after_accepting_it(start_cluste
         assert lines_of(cluster).count(f"{identity}: survivor") == 1
 
 
-@pytest.mark.parametrize("route", ["/kv", "/drones", "/tasks", "/leases"])
+@pytest.mark.parametrize("route", ["/kv", "/drones", "/tasks", "/leases", "/events"])
 def test_an_empty_after_means_the_first_page(shared, route):
     assert shared.request("GET", f"{route}?after=").status == 200
 
