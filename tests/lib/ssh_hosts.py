@@ -57,6 +57,7 @@ class SshHosts:
         index = self.names.index(name)
         ip, enter = self.ips[index], self.network.hosts[index].enter if self.network else []
         variables = f"XDG_STATE_HOME={self.state} HIVE_TEST={os.environ['HIVE_TEST']} HIVE_TEST_HOST={self._path(name)}"
+        variables += f" HOME={self.directory}"  # the user's .bashrc may be slow, and must not be killed halfway
         options = {"ListenAddress": f"{ip}:{self.port}", "HostKey": self._path("host"), "PidFile": "none", "UsePAM": "no",
                    "AuthorizedKeysFile": self._path("authorized"), "StrictModes": "no", "SetEnv": variables,
                    "PermitRootLogin": "yes",
