@@ -89,9 +89,7 @@ static void refuse(struct hive_request *request, enum raft_status status)
         break;
     case RAFT_TOO_EARLY:
         type = "too-early";
-        detail =
-            "before the members change, a majority of the voters must answer again and store the whole log: "
-            "try again in a second, or see in 'hive status' (GET /healthz) which queen is behind";
+        detail = "the leader does not know yet whether the other queens work: try again in a second";
         passes = true;
         break;
     case RAFT_UNKNOWN_MEMBER:
@@ -116,8 +114,8 @@ static void refuse(struct hive_request *request, enum raft_status status)
         break;
     case RAFT_NO_MAJORITY:
         type = "no-majority";
-        detail = "too few of the other voters answer, so the group would have no majority after this change: "
-                 "first start those that are down, or remove them";
+        detail = "too few of the other voters answer and store entries, so the group would have no majority "
+                 "after this change: first start or repair those that fail ('hive status'), or remove them";
         break;
     case RAFT_GROUP_FULL:
         type = "group-full";

@@ -683,7 +683,8 @@ void replica_propose(struct replica *replica, int64_t now_ms, const struct repli
     free(copies);
 }
 
-/* Passes the waiting change to the core. It keeps waiting if it is too early, until its deadline. */
+/* Passes the waiting change to the core. It keeps waiting if it is too early. If that lasts until its
+ * deadline, too few of the voters work. */
 static void try_change(struct replica *replica)
 {
     struct change_client client = replica->change_client;
@@ -699,6 +700,8 @@ static void try_change(struct replica *replica)
                         .deadline_ms = client.deadline_ms, .done = client.done, .context = client.context});
     else if (update.status == RAFT_TOO_EARLY && replica->now_ms < client.deadline_ms)
         replica->change_client = client;
+    else if (update.status == RAFT_TOO_EARLY)
+        refuse(replica, client.done, client.context, QUEEN_REFUSED, RAFT_NO_MAJORITY);
     else
         refuse(replica, client.done, client.context,
                update.status == RAFT_NOT_LEADER ? QUEEN_NOT_LEADER : QUEEN_REFUSED, update.status);
@@ -713,8 +716,7 @@ void replica_change(struct replica *replica, int64_t now_ms, const struct raft_c
         return;
     }
     replica->change = *change;
-    replica->change.replies_since_ms = now_ms;
-    replica->change.stored_index = raft_last_index(replica->raft);
+    replica->change.stored_index = raft_last_index(replica->raft) + 1;
     replica->change_client = (struct change_client){
         .deadline_ms = now_ms + replica->config.request_timeout_ms, .done = done, .context = context};
     try_change(replica);

@@ -183,7 +183,7 @@ struct replica {
     bool has_data;
     /* When it last became the leader. */
     int64_t leader_since_ms;
-    /* A change of the members that waits for replies, unless its client is not set. */
+    /* A change of the members that waits for the new voters, unless its client is not set. */
     struct raft_change change;
     struct change_client {
         queen_done *done; /* NULL: not set */
@@ -307,8 +307,8 @@ void replica_read(struct replica *replica, int64_t now_ms, bool stale, queen_don
 /* Reads the local state once entry `index` is applied; answered UNCONFIRMED if that takes too long. */
 void replica_read_after(struct replica *replica, int64_t now_ms, raft_index index, queen_done *done,
                         void *context);
-/* Answered DONE when the membership change is committed. If it changes the voters, it first waits until a majority
- * of the new ones has replied again and has stored the present log; these two fields of `change` are ignored. */
+/* Answered DONE when the membership change is committed. If it changes the voters, it first waits until a
+ * majority of the new ones has stored a new entry, so `stored_index` is ignored. */
 void replica_change(struct replica *replica, int64_t now_ms, const struct raft_change *change,
                     queen_done *done, void *context);
 /* Answered DONE when another queen leads. */

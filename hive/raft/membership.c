@@ -83,19 +83,13 @@ static enum raft_status promote(const struct raft *raft, struct raft_configurati
     return RAFT_OK;
 }
 
-/* An older reply may be from a member that has just died, and one whose disk has stalled still replies to
- * heartbeats. */
-static bool is_ready_for(const struct raft_progress *progress, const struct raft_change *change)
-{
-    return progress->acknowledged && progress->last_ack_ms >= change->replies_since_ms &&
-           progress->match >= change->stored_index;
-}
-
 /* RAFT_OK if a majority of these members replies, so that the change can be committed. Otherwise nothing
- * could be committed any more, not even the way back. A new leader does not know at once who replies. */
+ * could be committed any more, not even the way back. A new leader does not know at once who replies. And
+ * replies are not enough: a member may just have died, and one whose disk has stalled still answers
+ * heartbeats. */
 static enum raft_status check_majority(const struct raft *raft,
                                        const struct raft_configuration *configuration,
-                                       const struct raft_change *change)
+                                       raft_index stored_index)
 {
     int64_t since_ms = raft->now_ms - ALIVE_TIMEOUTS * raft->config.election_timeout_max_ms;
     size_t quorum = raft_quorum(raft_configuration_voters(configuration)), live = 0, unknown = 0;
@@ -104,7 +98,7 @@ static enum raft_status check_majority(const struct raft *raft,
         if (configuration->members[i].kind != RAFT_MEMBER_VOTER ||
             (peer && peer->progress.last_ack_ms <= since_ms))
             continue;
-        if (!peer || is_ready_for(&peer->progress, change))
+        if (!peer || (peer->progress.acknowledged && peer->progress.match >= stored_index))
             live++;
         else
             unknown++;
@@ -141,8 +135,11 @@ void raft_membership_change(struct raft *raft, const struct raft_change *change)
         status = change_of(raft, change, &configuration);
     /* Also for an ADD that replaces a voter: the new member has no vote yet. */
     if (status == RAFT_OK &&
-        raft_configuration_voters(&configuration) != raft_configuration_voters(raft_configuration(raft)))
-        status = check_majority(raft, &configuration, change);
+        raft_configuration_voters(&configuration) != raft_configuration_voters(raft_configuration(raft))) {
+        status = check_majority(raft, &configuration, change->stored_index);
+        if (status == RAFT_TOO_EARLY && change->stored_index > raft_log_last(&raft->log))
+            raft_append(raft, raft->term, RAFT_ENTRY_NOOP, NULL, 0);
+    }
     raft->update->status = status;
     if (status != RAFT_OK)
         return;

@@ -64,7 +64,7 @@ struct raft;
 enum raft_role { RAFT_FOLLOWER, RAFT_CANDIDATE, RAFT_LEADER };
 
 enum raft_entry_type {
-    RAFT_ENTRY_NOOP = 1,          /* a new leader's first entry (§6.4); nothing to apply */
+    RAFT_ENTRY_NOOP = 1,          /* such as a new leader's first entry (§6.4); nothing to apply */
     RAFT_ENTRY_COMMAND = 2,       /* for the state machine */
     RAFT_ENTRY_CONFIGURATION = 3, /* the members from here on (§4.1); see configuration.h */
 };
@@ -123,9 +123,9 @@ enum raft_change_type {
 struct raft_change {
     enum raft_change_type type;
     struct raft_member member;
-    /* If the voters change, a majority of the new ones must have replied at this time or later, on the clock
-     * of `now_ms`, and must have stored the log up to this index. Until then, the status is TOO_EARLY. */
-    int64_t replies_since_ms;
+    /* If the voters change, a majority of the new ones must have stored this entry; until then, the status is
+     * TOO_EARLY. If the log ends before it, the leader appends a no-op. So the index after the last one finds
+     * out whether they and their disks work now. */
     raft_index stored_index;
 };
 

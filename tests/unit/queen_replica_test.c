@@ -296,7 +296,7 @@ static void a_change_of_members_is_answered_when_it_is_committed(void **state)
     test_destroy(&test);
 }
 
-static void a_removal_waits_for_new_replies_of_the_remaining_voters(void **state)
+static void a_removal_waits_until_the_remaining_voters_store_a_new_entry(void **state)
 {
     (void)state;
     struct test_replica test = {0};
@@ -320,6 +320,21 @@ static void a_removal_waits_for_new_replies_of_the_remaining_voters(void **state
     replica_change(test.replica, test.now_ms, &remove, test_done, test_client(&test, 3));
     replica_stop(test.replica);
     assert_int_equal(test_answer(&test, 3)->outcome, QUEEN_STOPPING);
+    test_destroy(&test);
+}
+
+static void a_removal_that_waits_in_vain_is_refused(void **state)
+{
+    (void)state;
+    struct test_replica test = {0};
+    test_start_leader(&test, 3);
+    test.replica->config.request_timeout_ms = 100; /* it is still the leader then */
+    test.are_peers_silent = true;
+    struct raft_change remove = {.type = RAFT_CHANGE_REMOVE, .member = {.id = 3}};
+    replica_change(test.replica, test.now_ms, &remove, test_done, test_client(&test, 1));
+    test_advance(&test, 100);
+    assert_int_equal(test_answer(&test, 1)->refusal, RAFT_NO_MAJORITY);
+    assert_int_equal(test.members.count, 3);
     test_destroy(&test);
 }
 
@@ -427,7 +442,8 @@ int main(void)
         cmocka_unit_test(a_read_needs_a_quorum_and_a_stale_read_does_not),
         cmocka_unit_test(a_read_waits_for_an_entry_in_vain_or_not),
         cmocka_unit_test(a_change_of_members_is_answered_when_it_is_committed),
-        cmocka_unit_test(a_removal_waits_for_new_replies_of_the_remaining_voters),
+        cmocka_unit_test(a_removal_waits_until_the_remaining_voters_store_a_new_entry),
+        cmocka_unit_test(a_removal_that_waits_in_vain_is_refused),
         cmocka_unit_test(a_follower_names_its_leader),
         cmocka_unit_test(a_follower_takes_no_more_entries_if_its_state_machine_program_never_works),
         cmocka_unit_test(stopping_answers_all_clients),

@@ -123,11 +123,13 @@ TEST(no_removal_relies_on_a_voter_whose_disk_has_stalled)
     begin_cluster(3, 0);
     assert_int_equal(leader(), 1);
     hold_disk(2);
-    assert_int_equal(change(1, ADD, 9, LEARNER), RAFT_OK); /* an entry that 2 cannot store */
-    run(200);
-    struct raft_change remove = {.type = REMOVE, .member.id = 3, .stored_index = last_of(1)};
-    raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &remove});
-    assert_int_equal(node(1)->status, RAFT_TOO_EARLY);
+    struct raft_change remove = {.type = REMOVE, .member.id = 3, .stored_index = last_of(1) + 1};
+    for (int i = 0; i < 3; i++) {
+        raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &remove});
+        assert_int_equal(node(1)->status, RAFT_TOO_EARLY);
+        assert_int_equal(last_of(1), remove.stored_index); /* one no-op */
+        run(50);
+    }
     remove.member.id = 2;
     raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &remove});
     assert_int_equal(node(1)->status, RAFT_OK);
