@@ -17,9 +17,6 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
  * must get from the client itself; call it before answer_unless_done. */
 bool answer_redirect(struct hive_request *request, const struct queen_answer *answer);
 
-/* False with ?forward=0, which a queen also adds to each request that it forwards. */
-bool forward_is_allowed(const struct hive_request *request);
-
 /* Lets the leader answer the request, unless the client wants a redirect (?forward=0). */
 void forward_to_leader(struct hive_request *request, const char *leader);
 

@@ -73,17 +73,14 @@ static void take_answer(struct hive_http_response *response, void *context)
                        response->body.size);
 }
 
-bool forward_is_allowed(const struct hive_request *request)
-{
-    const char *value = hive_request_query(request, "forward");
-    return !value || strcmp(value, "1") == 0 || strcasecmp(value, "true") == 0;
-}
-
 void forward_to_leader(struct hive_request *request, const char *leader)
 {
     const struct node *node = hive_request_context(request);
     const char *target = hive_request_target(request);
-    if (!forward_is_allowed(request)) {
+    bool may_forward = true;
+    if (!answer_flag(request, "forward", &may_forward))
+        return;
+    if (!may_forward) {
         answer_redirect(request, &(struct queen_answer){.outcome = QUEEN_NOT_LEADER, .leader = leader});
         return;
     }

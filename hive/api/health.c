@@ -267,6 +267,9 @@ void handle_healthz(struct hive_request *request, void *context)
     struct node *node = context;
     struct hive_buffer json = {0};
     int64_t now_ms = 0;
+    bool with_drones = true;
+    if (!answer_flag(request, "drones", &with_drones))
+        return;
     if (node->queen) {
         now_ms = append_queen(&json, node, hive_request_has_token(request));
     } else {
@@ -278,8 +281,7 @@ void handle_healthz(struct hive_request *request, void *context)
         hive_buffer_append_text(&json, ",\"faults\":");
         faults_append(node->faults, &json);
     }
-    const char *drones = hive_request_query(request, "drones");
-    if (node->queen && (!drones || strcmp(drones, "0") != 0)) {
+    if (node->queen && with_drones) {
         reply_with_drones(request, node, &json, now_ms);
         return;
     }

@@ -148,7 +148,7 @@ static bool is_address_taken(const struct node *node, const struct raft_member *
 static bool is_too_old(struct hive_request *request, const struct node *node, const cJSON *json)
 {
     struct raft_configuration *members = hive_malloc(sizeof *members);
-    bool is_forwarded = !forward_is_allowed(request), /* by another queen, maybe for a person */
+    bool is_forwarded = hive_request_query(request, "forward"), /* by another queen, maybe for a person */
         is_queen = hive_request_header(request, FAULTS_NODE_HEADER) && !is_forwarded;
     int64_t format = is_queen ? 0 : INT64_MAX;
     hive_json_int(json, "format", 0, INT64_MAX, &format, NULL);

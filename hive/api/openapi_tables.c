@@ -458,7 +458,7 @@ const struct api_header api_headers[] = {
 
 const struct api_operation api_operations[] = {
     {OPERATION(get_openapi), .answer = "any"},
-    {OPERATION(healthz), .parameters = "drones", .answer = "QueenHealth|DroneHealth"},
+    {OPERATION(healthz), .parameters = "drones", .answer = "QueenHealth|DroneHealth", .problems = "400"},
     {OPERATION(readyz), .good = "200 503", .answer = "Readiness"},
     {OPERATION(leader), .good = "200 503", .answer = "Readiness"},
     {OPERATION(metrics), .answer = "text/plain"},

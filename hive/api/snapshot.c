@@ -129,7 +129,10 @@ static void ask_leader(struct hive_request *request, const char *leader)
 static void on_read(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
-    if (answer->outcome == QUEEN_NOT_LEADER && answer->leader && forward_is_allowed(request))
+    bool may_forward = true;
+    if (!answer_flag(request, "forward", &may_forward))
+        return;
+    if (answer->outcome == QUEEN_NOT_LEADER && answer->leader && may_forward)
         ask_leader(request, answer->leader);
     else if (!answer_unless_done(request, answer))
         make_backup(request, answer->index);

@@ -66,7 +66,7 @@ def test_nobody_gains_rights_by_being_forwarded(shared):
 def test_a_request_is_forwarded_once_at_most(shared):
     """Whatever a client adds to the query: two queens that take each other for the leader would send it to and fro."""
     leader = shared.await_leader()
-    for query in ("forward=0", "x=1&forward=0", "forward=0&forward=1", "forward"):
+    for query in ("forward=0", "x=1&forward=0", "forward=0&forward=1", "forward=false"):
         answer = shared.followers()[0].call("GET", f"/kv/a?{query}")
         assert (answer.status, answer.problem) == (307, "not-leader")
         assert answer.headers["location"] == f"http://{leader.address}/kv/a?{query}"
@@ -79,6 +79,13 @@ def test_a_client_can_ask_for_forwarding(shared):
     assert follower.call("PUT", "/kv/asked?forward=1", b"yes").status in (200, 201)
     assert follower.call("GET", "/kv/asked?x=1&forward=true").body == b"yes"
     assert follower.call("GET", "/snapshot?forward=1").status == 200
+    assert follower.call("GET", "/kv/asked?forward=2").status == 400
+
+
+def test_the_drones_can_be_left_out_like_other_flags_are_turned_off(shared):
+    leader = shared.await_leader()
+    assert "drones" in leader.call("GET", "/healthz?drones=true").json()
+    assert "drones" not in leader.call("GET", "/healthz?drones=false").json()
 
 
 def test_a_leader_that_does_not_answer_leaves_a_write_unknown(start_cluster):
