@@ -237,6 +237,8 @@ static void set_timer(struct hive_server *server)
         next_ms = server->listen_retry_ms;
     if (server->flush_end_ms < next_ms)
         next_ms = server->flush_end_ms;
+    if (server->rerun_ms < next_ms)
+        next_ms = server->rerun_ms;
     if (next_ms >= server->timer_ms)
         return; /* later times are considered when the timer expires */
     server->timer_ms = next_ms;
@@ -304,8 +306,17 @@ static void check_time(uv_timer_t *timer)
     connections_check(&server->connections, server_now_ms(server));
     if (server->listen_retry_ms <= server_now_ms(server))
         start_listening(server);
+    if (server->rerun_ms <= server_now_ms(server)) {
+        server->rerun_ms = INT64_MAX;
+        server_run_soon(server);
+    }
     set_timer(server);
 }
+
+/* With a line of a chunked body that fills its buffer, libmicrohttpd cannot go on, but wants to run again at
+ * once until the connection times out. So after this many runs without a call, each next one waits. */
+#define IDLE_RUNS 16
+#define RERUN_MS  10
 
 static void run_daemon(uv_idle_t *run_soon)
 {
@@ -319,8 +330,12 @@ static void run_daemon(uv_idle_t *run_soon)
     /* It always wants to run again at once while a connection is held. That would keep a processor busy, so
      * then it runs again only if it has made progress. */
     bool is_holding = server->connections.counts[CONNECTION_HANDLED] > 0;
-    if ((server->was_called || !is_holding) && MHD_get_timeout(server->daemon, &pending_ms) == MHD_YES &&
-        pending_ms == 0)
+    bool wants_to_run = (server->was_called || !is_holding) &&
+                        MHD_get_timeout(server->daemon, &pending_ms) == MHD_YES && pending_ms == 0;
+    server->idle_runs = wants_to_run && !server->was_called ? server->idle_runs + 1 : 0;
+    if (server->idle_runs > IDLE_RUNS)
+        server->rerun_ms = server_now_ms(server) + RERUN_MS;
+    else if (wants_to_run)
         server_run_soon(server);
     set_timer(server);
 }
@@ -433,6 +448,7 @@ static void open_handles(struct hive_server *server)
     server->mailbox = hive_mailbox_open(server->loop);
     uv_idle_init(server->loop, &server->run_soon);
     uv_timer_init(server->loop, &server->timer);
+    server->rerun_ms = INT64_MAX;
     server->run_soon.data = server->timer.data = server;
     watch(server, &server->daemon_events,
           MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, on_daemon_events);

@@ -80,6 +80,9 @@ struct hive_server {
     uv_idle_t run_soon;
     /* libmicrohttpd has called this server since it last began to run. */
     bool was_called;
+    /* The number of its last runs without that, and when it runs again after many; INT64_MAX: not set. */
+    uint64_t idle_runs;
+    int64_t rerun_ms;
     uv_timer_t timer;
     /* When the timer expires; INT64_MAX: it is not set. */
     int64_t timer_ms;

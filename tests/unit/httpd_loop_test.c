@@ -310,6 +310,22 @@ static void a_server_with_nothing_to_do_lets_the_loop_wait(void **state)
     wire_close(&wire);
 }
 
+/* libmicrohttpd cannot go on with such a connection, but wants to run again at once. */
+static void a_line_that_fills_the_buffer_lets_the_loop_wait(void **state)
+{
+    struct wire wire;
+    int waits = 0;
+    wire_connect(&wire, hive_server_port(*state));
+    wire_send_text(&wire, "GET /slow HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1;%0*d",
+                   2 * HIVE_CONNECTION_BYTES, 0);
+    for (int i = 0; i < 1000; i++) {
+        uv_run(&loop, UV_RUN_NOWAIT);
+        waits += uv_backend_timeout(&loop) != 0;
+    }
+    assert_true(waits > 100);
+    wire_close(&wire);
+}
+
 static int count_readable(const struct wire *wires, int count)
 {
     int readable = 0;
@@ -567,6 +583,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_SERVER(answers_come_from_any_callback_of_the_loop_and_from_threads),
         WITH_SERVER(a_server_with_nothing_to_do_lets_the_loop_wait),
+        WITH_SERVER(a_line_that_fills_the_buffer_lets_the_loop_wait),
         WITH_SERVER(large_answers_are_started_in_several_turns_of_the_loop),
         WITH_SERVER(large_answers_without_the_token_do_not_delay_one_with_it),
         WITH_SERVER(many_slow_requests_let_the_rest_of_the_loop_run_in_between),
