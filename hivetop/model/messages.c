@@ -131,6 +131,7 @@ static bool drop_oldest(struct message_file *file)
         file->bytes -= cost(line);
         free(line);
     }
+    file->has_dropped = true;
     file->begin = 0; /* reading them again would only push others out */
     return true;
 }
@@ -334,6 +335,11 @@ bool message_file_has_older(const struct message_file *file)
 {
     return file->fd >= 0 && file->begin > 0 && file->bytes + MESSAGE_FILE_CHUNK_BYTES < file->max_bytes &&
            file->end - file->begin < (int64_t)file->max_bytes * REACH;
+}
+
+bool message_file_is_cut(const struct message_file *file)
+{
+    return file->has_dropped || (file->begin > 0 && !message_file_has_older(file));
 }
 
 /* Moves the lines of `earlier` before those of `file`. */

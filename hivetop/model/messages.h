@@ -54,6 +54,8 @@ struct message_file {
     struct message **lines;
     size_t first, last, capacity;
     size_t bytes, max_bytes;
+    /* Old lines were dropped to stay within `max_bytes`. */
+    bool has_dropped;
     int64_t next_serial, first_serial;
     /* A line without its end yet, and how many bytes of it were dropped. */
     struct hive_buffer partial;
@@ -90,6 +92,8 @@ unsigned message_file_read(struct message_file *file);
 
 /* Earlier lines exist, and there is room for them. Reads some of them. */
 bool message_file_has_older(const struct message_file *file);
+/* True if the file has older lines for which there is no room. */
+bool message_file_is_cut(const struct message_file *file);
 unsigned message_file_read_older(struct message_file *file);
 
 /* ---- search patterns ---- */

@@ -204,6 +204,11 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
             break;
         }
     }
+    bool is_cut = false;
+    for (size_t i = 0; i < messages->file_count; i++)
+        is_cut |= message_file_is_cut(messages->files[i]);
+    if (is_cut && !messages->is_tail)
+        format_append(text, bytes, " (without the oldest lines)");
     if (messages->level > HIVE_LOG_DEBUG && !output)
         format_append(text, bytes, " %s%s", hive_log_level_names[messages->level],
                       messages->level < HIVE_LOG_ERROR ? "+" : "");

@@ -345,6 +345,7 @@ FILE_TEST(the_memory_for_lines_is_limited)
 {
     struct hive_buffer text = {0};
     file.max_bytes = 64 * 1024;
+    assert_false(message_file_is_cut(&file));
     for (int i = 0; i < 200; i++) {
         hive_buffer_clear(&text);
         for (int j = 0; j < 10; j++)
@@ -358,6 +359,7 @@ FILE_TEST(the_memory_for_lines_is_limited)
     for (size_t i = 1; i < count(); i++)
         assert_true(line_at(i)->serial == line_at(i - 1)->serial + 1);
     assert_false(message_file_has_older(&file)); /* dropped lines are not read again */
+    assert_true(message_file_is_cut(&file));
 
     hive_buffer_clear(&text); /* a burst of empty lines */
     memset(hive_buffer_reserve(&text, MESSAGE_FILE_BURST_BYTES + 1000), '\n',
