@@ -518,6 +518,7 @@ static void signal_programs(struct exec *exec, const char *id, uint32_t attempt,
 static void stop(void *context, const char *id, uint32_t attempt)
 {
     signal_programs(context, id, attempt, SIGTERM);
+    signal_programs(context, id, attempt, SIGCONT); /* a supervisor may be frozen, even by its program */
 }
 
 /* ---- tasks of an earlier drone ---- */
