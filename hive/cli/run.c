@@ -43,6 +43,7 @@ struct reader {
 /* Prints the output before `reader->from`. */
 static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
 {
+    bool had_failed = ferror(stdout);
     if (cli->json && output->size) {
         cJSON *part = cJSON_CreateObject();
         cJSON_AddNumberToObject(part, "attempt", reader->attempt);
@@ -52,7 +53,7 @@ static void write_output(const struct cli *cli, const struct reader *reader, con
     } else {
         fwrite(output->data, 1, output->size, stdout);
     }
-    if (fflush(stdout))
+    if (fflush(stdout) || (ferror(stdout) && !had_failed))
         cli_fail(HIVE_EXIT_FAILED, "cannot write to standard output: %s", strerror(errno));
 }
 

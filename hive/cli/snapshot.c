@@ -287,7 +287,7 @@ static enum hive_exit receive(struct snapshot *snapshot)
         if (snapshot->signals.revents)
             return cli_fail(HIVE_EXIT_FAILED, "no backup: interrupted");
         bool is_lost = snapshot->bytes && !snapshot->temporary;
-        if (snapshot->is_refused || is_lost)
+        if (snapshot->is_refused || (is_lost && !snapshot->error_number))
             return cli_fail(HIVE_EXIT_FAILED, "no backup: %s", snapshot->seek.reason);
         if (snapshot->error_number)
             return cli_fail(HIVE_EXIT_FAILED, "cannot write %s: %s",

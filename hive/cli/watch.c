@@ -440,6 +440,8 @@ int cli_watch(const struct hive_command *command, int argc, char **argv)
         watch.command = cli_program(&watch.cli, own);
     if (watch.key && !*watch.key) { /* no such key can exist, so it would wait for ever */
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--key is empty, perhaps a variable that is not set");
+    } else if (!watch.command && strcmp(argv[argc - 1], "--") == 0) {
+        exit_status = cli_fail(HIVE_EXIT_USAGE, "the program after '--' is missing");
     } else if (own > most) { /* rather a mistake than a program */
         exit_status =
             cli_fail(HIVE_EXIT_USAGE, "write '--' before the program to run: hive watch PREFIX -- %s",

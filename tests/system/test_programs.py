@@ -1507,6 +1507,23 @@ def test_null_in_a_task_is_like_a_missing_field(cluster, tmp_path):
     assert verb(cluster, "run", "--wait", "--file", str(path)).returncode == 0
 
 
+def test_a_program_can_be_stopped_although_its_supervisor_is_frozen(cluster):
+    identity, mark = run(cluster, "sleep", "600")
+    await_program(cluster, identity, mark)
+    os.kill(supervisor(cluster, identity)[0], signal.SIGSTOP)
+    assert verb(cluster, "stop", identity).returncode == 0
+    cluster.await_task(identity, "stopped")
+
+
+def test_logs_says_that_a_long_output_could_not_be_written(cluster):
+    identity, _ = run(cluster, "seq", "100000")
+    cluster.await_task(identity)
+    with open("/dev/full", "wb") as full:
+        result = subprocess.run([HIVE, "logs", identity, "--connect", cluster.queens[0].address], stdout=full, check=False,
+                                stderr=subprocess.PIPE, env={**os.environ, "HIVE_TOKEN": TOKEN}, timeout=PATIENCE_S)  # fmt: skip
+    assert result.returncode == 1 and result.stderr.count(b"No space left") == 1, result
+
+
 def test_a_program_continues_if_its_output_cannot_be_written(cluster):
     # For new files of the drone and its programs, this is like a full disk.
     subprocess.run(["prlimit", f"--pid={cluster.drones[0].process.pid}", "--fsize=100000"], check=True)
