@@ -98,7 +98,8 @@ static enum raft_status check_majority(const struct raft *raft,
         if (configuration->members[i].kind != RAFT_MEMBER_VOTER ||
             (peer && peer->progress.last_ack_ms <= since_ms))
             continue;
-        if (!peer || (peer->progress.acknowledged && peer->progress.match >= stored_index))
+        raft_index stored = peer ? peer->progress.match : raft->log.durable;
+        if ((!peer || peer->progress.acknowledged) && stored >= stored_index)
             live++;
         else
             unknown++;

@@ -135,6 +135,19 @@ TEST(no_removal_relies_on_a_voter_whose_disk_has_stalled)
     assert_int_equal(node(1)->status, RAFT_OK);
 }
 
+TEST(no_removal_relies_on_a_leader_whose_disk_has_stalled)
+{
+    begin_cluster(3, 0);
+    assert_int_equal(leader(), 1);
+    hold_disk(1);
+    struct raft_change remove = {.type = REMOVE, .member.id = 3, .stored_index = last_of(1) + 1};
+    for (int i = 0; i < 3; i++) {
+        raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &remove});
+        assert_int_equal(node(1)->status, RAFT_TOO_EARLY);
+        run(50);
+    }
+}
+
 TEST(no_voter_is_replaced_if_the_others_have_no_majority)
 {
     begin_cluster(3, 0);
