@@ -510,15 +510,16 @@ static void signal_programs(struct exec *exec, const char *id, uint32_t attempt,
     struct program *program;
     pthread_mutex_lock(&exec->lock);
     TAILQ_FOREACH(program, &exec->programs, link)
-        if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0))
+        if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0)) {
             hive_process_signal(program->supervisor, number);
+            hive_process_signal(program->supervisor, SIGCONT); /* it may be frozen, even by its program */
+        }
     pthread_mutex_unlock(&exec->lock);
 }
 
 static void stop(void *context, const char *id, uint32_t attempt)
 {
     signal_programs(context, id, attempt, SIGTERM);
-    signal_programs(context, id, attempt, SIGCONT); /* a supervisor may be frozen, even by its program */
 }
 
 /* ---- tasks of an earlier drone ---- */

@@ -1507,12 +1507,17 @@ def test_null_in_a_task_is_like_a_missing_field(cluster, tmp_path):
     assert verb(cluster, "run", "--wait", "--file", str(path)).returncode == 0
 
 
-def test_a_program_can_be_stopped_although_its_supervisor_is_frozen(cluster):
+@pytest.mark.parametrize("stopped", ["task", "drone"])
+def test_a_program_can_be_stopped_although_its_supervisor_is_frozen(cluster, stopped):
     identity, mark = run(cluster, "sleep", "600")
     await_program(cluster, identity, mark)
     os.kill(supervisor(cluster, identity)[0], signal.SIGSTOP)
-    assert verb(cluster, "stop", identity).returncode == 0
-    cluster.await_task(identity, "stopped")
+    if stopped == "task":
+        assert verb(cluster, "stop", identity).returncode == 0
+        cluster.await_task(identity, "stopped")
+    else:
+        assert cluster.drones[0].terminate() == 0
+    assert not alive(mark)
 
 
 def test_logs_says_that_a_long_output_could_not_be_written(cluster):
