@@ -442,9 +442,8 @@ static enum hive_exit fail_without_leader(const struct queens_status *status)
             HIVE_EXIT_UNAVAILABLE,
             "no leader: %zu of the group's %zu voters answer, so an election should be under way: "
             "try again in a second. If there is still no leader, the queens cannot reach each other "
-            "within the election timeout%s",
-            answered, voters,
-            answered < voters ? ", or an unfinished change of the members needs one that is down" : "");
+            "within the election timeout, or the election needs a queen that is down or reports a problem",
+            answered, voters);
     hive_buffer_finish(&names);
     return exit_status;
 }
