@@ -63,8 +63,10 @@ static int parse(struct registration *registration, struct hive_error *error)
         return hive_error_set(error, -EINVAL,
                               "\"address\" must have the port that the drone listens on, not 0");
     if (*name && !hive_is_name(name))
-        return hive_error_set(error, -EINVAL, "\"name\" must have up to %d letters, digits, '.', '_' and '-'",
-                              HIVE_NAME_BYTES - 1);
+        return hive_error_set(
+            error, -EINVAL,
+            "\"name\" must have up to %d letters, digits, '.', '_' and '-', and not begin with '.' or '-'",
+            HIVE_NAME_BYTES - 1);
     if (strlen(registration->version) >= HIVE_NAME_BYTES)
         return hive_error_set(error, -EINVAL, "\"version\" is too long");
     snprintf(registration->host, sizeof registration->host, "%s", address.host);

@@ -105,8 +105,10 @@ static int parse_task(const cJSON *json, struct fsm_command *command, char **spe
     if (hive_json_string(json, "name", &name, error) == -EINVAL)
         return -EINVAL;
     if (*name && !hive_is_name(name))
-        return hive_error_set(error, -EINVAL, "\"name\" must have up to %d letters, digits, '.', '_' and '-'",
-                              HIVE_NAME_BYTES - 1);
+        return hive_error_set(
+            error, -EINVAL,
+            "\"name\" must have up to %d letters, digits, '.', '_' and '-', and not begin with '.' or '-'",
+            HIVE_NAME_BYTES - 1);
     if (fsm_task_number(name))
         return hive_error_set(error, -EINVAL, "\"name\" must not look like the id of a task: %s", name);
     command->name = (struct fsm_bytes){.data = name, .size = strlen(name)};

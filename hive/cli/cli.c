@@ -554,6 +554,8 @@ enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hiv
     if (exit_status == HIVE_EXIT_UNKNOWN && cli->check_with)
         return cli_fail(exit_status, "%s; check with '%s' before you repeat it", error.message,
                         cli->check_with);
+    if (cli->wanted_key && strcmp(answer->problem.type, "not-found") == 0)
+        snprintf(answer->problem.detail, sizeof answer->problem.detail, "no such key: %s", cli->wanted_key);
     if (exit_status != HIVE_EXIT_OK)
         return fail_call(exit_status, answer, error.message);
     return exit_status;

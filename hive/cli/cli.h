@@ -24,6 +24,8 @@ struct cli {
     struct hive_target target; /* the queens, found by cli_begin */
     /* the command that shows whether a change was made if its answer was lost, or NULL */
     const char *check_with;
+    /* The one key that the verb reads or deletes, for the message that it is missing; or NULL. */
+    const char *wanted_key;
     /* The type of a problem that is no error for this verb, or NULL. */
     const char *harmless_problem;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */

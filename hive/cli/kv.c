@@ -60,9 +60,10 @@ static void print_value(const struct get *get, const struct hive_answer *answer)
         cli_print_text(value, bytes);
 }
 
-static enum hive_exit get_value(const struct get *get)
+static enum hive_exit get_value(struct get *get)
 {
     struct hive_answer answer;
+    get->cli.wanted_key = get->cli.arguments.items[0];
     char *path = cli_path("/kv/", get->cli.arguments.items[0], get->stale ? "?consistency=stale" : "");
     enum hive_exit exit_status = cli_call(
         &get->cli, (struct hive_call){.method = "GET", .path = path, .is_idempotent = true}, &answer);
@@ -321,6 +322,7 @@ static enum hive_exit delete_key(struct del *del)
     const char *headers[] = {del->if_match ? condition : NULL, NULL};
     enum hive_exit exit_status;
     snprintf(condition, sizeof condition, "If-Match: \"%lld\"", (long long)del->if_match);
+    del->cli.wanted_key = del->cli.arguments.items[0];
     cJSON *json = change_key(&del->cli, (struct hive_call){.method = "DELETE", .headers = headers}, "", NULL,
                              &exit_status);
     if (json)

@@ -83,6 +83,16 @@ def test_a_launcher_ends_with_a_reader_that_has_a_socket(state):
     assert state.clusters() == []
 
 
+@pytest.mark.parametrize("verb", ["get", "del"])
+def test_a_missing_key_is_named(cluster, verb):
+    """A script may read many."""
+    assert run(cluster, f"hive {verb} missing/key").stderr == "hive: no such key: missing/key\n"
+
+
+def test_watch_does_not_wait_for_ever_if_its_program_is_missing(cluster):
+    assert run(cluster, "hive watch --list a --").returncode == 2
+
+
 @pytest.mark.parametrize("command", ["hive logs sleeper", "hive watch --list", "hive status --json", "hivetop --once", "hive tasks"])
 def test_lost_output_has_a_message(cluster, command):
     result = run(cluster, f"{command} > /dev/full")
