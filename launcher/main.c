@@ -85,9 +85,11 @@ static const struct hive_option start_options[] = {
     {"log-level", 0, HIVE_OPTION_CHOICE, AT(log_level), .choices = hive_log_level_names, .group = NODES,
      .help = "Lowest level that the nodes log; default info"},
     {"hive", 0, HIVE_OPTION_STRING, AT(hive), .argument = "PATH", .completion = "file", .group = NODES,
-     .help = "The hive program to run; default: the one next to the launcher"},
+     .help =
+         "The hive program to run; default: the one next to the launcher. Another one may be older, so its "
+         "drones run programs only with --drone-args '--allow exec'"},
     {"bin", 0, HIVE_OPTION_TEXTS, AT(programs), .argument = "NODE=PATH", .group = NODES,
-     .help = "Run this node with another hive program, to mix versions; can be repeated"},
+     .help = "Run this node with another hive program, as with --hive, to mix versions; can be repeated"},
     {"env", 0, HIVE_OPTION_TEXTS, AT(environment), .argument = "NAME=VALUE", .group = NODES,
      .help = "Set an environment variable for the nodes; can be repeated"},
     {"queen-args", 0, HIVE_OPTION_TEXTS, AT(queen_arguments), .argument = "WORDS", .group = NODES,
