@@ -314,8 +314,9 @@ static void check_time(uv_timer_t *timer)
 }
 
 /* With a line of a chunked body that fills its buffer, libmicrohttpd cannot go on, but wants to run again at
- * once until the connection times out. So after this many runs without a call, each next one waits. */
-#define IDLE_RUNS 16
+ * once until the connection times out. So after this many runs without a call, each next one waits. A
+ * long head needs a few dozen, since the buffer grows in small steps. */
+#define IDLE_RUNS 200
 #define RERUN_MS  10
 
 static void run_daemon(uv_idle_t *run_soon)
