@@ -103,6 +103,7 @@ static void append(struct message_file *file, const char *data, size_t bytes, ui
 {
     make_room(file, 0, 1);
     struct message *line = message_parse(data, bytes, more);
+    file->has_long_line |= more > 0 || bytes > MESSAGE_TEXT_BYTES;
     line->file = file;
     line->serial = file->next_serial++;
     line->time_ms = line->time_ms ? line->time_ms : read_ms;
@@ -346,6 +347,7 @@ bool message_file_is_cut(const struct message_file *file)
 static void put_before(struct message_file *file, struct message_file *earlier)
 {
     size_t count = earlier->last - earlier->first;
+    file->has_long_line |= earlier->has_long_line;
     make_room(file, count, 0);
     file->first -= count;
     for (size_t i = count; i-- > 0;) {

@@ -56,6 +56,8 @@ struct message_file {
     size_t bytes, max_bytes;
     /* Old lines were dropped to stay within `max_bytes`. */
     bool has_dropped;
+    /* A line had more than MESSAGE_TEXT_BYTES. */
+    bool has_long_line;
     int64_t next_serial, first_serial;
     /* A line without its end yet, and how many bytes of it were dropped. */
     struct hive_buffer partial;

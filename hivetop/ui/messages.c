@@ -746,7 +746,11 @@ static unsigned typing_key(struct messages *messages, int key)
 /* Clears the search, then the filter, then closes the screen. */
 static unsigned go_back(struct messages *messages)
 {
-    if (messages->find.source[0]) {
+    size_t begin, end;
+    messages_range(messages, &begin, &end);
+    bool has_lines = begin < end;
+    /* If the filter leaves no line, the screen says that Esc clears it. */
+    if (messages->find.source[0] && (has_lines || !messages->filter.source[0])) {
         messages->find.source[0] = '\0';
         pattern_compile(&messages->find);
         messages->has_found = false;

@@ -446,7 +446,7 @@ void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished)
 
 static unsigned go_back(struct tasks *tasks)
 {
-    if (tasks->find[0])
+    if (tasks->find[0] && (tasks->shown_count || tasks->filter == TASKS_ALL)) /* else "Esc shows all" */
         tasks->find[0] = '\0';
     else if (tasks->filter != TASKS_ALL)
         change_filter(tasks, TASKS_ALL);

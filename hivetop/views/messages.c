@@ -204,9 +204,13 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
             break;
         }
     }
-    bool is_cut = false;
-    for (size_t i = 0; i < messages->file_count; i++)
+    bool is_cut = false, has_long_line = false;
+    for (size_t i = 0; i < messages->file_count; i++) {
         is_cut |= message_file_is_cut(messages->files[i]);
+        has_long_line |= messages->files[i]->has_long_line;
+    }
+    if (has_long_line && !messages->is_tail)
+        format_append(text, bytes, " (lines cut at %d bytes)", MESSAGE_TEXT_BYTES);
     if (is_cut && !messages->is_tail)
         format_append(text, bytes, " (without the oldest lines)");
     if (messages->level > HIVE_LOG_DEBUG && !output)

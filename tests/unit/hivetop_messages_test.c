@@ -602,6 +602,26 @@ SCREEN_TEST(long_output_is_there_from_its_first_line)
     shows(scene, "line 1.");
 }
 
+SCREEN_TEST(the_title_says_that_lines_are_cut)
+{
+    char text[MESSAGE_TEXT_BYTES + 100] = "";
+    log_lines(1, 3);
+    hides(scene, "lines cut");
+    memset(text, 'x', sizeof text - 2);
+    text[sizeof text - 2] = '\n';
+    append("q1", text);
+    shows(scene, "(lines cut at 4096 bytes)");
+}
+
+SCREEN_TEST(escape_clears_a_filter_that_leaves_nothing_before_the_search)
+{
+    log_lines(1, 3);
+    type(scene, "/zz\rfzz\r");
+    shows(scene, "Esc clears it");
+    type_key(scene, KEYS_ESCAPE);
+    hides(scene, "Esc clears it");
+}
+
 SCREEN_TEST(levels_hide_less_important_lines_with_a_level)
 {
     static const char *const lines[] = {"D d-line", "I i-line", "W w-line", "E e-line"};

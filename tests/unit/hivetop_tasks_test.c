@@ -249,13 +249,14 @@ SCREEN_TEST(states_filter_and_escape_clears_the_filter)
         size_t count;
     } steps[] = {{"f", TASKS_WAITING, 10},
                  {"5", TASKS_DONE, 90},
-                 {"4jkgGn\r", TASKS_BAD, 0},
+                 {"/text\r4jkgGn\r", TASKS_BAD, 0},
                  {"\033", TASKS_ALL, 100}};
     for (size_t i = 0; i < LENGTH(steps); i++) {
         press(scene, steps[i].keys);
         assert_int_equal(tasks.filter, steps[i].filter);
         assert_int_equal(tasks.shown_count, steps[i].count);
     }
+    press(scene, "\033"); /* ends the search */
     press(scene, "\033");
     assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
 }
