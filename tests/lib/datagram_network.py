@@ -217,6 +217,11 @@ class Network:
         self.run_until(lambda: request.ended < NEVER)
         return request.value
 
+    def await_leader(self):
+        """The last message may be from a replica that has not heard of the leader yet."""
+        self.run_until(lambda: self.leader != NOBODY)
+        return self.leader
+
     def random_request(self, number):
         client, key = self.random.choice(list(self.clients)), f"key-{self.random.randrange(40)}"
         is_get = self.random.random() < self.configuration.reads

@@ -30,7 +30,7 @@ def test_a_leader_without_a_majority_neither_answers_nor_keeps_its_clients():
     # It still believes that it leads for some time after the others have elected another one.
     with Network([*COMMAND, "--election-timeout", "300ms-2s"]) as network:
         network.call("key", "old")
-        leader = network.leader
+        leader = network.await_leader()
         majority = [name for name in network.replicas if name != leader][:3]
         reader, writer = list(network.clients)[:2]
         network.split(*majority)
@@ -53,7 +53,7 @@ def test_a_leader_without_a_majority_neither_answers_nor_keeps_its_clients():
 def test_writes_that_a_new_leader_has_replaced_are_answered_without_further_writes():
     with Network(COMMAND) as network:
         network.call("key", "value")
-        old = network.leader
+        old = network.await_leader()
         network.split(*[name for name in network.replicas if name != old][:3])
         network.clients = dict.fromkeys(network.clients, old)
         writes = [network.request(client, client, "value") for client in network.clients]

@@ -208,8 +208,19 @@ def test_a_removal_that_is_not_confirmed_has_an_unknown_outcome_and_can_be_repea
     start(state)
     gone = next(name for name in names(state) if address(state, name) != leader_of(state, name))
     state.order("slow", "100")
-    state.order("cut", "leader", "queens")
-    assert "may still take effect" in state.order("remove", gone, status=4)
+    leader = leader_of(state, gone)
+
+    def count_members():
+        with urllib.request.urlopen(f"http://{leader}/members", timeout=PATIENCE_S) as answer:
+            return len(json.load(answer)["configuration"]["members"])
+
+    # The links must work for the empty entry before the change, and fail before the change has arrived.
+    state.order("delay", "leader", "queens", "2800ms", "--one-way")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        removal = pool.submit(state.order, "remove", gone, status=4)
+        await_(lambda: count_members() == 2, "the change is appended")
+        state.order("cut", "leader", "queens")
+    assert "may still take effect" in removal.result()
     state.order("heal")
     state.order("slow", "off")
     run(state, "put", "a", "1")
