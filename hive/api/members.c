@@ -123,23 +123,30 @@ static int parse_addition(const cJSON *json, struct raft_member *member, struct 
     return 0;
 }
 
-/* True if another live member has the address of the new one, so one of them is misconfigured. Only
- * the leader can check this. */
-static bool is_address_taken(const struct node *node, const struct raft_member *member)
+enum address_use { ADDRESS_FREE, ADDRESS_TAKEN, ADDRESS_UNKNOWN };
+
+/* TAKEN: another live member has the address of the new one, so one of them is misconfigured. Only the leader
+ * can check this, and a new one only after the member had time to reply. */
+static enum address_use check_address(const struct node *node, const struct raft_member *member)
 {
     if (strcmp(member->address, node->address) == 0)
-        return member->id != queen_id(node->queen);
+        return member->id != queen_id(node->queen) ? ADDRESS_TAKEN : ADDRESS_FREE;
     struct queen_status *status = hive_malloc(sizeof *status);
     queen_status(node->queen, status);
     int64_t alive_ms = status->election_timeout_ms > ALIVE_MS ? status->election_timeout_ms : ALIVE_MS;
-    bool is_so = false;
+    int64_t elected_ms = status->transitions[status->transition_count - 1].time_ms;
+    enum address_use use = ADDRESS_FREE;
     for (size_t i = 0; i < status->peer_count && status->role == RAFT_LEADER; i++) {
         const struct queen_peer *peer = &status->peers[i];
-        is_so = is_so || (peer->id != member->id && strcmp(peer->address, member->address) == 0 &&
-                          status->now_ms - peer->last_ack_ms < alive_ms);
+        if (peer->id == member->id || strcmp(peer->address, member->address) != 0)
+            continue;
+        if (status->now_ms - peer->last_ack_ms < alive_ms)
+            use = ADDRESS_TAKEN;
+        else if (status->now_ms - elected_ms < alive_ms)
+            use = ADDRESS_UNKNOWN;
     }
     free(status);
-    return is_so;
+    return use;
 }
 
 /* True if the queen that requests membership cannot read the group's format. A request without a
@@ -171,6 +178,7 @@ void handle_add_member(struct hive_request *request, void *context)
     cJSON *json = hive_json_parse_body(body, bytes, &error);
     int code = json ? parse_addition(json, member, &error) : -EINVAL;
     bool too_old = code == 0 && is_too_old(request, node, json);
+    enum address_use use = code ? ADDRESS_FREE : check_address(node, member);
     cJSON_Delete(json);
     if (code) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
@@ -180,7 +188,11 @@ void handle_add_member(struct hive_request *request, void *context)
                                    "this queen's version cannot read the group's log, which newer versions "
                                    "have written: upgrade it, then start it again");
         free(change);
-    } else if (is_address_taken(node, member)) {
+    } else if (use == ADDRESS_UNKNOWN) {
+        answer_unless_done(request,
+                           &(struct queen_answer){.outcome = QUEEN_REFUSED, .refusal = RAFT_TOO_EARLY});
+        free(change);
+    } else if (use == ADDRESS_TAKEN) {
         /* Otherwise the new member would replace the other one. */
         hive_request_reply_problem(
             request, 409, "address-taken",

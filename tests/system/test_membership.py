@@ -521,6 +521,18 @@ def test_a_live_queen_keeps_its_address_also_with_rare_heartbeats(start_cluster)
     assert answer.problem == "address-taken", answer
 
 
+def test_a_new_leader_does_not_take_a_queen_that_has_not_replied_yet_for_dead(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=["--election-timeout", f"{8 * SLOWNESS}s"])
+    old = cluster.await_leader()
+    new, slow = cluster.followers()
+    cluster.await_caught_up(new)
+    slow.pause()
+    verb_ok(cluster, "transfer", new.address, via=old)
+    answer = new.call("POST", "/members", {"id": "77", "address": slow.address})
+    slow.resume()
+    assert answer.problem == "too-early", answer
+
+
 def test_a_queen_that_is_too_old_for_the_group_is_refused(start_cluster):
     cluster = start_cluster(queens=1)
     leader = cluster.await_leader()
