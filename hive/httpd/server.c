@@ -317,7 +317,7 @@ static void check_time(uv_timer_t *timer)
  * once until the connection times out. So after this many runs without a call, each next one waits. A
  * long head needs a few dozen, since the buffer grows in small steps. */
 #define IDLE_RUNS 200
-#define RERUN_MS  10
+#define RERUN_MS  5
 
 static void run_daemon(uv_idle_t *run_soon)
 {
@@ -333,8 +333,8 @@ static void run_daemon(uv_idle_t *run_soon)
     bool is_holding = server->connections.counts[CONNECTION_HANDLED] > 0;
     bool wants_to_run = (server->was_called || !is_holding) &&
                         MHD_get_timeout(server->daemon, &pending_ms) == MHD_YES && pending_ms == 0;
-    server->idle_runs = wants_to_run && !server->was_called ? server->idle_runs + 1 : 0;
-    if (server->idle_runs > IDLE_RUNS)
+    server->idle_runs = wants_to_run ? server->idle_runs + !server->was_called : 0;
+    if (server->idle_runs > IDLE_RUNS && !server->was_called)
         server->rerun_ms = server_now_ms(server) + RERUN_MS;
     else if (wants_to_run)
         server_run_soon(server);

@@ -323,6 +323,19 @@ static void a_line_that_fills_the_buffer_lets_the_loop_wait(void **state)
         waits += uv_backend_timeout(&loop) != 0;
     }
     assert_true(waits > 100);
+
+    struct wire other; /* other requests do not start it again */
+    wire_connect(&other, hive_server_port(*state));
+    wire_send_text(&other, ASK("/slow"));
+    await_readable(&other);
+    wire_expect(&other, "", 200, "slowly");
+    waits = 0;
+    for (int i = 0; i < 100; i++) {
+        uv_run(&loop, UV_RUN_NOWAIT);
+        waits += uv_backend_timeout(&loop) != 0;
+    }
+    assert_true(waits > 10);
+    wire_close(&other);
     wire_close(&wire);
 }
 
