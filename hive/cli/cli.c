@@ -495,8 +495,8 @@ void cli_end(struct cli *cli)
 
 /* Prints the error, and keeps the problem document of the queen for --json. A condition that did not hold is
  * reported with the index to compare with next time. */
-static enum hive_exit fail_call(enum hive_exit exit_status, const struct hive_answer *answer,
-                                const char *message)
+static enum hive_exit fail_call(const struct cli *cli, enum hive_exit exit_status,
+                                const struct hive_answer *answer, const char *message)
 {
     uint64_t index = strtoull(answer->etag + (*answer->etag == '"'), NULL, 10);
     if (answer->status == 409 && exit_status == HIVE_EXIT_FAILED) /* not possible in the present state */
@@ -505,7 +505,10 @@ static enum hive_exit fail_call(enum hive_exit exit_status, const struct hive_an
         exit_status = HIVE_EXIT_USAGE;
     /* These are answers, not errors of a queen: which one has sent them does not matter. */
     bool is_usual = exit_status == HIVE_EXIT_NOT_FOUND || exit_status == HIVE_EXIT_CONFLICT;
-    cli_fail(exit_status, "%s", is_usual && *answer->problem.type ? answer->problem.detail : message);
+    if (cli->wanted_key && strcmp(answer->problem.type, "not-found") == 0)
+        cli_fail(exit_status, "no such key: %s", cli->wanted_key);
+    else
+        cli_fail(exit_status, "%s", is_usual && *answer->problem.type ? answer->problem.detail : message);
     if (*answer->problem.type)
         set_problem(exit_status, answer->problem.type, answer->problem.detail);
     if (answer->status == 401)
@@ -554,10 +557,8 @@ enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hiv
     if (exit_status == HIVE_EXIT_UNKNOWN && cli->check_with)
         return cli_fail(exit_status, "%s; check with '%s' before you repeat it", error.message,
                         cli->check_with);
-    if (cli->wanted_key && strcmp(answer->problem.type, "not-found") == 0)
-        snprintf(answer->problem.detail, sizeof answer->problem.detail, "no such key: %s", cli->wanted_key);
     if (exit_status != HIVE_EXIT_OK)
-        return fail_call(exit_status, answer, error.message);
+        return fail_call(cli, exit_status, answer, error.message);
     return exit_status;
 }
 

@@ -87,6 +87,7 @@ def test_a_launcher_ends_with_a_reader_that_has_a_socket(state):
 def test_a_missing_key_is_named(cluster, verb):
     """A script may read many."""
     assert run(cluster, f"hive {verb} missing/key").stderr == "hive: no such key: missing/key\n"
+    assert json.loads(run(cluster, f"hive {verb} --json $'\\xff'").stdout)["status"] == 404
 
 
 def test_watch_does_not_wait_for_ever_if_its_program_is_missing(cluster):
