@@ -9,6 +9,7 @@
 #include "model/diagnosis.h"
 #include "model/summary.h"
 #include "ui/dialog.h"
+#include "ui/messages.h"
 #include "ui/program_output.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
@@ -535,12 +536,15 @@ bool keys_is_valid(const struct ui *ui, const struct key *key)
 unsigned keys_press(struct ui *ui, const struct model *model, int code)
 {
     const struct key *key = keys_find(ui->screen, code);
+    bool is_output = ui->screen == UI_SCREEN_MESSAGES && ui->messages && messages_is_output(ui->messages);
+    if (key && is_output && !keys_is_valid(ui, key))
+        key = keys_find(UI_SCREEN_TASKS, code); /* for the hint: the user means this task */
     if (!key)
         ui_set_status(ui, model, EVENT_INFO, "this key has no meaning here; ? lists the keys");
     else if (!keys_is_valid(ui, key))
         ui_set_status(ui, model, EVENT_INFO, "%s: only %s", key->word,
                       screen_of(key) == UI_SCREEN_TASKS ? "in the tasks; t opens them"
-                                                        : "on the main screen; Esc goes there");
+                                                        : "on the main screen; Esc goes back");
     else if (key->changes && ui->is_readonly)
         ui_set_status(ui, model, EVENT_WARNING, "%s: %s", key->word,
                       ui->replay[0] ? "a recording cannot be changed" : "this dashboard is read-only");

@@ -315,6 +315,19 @@ static bool work(struct messages *messages)
     }
 }
 
+/* Those for the messages of nodes do not apply to an output, nor the reverse. */
+static void drop_other_patterns(struct messages *messages)
+{
+    if (messages->are_for_output == messages_is_output(messages))
+        return;
+    messages->are_for_output = messages_is_output(messages);
+    messages->filter.source[0] = messages->find.source[0] = '\0';
+    pattern_compile(&messages->filter);
+    pattern_compile(&messages->find);
+    messages->has_found = false;
+    restart_filter(messages);
+}
+
 int messages_turn(struct messages *messages, const struct ui *ui, const struct model *model,
                   const struct source *source)
 {
@@ -324,14 +337,7 @@ int messages_turn(struct messages *messages, const struct ui *ui, const struct m
             close_logs(messages);
         return -1;
     }
-    if (messages->are_for_output != messages_is_output(messages)) {
-        messages->are_for_output = messages_is_output(messages);
-        messages->filter.source[0] = messages->find.source[0] = '\0';
-        pattern_compile(&messages->filter);
-        pattern_compile(&messages->find);
-        messages->has_found = false;
-        restart_filter(messages);
-    }
+    drop_other_patterns(messages);
     /* With a thousand nodes, there are thousands of turns per second, so the expensive steps are done less
      * often. */
     bool is_due = messages->read_ms == 0 || model->now_ms - messages->read_ms >= MESSAGES_READ_MS;
@@ -817,6 +823,7 @@ static void change_time(struct messages *messages)
 unsigned messages_key(struct messages *messages, int key)
 {
     messages->status[0] = '\0';
+    drop_other_patterns(messages); /* keys can arrive before the first turn */
     if (messages->typing != MESSAGES_NOT_TYPING)
         return typing_key(messages, key);
     bool is_about_nodes = key == 'a' || key == KEYS_TAB || key == KEYS_BACK_TAB || (key >= '1' && key <= '4');

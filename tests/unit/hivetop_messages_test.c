@@ -589,6 +589,19 @@ SCREEN_TEST(a_filter_for_messages_does_not_hide_the_output_of_a_task)
     messages.output = NULL;
 }
 
+SCREEN_TEST(a_filter_that_is_typed_before_the_output_is_shown_stays)
+{
+    const struct output output = {.task = "task-1"};
+    messages.output = &output;
+    press(scene, "fab"); /* in one burst with the key that opens it */
+    press_key(scene, KEYS_LEFT);
+    turn(scene);
+    assert_string_equal(messages.filter.source, "ab");
+    press(scene, "\rR");
+    assert_non_null(strstr(scene->ui.status, "in the tasks"));
+    messages.output = NULL;
+}
+
 /* A drone keeps up to 8 MB of the output of a program. */
 SCREEN_TEST(long_output_is_there_from_its_first_line)
 {
