@@ -30,11 +30,12 @@ struct reader {
     int attempt;
     char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES]; /* of the attempt */
     uint64_t from;
-    uint64_t end;    /* of the output when it was read first */
-    bool has_begun;  /* it has output, or had none yet */
-    bool has_failed; /* and this was reported */
-    bool has_gap;    /* of any attempt */
-    bool is_once;    /* only what is there at first is wanted */
+    uint64_t end;      /* of the output when it was read first */
+    bool has_begun;    /* it has output, or had none yet */
+    bool has_failed;   /* and this was reported */
+    bool has_gap;      /* of any attempt */
+    bool is_once;      /* only what is there at first is wanted */
+    bool wants_status; /* the exit status of the program is that of the command */
     /* Of what was there at first, only the last lines are printed. -1: all, or that was done. */
     int64_t lines;
     struct hive_buffer held;
@@ -196,6 +197,7 @@ static int print_output(const struct cli *cli, const struct cli_task *task, stru
         *reader = (struct reader){.attempt = task->attempt,
                                   .has_gap = reader->has_gap,
                                   .is_once = reader->is_once,
+                                  .wants_status = reader->wants_status,
                                   .lines = reader->lines};
         memcpy(reader->drone, task->drone, sizeof reader->drone);
         memcpy(reader->drone_name, task->drone_name, sizeof reader->drone_name);
@@ -231,6 +233,23 @@ static bool explain(const struct cli_task *task, char explained[HIVE_ERROR_BYTES
     return true;
 }
 
+/* In "hive run -w -- check | grep -q OK", grep ends just before the end of the program is known. */
+#define STATUS_GRACE_MS 3000
+
+/* Like cli_pause, but the end of the reader of the output counts only after a grace time. `*end_ms` is when
+ * that is over; 0 at first. */
+static void pause_with_grace(int pause_ms, int64_t *end_ms)
+{
+    if (!*end_ms) {
+        if (poll(&(struct pollfd){.fd = STDOUT_FILENO}, 1, pause_ms) > 0)
+            *end_ms = hive_clock_monotonic_ms() + STATUS_GRACE_MS;
+    } else if (hive_clock_monotonic_ms() < *end_ms) {
+        poll(NULL, 0, pause_ms);
+    } else {
+        cli_pause(pause_ms);
+    }
+}
+
 /* Prints the output until the task has ended, or with `reader->is_once`, as far as it is there. INCOMPLETE:
  * the drone has dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state,
  * for the caller to release, also if the output could not be read. */
@@ -239,7 +258,7 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
 {
     char explained[HIVE_ERROR_BYTES] = "";
     int pause_ms = 0;
-    int64_t give_up_ms = 0; /* monotonic */
+    int64_t give_up_ms = 0, grace_end_ms = 0; /* monotonic */
     for (;;) {
         enum hive_exit exit_status = get_task(cli, id, task, json);
         int printed = exit_status == HIVE_EXIT_OK && with_output ? print_output(cli, task, reader) : 0;
@@ -263,7 +282,10 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
         if (exit_status != HIVE_EXIT_OK)
             return exit_status;
         pause_ms = printed > 0 ? cli_longer_pause(0) : cli_longer_pause(pause_ms);
-        cli_pause(pause_ms);
+        if (reader->wants_status)
+            pause_with_grace(pause_ms, &grace_end_ms);
+        else
+            cli_pause(pause_ms);
     }
 }
 
@@ -295,7 +317,8 @@ const struct hive_option cli_run_options[] = {
      .help =
          "Wait until the program has ended, print its output, and exit with its exit code. Of a service: "
          "wait until all instances have run for 3 seconds, or one does not stay up. With --json, the task "
-         "is printed instead of the output, which 'hive logs' has"},
+         "is printed instead of the output, which 'hive logs' has. If the reader of a pipe has ended, this "
+         "waits for 3 more seconds at most"},
     {.name = "name",
      .letter = 'n',
      .type = HIVE_OPTION_STRING,
@@ -992,7 +1015,7 @@ static int wait_for_program(const struct run *run, const char *id)
     for (size_t i = 0; i < sizeof signals / sizeof *signals && !run->cli.quiet; i++)
         if (signal(signals[i], SIG_IGN) != SIG_IGN) /* else it runs in the background */
             signal(signals[i], on_interrupt);
-    struct reader reader = {.lines = -1};
+    struct reader reader = {.lines = -1, .wants_status = true};
     struct cli_task task;
     cJSON *json;
     bool is_whole = read_output(&run->cli, id, !run->cli.json, &reader, &task, &json) == HIVE_EXIT_OK;

@@ -1520,6 +1520,15 @@ def test_a_program_can_be_stopped_although_its_supervisor_is_frozen(cluster, sto
     assert not alive(mark)
 
 
+def test_run_has_the_status_of_its_program_although_the_reader_has_what_it_wanted(cluster):
+    """The program ends only after grep."""
+    line = f"{HIVE} run -w --connect {cluster.queens[0].address} -- sh -c 'echo hi; until test -e $0; do sleep 0.05; done; exit 3' $0"
+    line += " | { grep -q hi; exec <&-; touch $0; }; echo ${PIPESTATUS[0]}"
+    result = subprocess.run(["bash", "-c", line, f"{cluster.directory}/gone"], env={**os.environ, "HIVE_TOKEN": TOKEN},
+                            capture_output=True, check=False, timeout=PATIENCE_S)  # fmt: skip
+    assert (result.stdout, result.stderr) == (b"3\n", b"")
+
+
 def test_logs_says_that_a_long_output_could_not_be_written(cluster):
     identity, _ = run(cluster, "seq", "100000")
     cluster.await_task(identity)
