@@ -121,13 +121,16 @@ static void delete_remains(struct remains *remains)
     free(remains);
 }
 
-/* On a small disk, the outputs leave as much room as they take. Call with the lock held. */
+#define REMAINS_INODES 8 /* about as many files and directories stay of a task */
+
+/* On a small disk, the outputs leave as many bytes and inodes as they take. Call with the lock held. */
 static bool has_too_many_remains(const struct exec *exec)
 {
     struct statvfs disk;
     return exec->ended_count > HIVE_TASK_OUTPUTS || exec->ended_bytes > HIVE_TASK_OUTPUTS_BYTES ||
            (statvfs(exec->directory, &disk) == 0 &&
-            exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize);
+            (exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize ||
+             (disk.f_files > 0 && exec->ended_count * REMAINS_INODES > disk.f_favail)));
 }
 
 static void delete_oldest_remains(struct exec *exec)
@@ -527,7 +530,7 @@ static void stop(void *context, const char *id, uint32_t attempt)
 /* The status of a task that was found. Its supervisor may write it until `end_ms`. */
 static void find_status(const char *directory, int64_t end_ms, struct task_status *status)
 {
-    bool is_begun = !task_directory_claim(directory);
+    bool is_begun = task_directory_claim(directory) != 0;
     while (task_status_read(directory, status, NULL)) {
         if (!is_begun || hive_clock_monotonic_ms() >= end_ms) {
             write_lost(directory, status, "its drone ended before it began");

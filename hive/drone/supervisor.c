@@ -823,18 +823,21 @@ static bool lacks_room(int result)
     return result == -ENOSPC || result == -EDQUOT || result == -EFBIG;
 }
 
-/* Returns 0, or a negative errno if the program was not started because its status cannot be written: without
- * that, a later drone could neither find the program nor stop it. */
+/* Returns 0, or a negative errno if the program was not started because its directory or status cannot be
+ * written. Without the status, a later drone could neither find the program nor stop it. */
 static int run(struct supervisor *supervisor)
 {
     int chosen = choose_ports(supervisor);
     supervisor->status.state = FSM_TASK_RUNNING;
     supervisor->status.is_starting = true;
-    int written = task_status_write(supervisor->directory, &supervisor->status);
-    if (written)
-        return written;
     supervisor->work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, supervisor->directory);
-    mkdir(supervisor->work, 0700);
+    int written = mkdir(supervisor->work, 0700) < 0 && errno != EEXIST ? -errno : 0;
+    if (!written)
+        written = task_status_write(supervisor->directory, &supervisor->status);
+    if (written) {
+        free(supervisor->work);
+        return written;
+    }
     struct hive_error error = {{0}};
     make_group(supervisor, &error);
     if (chosen)
@@ -910,8 +913,11 @@ int supervisor_main(const char *directory)
     char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
     supervisor.is_container = access(removal, F_OK) == 0;
     free(removal);
-    if (!result && task_directory_claim(directory))
+    int claimed = result ? result : task_directory_claim(directory);
+    if (!claimed)
         started = run(&supervisor);
+    else if (lacks_room(claimed))
+        started = claimed;
     exec_spec_finish(&supervisor.spec);
     cJSON_Delete(supervisor.document);
     return result ? EXIT_FAILURE : -started;

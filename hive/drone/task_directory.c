@@ -81,14 +81,15 @@ char *task_directory_read(const char *directory, const char *name)
     return hive_buffer_take(&text);
 }
 
-bool task_directory_claim(const char *directory)
+int task_directory_claim(const char *directory)
 {
     char *path = hive_format("%s/claimed", directory);
     int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int result = file < 0 ? -errno : 0;
     if (file >= 0)
         close(file);
     free(path);
-    return file >= 0;
+    return result;
 }
 
 /* ---- status ---- */

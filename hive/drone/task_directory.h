@@ -56,8 +56,9 @@ int task_status_write(const char *directory, const struct task_status *status);
 /* -ENOENT if there is none yet. */
 int task_status_read(const char *directory, struct task_status *status, struct hive_error *error);
 
-/* True for the first caller only: a supervisor that may run the program, or a drone that prevents that. */
-bool task_directory_claim(const char *directory);
+/* 0 for the first caller only: a supervisor that may run the program, or a drone that prevents that. -EEXIST
+ * for later ones, or another negative errno. */
+int task_directory_claim(const char *directory);
 
 /* Appends to the output. Starts a new file after `most` bytes, and removes the last but one. */
 struct task_output {

@@ -80,7 +80,7 @@ struct hive_server {
     uv_idle_t run_soon;
     /* libmicrohttpd has called this server since it last began to run. */
     bool was_called;
-    /* Its runs without that, since it last had nothing to do; and when it runs again after many, or INT64_MAX. */
+    /* Its runs without that since it last had nothing to do. When it runs again after many, or INT64_MAX. */
     uint64_t idle_runs;
     int64_t rerun_ms;
     uv_timer_t timer;

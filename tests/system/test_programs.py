@@ -1614,6 +1614,30 @@ def test_the_files_of_many_short_programs_do_not_fill_a_small_disk(start_cluster
     assert shutil.disk_usage(disk).free > 256 * 1024
 
 
+def test_the_files_of_old_programs_do_not_use_up_the_inodes(start_cluster, mount_disk, tmp_path):
+    disk = mount_disk(tmp_path / "disk", "size=100m,nr_inodes=100,mode=700")
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
+    for _ in range(25):
+        assert verb(cluster, "run", "--wait", "--", "true").returncode == 0
+
+
+@pytest.mark.parametrize("free", range(9))
+def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, mount_disk, tmp_path, free):
+    disk = mount_disk(tmp_path / "disk", "size=100m,nr_inodes=50,mode=700")
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
+    cluster.await_drones()
+    fillers = [disk / f"filler-{number}" for number in range(os.statvfs(disk).f_favail - free)]
+    for filler in fillers:
+        filler.touch()
+    identity, _ = run(cluster, "true")
+    await_(lambda: {event["state"] for event in cluster.task(identity)["events"]} - {"assigned"}, "the drone has tried it")
+    for filler in fillers:
+        filler.unlink()
+    cluster.await_task(identity, "succeeded")
+
+
 def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
     disk = mount_disk(tmp_path / "disk", "size=8m,mode=700")
     cluster = start_cluster(queens=1)
