@@ -312,6 +312,8 @@ static void take_end(struct exec *exec, struct program *program)
         waitpid(program->supervisor.pid, &end, 0); /* fails if an earlier drone has started it */
     if (WIFEXITED(end) && WEXITSTATUS(end) > EXIT_FAILURE) {
         hive_file_remove_tree(program->directory, NULL);
+        hive_log_error("this drone refuses a task", LOG_S("task", program->id),
+                       LOG_S("reason", strerror(WEXITSTATUS(end))));
         task_refuse(program->task, strerror(WEXITSTATUS(end)));
     } else {
         if (task_status_read(program->directory, &status, NULL) || !fsm_task_is_finished(status.state)) {
@@ -467,6 +469,18 @@ static void refuse(struct exec *exec, struct task *task, int result)
     task_refuse(task, error.message);
 }
 
+/* A task needs this much for its files and the beginning of its output. */
+#define START_BYTES  ((uint64_t)64 * 1024)
+#define START_INODES 16
+
+static bool has_room_to_start(const struct exec *exec)
+{
+    struct statvfs disk;
+    return statvfs(exec->directory, &disk) < 0 || disk.f_blocks == 0 ||
+           ((uint64_t)disk.f_bavail * disk.f_frsize >= START_BYTES &&
+            (disk.f_files == 0 || disk.f_favail >= START_INODES));
+}
+
 static void start(struct task *task)
 {
     struct exec *exec = task_driver(task)->context;
@@ -481,6 +495,8 @@ static void start(struct task *task)
     int result = mkdir(program->directory, 0700) < 0 ? -errno : 0;
     if (result == -EEXIST && forget_other_cluster(exec, program->directory, cluster))
         result = mkdir(program->directory, 0700) < 0 ? -errno : 0;
+    if (!result && !has_room_to_start(exec))
+        result = -ENOSPC;
     if (!result)
         result = task_directory_write(program->directory, TASK_CLUSTER_FILE, cluster, strlen(cluster));
     if (!result && task_driver(task) == &exec->container)

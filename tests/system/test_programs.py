@@ -1622,7 +1622,7 @@ def test_the_files_of_old_programs_do_not_use_up_the_inodes(start_cluster, mount
         assert verb(cluster, "run", "--wait", "--", "true").returncode == 0
 
 
-@pytest.mark.parametrize("free", range(9))
+@pytest.mark.parametrize("free", [0, 4, 6, 7, 8, 15, 16])
 def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, mount_disk, tmp_path, free):
     disk = mount_disk(tmp_path / "disk", "size=100m,nr_inodes=50,mode=700")
     cluster = start_cluster(queens=1)
@@ -1631,11 +1631,13 @@ def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, moun
     fillers = [disk / f"filler-{number}" for number in range(os.statvfs(disk).f_favail - free)]
     for filler in fillers:
         filler.touch()
-    identity, _ = run(cluster, "true")
-    await_(lambda: {event["state"] for event in cluster.task(identity)["events"]} - {"assigned"}, "the drone has tried it")
+    identity, _ = run(cluster, "echo", "hello")
+    await_(lambda: {event["state"] for event in cluster.task(identity)["events"]} & {"pending", "succeeded", "failed", "lost"},
+           "the drone has tried it")  # fmt: skip
     for filler in fillers:
         filler.unlink()
     cluster.await_task(identity, "succeeded")
+    assert verb(cluster, "logs", identity).stdout == b"hello\n"
 
 
 def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
