@@ -37,15 +37,49 @@ struct cell *cells_at(const struct cells *cells, int column, int row)
     return &cells->grid[(size_t)row * (size_t)cells->columns + (size_t)column];
 }
 
+int cell_runes(const struct cell *cell, wchar_t *runes)
+{
+    int count = 0;
+    if (cell->rune)
+        runes[count++] = cell->rune;
+    for (int i = 0; i < CELL_ACCENTS && cell->accents[i]; i++)
+        runes[count++] = cell->accents[i];
+    return count;
+}
+
 static void set(struct cells *cells, int column, int row, enum style style, wchar_t rune)
 {
     struct cell *cell = cells_at(cells, column, row);
     if (!cell)
         return;
     cell->rune = rune;
+    cell->accents[0] = 0;
     cell->style = (uint8_t)style;
     if (cell->writes < UINT8_MAX)
         cell->writes++;
+}
+
+/* Other characters without a width could reorder the line. Variation selectors and the keycap change the
+ * width on some terminals. */
+static bool is_accent(wchar_t rune)
+{
+    return iswctype((wint_t)rune, wctype("combining")) && !(rune >= 0xfe00 && rune <= 0xfe0f) &&
+           rune != 0x20e3;
+}
+
+/* Passes the characters without a width, and keeps the first accents among them, unless `accents` is NULL. */
+static void pass_accents(const char **text, wchar_t accents[CELL_ACCENTS])
+{
+    for (int count = 0; (unsigned char)**text >= 0x80;) {
+        mbstate_t state = {0};
+        wchar_t rune;
+        size_t bytes = mbrtowc(&rune, *text, MB_LEN_MAX, &state);
+        if (bytes == (size_t)-1 || bytes == (size_t)-2 || wcwidth(rune) != 0)
+            return;
+        *text += bytes;
+        if (accents && count < CELL_ACCENTS && is_accent(rune))
+            accents[count++] = rune;
+    }
 }
 
 /* Reads the next character that can be shown, and its width (1 or 2). False at the end. */
@@ -88,6 +122,7 @@ size_t cells_fit(const char *text, int width)
         if (at > text && used + rune_width > width)
             return (size_t)(at - text);
         used += rune_width;
+        pass_accents(&next, NULL);
         at = next;
     }
     return strlen(text);
@@ -108,7 +143,12 @@ int cells_put(struct cells *cells, int column, int row, int width, enum style st
     int used = 0, rune_width;
     wchar_t rune;
     while (next_rune(&text, &rune, &rune_width) && used + rune_width <= room) {
+        wchar_t accents[CELL_ACCENTS] = {0};
+        struct cell *cell = cells_at(cells, column + used, row);
+        pass_accents(&text, accents);
         set(cells, column + used, row, style, rune);
+        if (cell)
+            memcpy(cell->accents, accents, sizeof accents);
         if (rune_width == 2)
             set(cells, column + used + 1, row, style, 0);
         used += rune_width;
@@ -215,6 +255,17 @@ void cells_tag(struct cells *cells, int column, int row, int width, uint32_t tag
     }
 }
 
+static void print_rune(struct hive_buffer *out, wchar_t rune)
+{
+    char bytes[MB_LEN_MAX];
+    mbstate_t state = {0};
+    size_t count = wcrtomb(bytes, rune, &state);
+    if (count == (size_t)-1)
+        hive_buffer_append_text(out, "?");
+    else
+        hive_buffer_append(out, bytes, count);
+}
+
 void cells_print(const struct cells *cells, struct hive_buffer *out)
 {
     size_t end = out->size; /* after the last line that is not empty */
@@ -223,15 +274,9 @@ void cells_print(const struct cells *cells, struct hive_buffer *out)
         while (last >= 0 && cells_at(cells, last, row)->rune == L' ')
             last--;
         for (int column = 0; column <= last; column++) {
-            wchar_t rune = cells_at(cells, column, row)->rune;
-            char bytes[MB_LEN_MAX];
-            mbstate_t state = {0};
-            size_t count = rune ? wcrtomb(bytes, rune, &state) : 0;
-            if (count == (size_t)-1) {
-                bytes[0] = '?';
-                count = 1;
-            }
-            hive_buffer_append(out, bytes, count);
+            wchar_t runes[1 + CELL_ACCENTS];
+            for (int i = 0, count = cell_runes(cells_at(cells, column, row), runes); i < count; i++)
+                print_rune(out, runes[i]);
         }
         hive_buffer_append_text(out, "\n");
         if (last >= 0)

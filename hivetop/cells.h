@@ -39,9 +39,13 @@ enum style {
     STYLE_TERMS = 4
 };
 
+#define CELL_ACCENTS 3
+
 struct cell {
     /* 0: the right half of a wide character. */
     wchar_t rune;
+    /* The combining characters that belong to it, up to the first 0. */
+    wchar_t accents[CELL_ACCENTS];
     uint8_t style;
     /* What a click means: see ui/ui.h; 0: nothing. */
     uint32_t tag;
@@ -69,6 +73,9 @@ struct area {
 
 void cells_init(struct cells *cells, int columns, int rows, bool unicode);
 void cells_finish(struct cells *cells);
+
+/* Writes the characters of the cell to `runes`, which has room for 1 + CELL_ACCENTS. Returns their number. */
+int cell_runes(const struct cell *cell, wchar_t *runes);
 
 /* The cell, or NULL outside of the grid. */
 struct cell *cells_at(const struct cells *cells, int column, int row);

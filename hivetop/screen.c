@@ -410,6 +410,15 @@ static void set_look(enum style style, bool is_marked)
     attr_set(attributes, colours ? pairs[style][is_marked] : 0, NULL);
 }
 
+/* Within a string, ncurses loses the accents of wide characters. */
+static void draw_accents(const struct cell *cell, int column, int row)
+{
+    wchar_t runes[CELL_ACCENTS + 2] = {0};
+    cchar_t character;
+    if (cell_runes(cell, runes) > 1 && setcchar(&character, runes, A_NORMAL, 0, NULL) == OK)
+        mvadd_wch(row, column, &character);
+}
+
 /* Sends a row in runs of the same look. */
 static void draw_row(const struct cells *cells, int row, wchar_t *run)
 {
@@ -425,6 +434,8 @@ static void draw_row(const struct cells *cells, int row, wchar_t *run)
         }
         set_look((enum style)first->style, first->is_marked);
         mvaddnwstr(row, start, run, length);
+        for (int i = start; i < column; i++)
+            draw_accents(cells_at(cells, i, row), i, row);
     }
 }
 

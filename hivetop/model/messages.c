@@ -474,13 +474,33 @@ static void drop_control(struct hive_buffer *text)
         } else if (byte == '\r') {
             column = 0; /* the text stays until something replaces it */
         } else {
-            text->data[column++] = (char)(byte == '\t' ? ' ' : byte < ' ' || byte == 0x7f ? '?' : byte);
+            text->data[column++] = (char)((byte < ' ' && byte != '\t') || byte == 0x7f ? '?' : byte);
             kept = column;
         }
     }
     text->size = kept;
     if (text->data)
         text->data[kept] = '\0';
+}
+
+#define TAB_COLUMNS 8
+
+/* Every character counts as one column. */
+static void expand_tabs(struct hive_buffer *text)
+{
+    if (!text->size || !memchr(text->data, '\t', text->size))
+        return;
+    struct hive_buffer expanded = {0};
+    for (size_t i = 0, column = 0; i < text->size; i++) {
+        size_t blanks = text->data[i] == '\t' ? TAB_COLUMNS - column % TAB_COLUMNS : 0;
+        if (blanks)
+            hive_buffer_format(&expanded, "%*s", (int)blanks, "");
+        else
+            hive_buffer_append(&expanded, text->data + i, 1);
+        column += blanks ? blanks : (text->data[i] & 0xc0) != 0x80;
+    }
+    hive_buffer_finish(text);
+    *text = expanded;
 }
 
 static struct message *message_parse(const char *data, size_t bytes, uint64_t more)
@@ -496,6 +516,7 @@ static struct message *message_parse(const char *data, size_t bytes, uint64_t mo
     if (!read_json(data, bytes, &head, &text))
         read_text(data, bytes, &head, &text);
     drop_control(&text);
+    expand_tabs(&text);
     if (more > 0)
         hive_buffer_format(&text, " (+%" PRIu64 " bytes)", more);
     struct message *line = hive_malloc(sizeof *line + text.size + 1);

@@ -218,7 +218,8 @@ FILE_TEST(lines_are_shown_as_a_terminal_would_show_them)
                  {" 10%\r 55%\r100%\r\n", "100%"},
                  {"from ssh -t\r\r\n", "from ssh -t"},
                  {"100%\r\033[0m\n", "100%"},
-                 {"bell\a\ttab\n", "bell? tab"},
+                 {"bell\a\ttab\n", "bell?   tab"},
+                 {"\xc3\xa4\tb\t\tc\n", "\xc3\xa4       b               c"},
                  {"\033=500 errors, \0337saved\0338 done\n", "500 errors, saved done"},
                  {"cut off \033[3\n", "cut off "},
                  {"cut off \033]0\n", "cut off "},
@@ -397,7 +398,7 @@ FILE_TEST(lines_can_have_any_length_and_bytes)
     snprintf(counted, sizeof counted, "(+%zu bytes)", sizeof longest + 1000 - MESSAGE_TEXT_BYTES);
     const char *cut = line_at(count() - 2)->text;
     assert_string_equal(cut + strlen(cut) - strlen(counted), counted);
-    assert_memory_equal(last_line(), "? \xff\xfe\x80", 6);
+    assert_memory_equal(last_line(), "?       \xff\xfe\x80", 12);
 }
 
 /* It was shown as it was after 4 kB, even once it had ended, and not at all while it changed at each look. */
@@ -613,6 +614,23 @@ SCREEN_TEST(long_output_is_there_from_its_first_line)
     turn(scene);
     type(scene, "g");
     shows(scene, "line 1.");
+}
+
+SCREEN_TEST(combining_characters_are_shown_and_invisible_controls_are_not)
+{
+    struct cells cells;
+    struct hive_buffer text = {0};
+    if (!setlocale(LC_CTYPE, "C.UTF-8"))
+        skip();
+    append("q1", "Jose\xcc\x81 a\xe2\x80\xae\xef\xb8\x8fz\n");
+    turn(scene);
+    render(&scene->model, &scene->ui, 80, 24, true, &cells);
+    cells_print(&cells, &text);
+    assert_non_null(strstr(text.data, "Jose\xcc\x81 az"));
+    assert_int_equal(cells_fit("e\xcc\x81z", 1), 3);
+    setlocale(LC_CTYPE, "C");
+    hive_buffer_finish(&text);
+    cells_finish(&cells);
 }
 
 SCREEN_TEST(the_title_says_that_lines_are_cut)
