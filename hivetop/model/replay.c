@@ -3,6 +3,7 @@
 #include "model/replay.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -226,7 +227,8 @@ const char *replay_damage(const struct replay *replay)
 static int open_reader(struct reader *reader, const char *path, size_t *bytes, struct hive_error *error)
 {
     struct stat facts;
-    reader->file = fopen(path, "re");
+    int file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY); /* a named pipe would block */
+    reader->file = file < 0 ? NULL : fdopen(file, "r");
     if (!reader->file || fstat(fileno(reader->file), &facts))
         return hive_error_set(error, -errno, "%s: %s", path, strerror(errno));
     if (!S_ISREG(facts.st_mode))

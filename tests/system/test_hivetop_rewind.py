@@ -324,3 +324,9 @@ def test_a_pipe_that_closes_ends_it_quietly(start_local):
             ["sh", "-c", f"{HIVETOP} {kind} -n 1000 -d 0.1 | head -n 1"], env=cluster.environment,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=PATIENCE_S, check=False)  # fmt: skip
         assert result.stdout.count(b"\n") == 1 and not result.stderr
+
+
+def test_a_named_pipe_is_no_recording(tmp_path):
+    os.mkfifo(tmp_path / "pipe")
+    result = subprocess.run([HIVETOP, "--replay", tmp_path / "pipe", "--once"], capture_output=True, check=False, timeout=PATIENCE_S)
+    assert b"is not a regular file" in result.stderr
