@@ -17,6 +17,8 @@
 #define SPARE_MS 1000
 /* A read that gets nothing for this time can be repeated: there may be another leader by now. */
 #define READ_IDLE_MS 2000
+/* For the whole answer. Without the token, another program at a dead leader's port can send one slowly. */
+#define READ_MS (120 * 1000)
 
 static bool is_read(const struct hive_request *request)
 {
@@ -102,7 +104,7 @@ void forward_to_leader(struct hive_request *request, const char *leader)
         .token = hive_request_key(request),
         .content_type = hive_request_header(request, "Content-Type"),
         .headers = (const char *const *)headers,
-        .timeout_ms = is_read(request) ? 0 : node->config->request_timeout_ms + SPARE_MS,
+        .timeout_ms = is_read(request) ? READ_MS : node->config->request_timeout_ms + SPARE_MS,
         .idle_timeout_ms = is_read(request) ? READ_IDLE_MS : 0,
     };
     const char *body = hive_request_body(request, &forwarded.body_bytes);

@@ -196,6 +196,7 @@ static int start_queen(struct node *node, struct hive_error *error)
         return hive_error_set(
             error, -EINVAL, "the token is the key of the drone %s: a queen needs the cluster's token", drone);
     node->client = hive_http_client_attach(node->loop);
+    hive_http_client_limit_bytes(node->client, HIVE_ANSWERS_BYTES); /* the leader holds no more either */
     /* With 600 clients, it forwards 60 % more without this limit. */
     struct rlimit descriptors;
     if (getrlimit(RLIMIT_NOFILE, &descriptors) || descriptors.rlim_cur < HIVE_DESCRIPTORS_PLENTY)

@@ -38,6 +38,7 @@ static int http_failure_describe(CURLcode code, long os_error, const char **phra
 struct exchange {
     /* In the client's list `active`, which is doubly linked, or `spare`. */
     struct exchange *next, **link;
+    struct hive_http_client *client;
     CURL *easy;                 /* owned */
     struct curl_slist *headers; /* owned */
     /* Owned. NULL: the request is not signed. Its line is one of the headers. */
@@ -65,6 +66,8 @@ struct exchange {
     /* Its connection ended without an answer after it was sent. */
     bool was_cut;
     bool is_too_large;
+    /* The client holds too much of other answers. */
+    bool has_no_room;
     /* The idle timeout is over. */
     bool is_silent;
     /* `piece` has cancelled it. */
@@ -72,6 +75,8 @@ struct exchange {
     /* The answer is not signed by a member of the cluster. */
     bool is_foreign;
     struct hive_buffer body;
+    /* Its share of the client's `held_bytes`. */
+    size_t held_bytes;
     /* Explains why curl could not open a TLS connection. */
     char tls_failure[CURL_ERROR_SIZE];
 };
@@ -81,6 +86,8 @@ struct hive_http_client {
     /* Requests under way, and finished ones to reuse. */
     struct exchange *active, *spare;
     size_t pending;
+    /* Of the answers that are being received; and the limit, or 0. */
+    size_t held_bytes, most_bytes;
     bool is_calling_back;
     /* Zeroed: there is none. */
     struct hive_http_network network;
@@ -131,6 +138,11 @@ struct hive_http_client *hive_http_client_create(void)
     return client;
 }
 
+void hive_http_client_limit_bytes(struct hive_http_client *client, size_t bytes)
+{
+    client->most_bytes = bytes;
+}
+
 void hive_http_client_limit(struct hive_http_client *client, int connections)
 {
     curl_multi_setopt(client->multi, CURLMOPT_MAX_HOST_CONNECTIONS, (long)connections);
@@ -155,6 +167,8 @@ static void unlink_exchange(struct hive_http_client *client, struct exchange *ex
         exchange->next->link = exchange->link;
     if (exchange->done)
         client->pending--;
+    client->held_bytes -= exchange->held_bytes;
+    exchange->held_bytes = 0;
 }
 
 /* `data` is the block that contains the handle. */
@@ -221,9 +235,15 @@ static bool take_body(struct exchange *exchange, long status, const char *data, 
         return !exchange->is_abandoned;
     }
     exchange->is_too_large = bytes > exchange->response_bytes - exchange->body.size;
-    if (!exchange->is_too_large)
-        hive_buffer_append(&exchange->body, data, bytes);
-    return !exchange->is_too_large;
+    struct hive_http_client *client = exchange->client;
+    exchange->has_no_room = client->most_bytes && client->held_bytes + bytes > client->most_bytes &&
+                            exchange->body.size + bytes > HIVE_SMALL_BODY_BYTES;
+    if (exchange->is_too_large || exchange->has_no_room)
+        return false;
+    hive_buffer_append(&exchange->body, data, bytes);
+    exchange->held_bytes += bytes;
+    client->held_bytes += bytes;
+    return true;
 }
 
 /* Prepares for an encrypted body. That of a stream must be encrypted, since its signature covers only the
@@ -436,6 +456,7 @@ void hive_http_client_start(struct hive_http_client *client, const struct hive_h
     int64_t now_ms = hive_clock_monotonic_ms(), delay_ms = total_delay_ms(client, request);
     int64_t leave_ms = delay_ms <= 0 ? 0 : delay_ms == INT64_MAX ? INT64_MAX : now_ms + delay_ms;
     *exchange = (struct exchange){
+        .client = client,
         .easy = easy,
         .done = done,
         .piece = request->piece,
@@ -536,6 +557,8 @@ static int describe(const struct exchange *exchange, CURLcode code, char failure
         snprintf(failure, 160, "the answer does not come from a member of this cluster");
         error_number = -EACCES;
     }
+    if (exchange->has_no_room)
+        snprintf(failure, 160, "too many large answers are being received");
     if (exchange->is_too_large)
         snprintf(failure, 160, "the answer is larger than %zu bytes", exchange->response_bytes);
     return error_number;

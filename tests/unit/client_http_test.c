@@ -746,6 +746,24 @@ static void only_silence_ends_a_stream_without_a_timeout(void **state)
     check_failure(scene, -ETIMEDOUT, true, "timed out after 100 ms");
 }
 
+static void answers_have_a_limit_in_bytes_together(void **state)
+{
+    struct scene *scene = *state;
+    enum { PART = 2 * HIVE_SMALL_BODY_BYTES };
+    hive_http_client_limit_bytes(scene->client, PART + PART / 2);
+    for (int i = 0; i < 2; i++) { /* one that has ended does not count */
+        START(scene, "GET", .timeout_ms = WIRE_TIMEOUT_MS);
+        drop(receive(scene));
+        wire_send_text(&scene->wire, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%0*d",
+                       PART, PART, 0);
+        assert_int_equal(await_response(scene)->status, 200);
+    }
+    START(scene, "GET", .timeout_ms = WIRE_TIMEOUT_MS);
+    drop(receive(scene));
+    wire_send_text(&scene->wire, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%0*d", 2 * PART, 2 * PART, 0);
+    check_failure(scene, -EIO, true, "too many large answers are being received");
+}
+
 static void an_endless_error_does_not_keep_a_stream_open(void **state)
 {
     struct scene *scene = *state;
@@ -803,6 +821,7 @@ int main(void)
         TEST(pieces_arrive_at_once_and_the_end_after_them),
         TEST(a_stream_can_be_cut_or_cancelled),
         TEST(only_silence_ends_a_stream_without_a_timeout),
+        TEST(answers_have_a_limit_in_bytes_together),
         TEST(an_endless_error_does_not_keep_a_stream_open),
         TEST(the_work_of_its_owner_is_no_silence_of_a_stream),
     };
