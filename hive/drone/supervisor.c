@@ -419,8 +419,10 @@ static enum start_step become_program(const struct supervisor *supervisor, int o
     cgroup_enter(supervisor->group);
     setsid();
     if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
-        dup2(output, STDERR_FILENO) < 0 || chdir(supervisor->work) < 0)
+        dup2(output, STDERR_FILENO) < 0)
         return STEP_RUN;
+    if (chdir(supervisor->work) < 0)
+        return STEP_CWD;
     for (int number = 1; number < NSIG; number++)
         signal(number, SIG_DFL);
     sigprocmask(SIG_SETMASK, &supervisor->blocked, NULL);
@@ -506,7 +508,8 @@ static bool start_program(struct supervisor *supervisor)
         if (program > 0)
             waitpid(program, NULL, 0);
         if (failed.step == STEP_CWD)
-            fail(supervisor, 126, "change to the directory", spec->cwd, failed.code, "");
+            fail(supervisor, 126, "change to the directory", spec->cwd ? spec->cwd : supervisor->work,
+                 failed.code, "");
         else if (failed.step == STEP_USER)
             fail(supervisor, 126, "become the user", spec->user, failed.code, "");
         else /* the same codes as in a shell */

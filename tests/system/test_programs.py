@@ -845,6 +845,13 @@ def test_a_health_check_says_that_its_directory_is_gone(cluster, tmp_path):
     assert "cannot change to its directory" in cluster.await_task(identity, "failed")["detail"]
 
 
+def test_a_health_check_says_that_the_default_directory_is_gone(cluster):
+    identity, _ = run(cluster, "--check", "true", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    os.rmdir(os.path.join(supervisor(cluster, identity)[1], "work"))
+    assert "cannot change to its directory" in cluster.await_task(identity, "failed")["detail"]
+
+
 def test_a_port_stays_reserved_while_its_program_does_not_use_it(cluster):
     """Else another task could get it, too. The reservation is a name in the namespace of Unix sockets."""
     identity, _ = run(cluster, "--port", "http", "--", "sleep", "600")
