@@ -277,7 +277,7 @@ static int watch_command(struct lock *lock, pid_t child)
     uint64_t since = hive_process_of(child).started_at; /* the caller's shell may have left older children */
     int status = 0;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
-    bool is_lost = false, have_all_sigterm = false, was_suspended = false;
+    bool is_lost = false, have_all_sigterm = false, was_suspended = false, was_interrupted = false;
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigaddset(&signals, SIGTTIN);
@@ -302,6 +302,8 @@ static int watch_command(struct lock *lock, pid_t child)
         if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
         lock->is_terminated |= number == SIGTERM;
+        was_interrupted |=
+            number == SIGINT || number == SIGHUP || number == SIGQUIT; /* a trap may call exit */
         if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
         else
@@ -310,7 +312,7 @@ static int watch_command(struct lock *lock, pid_t child)
     sigprocmask(SIG_SETMASK, &before, NULL);
     if (is_lost)
         kill_rest(lock, since);
-    else if (lock->is_terminated || WIFSIGNALED(status))
+    else if (lock->is_terminated || was_interrupted || WIFSIGNALED(status))
         end_rest(lock, since, have_all_sigterm ? 0 : SIGTERM);
     return is_lost ? -1 : status;
 }

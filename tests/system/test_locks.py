@@ -237,6 +237,18 @@ def test_a_candidate_that_ignores_a_signal_goes_on_waiting(cluster, ignored, nam
     candidate.wait(PATIENCE_S)
 
 
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
+def test_no_worker_outlives_the_lock_if_a_trap_ends_the_command(cluster, number):
+    holder = start(cluster, "lock", "job", "--", "sh", "-c", "trap 'exit 1' INT HUP; sleep 600 >/dev/null 2>&1 & echo $!; wait")
+    worker = int(holder.stdout.readline())
+    holder.send_signal(number)
+    holder.communicate(timeout=PATIENCE_S)
+    has_survived = is_alive(worker)
+    if has_survived:
+        os.kill(worker, signal.SIGKILL)
+    assert not has_survived
+
+
 def test_ready_and_leader_are_for_load_balancers(cluster):
     def statuses(path):
         return sorted(ask(node["address"], path).status for node in cluster.ledger()["nodes"])
