@@ -71,6 +71,7 @@ struct program {
 /* The directory of a program that has ended. */
 struct remains {
     TAILQ_ENTRY(remains) link;
+    int64_t since_ms; /* monotonic */
     char *directory;
     uint64_t bytes;
 };
@@ -133,11 +134,35 @@ static bool has_too_many_remains(const struct exec *exec)
              (disk.f_files > 0 && exec->ended_count * REMAINS_INODES > disk.f_favail)));
 }
 
+/* A task needs this much for its files and the beginning of its output. */
+#define START_BYTES  ((uint64_t)64 * 1024)
+#define START_INODES 16
+
+static bool has_room_to_start(const struct exec *exec)
+{
+    struct statvfs disk;
+    return statvfs(exec->directory, &disk) < 0 || disk.f_blocks == 0 ||
+           ((uint64_t)disk.f_bavail * disk.f_frsize >= START_BYTES &&
+            (disk.f_files == 0 || disk.f_favail >= START_INODES));
+}
+
+/* The leader may not have the results of the last tasks yet, so their files stay. Once this time has passed,
+ * they go if no task could start otherwise. */
+#define REMAINS_MS 10000
+
+static bool must_delete_oldest(const struct exec *exec)
+{
+    const struct remains *oldest = TAILQ_FIRST(&exec->ended);
+    if (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec))
+        return true;
+    return oldest && hive_clock_monotonic_ms() - oldest->since_ms >= REMAINS_MS && !has_room_to_start(exec);
+}
+
 static void delete_oldest_remains(struct exec *exec)
 {
     struct remains *oldest;
     pthread_mutex_lock(&exec->lock);
-    while (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec)) {
+    while (must_delete_oldest(exec)) {
         take_remains(exec, oldest = TAILQ_FIRST(&exec->ended));
         pthread_mutex_unlock(&exec->lock);
         delete_remains(oldest);
@@ -169,8 +194,9 @@ static void remember(struct exec *exec, char *directory)
 {
     struct remains *remains = hive_calloc(1, sizeof *remains);
     begin_work_removal(directory);
-    *remains =
-        (struct remains){.directory = directory, .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
+    *remains = (struct remains){.since_ms = hive_clock_monotonic_ms(),
+                                .directory = directory,
+                                .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
     pthread_mutex_lock(&exec->lock);
     TAILQ_INSERT_TAIL(&exec->ended, remains, link);
     exec->ended_count++;
@@ -467,18 +493,6 @@ static void refuse(struct exec *exec, struct task *task, int result)
         hive_log_error("this drone refuses tasks", LOG_S("reason", error.message));
     exec->start_problem = error;
     task_refuse(task, error.message);
-}
-
-/* A task needs this much for its files and the beginning of its output. */
-#define START_BYTES  ((uint64_t)64 * 1024)
-#define START_INODES 16
-
-static bool has_room_to_start(const struct exec *exec)
-{
-    struct statvfs disk;
-    return statvfs(exec->directory, &disk) < 0 || disk.f_blocks == 0 ||
-           ((uint64_t)disk.f_bavail * disk.f_frsize >= START_BYTES &&
-            (disk.f_files == 0 || disk.f_favail >= START_INODES));
 }
 
 static void start(struct task *task)

@@ -1647,6 +1647,17 @@ def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, moun
     assert verb(cluster, "logs", identity).stdout == b"hello\n"
 
 
+def test_a_drone_whose_last_outputs_fill_its_disk_recovers(start_cluster, mount_disk, tmp_path):
+    disk = mount_disk(tmp_path / "disk", "size=1m,mode=700")
+    cluster = start_cluster(queens=1)
+    cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
+    identity, _ = run(cluster, "head", "-c", "700000", "/dev/zero")
+    cluster.await_task(identity)
+    with pytest.raises(OSError):
+        (disk / "filler").write_bytes(bytes(1 << 20))
+    cluster.await_task(run(cluster, "true")[0], "succeeded")
+
+
 def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
     disk = mount_disk(tmp_path / "disk", "size=8m,mode=700")
     cluster = start_cluster(queens=1)
