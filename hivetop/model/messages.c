@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <regex.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,6 +15,7 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -485,19 +487,23 @@ static void drop_control(struct hive_buffer *text)
 
 #define TAB_COLUMNS 8
 
-/* Every character counts as one column. */
 static void expand_tabs(struct hive_buffer *text)
 {
     if (!text->size || !memchr(text->data, '\t', text->size))
         return;
     struct hive_buffer expanded = {0};
-    for (size_t i = 0, column = 0; i < text->size; i++) {
-        size_t blanks = text->data[i] == '\t' ? TAB_COLUMNS - column % TAB_COLUMNS : 0;
-        if (blanks)
-            hive_buffer_format(&expanded, "%*s", (int)blanks, "");
+    size_t bytes;
+    for (size_t i = 0, column = 0; i < text->size; i += bytes) {
+        wchar_t rune = L'?';
+        bytes = mbrtowc(&rune, text->data + i, text->size - i, &(mbstate_t){0});
+        if (bytes == 0 || bytes > MB_LEN_MAX) /* not valid */
+            bytes = 1;
+        int width = rune == L'\t' ? TAB_COLUMNS - (int)(column % TAB_COLUMNS) : wcwidth(rune);
+        if (rune == L'\t')
+            hive_buffer_format(&expanded, "%*s", width, "");
         else
-            hive_buffer_append(&expanded, text->data + i, 1);
-        column += blanks ? blanks : (text->data[i] & 0xc0) != 0x80;
+            hive_buffer_append(&expanded, text->data + i, bytes);
+        column += width < 0 ? 1 : (size_t)width;
     }
     hive_buffer_finish(text);
     *text = expanded;

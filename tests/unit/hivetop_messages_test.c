@@ -219,7 +219,6 @@ FILE_TEST(lines_are_shown_as_a_terminal_would_show_them)
                  {"from ssh -t\r\r\n", "from ssh -t"},
                  {"100%\r\033[0m\n", "100%"},
                  {"bell\a\ttab\n", "bell?   tab"},
-                 {"\xc3\xa4\tb\t\tc\n", "\xc3\xa4       b               c"},
                  {"\033=500 errors, \0337saved\0338 done\n", "500 errors, saved done"},
                  {"cut off \033[3\n", "cut off "},
                  {"cut off \033]0\n", "cut off "},
@@ -622,11 +621,11 @@ SCREEN_TEST(combining_characters_are_shown_and_invisible_controls_are_not)
     struct hive_buffer text = {0};
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
         skip();
-    append("q1", "Jose\xcc\x81 a\xe2\x80\xae\xef\xb8\x8fz\n");
+    append("q1", "Jose\xcc\x81 a\xe2\x80\xae\xef\xb8\x8fz\xe8\x9c\x82\tx\n");
     turn(scene);
     render(&scene->model, &scene->ui, 80, 24, true, &cells);
     cells_print(&cells, &text);
-    assert_non_null(strstr(text.data, "Jose\xcc\x81 az"));
+    assert_non_null(strstr(text.data, "Jose\xcc\x81 az\xe8\x9c\x82       x"));
     assert_int_equal(cells_fit("e\xcc\x81z", 1), 3);
     setlocale(LC_CTYPE, "C");
     hive_buffer_finish(&text);
