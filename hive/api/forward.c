@@ -58,6 +58,8 @@ static void take_answer(struct hive_http_response *response, void *context)
     }
     if (response->status == 307)
         answer.outcome = QUEEN_NOT_LEADER;
+    else if (!response->status && response->error_number == -ENOBUFS && is_read(request))
+        answer.outcome = QUEEN_BUSY;
     else if (!response->status)
         answer.outcome = is_read(request) ? QUEEN_UNCONFIRMED : QUEEN_UNKNOWN;
     if (answer_unless_done(request, &answer))

@@ -236,7 +236,8 @@ static bool take_body(struct exchange *exchange, long status, const char *data, 
     }
     exchange->is_too_large = bytes > exchange->response_bytes - exchange->body.size;
     struct hive_http_client *client = exchange->client;
-    exchange->has_no_room = client->most_bytes && client->held_bytes + bytes > client->most_bytes &&
+    size_t most_bytes = exchange->signing ? client->most_bytes : client->most_bytes / 2;
+    exchange->has_no_room = most_bytes && client->held_bytes + bytes > most_bytes &&
                             exchange->body.size + bytes > HIVE_SMALL_BODY_BYTES;
     if (exchange->is_too_large || exchange->has_no_room)
         return false;
@@ -557,8 +558,10 @@ static int describe(const struct exchange *exchange, CURLcode code, char failure
         snprintf(failure, 160, "the answer does not come from a member of this cluster");
         error_number = -EACCES;
     }
-    if (exchange->has_no_room)
+    if (exchange->has_no_room) {
         snprintf(failure, 160, "too many large answers are being received");
+        error_number = -ENOBUFS;
+    }
     if (exchange->is_too_large)
         snprintf(failure, 160, "the answer is larger than %zu bytes", exchange->response_bytes);
     return error_number;

@@ -107,8 +107,8 @@ void hive_http_client_start(struct hive_http_client *client, const struct hive_h
  * them. */
 void hive_http_client_limit(struct hive_http_client *client, int connections);
 
-/* The client holds no more than this of all answers that are being received, apart from small ones. A request
- * whose answer has no room fails. */
+/* The client holds no more than this of all answers that are being received, apart from small ones. Requests
+ * without a token may fill only half of it. A request whose answer has no room fails with -ENOBUFS. */
 void hive_http_client_limit_bytes(struct hive_http_client *client, size_t bytes);
 
 /* Only for clients with an event loop: from now on, pending requests fail if they receive no data for

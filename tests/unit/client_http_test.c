@@ -750,18 +750,27 @@ static void answers_have_a_limit_in_bytes_together(void **state)
 {
     struct scene *scene = *state;
     enum { PART = 2 * HIVE_SMALL_BODY_BYTES };
-    hive_http_client_limit_bytes(scene->client, PART + PART / 2);
-    for (int i = 0; i < 2; i++) { /* one that has ended does not count */
+    hive_http_client_limit_bytes(scene->client, 3 * PART); /* half of it without a token */
+    for (int i = 0; i < 2; i++) {                          /* one that has ended does not count */
         START(scene, "GET", .timeout_ms = WIRE_TIMEOUT_MS);
         drop(receive(scene));
         wire_send_text(&scene->wire, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%0*d",
                        PART, PART, 0);
         assert_int_equal(await_response(scene)->status, 200);
     }
-    START(scene, "GET", .timeout_ms = WIRE_TIMEOUT_MS);
-    drop(receive(scene));
-    wire_send_text(&scene->wire, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%0*d", 2 * PART, 2 * PART, 0);
-    check_failure(scene, -EIO, true, "too many large answers are being received");
+    struct wire wires[2];
+    for (int i = 0; i < 2; i++) { /* each lacks its last byte */
+        START(scene, "GET", .timeout_ms = WIRE_TIMEOUT_MS);
+        drop(receive(scene));
+        wire_send_text(&scene->wire, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%0*d", PART + 1, PART, 0);
+        wires[i] = scene->wire;
+        scene->wire = (struct wire){.socket = -1};
+    }
+    check_failure(scene, -ENOBUFS, true, "too many large answers are being received");
+    assert_int_equal(hive_http_client_pending(scene->client), 1);
+    hive_http_client_forget(scene->client, &scene->outcome);
+    for (int i = 0; i < 2; i++)
+        wire_close(&wires[i]);
 }
 
 static void an_endless_error_does_not_keep_a_stream_open(void **state)
