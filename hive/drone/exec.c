@@ -71,7 +71,6 @@ struct program {
 /* The directory of a program that has ended. */
 struct remains {
     TAILQ_ENTRY(remains) link;
-    int64_t since_ms; /* monotonic */
     char *directory;
     uint64_t bytes;
 };
@@ -146,23 +145,28 @@ static bool has_room_to_start(const struct exec *exec)
             (disk.f_files == 0 || disk.f_favail >= START_INODES));
 }
 
-/* The leader may not have the results of the last tasks yet, so their files stay. Once this time has passed,
- * they go if no task could start otherwise. */
-#define REMAINS_MS 10000
-
-static bool must_delete_oldest(const struct exec *exec)
+/* The status of the last tasks must stay, as the leader may not have it yet. But their outputs must not keep
+ * all further tasks from starting. */
+static bool make_room_to_start(struct exec *exec)
 {
-    const struct remains *oldest = TAILQ_FIRST(&exec->ended);
-    if (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec))
-        return true;
-    return oldest && hive_clock_monotonic_ms() - oldest->since_ms >= REMAINS_MS && !has_room_to_start(exec);
+    bool has_room = has_room_to_start(exec);
+    pthread_mutex_lock(&exec->lock);
+    for (struct remains *remains = TAILQ_FIRST(&exec->ended); remains && !has_room;
+         remains = TAILQ_NEXT(remains, link)) {
+        task_output_drop(remains->directory);
+        exec->ended_bytes -= remains->bytes - SMALL_FILES_BYTES;
+        remains->bytes = SMALL_FILES_BYTES;
+        has_room = has_room_to_start(exec);
+    }
+    pthread_mutex_unlock(&exec->lock);
+    return has_room;
 }
 
 static void delete_oldest_remains(struct exec *exec)
 {
     struct remains *oldest;
     pthread_mutex_lock(&exec->lock);
-    while (must_delete_oldest(exec)) {
+    while (exec->ended_count > (size_t)exec->capacity && has_too_many_remains(exec)) {
         take_remains(exec, oldest = TAILQ_FIRST(&exec->ended));
         pthread_mutex_unlock(&exec->lock);
         delete_remains(oldest);
@@ -194,9 +198,8 @@ static void remember(struct exec *exec, char *directory)
 {
     struct remains *remains = hive_calloc(1, sizeof *remains);
     begin_work_removal(directory);
-    *remains = (struct remains){.since_ms = hive_clock_monotonic_ms(),
-                                .directory = directory,
-                                .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
+    *remains =
+        (struct remains){.directory = directory, .bytes = task_output_size(directory) + SMALL_FILES_BYTES};
     pthread_mutex_lock(&exec->lock);
     TAILQ_INSERT_TAIL(&exec->ended, remains, link);
     exec->ended_count++;
@@ -506,10 +509,11 @@ static void start(struct task *task)
     program->directory = task_directory_path(exec->directory, program->id, program->attempt);
     const char *cluster = task_cluster(task);
     delete_oldest_remains(exec); /* others may have filled the disk */
+    bool has_room = make_room_to_start(exec);
     int result = mkdir(program->directory, 0700) < 0 ? -errno : 0;
     if (result == -EEXIST && forget_other_cluster(exec, program->directory, cluster))
         result = mkdir(program->directory, 0700) < 0 ? -errno : 0;
-    if (!result && !has_room_to_start(exec))
+    if (!result && !has_room)
         result = -ENOSPC;
     if (!result)
         result = task_directory_write(program->directory, TASK_CLUSTER_FILE, cluster, strlen(cluster));

@@ -244,6 +244,8 @@ int task_output_read(const char *directory, uint64_t *offset, size_t most, struc
     struct search found = {.offset = *offset};
     int result = each_output(directory, search, &found);
     *end = found.end;
+    if (!result && !found.is_found && found.end > *offset) /* all of it was dropped */
+        *offset = found.end;
     if (result || !found.is_found)
         return result;
     if (found.start > *offset)
@@ -260,6 +262,31 @@ int task_output_read(const char *directory, uint64_t *offset, size_t most, struc
     data->size += bytes > 0 ? (size_t)bytes : 0;
     close(file);
     return result;
+}
+
+struct drop {
+    const char *directory;
+    uint64_t end;
+};
+
+/* The last file stays, empty and under the name of the end. So readers can see how much is missing. */
+static void drop_file(uint64_t start, uint64_t bytes, void *context)
+{
+    const struct drop *drop = context;
+    char *path = output_path(drop->directory, start), *last = output_path(drop->directory, drop->end);
+    if (start + bytes < drop->end)
+        unlink(path);
+    else if (bytes > 0 && truncate(path, 0) == 0)
+        rename(path, last);
+    free(last);
+    free(path);
+}
+
+void task_output_drop(const char *directory)
+{
+    struct search found = {0};
+    each_output(directory, search, &found);
+    each_output(directory, drop_file, &(struct drop){directory, found.end});
 }
 
 static void add_size(uint64_t start, uint64_t bytes, void *context)

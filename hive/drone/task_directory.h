@@ -77,6 +77,9 @@ int task_output_write(struct task_output *output, const void *data, size_t bytes
 int task_output_read(const char *directory, uint64_t *offset, size_t most, struct hive_buffer *data,
                      uint64_t *end);
 
+/* Removes the output of a task that has ended, as far as that is possible. */
+void task_output_drop(const char *directory);
+
 /* The space that the output takes. */
 uint64_t task_output_size(const char *directory);
 

@@ -1656,6 +1656,8 @@ def test_a_drone_whose_last_outputs_fill_its_disk_recovers(start_cluster, mount_
     with pytest.raises(OSError):
         (disk / "filler").write_bytes(bytes(1 << 20))
     cluster.await_task(run(cluster, "true")[0], "succeeded")
+    assert b"700000 bytes are missing" in verb(cluster, "logs", identity).stderr
+    assert (disk / "tasks" / f"{identity}.1" / "status").exists(), "the leader may not have had it"
 
 
 def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_path):
