@@ -277,7 +277,8 @@ static int watch_command(struct lock *lock, pid_t child)
     uint64_t since = hive_process_of(child).started_at; /* the caller's shell may have left older children */
     int status = 0;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
-    bool is_lost = false, have_all_sigterm = false, was_suspended = false, was_interrupted = false;
+    bool is_lost = false, have_all_sigterm = false, was_suspended = false, was_interrupted = false,
+         was_signalled = false;
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigaddset(&signals, SIGTTIN);
@@ -302,14 +303,16 @@ static int watch_command(struct lock *lock, pid_t child)
         if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
         lock->is_terminated |= number == SIGTERM;
-        was_interrupted |=
-            number == SIGINT || number == SIGHUP || number == SIGQUIT; /* a trap may call exit */
+        was_interrupted |= number == SIGINT || number == SIGQUIT;
+        was_signalled = true;
         if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
         else
             kill(child, number);
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
+    /* A trap may have called exit. After a signal for a reload, COMMAND can still succeed. */
+    was_interrupted |= was_signalled && status != 0;
     if (is_lost)
         kill_rest(lock, since);
     else if (lock->is_terminated || was_interrupted || WIFSIGNALED(status))
