@@ -124,6 +124,21 @@ static bool read_lease(struct hive_request *request, struct fsm_command *command
     return answer_ttl(request, *end ? 0 : ttl_s, &command->ttl_ms);
 }
 
+/* A resumed upload must not replace the value by its rest (RFC 9110, §14.5). curl also sends a range if it
+ * begins at the first byte. */
+static bool read_value(struct hive_request *request, struct fsm_bytes *value)
+{
+    const char *range = hive_request_header(request, "Content-Range");
+    char whole[64];
+    value->data = hive_request_body(request, &value->size);
+    snprintf(whole, sizeof whole, "bytes 0-%zu/%zu", value->size - 1, value->size);
+    if (!range || strcmp(range, whole) == 0)
+        return true;
+    hive_request_reply_problem(request, 400, "bad-request",
+                               "a value cannot be written in parts: send all of it, without Content-Range");
+    return false;
+}
+
 static void write_key(struct hive_request *request, struct node *node, enum fsm_command_type type)
 {
     struct fsm_command command = {.type = type};
@@ -131,10 +146,8 @@ static void write_key(struct hive_request *request, struct node *node, enum fsm_
         !read_condition(request, &command) || !answer_idempotency_key(request, &command.idempotency_key) ||
         answer_if_own_key(request, command))
         return;
-    if (type == FSM_KV_PUT && !read_lease(request, &command))
+    if (type == FSM_KV_PUT && (!read_lease(request, &command) || !read_value(request, &command.value)))
         return;
-    if (type == FSM_KV_PUT)
-        command.value.data = hive_request_body(request, &command.value.size);
     queen_propose(node->queen, &command, on_written, request);
 }
 

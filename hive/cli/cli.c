@@ -263,7 +263,8 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "[if KEY CONDITION]... [then] OPERATION... [else OPERATION...] | --file FILE",
      .description =
          "All of it is done at once, or nothing. An OPERATION is 'put KEY VALUE', 'del KEY' or "
-         "'get KEY'. 'put' and 'del' print what those commands do. 'get' prints the value from before the "
+         "'get KEY'. 'put' and 'del' print what those commands do, but a missing key is no error. 'get' "
+         "prints the value from before the "
          "transaction, as a line, which is empty "
          "if there is no such key. A CONDITION is 'index N' (the key was last changed at index N), "
          "'value VALUE', 'exists' or 'absent'.\n\nIf a condition does not hold, the operations "

@@ -73,6 +73,13 @@ def test_a_key_may_hold_any_byte_but_nul(shared):
         assert (answer.status, answer.problem) == (400, "bad-request")
 
 
+def test_a_part_of_a_value_is_refused(shared):
+    """As from 'curl -C 6 -T FILE'. It would replace the whole value."""
+    shared.put("whole", b"0123456789")
+    assert shared.request("PUT", "/kv/whole", b"6789", headers={"Content-Range": "bytes 6-9/10"}).status == 400
+    assert shared.request("PUT", "/kv/whole", b"ab", headers={"Content-Range": "bytes 0-1/2"}).status == 200
+
+
 def test_a_head_request_returns_the_size_without_the_value(shared):
     shared.put("head", b"12345")
     answer = shared.request("HEAD", "/kv/head")
