@@ -605,8 +605,23 @@ static bool has_put(struct fsm_bytes operations)
     return false;
 }
 
-/* True for what clients add. The rest is small, and the cluster needs it. */
-static bool needs_space(const struct replica_proposal *proposal)
+#define SMALL_TXN_BYTES 4096
+#define OPERATION_BYTES 32 /* beside its key */
+
+/* The size up to which a transaction is worth its space in the log: that of a delete and a comparison for
+ * each existing key that it deletes. */
+static size_t useful_bytes(const struct replica *replica, const struct fsm_command *txn)
+{
+    struct fsm_command operation;
+    size_t bytes = SMALL_TXN_BYTES;
+    for (struct fsm_bytes operations = txn->success; fsm_list_next(&operations, &operation);)
+        if (growth_of(replica, &operation) < 0)
+            bytes += 2 * (operation.key.size + OPERATION_BYTES);
+    return bytes;
+}
+
+/* True for what clients add. The rest is small or makes room, and the cluster needs it. */
+static bool needs_space(const struct replica *replica, const struct replica_proposal *proposal)
 {
     struct fsm_command command;
     if (fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
@@ -619,7 +634,8 @@ static bool needs_space(const struct replica_proposal *proposal)
     case FSM_TASK_CREATE:
         return true;
     case FSM_TXN:
-        return has_put(command.success) || has_put(command.failure);
+        return has_put(command.success) || has_put(command.failure) ||
+               proposal->bytes > useful_bytes(replica, &command);
     default:
         return false;
     }
@@ -641,7 +657,7 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
         return replica->now_ms - replica->leader_since_ms < FORMAT_MS ? QUEEN_NOT_READY : QUEEN_TOO_OLD;
     if (is_leader && is_log_full(replica))
         return QUEEN_BUSY;
-    if (is_leader && replica->is_disk_full && needs_space(proposal))
+    if (is_leader && replica->is_disk_full && needs_space(replica, proposal))
         return QUEEN_DISK_FULL;
     /* It may fit once the pending ones are applied, or be the repetition of one of them. */
     if (is_leader && is_beyond_store(replica, proposal, bytes))

@@ -82,6 +82,21 @@ def test_a_nearly_full_disk_refuses_new_data_instead_of_ending_the_queen(start_c
     assert queen.call("DELETE", "/kv/old").status == 404
 
 
+def test_a_nearly_full_disk_takes_large_transactions_only_if_they_delete_keys(start_cluster, tmp_path):
+    """Their conditions go into the log, too, and filled the rest of the disk."""
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    keys = [f"{number:0500}" for number in range(100)]
+    assert queen.call("POST", "/txn", {"success": [{"op": "put", "key": key, "value": ""} for key in keys]}).status == 200
+    queen.environment = {**queen.environment, **bad_disk(tmp_path, free_mb=3)}
+    queen.restart()
+    cluster.await_leader()
+    await_(lambda: queen.call("PUT", "/kv/new", b"1").status == 429, "writes are refused")
+    deletes = {"success": [{"op": "delete", "key": key} for key in keys]}
+    assert queen.call("POST", "/txn", {"compare": [{"key": "a", "value": "x" * 500000}], **deletes}).status == 429
+    assert [queen.call("POST", "/txn", deletes).status for _ in range(2)] == [200, 429]
+
+
 def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
     cluster = start_cluster(queens=1, queen_options=TINY)
     queen = cluster.await_leader()
