@@ -438,7 +438,7 @@ const struct key keys_table[] = {
     {{'p'},         "p",     "Problem",   "select the next node that is not well", LOOK, go_to_problem, 0},
     {{'f', F(4)},   "f F4",  "Filter",    "only nodes that are not well (on/off)", LOOK, filter, 0},
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, toggle_details, 0},
-    {{'l'},         "l",     "Messages",  "messages of the nodes", LOOK_ALL, SCREEN(MESSAGES)},
+    {{'l'},         "l",     "Messages",  "messages of the nodes, from their logs", LOOK_ALL, SCREEN(MESSAGES)},
     {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS)},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
     {{'v'},         "v",     "Votes",     "queens, timers and messages in motion (on/off)", LOOK, toggle_picture,
@@ -493,6 +493,7 @@ const struct key keys_table[] = {
     {{KEYS_TAB},           "Tab S-Tab", "Node",   "messages of the next or previous node", TEXTS},
     {{'g'},                "g Home",    "First",  "first line", TEXTS},
     {{'G'},                "G End",     "Last",   "last line, and follow", TEXTS},
+    {{KEYS_RIGHT},         "Right",     "Sideways", "scroll long lines; Left goes back", TEXTS},
 
     {{KEYS_ENTER}, "Enter",  "Details", "details of the selected task, with all its text", TASKS},
     {{'o'},        "o",      "Output",  "what the program writes, as it is written", IN_TASKS, open_output, 0},
@@ -576,6 +577,8 @@ static bool begins_group(const struct key *key)
 /* The help of the main screen has all keys; that of another screen only those that work there. */
 static bool is_in_help(const struct ui *ui, const struct key *key)
 {
+    if (ui->screen == UI_SCREEN_MESSAGES && ui->messages && messages_lacks_key(ui->messages, key->codes[0]))
+        return false;
     if (ui->screen == UI_SCREEN_MAIN || screen_of(key) == ui->screen)
         return true;
     for (const struct key *own = keys_table; own->name; own++) {

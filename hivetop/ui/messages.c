@@ -820,14 +820,19 @@ static void change_time(struct messages *messages)
     set_status(messages, EVENT_INFO, "time in each line: %s", words[messages->time]);
 }
 
+bool messages_lacks_key(const struct messages *messages, int key)
+{
+    return messages_is_output(messages) &&
+           (key == 'a' || key == KEYS_TAB || key == KEYS_BACK_TAB || (key >= '1' && key <= '4'));
+}
+
 unsigned messages_key(struct messages *messages, int key)
 {
     messages->status[0] = '\0';
     drop_other_patterns(messages); /* keys can arrive before the first turn */
     if (messages->typing != MESSAGES_NOT_TYPING)
         return typing_key(messages, key);
-    bool is_about_nodes = key == 'a' || key == KEYS_TAB || key == KEYS_BACK_TAB || (key >= '1' && key <= '4');
-    if (messages_is_output(messages) && is_about_nodes) {
+    if (messages_lacks_key(messages, key)) {
         set_status(messages, EVENT_INFO, "this is the output of one task; l shows the messages of nodes");
         return REACTION_NONE;
     }

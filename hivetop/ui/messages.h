@@ -148,6 +148,9 @@ void messages_resize(struct messages *messages, int columns, int rows);
 /* The output of a task is shown. */
 bool messages_is_output(const struct messages *messages);
 
+/* True for a key that applies only to the messages of nodes, while an output is shown. */
+bool messages_lacks_key(const struct messages *messages, int key);
+
 /* The line is the last match. */
 bool messages_is_found(const struct messages *messages, const struct message *line);
 

@@ -216,6 +216,8 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
     if (messages->level > HIVE_LOG_DEBUG && !output)
         format_append(text, bytes, " %s%s", hive_log_level_names[messages->level],
                       messages->level < HIVE_LOG_ERROR ? "+" : "");
+    if (messages->shift > 0 && !messages->is_wrapped)
+        format_append(text, bytes, " from column %d", messages->shift + 1);
     if (messages->filter.source[0] && messages->typing != MESSAGES_TYPING_FILTER)
         format_append(text, bytes, " filter: %s", messages->filter.source);
 }

@@ -589,6 +589,16 @@ SCREEN_TEST(a_filter_for_messages_does_not_hide_the_output_of_a_task)
     messages.output = NULL;
 }
 
+SCREEN_TEST(the_help_of_an_output_has_no_keys_for_nodes)
+{
+    const struct output output = {.task = "task-1"};
+    struct help_line lines[KEYS_HELP_LINES];
+    int for_nodes = keys_help(&scene->ui, lines);
+    messages.output = &output;
+    assert_int_equal(keys_help(&scene->ui, lines), for_nodes - 3);
+    messages.output = NULL;
+}
+
 SCREEN_TEST(a_filter_that_is_typed_before_the_output_is_shown_stays)
 {
     const struct output output = {.task = "task-1"};
@@ -681,6 +691,7 @@ SCREEN_TEST(long_lines_are_cut_shifted_or_wrapped)
     for (int i = 0; i < 16; i++)
         type_key(scene, KEYS_RIGHT);
     shows(scene, " end\n");
+    shows(scene, "from column ");
     hides(scene, "begin");
     type(scene, "w");
     shows(scene, "begin ");
