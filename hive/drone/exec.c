@@ -137,26 +137,33 @@ static bool has_too_many_remains(const struct exec *exec)
 #define START_BYTES  ((uint64_t)64 * 1024)
 #define START_INODES 16
 
-static bool has_room_to_start(const struct exec *exec)
+static bool lacks_bytes(const struct exec *exec)
 {
     struct statvfs disk;
-    return statvfs(exec->directory, &disk) < 0 || disk.f_blocks == 0 ||
-           ((uint64_t)disk.f_bavail * disk.f_frsize >= START_BYTES &&
-            (disk.f_files == 0 || disk.f_favail >= START_INODES));
+    return statvfs(exec->directory, &disk) == 0 && disk.f_blocks > 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize < START_BYTES;
+}
+
+static bool lacks_inodes(const struct exec *exec)
+{
+    struct statvfs disk;
+    return statvfs(exec->directory, &disk) == 0 && disk.f_files > 0 && disk.f_favail < START_INODES;
 }
 
 /* The status of the last tasks must stay, as the leader may not have it yet. But their outputs must not keep
  * all further tasks from starting. */
 static bool make_room_to_start(struct exec *exec)
 {
-    bool has_room = has_room_to_start(exec);
+    if (lacks_inodes(exec))
+        return false; /* dropping outputs would not help */
+    bool has_room = !lacks_bytes(exec);
     pthread_mutex_lock(&exec->lock);
     for (struct remains *remains = TAILQ_FIRST(&exec->ended); remains && !has_room;
          remains = TAILQ_NEXT(remains, link)) {
         task_output_drop(remains->directory);
         exec->ended_bytes -= remains->bytes - SMALL_FILES_BYTES;
         remains->bytes = SMALL_FILES_BYTES;
-        has_room = has_room_to_start(exec);
+        has_room = !lacks_bytes(exec);
     }
     pthread_mutex_unlock(&exec->lock);
     return has_room;

@@ -1635,6 +1635,9 @@ def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, moun
     cluster = start_cluster(queens=1)
     cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
     cluster.await_drones()
+    earlier, _ = run(cluster, "echo", "earlier")
+    cluster.await_task(earlier)
+    await_(lambda: not (disk / "tasks" / f"{earlier}.1" / "work").exists(), "its directory is removed")
     fillers = [disk / f"filler-{number}" for number in range(os.statvfs(disk).f_favail - free)]
     for filler in fillers:
         filler.touch()
@@ -1645,6 +1648,7 @@ def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, moun
         filler.unlink()
     cluster.await_task(identity, "succeeded")
     assert verb(cluster, "logs", identity).stdout == b"hello\n"
+    assert verb(cluster, "logs", earlier).stdout == b"earlier\n"
 
 
 def test_a_drone_whose_last_outputs_fill_its_disk_recovers(start_cluster, mount_disk, tmp_path):
