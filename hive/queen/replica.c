@@ -634,8 +634,11 @@ static bool needs_space(const struct replica *replica, const struct replica_prop
     case FSM_TASK_CREATE:
         return true;
     case FSM_TXN:
-        return has_put(command.success) || has_put(command.failure) ||
-               proposal->bytes > useful_bytes(replica, &command);
+        if (has_put(command.success) || has_put(command.failure))
+            return true;
+        if (command.compare.size == 0 && fsm_has_session(replica->fsm, command.idempotency_key))
+            return false; /* repeated deletes get their first answer */
+        return proposal->bytes > useful_bytes(replica, &command);
     default:
         return false;
     }

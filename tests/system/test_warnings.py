@@ -94,7 +94,8 @@ def test_a_nearly_full_disk_takes_large_transactions_only_if_they_delete_keys(st
     await_(lambda: queen.call("PUT", "/kv/new", b"1").status == 429, "writes are refused")
     deletes = {"success": [{"op": "delete", "key": key} for key in keys]}
     assert queen.call("POST", "/txn", {"compare": [{"key": "a", "value": "x" * 500000}], **deletes}).status == 429
-    assert [queen.call("POST", "/txn", deletes).status for _ in range(2)] == [200, 429]
+    statuses = [queen.call("POST", "/txn", deletes, headers={"Idempotency-Key": key}).status for key in ("first", "first", "second")]
+    assert statuses == [200, 200, 429]
 
 
 def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
