@@ -556,7 +556,8 @@ static void signal_programs(struct exec *exec, const char *id, uint32_t attempt,
     TAILQ_FOREACH(program, &exec->programs, link)
         if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0)) {
             hive_process_signal(program->supervisor, number);
-            hive_process_signal(program->supervisor, SIGCONT); /* it may be frozen, even by its program */
+            if (hive_process_is_stopped(program->supervisor)) /* perhaps by its program */
+                hive_process_signal(program->supervisor, SIGCONT);
         }
     pthread_mutex_unlock(&exec->lock);
 }
