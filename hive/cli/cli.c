@@ -88,7 +88,7 @@ const struct hive_command cli_verbs[] = {
          "Waits until nobody else holds the lock, runs COMMAND, releases the lock, and exits with the exit "
          "status of COMMAND, or with 128 + N if signal N has ended it. With --timeout, waits for no longer "
          "than that, and exits with 6 if somebody else still has it. Those who wait get it in no particular "
-         "order.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGINT, SIGHUP or SIGQUIT, or "
+         "order.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGHUP or SIGQUIT, or "
          "COMMAND "
          "fails after another signal, all its "
          "processes are ended before the lock is released: those that outlive COMMAND get SIGKILL after two "

@@ -239,7 +239,7 @@ def test_a_candidate_that_ignores_a_signal_goes_on_waiting(cluster, ignored, nam
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP, signal.SIGUSR1])
 def test_no_worker_outlives_the_lock_if_a_trap_ends_the_command(cluster, number):
-    script = "trap 'exit 0' INT HUP; trap 'exit 1' USR1; sleep 600 >/dev/null 2>&1 & echo $!; wait"
+    script = "trap 'exit 0' HUP; trap 'exit 1' INT USR1; sleep 600 >/dev/null 2>&1 & echo $!; wait"
     holder = start(cluster, "lock", "job", "--", "sh", "-c", script)
     worker = int(holder.stdout.readline())
     holder.send_signal(number)
