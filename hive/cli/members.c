@@ -83,8 +83,8 @@ static bool seek_leader(const struct cli *cli, char address[HIVE_ADDRESS_BYTES])
 }
 
 /* Gets the members from the leader, which alone knows the progress of the others, or from any queen if there
- * is none. */
-static cJSON *get_members(const struct cli *cli, enum hive_exit *exit_status)
+ * is none. Unless `may_seek`, only a leader that the first queen knows is asked. */
+static cJSON *get_members(const struct cli *cli, bool may_seek, enum hive_exit *exit_status)
 {
     cJSON *json = cli_get_json(cli, "/members", exit_status);
     const char *leader = NULL, *address = "";
@@ -97,7 +97,7 @@ static cJSON *get_members(const struct cli *cli, enum hive_exit *exit_status)
         return json;
     if (leader)
         snprintf(addresses[0], sizeof addresses[0], "%s", leader);
-    else if (cli->json || !seek_leader(cli, addresses[0])) /* scripts ask a queen whether it was removed */
+    else if (!may_seek || !seek_leader(cli, addresses[0]))
         return json;
     struct hive_target target = {.addresses = addresses, .count = 1};
     memcpy(target.token, cli->target.token, sizeof target.token);
@@ -150,7 +150,8 @@ static enum hive_exit list(const struct members *members)
 {
     enum hive_exit exit_status;
     const char *address = "the queen";
-    cJSON *json = get_members(&members->cli, &exit_status);
+    /* Scripts ask a queen whether it was removed. */
+    cJSON *json = get_members(&members->cli, !members->cli.json, &exit_status);
     const cJSON *array = member_array(json);
     if (json && array && array->child)
         return cli_print(&members->cli, json, print_members);
@@ -281,11 +282,14 @@ static enum hive_exit check_group(const struct members *members, const struct me
     struct hive_error error = {{0}};
     if (queen->standing != RAFT_STATUS_VOTER && queen->standing != RAFT_STATUS_LEARNER)
         goto out;
-    cJSON *json = get_members(&members->cli, &exit_status);
+    cJSON *json = get_members(&members->cli, true, &exit_status);
     char *text = json ? hive_json_print_and_delete(json) : NULL;
     if (text && members_parse(text, strlen(text), group, &error))
         exit_status =
             cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid list of members: %s", error.message);
+    else if (text && group->configuration.count == 0)
+        exit_status = cli_fail(HIVE_EXIT_UNAVAILABLE,
+                               "no leader: %s has not joined a group: see 'hive status'", group->address);
     else if (text && !members_share_group(group, queen)) /* a removed queen may not know it yet */
         exit_status = cli_fail(HIVE_EXIT_CONFLICT,
                                "%s is a member of another group. If that group is no longer needed, stop "
@@ -305,7 +309,7 @@ static bool is_catching_up(const struct members *members, const struct members_a
     struct hive_error error = {{0}};
     struct member_row row = {0};
     char id[HIVE_ID_BYTES];
-    cJSON *json = get_members(&members->cli, exit_status);
+    cJSON *json = get_members(&members->cli, true, exit_status);
     const cJSON *entry;
     bool is_found = false;
     if (!json)

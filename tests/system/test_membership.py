@@ -102,6 +102,23 @@ def test_a_standby_is_added_by_hand(start_cluster):
     assert listed.count(" voter ") == 4 and listed.count("LEADER") == 1 and identity(fourth) in listed
 
 
+def test_adding_does_not_trust_the_list_of_a_queen_that_is_no_member(start_cluster):
+    cluster = start_cluster(queens=1)
+    leader = cluster.await_leader()
+    removed, blank, new = (new_queen(cluster, "--standby") for _ in range(3))
+    for queen in removed, blank, new:
+        queen.start()
+    verb_ok(cluster, "add", removed.address, "--wait", via=leader)
+    verb_ok(cluster, "remove", removed.address, via=leader)
+    await_(lambda: removed.health()["standing"] == "removed" and not removed.health()["leader"], "it knows of its removal")
+    environment = {**cluster.environment, "HIVE_TOKEN": TOKEN}
+    added = hive("members", "add", "--wait", "--json", f"--connect={removed.address},{leader.address}", new.address,
+                 environment=environment)  # fmt: skip
+    assert added.returncode == 0 and new.health()["standing"] != "none", added
+    again = hive("members", "add", "--timeout", "1", f"--connect={blank.address}", new.address, environment=environment)
+    assert again.returncode == 3 and b"another group" not in again.stderr, again
+
+
 def test_the_wait_for_a_new_queen_ends_with_the_timeout(start_cluster):
     cluster = start_cluster(queens=1, queen_options=["--enable-faults"])
     leader = cluster.await_leader()
