@@ -68,10 +68,11 @@ static void impossible_changes_of_the_members_are_refused(void **state)
         struct raft_change change;
         enum raft_status refusal;
     } cases[] = {
-        {{RAFT_CHANGE_REMOVE, {.id = own}}, RAFT_LAST_VOTER},
-        {{RAFT_CHANGE_REMOVE, {.id = 77}}, RAFT_UNKNOWN_MEMBER},
-        {{RAFT_CHANGE_PROMOTE, {.id = own}}, RAFT_ALREADY_MEMBER},
-        {{RAFT_CHANGE_ADD, {.id = own, .kind = RAFT_MEMBER_JOINING, .address = "127.0.0.1:1"}},
+        {{.type = RAFT_CHANGE_REMOVE, .member = {.id = own}}, RAFT_LAST_VOTER},
+        {{.type = RAFT_CHANGE_REMOVE, .member = {.id = 77}}, RAFT_UNKNOWN_MEMBER},
+        {{.type = RAFT_CHANGE_PROMOTE, .member = {.id = own}}, RAFT_ALREADY_MEMBER},
+        {{.type = RAFT_CHANGE_ADD,
+          .member = {.id = own, .kind = RAFT_MEMBER_JOINING, .address = "127.0.0.1:1"}},
          RAFT_ALREADY_MEMBER},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -279,7 +280,7 @@ static void stopping_at_any_time_answers_everything_once(void **state)
     char key[32];
     (void)state;
     for (int turns = 0; turns < 12; turns++) {
-        struct raft_change remove = {RAFT_CHANGE_REMOVE, {.id = 77}};
+        struct raft_change remove = {.type = RAFT_CHANGE_REMOVE, .member = {.id = 77}};
         struct backup backup = {0};
         start_alone();
         for (int i = 0; i < WRITES; i++) {

@@ -191,8 +191,8 @@ static struct raft_event random_event(struct payload *payload, const struct raft
 {
     switch (below(7)) {
     case 0:
-        payload->change =
-            (struct raft_change){(enum raft_change_type)(1 + below(3)), {.id = below(6), .kind = JOINING}};
+        payload->change = (struct raft_change){.type = (enum raft_change_type)(1 + below(3)),
+                                               .member = {.id = below(6), .kind = JOINING}};
         return (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &payload->change};
     case 1:
         return (struct raft_event){.type = RAFT_EVENT_TRANSFER, .peer = below(5)};
