@@ -396,12 +396,36 @@ static const struct cli_queen *find_follower(const struct queens_status *status)
     return NULL;
 }
 
+/* The queen with the newest list of voters, or NULL. One that was down during a change has an older list. */
+static const struct cli_queen *find_most_current(const struct queens_status *status)
+{
+    const struct cli_queen *best = NULL;
+    for (size_t i = 0; i < status->count; i++) {
+        const struct cli_queen *queen = status->queens[i];
+        if (queen->is_answered && !queen->is_drone && voters_of(queen) &&
+            (!best || queen->health.log_last > best->health.log_last))
+            best = queen;
+    }
+    return best;
+}
+
+static bool is_voter_for(const struct cli_queen *queen, const struct cli_queen *other)
+{
+    bool is_listed = queen == other;
+    for (size_t i = 0; i < other->health.peer_count; i++) {
+        const struct hive_peer_health *peer = &other->health.peers[i];
+        is_listed |= strcmp(peer->kind, "voter") == 0 &&
+                     (strcmp(peer->address, queen->address) == 0 || is_known_address(queen, peer->address));
+    }
+    return is_listed && strcmp(queen->health.standing, "voter") == 0;
+}
+
 /* Explains why there is no leader, and what to do. A queen that was started with an empty directory answers,
  * but has no vote: without a majority of the voters, waiting does not help. */
 static enum hive_exit fail_without_leader(const struct queens_status *status)
 {
-    size_t voters = 0, answered = 0, queens = 0;
-    const struct cli_queen *follower = find_follower(status);
+    const struct cli_queen *follower = find_follower(status), *current = find_most_current(status);
+    size_t voters = current ? voters_of(current) : 0, answered = 0, queens = 0;
     struct hive_buffer names = {0};
     if (follower) /* such as through a tunnel to one queen */
         return cli_fail(HIVE_EXIT_UNAVAILABLE,
@@ -414,9 +438,7 @@ static enum hive_exit fail_without_leader(const struct queens_status *status)
         if (!queen->is_answered || queen->is_drone)
             continue;
         queens++;
-        if (voters_of(queen) > voters)
-            voters = voters_of(queen);
-        if (strcmp(queen->health.standing, "voter") == 0)
+        if (current && is_voter_for(queen, current))
             hive_buffer_format(&names, "%s%s", answered++ ? ", " : "", queen->address);
     }
     enum hive_exit exit_status;

@@ -70,6 +70,23 @@ def test_without_a_majority_nothing_is_called_complete(survivor, tmp_path):
                 await_(queen.is_up, f"{queen} answers")
 
 
+def test_a_queen_that_was_removed_while_it_was_down_does_not_count_as_a_voter(start_cluster):
+    cluster = start_cluster(queens=3)
+    leader = cluster.await_leader()
+    removed, other = cluster.followers()
+    identity = removed.health()["id"]
+    removed.kill()
+    assert run(leader, "members", "remove", identity).returncode == 0
+    cluster.put("after", b"the removal")
+    other.kill()
+    await_(lambda: leader.health()["raft_state"] != "LEADER", "the leader steps down")
+    removed.start()
+    await_(removed.is_up, "the removed queen answers")
+    for queen in (leader, removed):
+        message = run(queen, "status").stderr.decode()
+        assert f"2 voters 1 answers ({leader.address})" in message, message
+
+
 def test_a_stale_backup_reports_what_it_lacks(start_cluster, tmp_path):
     cluster = start_cluster(queens=3, queen_options=["--snapshot-entries", "50"])
     leader = cluster.await_leader()
