@@ -13,6 +13,7 @@
 #include "hive/file.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "hive/terminal.h"
 
 #define FILE_BYTES ((size_t)1024 * 1024) /* a bundle with the authorities of a whole system is smaller */
 
@@ -274,9 +275,10 @@ bool hive_tls_expires_soon(struct hive_error *reason)
     bool is_soon = newest && newest->replace_at && now >= newest->replace_at;
     long long left_s = is_soon ? (long long)(newest->expires_at - now) : 0;
     pthread_mutex_unlock(&own.lock);
+    char age[HIVE_AGE_BYTES];
+    hive_format_age(llabs(left_s) * 1000, age);
     if (is_soon)
-        hive_error_set(reason, 0, left_s > 0 ? "it expires in %lld hours" : "it expired %lld hours ago",
-                       llabs(left_s) / 3600);
+        hive_error_set(reason, 0, left_s > 0 ? "it expires in %s" : "it expired %s ago", age);
     return is_soon;
 }
 
