@@ -109,6 +109,7 @@ static void append(struct message_file *file, const char *data, size_t bytes, ui
     line->file = file;
     line->serial = file->next_serial++;
     line->time_ms = line->time_ms ? line->time_ms : read_ms;
+    file->has_times |= line->time_ms != 0;
     file->lines[file->last++] = line;
     file->bytes += cost(line);
     set_order(file, file->last - 1);

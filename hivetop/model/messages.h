@@ -58,6 +58,8 @@ struct message_file {
     bool has_dropped;
     /* A line had more than MESSAGE_TEXT_BYTES. */
     bool has_long_line;
+    /* A line that was appended had a time. */
+    bool has_times;
     int64_t next_serial, first_serial;
     /* A line without its end yet, and how many bytes of it were dropped. */
     struct hive_buffer partial;

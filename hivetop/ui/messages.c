@@ -374,7 +374,10 @@ struct messages_layout messages_layout_make(const struct messages *messages, int
         width = width < most ? width : most;
         layout.name = width > layout.name ? width : layout.name;
     }
-    if (columns >= TINY_COLUMNS && messages->time != MESSAGES_NO_TIME)
+    /* The lines of a program have a time only if they came while they were shown. */
+    bool has_times = !messages_is_output(messages) || !messages->output->is_complete ||
+                     (messages->file_count && messages->files[0]->has_times);
+    if (has_times && columns >= TINY_COLUMNS && messages->time != MESSAGES_NO_TIME)
         layout.time = messages->time == MESSAGES_AGE ? 4 : columns < SMALL_COLUMNS ? 8 : 12;
     layout.text =
         (layout.name ? layout.name + 1 : 0) + (layout.time ? layout.time + 1 : 0) + layout.level + 1;

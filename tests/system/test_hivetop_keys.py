@@ -477,6 +477,10 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.await_text(r"Stop task-\d+ \(job\)\?")
     terminal.press("y")
     terminal.await_text(r"^>task-\d+ +stopped +SIGTERM +d1")
+    terminal.press("o")
+    terminal.await_text(r"^  line \d+$")  # no line has a time now, so there is no column for it
+    terminal.press("q")
+    terminal.await_text("TASKS 1 ")
 
     terminal.press("q")
     await_(lambda: "idle" in terminal.row("d1"), "the drone is idle")
