@@ -125,7 +125,10 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
     cJSON_AddItemToObject(json, "links", link_faults_json(cluster_file));
     cJSON_AddStringToObject(json, "directory", cluster_file->directory);
     text = hive_json_print_and_delete(json);
-    puts(text);
+    struct hive_buffer line = {0};
+    hive_terminal_escape_json(&line, text);
+    puts(line.data);
+    hive_buffer_finish(&line);
     free(text);
 }
 

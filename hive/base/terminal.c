@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/encoding.h"
 #include "hive/encoding.h"
 
 bool hive_terminal_takes_utf8(void)
@@ -79,12 +80,12 @@ void hive_terminal_escape_json(struct hive_buffer *text, const char *json)
     hive_buffer_append_text(text, "");
     for (const unsigned char *at = (const unsigned char *)json; *at; at++) {
         unsigned control = *at == 0x7f ? *at : hive_terminal_control(at, strnlen((const char *)at, 3));
-        if (control) {
-            hive_buffer_format(text, "\\u%04x", control);
-            at += (control >= 0x80) + (control >= 0x800);
-        } else {
-            hive_buffer_append(text, at, 1);
-        }
+        size_t bytes = hive_utf8_character((const char *)at, strnlen((const char *)at, 4));
+        if (control || !bytes)
+            hive_buffer_format(text, "\\u%04x", bytes ? control : 0xfffd);
+        else
+            hive_buffer_append(text, at, bytes);
+        at += bytes ? bytes - 1 : 0;
     }
 }
 

@@ -14,7 +14,8 @@
 void hive_terminal_escape(struct hive_buffer *text, const void *data, size_t bytes);
 void hive_terminal_escape_lines(struct hive_buffer *text, const void *data, size_t bytes);
 
-/* The same for a JSON document in UTF-8, whose value stays the same. Appends it with a NUL at its end. */
+/* The same for a JSON document, whose value stays the same, except that bytes that are not UTF-8 become
+ * U+FFFD. Appends it with a NUL at its end. */
 void hive_terminal_escape_json(struct hive_buffer *text, const char *json);
 
 /* The code point at the start of `data`, if it is beyond ASCII and must be escaped; otherwise 0. These are

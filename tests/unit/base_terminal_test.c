@@ -42,6 +42,14 @@ TEST(json_gets_escapes_of_its_own)
     hive_buffer_finish(&text);
 }
 
+TEST(json_with_a_file_name_that_is_not_utf8_becomes_valid)
+{
+    struct hive_buffer text = {0};
+    hive_terminal_escape_json(&text, "[\"b\xc3(\xe2\x80\"]");
+    assert_string_equal(text.data, "[\"b\\ufffd(\\ufffd\\ufffd\"]");
+    hive_buffer_finish(&text);
+}
+
 TEST(an_age_has_two_units)
 {
     static const struct {
