@@ -87,13 +87,15 @@ static int check_nodes_ended(const struct hive_cluster_file *cluster_file, struc
     return result;
 }
 
-/* The lock goes last: if this process is killed meanwhile, 'launcher prune' knows the remains by it. It is
- * closed before, because network file systems keep a deleted file, and so its directory, as long as it is
- * open. Requires cluster_lock_all. */
+/* The data goes first and the lock last: if this process is killed meanwhile, 'launcher prune' knows the
+ * remains by the cluster file, or by a lock without data. The lock is closed before, because network file
+ * systems keep a deleted file, and so its directory, as long as it is open. Requires cluster_lock_all. */
 static int remove_directory(const char *path, int *lock, struct hive_error *error)
 {
-    int result = 0;
-    DIR *directory = opendir(path);
+    char *data = hive_format("%s/data", path);
+    int result = hive_file_remove_tree(data, error);
+    free(data);
+    DIR *directory = result ? NULL : opendir(path);
     for (struct dirent *entry; directory && (entry = readdir(directory));) {
         if (!strcmp(entry->d_name, ".") || !strcmp(entry->d_name, "..") || !strcmp(entry->d_name, LOCK_NAME))
             continue;
@@ -109,11 +111,17 @@ static int remove_directory(const char *path, int *lock, struct hive_error *erro
     return result ? result : hive_file_remove_tree(path, error);
 }
 
-int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+static int lock_cluster(const struct hive_cluster_file *cluster_file, struct hive_error *error)
 {
     char *path = hive_cluster_file_path(cluster_file, LOCK_NAME);
     int lock = hive_file_lock(path, error);
     free(path);
+    return lock;
+}
+
+int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+{
+    int lock = lock_cluster(cluster_file, error);
     if (lock < 0)
         return lock;
     int result = check_nodes_ended(cluster_file, error);
@@ -135,6 +143,55 @@ static int remove_dead_cluster(const struct hive_cluster_file *cluster_file, str
     return result == -EWOULDBLOCK ? 0 : result;
 }
 
+static bool is_empty(const char *path)
+{
+    DIR *directory = opendir(path);
+    size_t entries = 0;
+    while (directory && readdir(directory))
+        entries++;
+    if (directory)
+        closedir(directory);
+    return entries <= 2; /* "." and ".." */
+}
+
+/* -ENOTEMPTY if a node has data here, which only the user may delete. */
+static int check_no_data(const struct hive_cluster_file *fragment, struct hive_error *error)
+{
+    char *data = hive_cluster_file_path(fragment, "data");
+    DIR *directory = opendir(data);
+    int result = 0;
+    bool is_queen = false;
+    for (struct dirent *entry; directory && !is_queen && (entry = readdir(directory));) {
+        char *node = hive_format("%s/%s", data, entry->d_name);
+        if (hive_is_name(entry->d_name) && !is_empty(node)) {
+            is_queen = entry->d_name[0] == 'q';
+            result =
+                hive_error_set(error, -ENOTEMPTY,
+                               "%s has data but no cluster.json: put that file back, or delete the "
+                               "directory%s%s%s",
+                               fragment->directory, is_queen ? ". 'hive snapshot save FILE --data-dir " : "",
+                               is_queen ? node : "", is_queen ? "' makes a backup" : "");
+        }
+        free(node);
+    }
+    if (directory)
+        closedir(directory);
+    free(data);
+    return result;
+}
+
+static int remove_fragment(const struct hive_cluster_file *fragment, struct hive_error *error)
+{
+    int lock = lock_cluster(fragment, error);
+    if (lock < 0)
+        return lock;
+    int result = check_no_data(fragment, error);
+    if (!result)
+        return remove_directory(fragment->directory, &lock, error);
+    close(lock);
+    return result;
+}
+
 int cluster_remove_fragments(size_t *removed, struct hive_error *error)
 {
     int result = 0;
@@ -148,7 +205,7 @@ int cluster_remove_fragments(size_t *removed, struct hive_error *error)
              *cluster_file = hive_cluster_file_path(&fragment, "cluster.json");
         if (access(lock, F_OK) == 0 && access(cluster_file, F_OK) != 0) {
             struct hive_error failure = {0};
-            int one = cluster_remove(&fragment, &failure);
+            int one = remove_fragment(&fragment, &failure);
             *removed += one == 0;
             if (one && one != -EWOULDBLOCK)
                 result = hive_error_set(error, one, "%s", failure.message);
@@ -224,17 +281,6 @@ int cluster_lock_all(struct hive_error *error)
     return lock;
 }
 
-static bool is_empty(const char *path)
-{
-    DIR *directory = opendir(path);
-    size_t entries = 0;
-    while (directory && readdir(directory))
-        entries++;
-    if (directory)
-        closedir(directory);
-    return entries <= 2; /* "." and ".." */
-}
-
 /* Creates the cluster's directory and takes its lock. -EWOULDBLOCK: another launcher has it. */
 static int take_directory(struct cluster *cluster, const char *state, const char *name,
                           struct hive_error *error)
@@ -250,7 +296,9 @@ static int take_directory(struct cluster *cluster, const char *state, const char
                                 "the path %s is longer than %zu bytes, the limit for a socket: set "
                                 "XDG_STATE_HOME to a shorter directory, or choose a shorter --name",
                                 path, sizeof address.sun_path - 1);
-    else if (!cluster->is_resumed && !is_empty(cluster->cluster_file.directory))
+    else if (!cluster->is_resumed)
+        result = check_no_data(&cluster->cluster_file, error);
+    if (!result && !cluster->is_resumed && !is_empty(cluster->cluster_file.directory))
         result = hive_error_set(error, -ENOTEMPTY,
                                 "%s contains something else than a cluster: choose another --name",
                                 cluster->cluster_file.directory);

@@ -49,9 +49,9 @@ int cluster_lock_all(struct hive_error *error);
 /* Removes a cluster that is not running, with its data. -EWOULDBLOCK: a launcher has it. */
 int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_error *error);
 
-/* Removes directories without a cluster file: their launchers were killed while they created or removed them.
- * Requires cluster_lock_all. Adds the number of directories to `*removed`. If some cannot be removed, the
- * error is that of the last one. */
+/* Removes directories without a cluster file and without data: their launchers were killed while they created
+ * or removed them. Requires cluster_lock_all. Adds the number of directories to `*removed`. If some have data
+ * or cannot be removed, the error is that of the last one. */
 int cluster_remove_fragments(size_t *removed, struct hive_error *error);
 
 /* ---- names of clusters ---- */

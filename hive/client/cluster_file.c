@@ -148,13 +148,16 @@ int hive_cluster_file_load(const char *name, struct hive_cluster_file *cluster_f
         result = read_cluster_file(&content, cluster_file, error);
     if (result == -EINVAL)
         hive_error_prefix(error, result,
-                          "the cluster file %s is damaged (delete it if its cluster no longer exists)", path);
+                          "the cluster file %s is damaged (repair it, or delete its directory with the data)",
+                          path);
     else if (result == -ENOTSUP)
         hive_error_set(error, result, "a newer version of Hive has written %s: use that version", path);
     if (result)
         goto out;
 
-    /* The directory may be a copy, or have been moved: then the name and paths in the file are others. */
+    /* The directory may be a copy, or have been moved: then the name and paths in the file are others. The
+     * user has named it then, so it is kept. */
+    cluster_file->keep |= strcmp(cluster_file->name, name) != 0;
     snprintf(cluster_file->name, sizeof cluster_file->name, "%s", name);
     for (size_t i = 0; i < cluster_file->node_count; i++)
         hive_cluster_file_place(cluster_file, &cluster_file->nodes[i]);

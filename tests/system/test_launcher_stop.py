@@ -9,7 +9,7 @@ import socket
 import subprocess
 
 import pytest
-from cluster import SLOWNESS, await_
+from cluster import SLOWNESS, await_, hive
 from launched import STUBBORN
 from processes import free_ports, is_alive
 
@@ -176,6 +176,7 @@ def test_incomplete_directories_are_removed_but_not_those_of_nodes(state):
     os.unlink(state.path("hive-a", "cluster.json"))
     shutil.copytree(state.path("hive-a", "data", "q1"), state.path("hive-b"))  # of a queen that was started by hand
     files = sorted(os.listdir(state.path("hive-b")))
+    shutil.rmtree(state.path("hive-a", "data"))  # as if it had been killed while it removed the directory
     os.mkdir(state.path("nodes"))
     assert "nothing" not in state.order("prune")
     assert state.clusters() == ["hive-b", "nodes"]
@@ -184,6 +185,30 @@ def test_incomplete_directories_are_removed_but_not_those_of_nodes(state):
     assert state.clusters() == ["hive-a", "hive-b", "hive-c", "nodes"]
     assert "contains something else than a cluster" in state.refused("--name", "hive-b")
     assert sorted(os.listdir(state.path("hive-b"))) == files
+
+
+def test_data_without_a_cluster_file_is_kept_and_the_message_says_how_to_save_it(state, tmp_path):
+    launcher = state.cluster(1, 0, "--name", "lab")
+    assert hive("put", "precious", "1", environment=state.environment).returncode == 0
+    assert launcher.end() == 0
+    os.unlink(state.path("lab", "cluster.json"))
+    advice = f"hive snapshot save FILE --data-dir {state.path('lab', 'data', 'q1')}"
+    assert advice in state.refused("prune")
+    assert advice in state.refused("--name", "lab")
+    assert advice in state.cluster(1).text
+    saved = hive(*advice.replace("FILE", str(tmp_path / "backup")).split()[1:], environment=state.environment)
+    assert saved.returncode == 0, saved.stderr
+    assert b"precious" in (tmp_path / "backup").read_bytes()
+
+
+def test_a_copy_of_a_cluster_without_a_name_is_kept_like_one_with_a_name(state):
+    kill(state.cluster(1))
+    await_no_process(state)
+    shutil.copytree(state.path("hive-a"), state.path("backup"), ignore=shutil.ignore_patterns("*.sock"))
+    state.order("prune")
+    assert state.clusters() == ["backup"]
+    assert state.start("--name", "backup").await_ready().end() == 0
+    assert state.clusters() == ["backup"]
 
 
 # As on a network file system: a deleted file stays in its directory, under another name, until it is closed.
