@@ -237,6 +237,7 @@ static void on_list(const struct queen_answer *answer, void *context)
         hive_buffer_finish(&after);
         return;
     }
+    answer_set_etag(request, answer->index);
     hive_buffer_append_text(&page.json, "{\"entries\":[");
     fsm_kv_each(answer->fsm, query_bytes(request, "prefix"),
                 (struct fsm_bytes){.data = after.data, .size = after.size}, add_entry, &page);

@@ -12,6 +12,7 @@
 #include "api/routes.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
+#include "hive/http_client.h"
 #include "hive/memory.h"
 #include "queen/watch.h"
 
@@ -25,6 +26,8 @@
  * for longer, while it gets a snapshot. */
 #define LEADER_AHEAD_MS 2000
 #define AHEAD_MS        30000
+/* Timeout for the leader's answer with its index. */
+#define LEADER_MS 1000
 /* Size of the text that is prepared at a time. */
 #define FILL_BYTES (32 * 1024)
 /* Size of a page of a listing, which is made in one turn of the loop; at least one key. */
@@ -184,26 +187,6 @@ static bool read_start(struct hive_request *request, const char **text, uint64_t
     return false;
 }
 
-static void begin(struct watch *watch, struct hive_request *request, const char *start, uint64_t after,
-                  bool is_list)
-{
-    watch->sent_ms = watch->led_ms = watch->begun_ms = hive_clock_monotonic_ms();
-    if (start)
-        watch_feed_resume(&watch->feed, after);
-    else if (is_list)
-        watch_feed_list(&watch->feed);
-    else
-        watch_feed_start(&watch->feed, watch_hub_index(watch->hub));
-    struct hive_stream_source source = {.read = read_watch,
-                                        .closed = close_watch,
-                                        .context = watch,
-                                        .bytes = HIVE_STREAM_OPEN_ENDED,
-                                        .poll_ms = CHECK_MS};
-    hive_request_set_header(request, "Cache-Control", "no-store");
-    hive_request_set_header(request, "X-Accel-Buffering", "no"); /* otherwise nginx buffers the events */
-    hive_request_reply_stream(request, 200, "text/event-stream; charset=utf-8", &source, &watch->stream);
-}
-
 /* Clients without the cluster's token get half of the places, so that others can still watch. */
 static bool answer_if_too_many_watchers(struct hive_request *request, const struct watch_hub *hub)
 {
@@ -218,14 +201,84 @@ static bool answer_if_too_many_watchers(struct hive_request *request, const stru
     return true;
 }
 
+/* Without an id or a listing, the watch starts after `index`. */
+static void begin(struct hive_request *request, uint64_t index)
+{
+    const struct node *node = hive_request_context(request);
+    const char *start, *prefix = hive_request_query(request, "prefix");
+    bool is_list = false;
+    if (!read_start(request, &start, &index) || !answer_flag(request, "list", &is_list) ||
+        answer_if_too_many_watchers(request, queen_watch_hub(node->queen)))
+        return;
+    struct watch *watch = hive_calloc(1, sizeof *watch);
+    watch->queen = node->queen;
+    watch->hub = queen_watch_hub(node->queen);
+    hive_buffer_append_text(&watch->prefix, prefix ? prefix : "");
+    watch->watcher =
+        watch_hub_join(watch->hub, (struct fsm_bytes){watch->prefix.data, watch->prefix.size}, wake, watch);
+    watch->sent_ms = watch->led_ms = watch->begun_ms = hive_clock_monotonic_ms();
+    if (start)
+        watch_feed_resume(&watch->feed, index);
+    else if (is_list)
+        watch_feed_list(&watch->feed);
+    else
+        watch_feed_start(&watch->feed, index);
+    struct hive_stream_source source = {.read = read_watch,
+                                        .closed = close_watch,
+                                        .context = watch,
+                                        .bytes = HIVE_STREAM_OPEN_ENDED,
+                                        .poll_ms = CHECK_MS};
+    hive_request_set_header(request, "Cache-Control", "no-store");
+    hive_request_set_header(request, "X-Accel-Buffering", "no"); /* otherwise nginx buffers the events */
+    hive_request_reply_stream(request, 200, "text/event-stream; charset=utf-8", &source, &watch->stream);
+}
+
+/* A watch on a follower that waits for the leader's index, and then until that entry is applied. */
+struct opening {
+    struct hive_request *request;
+    uint64_t index;
+};
+
+static void on_caught_up(const struct queen_answer *answer, void *context)
+{
+    struct opening *opening = context;
+    if (answer->outcome == QUEEN_STOPPING)
+        answer_unless_done(opening->request, answer);
+    else
+        begin(opening->request, opening->index);
+    free(opening);
+}
+
+/* If the leader does not answer, the watch starts earlier: it misses nothing. */
+static void on_leaders_index(struct hive_http_response *response, void *context)
+{
+    struct opening *opening = context;
+    const struct node *node = hive_request_context(opening->request);
+    if (response->status == 200)
+        answer_read_etag(response->etag, &opening->index);
+    queen_read_after(node->queen, opening->index, on_caught_up, opening);
+}
+
+/* A follower applies a write up to a heartbeat after it was acknowledged. A client that has written before it
+ * watches must not get that write as a change. */
+static void begin_at_leaders_index(struct hive_request *request, const char *leader)
+{
+    const struct node *node = hive_request_context(request);
+    struct opening *opening = hive_malloc(sizeof *opening);
+    *opening = (struct opening){.request = request, .index = watch_hub_index(queen_watch_hub(node->queen))};
+    char *url = hive_format("http://%s/kv?forward=0&limit=1&values=0", leader);
+    struct hive_http_request question = {
+        .method = "GET", .url = url, .token = hive_request_key(request), .timeout_ms = LEADER_MS};
+    hive_http_client_start(node->client, &question, on_leaders_index, opening);
+    free(url);
+}
+
 void handle_watch(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    const char *start, *prefix = hive_request_query(request, "prefix");
-    uint64_t after = 0;
-    bool is_list = false;
-    if (answer_if_drone(request, node) || !read_start(request, &start, &after) ||
-        !answer_flag(request, "list", &is_list))
+    struct queen_status status;
+    const char *start;
+    if (answer_if_drone(request, node) || !read_start(request, &start, &(uint64_t){0}))
         return;
     if (!queen_has_leader(node->queen)) {
         if (answer_if_removed(request))
@@ -235,15 +288,11 @@ void handle_watch(struct hive_request *request, void *context)
                                    "this queen knows no leader now: try again, or watch another one");
         return;
     }
-    if (answer_if_too_many_watchers(request, queen_watch_hub(node->queen)))
-        return;
-    struct watch *watch = hive_calloc(1, sizeof *watch);
-    watch->queen = node->queen;
-    watch->hub = queen_watch_hub(node->queen);
-    hive_buffer_append_text(&watch->prefix, prefix ? prefix : "");
-    watch->watcher =
-        watch_hub_join(watch->hub, (struct fsm_bytes){watch->prefix.data, watch->prefix.size}, wake, watch);
-    begin(watch, request, start, after, is_list);
+    queen_status(node->queen, &status);
+    if (start || !*status.leader || queen_is_leader(node->queen, &(raft_term){0}))
+        begin(request, watch_hub_index(queen_watch_hub(node->queen)));
+    else
+        begin_at_leaders_index(request, status.leader);
 }
 
 /* ---- watch feed ---- */

@@ -42,6 +42,16 @@ def test_changes_come_as_they_happen(shared):
             assert watch.is_quiet()
 
 
+def test_a_watch_begins_after_every_acknowledged_write_also_on_a_follower(shared):
+    for queen in shared.queens * 3:
+        index = index_of(shared.put("earlier", b"1"))
+        with Watch(queen, prefix="earlier") as watch:
+            assert watch.next("start").index >= index
+        index = index_of(shared.put("earlier", b"2"))
+        with Watch(queen, prefix="earlier", list=1) as watch:
+            assert watch.next("entry").index == index
+
+
 def test_the_largest_values_come_whole(shared):
     values = [b"\x01" * 1024 * 1024, os.urandom(1024 * 1024), b""]
     first = index_of(shared.put("large/0", b""))
