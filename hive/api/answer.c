@@ -205,7 +205,8 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
         hive_request_reply_problem(
             request, 429, "full",
             "the leader's disk is nearly full, so nothing was changed: free some space "
-            "there. Reads and deletes still work, but not large transactions with gets or compared values");
+            "there. Reads and deletes still work. A transaction above 4 kB works only if it is made of "
+            "deletes of existing keys in \"success\"");
         return true;
     case QUEEN_BUSY:
         reply_unavailable(request, "busy",

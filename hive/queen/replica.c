@@ -585,8 +585,6 @@ static bool is_beyond_store(const struct replica *replica, const struct replica_
     if (most == 0 || used + growth_most <= most ||
         fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
         return false;
-    if (fsm_has_session(replica->fsm, command.idempotency_key))
-        return false; /* a repeated write gets its first answer */
     int64_t growth = growth_of(replica, &command);
     if (command.type == FSM_TXN) { /* either list may be applied */
         int64_t success = growth_of_all(replica, command.success),
@@ -634,11 +632,8 @@ static bool needs_space(const struct replica *replica, const struct replica_prop
     case FSM_TASK_CREATE:
         return true;
     case FSM_TXN:
-        if (has_put(command.success) || has_put(command.failure))
-            return true;
-        if (command.compare.size == 0 && fsm_has_session(replica->fsm, command.idempotency_key))
-            return false; /* repeated deletes get their first answer */
-        return proposal->bytes > useful_bytes(replica, &command);
+        return has_put(command.success) || has_put(command.failure) ||
+               proposal->bytes > useful_bytes(replica, &command);
     default:
         return false;
     }
@@ -668,6 +663,19 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
     return QUEEN_DONE;
 }
 
+/* A write that is repeated with its idempotency key gets its first answer, also if there is no space for it.
+ * That answer is committed, so it needs no log entry. */
+static bool answer_repetition(const struct replica *replica, const struct replica_proposal *proposal)
+{
+    struct fsm_result result;
+    if (!fsm_find_result(replica->fsm, proposal->command, proposal->bytes, &result))
+        return false;
+    struct pending_proposal answered = {
+        .index = replica->applied, .done = proposal->done, .context = proposal->context};
+    answer_pending(replica, &answered, QUEEN_DONE, &result);
+    return true;
+}
+
 /* Proposes those that are acceptable. `bytes` is the size of all that are pending. */
 static void check_and_propose(struct replica *replica, struct replica_proposal *proposals, size_t count,
                               size_t bytes)
@@ -675,6 +683,9 @@ static void check_and_propose(struct replica *replica, struct replica_proposal *
     size_t accepted = 0;
     for (size_t i = 0; i < count; i++) {
         enum queen_outcome refusal = reason_to_refuse(replica, &proposals[i], bytes);
+        if ((refusal == QUEEN_FULL || refusal == QUEEN_DISK_FULL) &&
+            answer_repetition(replica, &proposals[i]))
+            continue;
         if (refusal) {
             refuse(replica, proposals[i].done, proposals[i].context, refusal, RAFT_OK);
             continue;

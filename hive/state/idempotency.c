@@ -169,6 +169,24 @@ static bool is_full(const struct fsm *fsm, enum fsm_command_type type)
             age_ms(fsm, TAILQ_FIRST(&fsm->sessions->by_index)) < HIVE_SESSION_FLOOR_MS);
 }
 
+static void row_answer(const struct result_row *row, const struct fsm_command *command, uint64_t fingerprint,
+                       struct fsm_result *result)
+{
+    /* The hash alone would not do: a text can be made that has the same as a program, but needs no token. */
+    if (row->fingerprint != fingerprint || row->type != command->type) {
+        result->status = FSM_KEY_REUSED;
+        return;
+    }
+    *result = (struct fsm_result){.status = (enum fsm_status)row->status,
+                                  .type = (enum fsm_command_type)row->type,
+                                  .created = row->created,
+                                  .index = row->result_index,
+                                  .task = row->result_task,
+                                  .attempt = row->result_attempt,
+                                  .details = row->details,
+                                  .replayed = true};
+}
+
 bool results_answer(struct fsm *fsm, const struct fsm_command *command, uint64_t fingerprint,
                     struct fsm_result *result)
 {
@@ -183,19 +201,7 @@ bool results_answer(struct fsm *fsm, const struct fsm_command *command, uint64_t
             result->status = FSM_FULL;
         return result->status == FSM_FULL;
     }
-    /* The hash alone would not do: a text can be made that has the same as a program, but needs no token. */
-    if (row->fingerprint != fingerprint || row->type != command->type) {
-        result->status = FSM_KEY_REUSED;
-        return true;
-    }
-    *result = (struct fsm_result){.status = (enum fsm_status)row->status,
-                                  .type = (enum fsm_command_type)row->type,
-                                  .created = row->created,
-                                  .index = row->result_index,
-                                  .task = row->result_task,
-                                  .attempt = row->result_attempt,
-                                  .details = row->details,
-                                  .replayed = true};
+    row_answer(row, command, fingerprint, result);
     return true;
 }
 
@@ -222,6 +228,17 @@ bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key)
 {
     const struct result_row *row = idempotency_key.size ? row_find(fsm->sessions, idempotency_key) : NULL;
     return row && age_ms(fsm, row) < HIVE_SESSION_MS;
+}
+
+bool fsm_find_result(const struct fsm *fsm, const void *command, size_t bytes, struct fsm_result *result)
+{
+    struct fsm_command decoded;
+    if (fsm_command_decode(command, bytes, &decoded, NULL) || !fsm_has_session(fsm, decoded.idempotency_key))
+        return false;
+    *result = (struct fsm_result){.type = decoded.type};
+    row_answer(row_find(fsm->sessions, decoded.idempotency_key), &decoded,
+               fsm_command_fingerprint(command, bytes), result);
+    return true;
 }
 
 bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *command, int64_t stamp_ms)

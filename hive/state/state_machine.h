@@ -254,6 +254,9 @@ int64_t fsm_time_after(const struct fsm *fsm, int64_t stamp_ms);
 size_t fsm_session_count(const struct fsm *fsm);
 /* True if this key, which may be empty, has a result that has not expired. */
 bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key);
+/* True if the idempotency key of this encoded command has a result. Then `*result` is what applying the
+ * command would return, and is valid until the next command is applied. */
+bool fsm_find_result(const struct fsm *fsm, const void *command, size_t bytes, struct fsm_result *result);
 /* True if half of the places for these results are taken, and this command would need another one. Clients
  * without the cluster's token get no more, so that others can write. `stamp_ms`: the current time stamp; 0:
  * that of the last command. */

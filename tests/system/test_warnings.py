@@ -88,6 +88,7 @@ def test_a_nearly_full_disk_takes_large_transactions_only_if_they_delete_keys(st
     queen = cluster.await_leader()
     keys = [f"{number:0500}" for number in range(100)]
     assert queen.call("POST", "/txn", {"success": [{"op": "put", "key": key, "value": ""} for key in keys]}).status == 200
+    assert queen.call("PUT", "/kv/early", b"1", headers={"Idempotency-Key": "early"}).status == 201
     queen.environment = {**queen.environment, **bad_disk(tmp_path, free_mb=3)}
     queen.restart()
     cluster.await_leader()
@@ -96,6 +97,12 @@ def test_a_nearly_full_disk_takes_large_transactions_only_if_they_delete_keys(st
     assert queen.call("POST", "/txn", {"compare": [{"key": "a", "value": "x" * 500000}], **deletes}).status == 429
     statuses = [queen.call("POST", "/txn", deletes, headers={"Idempotency-Key": key}).status for key in ("first", "first", "second")]
     assert statuses == [200, 200, 429]
+    # A known key gets its answer from the stored results. It does not open the log to other requests.
+    last = queen.health()["log"]["last"]
+    assert queen.call("POST", "/txn", deletes, headers={"Idempotency-Key": "first"}).status == 200
+    assert queen.call("POST", "/txn", {"failure": deletes["success"], **deletes}, headers={"Idempotency-Key": "first"}).status == 422
+    assert queen.call("PUT", "/kv/early", b"1", headers={"Idempotency-Key": "early"}).status == 201
+    assert queen.health()["log"]["last"] == last
 
 
 def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
