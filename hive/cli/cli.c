@@ -88,23 +88,21 @@ const struct hive_command cli_verbs[] = {
          "Waits until nobody else holds the lock, runs COMMAND, releases the lock, and exits with the exit "
          "status of COMMAND, or with 128 + N if signal N has ended it. With --timeout, waits for no longer "
          "than that, and exits with 6 if somebody else still has it. Those who wait get it in no particular "
-         "order.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGHUP or SIGQUIT, or "
-         "COMMAND "
-         "fails after another signal, all its "
-         "processes are ended before the lock is released: those that outlive COMMAND get SIGKILL after two "
-         "thirds of --ttl, so let a wrapper script use 'exec'. The lock is also released if this program is "
-         "killed or its machine fails, after --ttl; programs that COMMAND has started may still run then. If "
-         "the cluster cannot be reached for so long that the lock may be lost, COMMAND gets SIGTERM, then "
-         "SIGKILL before that time is over, and the exit status is 125.\n\nThe lock is the key lock/NAME. If "
-         "that is deleted, for example by 'hive del --all', the next holder starts at once. The first one "
-         "notices only at its next renewal, up to a third of --ttl later, so both run for a "
-         "while.\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each holder of the lock. "
-         "Storage that refuses lower numbers is safe from a holder that was frozen.\n\nSignals are passed "
-         "on to COMMAND, so send them to this process only, and not to its group (KillMode=mixed for "
-         "systemd). Otherwise COMMAND gets them "
-         "twice, which many programs take as the order to end at once. Only root can kill what sudo has "
-         "started: write 'sudo hive lock', and not 'hive lock NAME sudo'.\n\nOptions such as --cluster are "
-         "not passed on. If COMMAND uses hive, too, choose the cluster with $HIVE_CLUSTER or $HIVE_CONNECT.",
+         "order.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGINT, SIGHUP or SIGQUIT, or "
+         "COMMAND fails after another signal, all its processes are ended before the lock is released: those "
+         "that outlive COMMAND get SIGKILL after two thirds of --ttl, so let a wrapper script use 'exec'. "
+         "The lock is also released if this program is killed or its machine fails, after --ttl; programs "
+         "that COMMAND has started may still run then. If the cluster cannot be reached for so long that the "
+         "lock may be lost, COMMAND gets SIGTERM, then SIGKILL before that time is over, and the exit status "
+         "is 125.\n\nThe lock is the key lock/NAME. If that is deleted, for example by 'hive del --all', the "
+         "next holder starts at once. The first one notices only at its next renewal, up to a third of --ttl "
+         "later, so both run for a while.\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each "
+         "holder of the lock. Storage that refuses lower numbers is safe from a holder that was "
+         "frozen.\n\nSignals are passed on to COMMAND, so send them to this process only, and not to its "
+         "group (KillMode=mixed for systemd). Otherwise COMMAND gets them twice, which many programs take as "
+         "the order to end at once. Only root can kill what sudo has started: write 'sudo hive lock', and "
+         "not 'hive lock NAME sudo'.\n\nOptions such as --cluster are not passed on. If COMMAND uses hive, "
+         "too, choose the cluster with $HIVE_CLUSTER or $HIVE_CONNECT.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive lock deploy -- ./deploy.sh\n    Only one deployment at a time, on whatever machine\n"},
     {VERB(logs), .known_as = "attach tail", .completion = "task -",
@@ -180,8 +178,7 @@ const struct hive_command cli_verbs[] = {
          "if its name is taken or it is stopped. If there is no leader meanwhile, it waits for one. Ctrl-C "
          "ends the waiting, not the task.\n\nThe output contains "
          "the program's standard error, too, so --quiet hides both. To keep warnings out of a file, use sh "
-         "-c 'PROGRAM "
-         "2>/dev/null'.",
+         "-c 'PROGRAM 2>/dev/null'.",
      .arguments_max = -1, .program_argument = 1,
      .examples =
          "hive run -- sleep 20\n    Run a program\nhive run -w -- sh -c 'hostname; uptime'\n    Run "

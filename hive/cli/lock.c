@@ -303,7 +303,7 @@ static int watch_command(struct lock *lock, pid_t child)
         if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
         lock->is_terminated |= number == SIGTERM;
-        was_interrupted |= number == SIGHUP || number == SIGQUIT;
+        was_interrupted |= number == SIGINT || number == SIGHUP || number == SIGQUIT;
         was_signalled = true;
         if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
@@ -311,7 +311,7 @@ static int watch_command(struct lock *lock, pid_t child)
             kill(child, number);
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
-    /* A trap may have called exit. But a shell goes on after Ctrl-C at its prompt, and can still succeed. */
+    /* A trap may have called exit. After SIGUSR1 and the like, COMMAND can still succeed. */
     was_interrupted |= was_signalled && status != 0;
     if (is_lost)
         kill_rest(lock, since);

@@ -143,14 +143,18 @@ def test_a_stopped_holder_keeps_the_lock_until_all_processes_of_the_command_have
     os.kill(int((tmp_path / "older").read_text()), signal.SIGKILL)
 
 
-def test_a_command_that_goes_on_after_an_interrupt_may_leave_processes_behind(cluster, tmp_path):
-    """As an interactive shell after Ctrl-C at its prompt."""
-    script = f"cd {tmp_path}; trap 'echo >interrupted' INT; echo >held; until test -e interrupted; do sleep 0.05; done; sleep 600 & echo $! >pid"
-    holder = start(cluster, "lock", "job", "--", "sh", "-c", script)
-    await_((tmp_path / "held").exists, "it holds the lock")
-    holder.send_signal(signal.SIGINT)
-    assert holder.wait(PATIENCE_S) == 0
-    pid = int((tmp_path / "pid").read_text())
+def test_an_interactive_shell_may_leave_processes_behind_also_after_ctrl_c(cluster, open_terminal):
+    """It takes the terminal for itself, so the signal does not reach hive."""
+    terminal = open_terminal(cluster.environment)
+    terminal.type(f"PS1=locked: {HIVE} lock job -- sh -i; echo ended-$?")
+    terminal.press("Enter")
+    terminal.await_text("^locked:")
+    terminal.press("C-c")
+    await_(lambda: len(re.findall("^locked:", terminal.text(), re.M)) == 2, "the shell prompts again")
+    terminal.type("sleep 600 & echo pid-$!; exit 0")
+    terminal.press("Enter")
+    terminal.await_text("ended-0")
+    pid = int(re.search(r"pid-(\d+)", terminal.text())[1])
     assert is_alive(pid)
     os.kill(pid, signal.SIGKILL)
 
@@ -239,7 +243,7 @@ def test_a_candidate_that_ignores_a_signal_goes_on_waiting(cluster, ignored, nam
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP, signal.SIGUSR1])
 def test_no_worker_outlives_the_lock_if_a_trap_ends_the_command(cluster, number):
-    script = "trap 'exit 0' HUP; trap 'exit 1' INT USR1; sleep 600 >/dev/null 2>&1 & echo $!; wait"
+    script = "trap 'exit 0' INT HUP; trap 'exit 1' USR1; sleep 600 >/dev/null 2>&1 & echo $!; wait"
     holder = start(cluster, "lock", "job", "--", "sh", "-c", script)
     worker = int(holder.stdout.readline())
     holder.send_signal(number)
