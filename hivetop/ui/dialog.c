@@ -95,8 +95,9 @@ unsigned dialog_open(struct ui *ui, const struct model *model, const struct node
     ui_select(ui, node);
     ui->action = (struct action){.kind = kind, .process = node->process};
     snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
-    if (kind == ACTION_RESTART && node->process.pid <= 0)
-        return confirm(ui, model);
+    if ((kind == ACTION_RESTART && node->process.pid <= 0) ||
+        (kind == ACTION_RESUME && node->condition == CONDITION_PAUSED))
+        return confirm(ui, model); /* a repair does no harm */
     open_dialog(ui, model);
     return REACTION_NONE;
 }

@@ -73,9 +73,7 @@ def test_a_paused_and_a_dead_node_never_hold_the_dashboard_up(start_local, open_
     assert sorted(delays)[len(delays) // 2] < 2 * REFRESH_S * SLOWNESS, delays
     terminal.select(paused)
     terminal.press("P")
-    terminal.await_text(f"Resume {paused}")
-    terminal.press("n")
-    cluster.signal(paused, signal.SIGCONT)
+    terminal.await_text(f"{paused} was resumed by you")
     cluster.signal("d1", signal.SIGCONT)
     await_(lambda: "follower" in terminal.row(paused), f"{paused} goes on")
 
@@ -93,8 +91,6 @@ def test_pause_resume_and_submit(start_local, open_terminal):
     await_(lambda: "PAUSED" in terminal.row(leader), "the old leader is paused")
     terminal.await_leader_after(term)
     terminal.press("P")
-    terminal.await_text(f"Resume {leader}")
-    terminal.press("y")
     await_(lambda: "follower" in terminal.row(leader), "the old leader follows")
     terminal.await_text(f"{leader} was resumed by you")
 

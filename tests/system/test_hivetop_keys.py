@@ -38,8 +38,6 @@ def test_marks_menus_palette_and_clipboard(start_local, open_terminal):
     terminal.type("pause")
     terminal.await_text("  :pause")
     terminal.press("Enter")
-    terminal.await_text(r"Resume d2 \(pid \d+\)\?")
-    terminal.press("y")
     terminal.await_text("d2 was resumed by you")
 
     terminal.press("X")

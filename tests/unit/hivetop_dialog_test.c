@@ -68,7 +68,7 @@ TEST(p_resumes_a_paused_node)
     assert_int_equal(scene->ui.action.kind, ACTION_PAUSE);
     press(scene, "n");
     model_take_stopped(&scene->model, fixture_node(&scene->model, "q2"), true);
-    assert_int_equal(press(scene, "Py"), REACTION_ACT);
+    assert_int_equal(press(scene, "P"), REACTION_ACT);
     assert_int_equal(scene->ui.action.kind, ACTION_RESUME);
 }
 
