@@ -315,12 +315,13 @@ static bool work(struct messages *messages)
     }
 }
 
-/* Those for the messages of nodes do not apply to an output, nor the reverse. */
+/* Those for the messages of nodes do not apply to an output, nor those for one output to anything else. */
 static void drop_other_patterns(struct messages *messages)
 {
-    if (messages->are_for_output == messages_is_output(messages))
+    const char *task = messages_is_output(messages) ? messages->output->task : "";
+    if (strcmp(messages->patterns_task, task) == 0)
         return;
-    messages->are_for_output = messages_is_output(messages);
+    snprintf(messages->patterns_task, sizeof messages->patterns_task, "%s", task);
     messages->filter.source[0] = messages->find.source[0] = '\0';
     pattern_compile(&messages->filter);
     pattern_compile(&messages->find);

@@ -73,8 +73,8 @@ struct messages {
     bool has_news;
 
     struct pattern filter, find;
-    /* They were typed for the output of a task, and not for the messages of nodes. */
-    bool are_for_output;
+    /* The task for whose output they were typed; empty: for the messages of nodes. */
+    char patterns_task[HIVE_ID_BYTES];
     /* The lowest level that is shown: enum hive_log_level. */
     int level;
     unsigned filter_serial;

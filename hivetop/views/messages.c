@@ -131,9 +131,11 @@ static void draw_nothing(const struct view *view, const struct messages *message
         snprintf(text, sizeof text, "searching ...");
     else if (messages->list.all_count > 0 && messages->is_past)
         snprintf(text, sizeof text, "No line matches up to the moment that is shown.");
+    else if (messages->list.all_count > 0 && !messages->filter.source[0])
+        snprintf(text, sizeof text, "No line has this level. 1 shows all levels.");
     else if (messages->list.all_count > 0)
-        snprintf(text, sizeof text,
-                 "No line matches the filter. f changes it, Esc clears it, 1 shows all levels.");
+        snprintf(text, sizeof text, "No line matches the filter. f changes it, Esc clears it%s.",
+                 messages_is_output(messages) ? "" : ", 1 shows all levels");
     else if (messages->file_count == 1 && messages->files[0]->problem)
         snprintf(text, sizeof text, "%s %s: %s", messages->files[0]->name, messages->files[0]->problem,
                  messages->files[0]->path);

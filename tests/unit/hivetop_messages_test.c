@@ -503,7 +503,9 @@ SCREEN_TEST(the_filter_applies_as_one_types)
     log_at("q1", 1000, "info apple pie");
     log_at("q1", 2000, "info banana");
     log_at("q1", 3000, "info cherry PIE");
-    type(scene, "fpi");
+    type(scene, "4");
+    shows(scene, "No line has this level");
+    type(scene, "1fpi");
     hides(scene, "banana");
     shows(scene, "apple pie");
     shows(scene, "cherry PIE");
