@@ -60,8 +60,7 @@ static const struct hive_option start_options[] = {
      .help = "Number of drones (workers); default 3"},
     {"name", 'n', HIVE_OPTION_STRING, AT(name), .argument = "NAME", .completion = "cluster",
      .help = "Give the cluster a name and keep its data; if it exists, continue with its nodes and data, but "
-             "only "
-             "with the options that are given now. Default: hive-a, hive-b, …, deleted at the end"},
+             "only with the options that are given now. Default: hive-a, hive-b, …, deleted at the end"},
     {"top", 't', HIVE_OPTION_FLAG, AT(has_top),
      .help = "Open hivetop in this terminal. When you quit it, you can end the cluster or leave it running "
              "in the background. Without a terminal, print one frame once there is a leader"},
@@ -100,8 +99,7 @@ static const struct hive_option start_options[] = {
     {"slow", 's', HIVE_OPTION_INT, AT(slow), .argument = "[FACTOR]", .min = 1, .max = HIVE_SLOWEST,
      .implied = SLOW_DEFAULT,
      .help = "Slow motion once the cluster is ready: elections take seconds, and heartbeats can be counted; "
-             "default "
-             "20 times as slow. See also 'launcher slow'"},
+             "default 20 times as slow. See also 'launcher slow'"},
     {"no-faults", 0, HIVE_OPTION_FLAG, AT(has_no_faults), .group = NODES,
      .help = "Start the nodes without --enable-faults: their links then cannot be cut. Needed for old "
              "versions that lack that option"},
@@ -394,9 +392,8 @@ static const struct hive_command verbs[] = {
      .synopsis = "",
      .description =
          "Writes a number to the key 'client' twice a second. Each line shows an outcome: acknowledged (it "
-         "is "
-         "on a majority of the queens), refused (nothing was changed), or unknown (the answer was lost, so "
-         "the write may or may not have been made). No write is repeated. With --at, it is sent to that "
+         "is on a majority of the queens), refused (nothing was changed), or unknown (the answer was lost, "
+         "so the write may or may not have been made). No write is repeated. With --at, it is sent to that "
          "queen, and from there to the leader that this queen knows.",
      .options = client_options,
      .examples =
@@ -553,8 +550,7 @@ static const struct hive_command verbs[] = {
      .description =
          "Sends SIGTERM, and SIGKILL if the node is still running after 5 seconds. The node stays down until "
          "it is restarted. Without NODE, the whole cluster ends, drones first, and its data is deleted "
-         "unless it "
-         "has a --name. " MANY_TARGETS,
+         "unless it has a --name. " MANY_TARGETS,
      .options = verb_options,
      .arguments_max = 1,
      .examples =

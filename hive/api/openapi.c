@@ -427,8 +427,7 @@ static void make_text(void)
     add_text(info, "version", HIVE_VERSION);
     add_text(info, "description",
              "The HTTP API of a Hive cluster. Any queen takes every request, and forwards to the leader what "
-             "only the "
-             "leader can answer. Later versions may add fields to answers.");
+             "only the leader can answer. Later versions may add fields to answers.");
     cJSON *license = add_object(info, "license");
     add_text(license, "name", "MIT");
     add_text(license, "identifier", "MIT");

@@ -122,8 +122,7 @@ static const char plain_answer[] =
     "{\"type\":\"https://hive.invalid/problems/tls-required\",\"title\":\"Misdirected "
     "Request\",\"status\":421,"
     "\"detail\":\"this node speaks TLS only: use https, and give your program the cluster's CA (HIVE_TLS_CA, "
-    "or "
-    "curl --cacert)\"}\n";
+    "or curl --cacert)\"}\n";
 
 /* ---- costly keys ---- */
 
