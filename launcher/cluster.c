@@ -108,6 +108,8 @@ static int remove_directory(const char *path, int *lock, struct hive_error *erro
         closedir(directory);
     close(*lock);
     *lock = -1;
+    if (!result)
+        result = hive_file_empty_directory(path, error); /* it may be a link to another disk */
     return result ? result : hive_file_remove_tree(path, error);
 }
 

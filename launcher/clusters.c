@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -172,6 +173,18 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
         print_link_faults(cluster_file);
 }
 
+static void warn_if_outdated(const char *directory)
+{
+    struct statvfs disk;
+    if (statvfs(directory, &disk) == 0 &&
+        ((disk.f_blocks > 0 && disk.f_bavail == 0) || (disk.f_files > 0 && disk.f_favail == 0)))
+        fprintf(
+            stderr,
+            "launcher: the disk of %s is full, so the states of its nodes may be out of date: 'hive status' "
+            "asks the nodes themselves\n",
+            directory);
+}
+
 int status_run(const struct hive_command *command, int argc, char **argv)
 {
     struct verb verb;
@@ -183,6 +196,7 @@ int status_run(const struct hive_command *command, int argc, char **argv)
         correct_states(&verb.cluster_file, was);
         struct queen_status leader = find_leader(&verb.cluster_file);
         (verb.is_json ? print_status_json : print_status)(&verb.cluster_file, was, &leader);
+        warn_if_outdated(verb.cluster_file.directory);
         free(was);
     }
     return verb_finish(&verb, status);

@@ -372,7 +372,7 @@ static int prepare(struct nodes *nodes, size_t i, int *listener, struct hive_err
     const struct ports *ports = &nodes->cluster->ports;
     int result = 0;
     if (node->is_wiping)
-        result = hive_file_remove_tree(node->data_directory, error);
+        result = hive_file_empty_directory(node->data_directory, error);
     if (!result && !node->host)
         node->is_wiping = false;
     if (!result)

@@ -309,7 +309,7 @@ static char **take_texts(char **at, const char *end)
 static int prepare_files(const char *name, bool must_wipe, char *const *files, struct hive_error *error)
 {
     char *data = hive_format(REMOTE_DATA, name);
-    int result = must_wipe ? hive_file_remove_tree(data, error) : 0;
+    int result = must_wipe ? hive_file_empty_directory(data, error) : 0;
     if (!result)
         result = hive_file_make_directories(data, 0700, error);
     for (; files[0] && files[1] && !result; files += 2)

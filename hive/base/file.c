@@ -449,7 +449,7 @@ static int remove_with_contents(int directory, const char *name, void *context)
 /* Only uses descriptors, so that it cannot be redirected by a link that is created meanwhile. Directories are
  * moved up instead of being entered, so that a deep tree, which any task can make, takes no more memory than
  * a flat one. */
-int hive_file_remove_tree(const char *path, struct hive_error *error)
+static int remove_contents(const char *path)
 {
     struct emptied emptied = {.descriptor = open_directory(AT_FDCWD, path)};
     int result = emptied.descriptor < 0 ? -1 : 0;
@@ -461,9 +461,27 @@ int hive_file_remove_tree(const char *path, struct hive_error *error)
     if (emptied.descriptor >= 0)
         close(emptied.descriptor);
     errno = saved_errno;
-    if (result < 0 || (rmdir(path) < 0 && errno != EBUSY)) /* EBUSY: a mount point */
+    return result;
+}
+
+int hive_file_remove_tree(const char *path, struct hive_error *error)
+{
+    struct stat status;
+    if (lstat(path, &status) == 0 && S_ISLNK(status.st_mode))
+        return unlink(path) < 0 ? failed(error, "remove the link", path) : 0;
+    if (remove_contents(path) < 0 || (rmdir(path) < 0 && errno != EBUSY)) /* EBUSY: a mount point */
         return errno == ENOENT ? 0 : failed(error, "remove the directory", path);
     return 0;
+}
+
+int hive_file_empty_directory(const char *path, struct hive_error *error)
+{
+    char *target = realpath(path, NULL);
+    int result = (!target || remove_contents(target) < 0) && errno != ENOENT
+                     ? failed(error, "empty the directory", path)
+                     : 0;
+    free(target);
+    return result;
 }
 
 #define HOST_BYTES 65 /* the longest name of a Linux machine */

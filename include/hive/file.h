@@ -59,6 +59,8 @@ int hive_file_sync_parent(const char *path, struct hive_error *error);
 /* Removes the directory with its contents, without following links. It need not exist. A disk that is mounted
  * there is only emptied. After an error, everything else is removed nevertheless. */
 int hive_file_remove_tree(const char *path, struct hive_error *error);
+/* The same, but the directory itself stays, and `path` may be a link to it. */
+int hive_file_empty_directory(const char *path, struct hive_error *error);
 
 /* Takes an exclusive lock, which ends with the process. Returns the descriptor to close (>= 0), -EWOULDBLOCK
  * with the pid of the holder, and its machine if it is another one, in the message if another process has it,

@@ -8,6 +8,7 @@ import signal
 import sys
 import threading
 
+from bad_disk import bad_disk
 from cluster import PATIENCE_S, await_
 from launched import LAUNCHER, STUBBORN, control
 from processes import is_alive, is_stopped
@@ -91,6 +92,30 @@ def test_a_state_that_could_not_be_saved_is_saved_later(state):
     launcher.await_text("cluster.json is a directory")
     os.rmdir(path)
     await_(lambda: os.path.exists(path) and state.node("d1")["state"] == "dead", "the file has the change")
+
+
+def test_status_warns_that_a_full_disk_can_make_it_out_of_date(state, tmp_path):
+    state.cluster(1)
+    assert state.run("status").stderr == ""
+    state.environment.update(bad_disk(tmp_path, free_mb=0))
+    assert "may be out of date" in state.run("status").stderr
+
+
+def test_directories_that_were_moved_to_another_disk_can_be_wiped_and_pruned(state, tmp_path):
+    def move(path, name):
+        shutil.move(path, tmp_path / name)
+        os.symlink(tmp_path / name, path)
+
+    assert state.cluster(3, 0, "--name", "lab").end() == 0
+    move(state.path("lab", "data", "q1"), "q1")
+    move(state.path("lab"), "lab")
+    (tmp_path / "q1" / "old").touch()
+    launcher = state.start("--name", "lab").await_ready()
+    state.order("wipe", "q1")
+    assert os.path.islink(state.path("lab", "data", "q1")) and not (tmp_path / "q1" / "old").exists()
+    assert launcher.end() == 0
+    state.order("prune", "lab", "--yes")
+    assert state.clusters() == [] and os.listdir(tmp_path / "lab") == []
 
 
 def test_a_node_inherits_nothing_of_its_launcher(state):

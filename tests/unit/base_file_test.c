@@ -249,8 +249,8 @@ static void removing_a_tree_never_follows_links(void **state)
     assert_int_equal(hive_file_remove_tree(in_folder("tree"), &error), 0);
 
     assert_int_equal(symlink(in_folder("outside"), in_folder("link")), 0);
-    assert_true(hive_file_remove_tree(in_folder("link"), &error) < 0);
-    assert_non_null(strstr(error.message, "link"));
+    assert_int_equal(hive_file_remove_tree(in_folder("link"), &error), 0);
+    assert_int_equal(access(in_folder("link"), F_OK), -1);
     assert_int_equal(access(in_folder("outside/deep/kept"), F_OK), 0);
 }
 
