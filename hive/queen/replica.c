@@ -663,13 +663,22 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
     return QUEEN_DONE;
 }
 
+#define REPEATED_BYTES ((size_t)1024 * 1024)
+
 /* A write that is repeated with its idempotency key gets its first answer, also if there is no space for it.
- * That answer is committed, so it needs no log entry. */
-static bool answer_repetition(const struct replica *replica, const struct replica_proposal *proposal)
+ * That answer is committed, so it needs no log entry. `read_bytes` counts the values in such answers during
+ * one turn of the loop. */
+static bool answer_repetition(const struct replica *replica, const struct replica_proposal *proposal,
+                              size_t *read_bytes)
 {
     struct fsm_result result;
     if (!fsm_find_result(replica->fsm, proposal->command, proposal->bytes, &result))
         return false;
+    if (*read_bytes >= REPEATED_BYTES) {
+        refuse(replica, proposal->done, proposal->context, QUEEN_BUSY, RAFT_OK);
+        return true;
+    }
+    *read_bytes += result.details.size;
     struct pending_proposal answered = {
         .index = replica->applied, .done = proposal->done, .context = proposal->context};
     answer_pending(replica, &answered, QUEEN_DONE, &result);
@@ -680,11 +689,11 @@ static bool answer_repetition(const struct replica *replica, const struct replic
 static void check_and_propose(struct replica *replica, struct replica_proposal *proposals, size_t count,
                               size_t bytes)
 {
-    size_t accepted = 0;
+    size_t accepted = 0, read_bytes = 0;
     for (size_t i = 0; i < count; i++) {
         enum queen_outcome refusal = reason_to_refuse(replica, &proposals[i], bytes);
         if ((refusal == QUEEN_FULL || refusal == QUEEN_DISK_FULL) &&
-            answer_repetition(replica, &proposals[i]))
+            answer_repetition(replica, &proposals[i], &read_bytes))
             continue;
         if (refusal) {
             refuse(replica, proposals[i].done, proposals[i].context, refusal, RAFT_OK);

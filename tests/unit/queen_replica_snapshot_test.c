@@ -364,6 +364,43 @@ static void on_a_full_disk_a_failed_snapshot_is_repeated_without_new_entries(voi
     test_destroy(&test);
 }
 
+/* Each answer is encoded on the event loop. */
+static void a_full_store_answers_few_repetitions_with_large_values_at_once(void **state)
+{
+    (void)state;
+    const struct fsm_command get = {.type = FSM_KV_GET, .key = {"key1", 4}},
+                             put = {.type = FSM_KV_PUT, .key = {"new", 3}};
+    struct hive_buffer success = {0}, failure = {0}, bytes = {0};
+    struct replica_proposal proposals[3];
+    struct test_replica test = {0};
+    struct replica_config config = test_config(&test);
+    config.store_bytes = 700000;
+    config.raft.format = test.peer_format = FSM_FORMAT;
+    test_create(&test, &config, NULL, NULL);
+    test_lead(&test, 1);
+    put_and_expect(&test, 1, 600000, QUEEN_DONE);
+    fsm_list_add(&success, &get);
+    fsm_list_add(&failure, &put);
+    const struct fsm_command txn = {.type = FSM_TXN,
+                                    .idempotency_key = {"once", 4},
+                                    .success = {success.data, success.size},
+                                    .failure = {failure.data, failure.size}};
+    propose_and_expect(&test, &txn, QUEEN_DONE);
+    put_and_expect(&test, 2, 100000 - 8, QUEEN_DONE);
+    fsm_command_encode(&txn, &bytes);
+    test.answer_count = 0;
+    for (int i = 0; i < 3; i++)
+        proposals[i] = (struct replica_proposal){
+            .command = bytes.data, .bytes = bytes.size, .done = test_done, .context = test_client(&test, i)};
+    replica_propose(test.replica, test.now_ms, proposals, 3);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(test_answer(&test, i)->outcome, i < 2 ? QUEEN_DONE : QUEEN_BUSY);
+    hive_buffer_finish(&success);
+    hive_buffer_finish(&failure);
+    hive_buffer_finish(&bytes);
+    test_destroy(&test);
+}
+
 static void a_transaction_may_exchange_values_in_a_full_store(void **state)
 {
     (void)state;
@@ -737,6 +774,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_that_does_not_fit_is_repeated_only_after_its_delay),
         cmocka_unit_test(with_little_disk_space_snapshots_are_taken_earlier),
         cmocka_unit_test(on_a_full_disk_a_failed_snapshot_is_repeated_without_new_entries),
+        cmocka_unit_test(a_full_store_answers_few_repetitions_with_large_values_at_once),
         cmocka_unit_test(a_transaction_may_exchange_values_in_a_full_store),
         cmocka_unit_test(a_snapshot_is_taken_after_a_number_of_bytes),
         cmocka_unit_test(without_limits_a_snapshot_is_taken_only_on_request),
