@@ -26,8 +26,6 @@
  * for longer, while it gets a snapshot. */
 #define LEADER_AHEAD_MS 2000
 #define AHEAD_MS        30000
-/* Timeout for the leader's answer with its index. */
-#define LEADER_MS 1000
 /* Size of the text that is prepared at a time. */
 #define FILL_BYTES (32 * 1024)
 /* Size of a page of a listing, which is made in one turn of the loop; at least one key. */
@@ -267,8 +265,10 @@ static void begin_at_leaders_index(struct hive_request *request, const char *lea
     struct opening *opening = hive_malloc(sizeof *opening);
     *opening = (struct opening){.request = request, .index = watch_hub_index(queen_watch_hub(node->queen))};
     char *url = hive_format("http://%s/kv?forward=0&limit=1&values=0", leader);
-    struct hive_http_request question = {
-        .method = "GET", .url = url, .token = hive_request_key(request), .timeout_ms = LEADER_MS};
+    struct hive_http_request question = {.method = "GET",
+                                         .url = url,
+                                         .token = hive_request_key(request),
+                                         .timeout_ms = node->config->request_timeout_ms};
     hive_http_client_start(node->client, &question, on_leaders_index, opening);
     free(url);
 }
