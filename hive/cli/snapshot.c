@@ -368,11 +368,11 @@ static enum hive_exit save_file(struct snapshot *snapshot)
 {
     struct stat status;
     struct hive_error error = {{0}};
-    int result = hive_file_target(snapshot->path, &snapshot->target, &snapshot->old, &error);
-    if (!snapshot->force && result != -EINVAL && lstat(snapshot->path, &status) == 0 &&
-        !S_ISDIR(status.st_mode))
+    bool is_special = stat(snapshot->path, &status) == 0 && !S_ISREG(status.st_mode); /* --force is no help */
+    if (!snapshot->force && !is_special && lstat(snapshot->path, &status) == 0)
         return cli_fail(HIVE_EXIT_CONFLICT, "%s exists: choose another name, or replace it with --force",
                         snapshot->path);
+    int result = hive_file_target(snapshot->path, &snapshot->target, &snapshot->old, &error);
     if (result)
         return cli_fail(HIVE_EXIT_FAILED, "%s%s", error.message,
                         result == -EINVAL ? ", or - for standard output" : ""); /* such as /dev/stdout */

@@ -388,7 +388,10 @@ def test_a_backup_that_is_replaced_stays_whole_for_others(shared, tmp_path, kept
 def test_only_what_is_no_file_leads_to_standard_output(shared, tmp_path):
     (tmp_path / "file").touch()
     assert save(shared, tmp_path / "file" / "backup").stderr.endswith(b"backup: Not a directory\n")
-    assert save(shared, "/dev/null", "--force").stderr.endswith(b"name a regular file, or - for standard output\n")
+    for options in ([], ["--force"]):
+        assert save(shared, "/dev/null", *options).stderr.endswith(b"name a regular file, or - for standard output\n")
+    os.symlink("missing", tmp_path / "dangling")
+    assert save(shared, tmp_path / "dangling").returncode == 6 and not (tmp_path / "missing").exists()
 
 
 def test_a_failed_backup_leaves_no_file(shared, tmp_path):
