@@ -162,18 +162,13 @@ static int check_no_data(const struct hive_cluster_file *fragment, struct hive_e
     char *data = hive_cluster_file_path(fragment, "data");
     DIR *directory = opendir(data);
     int result = 0;
-    bool is_queen = false;
-    for (struct dirent *entry; directory && !is_queen && (entry = readdir(directory));) {
+    for (struct dirent *entry; directory && !result && (entry = readdir(directory));) {
         char *node = hive_format("%s/%s", data, entry->d_name);
-        if (hive_is_name(entry->d_name) && !is_empty(node)) {
-            is_queen = entry->d_name[0] == 'q';
-            result =
-                hive_error_set(error, -ENOTEMPTY,
-                               "%s has data but no cluster.json: put that file back, or delete the "
-                               "directory%s%s%s",
-                               fragment->directory, is_queen ? ". 'hive snapshot save FILE --data-dir " : "",
-                               is_queen ? node : "", is_queen ? "' makes a backup" : "");
-        }
+        if (hive_is_name(entry->d_name) && !is_empty(node))
+            result = hive_error_set(error, -ENOTEMPTY,
+                                    "%s has data but no cluster.json: put that file back, or delete the "
+                                    "directory. docs/launcher.md shows how to save the data",
+                                    fragment->directory);
         free(node);
     }
     if (directory)

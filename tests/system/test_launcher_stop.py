@@ -187,16 +187,16 @@ def test_incomplete_directories_are_removed_but_not_those_of_nodes(state):
     assert sorted(os.listdir(state.path("hive-b"))) == files
 
 
-def test_data_without_a_cluster_file_is_kept_and_the_message_says_how_to_save_it(state, tmp_path):
+def test_data_without_a_cluster_file_is_kept_and_can_be_saved(state, tmp_path):
     launcher = state.cluster(1, 0, "--name", "lab")
     assert hive("put", "precious", "1", environment=state.environment).returncode == 0
     assert launcher.end() == 0
     os.unlink(state.path("lab", "cluster.json"))
-    advice = f"hive snapshot save FILE --data-dir {state.path('lab', 'data', 'q1')}"
+    advice = f"{state.path('lab')} has data but no cluster.json"
     assert advice in state.refused("prune")
     assert advice in state.refused("--name", "lab")
     assert advice in state.cluster(1).text
-    saved = hive(*advice.replace("FILE", str(tmp_path / "backup")).split()[1:], environment=state.environment)
+    saved = hive("snapshot", "save", str(tmp_path / "backup"), "--data-dir", state.path("lab", "data", "q1"), environment=state.environment)
     assert saved.returncode == 0, saved.stderr
     assert b"precious" in (tmp_path / "backup").read_bytes()
 
