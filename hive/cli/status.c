@@ -396,6 +396,11 @@ static const struct cli_queen *find_follower(const struct queens_status *status)
     return NULL;
 }
 
+static bool is_ahead(const struct hive_health *a, const struct hive_health *b)
+{
+    return a->term != b->term ? a->term > b->term : a->log_last > b->log_last;
+}
+
 /* The queen with the newest list of voters, or NULL. One that was down during a change has an older list. */
 static const struct cli_queen *find_most_current(const struct queens_status *status)
 {
@@ -403,7 +408,7 @@ static const struct cli_queen *find_most_current(const struct queens_status *sta
     for (size_t i = 0; i < status->count; i++) {
         const struct cli_queen *queen = status->queens[i];
         if (queen->is_answered && !queen->is_drone && voters_of(queen) &&
-            (!best || queen->health.log_last > best->health.log_last))
+            (!best || is_ahead(&queen->health, &best->health)))
             best = queen;
     }
     return best;
