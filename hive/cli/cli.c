@@ -36,7 +36,7 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "
                     "--help'. With --prefix, up to 128 keys are removed in one step. If it cannot be "
-                    "finished, the exit status is 8.",
+                    "finished, the exit status is 8. --if-match and --idempotency-key are for a single KEY.",
      .arguments_max = 1,
      .examples = "hive del greeting\n    Remove the key, whatever it holds\nhive del --prefix tmp/\n    "
                  "Remove all keys that start with tmp/\n"},

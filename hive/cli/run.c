@@ -720,6 +720,8 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
                 "that, use timeout(1), as in 'timeout 60 hive ...'";
     if (run->check && !*run->check)
         wrong = "--check is empty, perhaps a variable that is not set";
+    if (run->name && !*run->name)
+        wrong = "--name is empty, perhaps a variable that is not set";
     if (run->name)
         cJSON_AddStringToObject(json, "name", run->name);
     cJSON_AddStringToObject(json, "restart", restart_names[run->restart]);

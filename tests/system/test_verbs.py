@@ -641,7 +641,7 @@ def test_a_variable_that_is_not_set_changes_nothing(shared, run):
     for option in ("--connect", "--cluster"):  # another cluster would be changed
         result = hive("del", "--all", option, "", environment=environment(HIVE_CONNECT=shared.queens[0].address))
         assert result.returncode == USAGE and f"{option} is empty".encode() in result.stderr, result
-    for words in (["watch", "--key", ""], ["run", "--check", "", "--", "true"]):  # would wait for ever, or check nothing
+    for words in (["watch", "--key", ""], ["run", "--check", "", "--", "true"], ["run", "--name", "", "true"]):
         status, _, errors = run(*words)
         assert status == USAGE and f"{words[1]} is empty" in errors, (words, errors)
     assert run("lock", "deploy", "--", "test", "-z", "")[0] == OK
