@@ -268,10 +268,12 @@ bool answer_if_crowded(struct hive_request *request, enum fsm_command_type type,
         !is_crowded(node, &command))
         return false;
     hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, 429, "full",
-                               "clients without the cluster's token have made too many writes with an "
-                               "Idempotency-Key within %d s: try again later, or without a key",
-                               HIVE_SESSION_FLOOR_MS / 1000);
+    hive_request_reply_problem(
+        request, 429, "full",
+        "clients without the cluster's token have made too many writes with an "
+        "Idempotency-Key within %d s%s: try again later, or without a key",
+        HIVE_SESSION_FLOOR_MS / 1000,
+        type == FSM_TXN ? ", or transactions with a key have read too much within ten minutes" : "");
     return true;
 }
 
