@@ -197,6 +197,28 @@ static void answer_update_failing(struct hive_request *request, uint64_t instanc
         id);
 }
 
+static const char *explain_conflict(struct hive_request *request, const char *id,
+                                    const struct fsm_result *result)
+{
+    const struct node *node = hive_request_context(request);
+    struct fsm_task task;
+    if (result->type == FSM_TASK_STOP)
+        return "has already ended";
+    if (result->replayed || !fsm_task_get(queen_state(node->queen), fsm_task_number(id), &task))
+        return "was in a state that did not allow this";
+    if (task.state == FSM_TASK_HELD)
+        return "is held: 'hive tasks release' begins it";
+    bool is_restart = result->type == FSM_TASK_RESTART;
+    if (!is_restart && !task.is_service)
+        return "is no service: 'hive run --replicas' starts one";
+    if (!fsm_task_is_finished(task.state))
+        return "is being stopped: 'hive tasks --wait' waits for its end";
+    if (!is_restart)
+        return "has ended: 'hive restart' begins it again";
+    return task.service ? "was a part of a service, and has ended"
+                        : "has ended, and another service has its name now";
+}
+
 /* A command for a task that exists was applied. Its answer names the task that a restart has begun. */
 static void on_changed(const struct queen_answer *answer, void *context)
 {
@@ -211,15 +233,9 @@ static void on_changed(const struct queen_answer *answer, void *context)
                answer->result->task) {
         answer_update_failing(request, answer->result->task);
     } else if (answer->result->status != FSM_OK) {
-        const char *id = hive_request_path(request) + strlen("/tasks/"), *action = strrchr(id, '/');
-        hive_request_reply_problem(
-            request, 409, "finished", "%.*s %s", (int)(action - id), id,
-            !strcmp(action, "/stop") ? "has already ended"
-            : !strcmp(action, "/restart")
-                ? "is being stopped ('hive tasks --wait' waits for its end), is held, or was a "
-                  "part of a service; or another service has its name now"
-                : "has ended, is held ('hive tasks release' begins it), or is no service: "
-                  "'hive run --replicas' starts one");
+        const char *id = hive_request_segment(request, 0, NULL);
+        hive_request_reply_problem(request, 409, "finished", "%s %s", id,
+                                   explain_conflict(request, id, answer->result));
     } else {
         struct hive_buffer json = {0};
         char id[HIVE_ID_BYTES];

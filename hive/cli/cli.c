@@ -64,7 +64,7 @@ const struct hive_command cli_verbs[] = {
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive elect reports -- ./make-reports\n    Run it on two machines: one works, the other one "
                  "waits\n"},
-    {VERB(get), .known_as = "cat keys", .completion = "key",
+    {VERB(get), .known_as = "cat keys list ls", .completion = "key",
      .summary = "Print the value of a key, or list keys", .synopsis = "[KEY]",
      .description =
          "Prints the value as it is. On a terminal only, control characters are escaped and a newline is "

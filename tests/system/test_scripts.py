@@ -150,7 +150,13 @@ def test_a_refusal_says_what_is_wrong_with_this_task(cluster):
     task = run(cluster, "hive run --name ended -- true").stdout.strip()
     run(cluster, "hive tasks --wait ended")
     assert f"{task} has already ended\n" in run(cluster, "hive stop ended").stderr
-    assert f"{task} has ended, is held" in run(cluster, "hive scale ended 3").stderr
+    assert f"{task} is no service" in run(cluster, "hive scale ended 3").stderr
+    service = run(cluster, "hive run --name twice --replicas 1 -- sleep 600").stdout.strip()
+    run(cluster, "hive stop --wait twice")
+    assert f"{service} has ended: 'hive restart'" in run(cluster, "hive scale twice 3").stderr
+    run(cluster, "hive run --name twice --replicas 1 -- sleep 600")
+    assert "another service has its name now" in run(cluster, f"hive restart {service}").stderr
+    run(cluster, "hive stop --wait twice")
 
 
 def test_of_several_tasks_those_that_were_not_stopped_are_named(cluster):
