@@ -114,7 +114,7 @@ def test_directories_that_were_moved_to_another_disk_can_be_wiped_and_pruned(sta
     state.order("wipe", "q1")
     assert os.path.islink(state.path("lab", "data", "q1")) and not (tmp_path / "q1" / "old").exists()
     assert launcher.end() == 0
-    state.order("prune", "lab", "--yes")
+    assert f"remains in {tmp_path / 'q1'}\n" in state.order("prune", "lab", "--yes")
     assert state.clusters() == [] and os.listdir(tmp_path / "lab") == []
 
 
