@@ -50,8 +50,9 @@ static void append_log(struct hive_buffer *json, const struct queen_status *stat
 {
     hive_buffer_format(json,
                        ",\"log\":{\"first\":%" PRIu64 ",\"last\":%" PRIu64 ",\"commit\":%" PRIu64
-                       ",\"applied\":%" PRIu64 ",\"snapshot\":%" PRIu64,
-                       status->first, status->last, status->commit, status->applied, status->snapshot);
+                       ",\"applied\":%" PRIu64 ",\"snapshot\":%" PRIu64 ",\"last_term\":%" PRIu64,
+                       status->first, status->last, status->commit, status->applied, status->snapshot,
+                       status->last_term);
     if (status->group)
         hive_buffer_format(json, ",\"group\":\"%016" PRIx64 "\"", status->group);
     hive_buffer_append_text(json, ",\"digests\":[");

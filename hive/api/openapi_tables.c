@@ -53,8 +53,8 @@ const struct api_document api_documents[] = {
      .fields = NODE
      "queen text|null, capacity int, allow Allowed, warnings [Warning], running int, done int, failed int, "
      "tasks [RunningTask]"},
-    {"LogHealth",
-     .fields = "first int, last int, commit int, applied int, snapshot int, group? text, digests [Digest]"},
+    {"LogHealth", .fields = "first int, last int, commit int, applied int, snapshot int, last_term int, "
+                            "group? text, digests [Digest]"},
     {"Digest", .fields = "index int, term int, hash text"},
     {"PeerHealth",
      .fields = "address text, kind MemberKind, match? int, next? int, state? Progress, last_ack_ms? int"},
@@ -261,6 +261,7 @@ const struct api_meaning api_meanings[] = {
     {"last_index", "The last entry"},
     {"last_log_index", "The last entry of the candidate"},
     {"last_log_term", "Its term"},
+    {"last_term", "The term of the last entry"},
     {"last_seen_ms", "When the drone has answered last. 0: not yet"},
     {"leader", "The address of the leader, as far as this queen knows"},
     {"leader_commit", "The last committed entry"},

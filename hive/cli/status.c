@@ -396,9 +396,11 @@ static const struct cli_queen *find_follower(const struct queens_status *status)
     return NULL;
 }
 
+/* Compares logs as an election does (§5.4.1 of the Raft paper). */
 static bool is_ahead(const struct hive_health *a, const struct hive_health *b)
 {
-    return a->term != b->term ? a->term > b->term : a->log_last > b->log_last;
+    return a->log_last_term != b->log_last_term ? a->log_last_term > b->log_last_term
+                                                : a->log_last > b->log_last;
 }
 
 /* The queen with the newest list of voters, or NULL. One that was down during a change has an older list. */

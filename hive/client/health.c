@@ -83,13 +83,14 @@ static const struct hive_json_field running_fields[] = {
 };
 
 static const struct hive_json_field log_fields[] = {
-    {"first",    HIVE_JSON_NUMBER, HEALTH(log_first)},
-    {"last",     HIVE_JSON_NUMBER, HEALTH(log_last)},
-    {"commit",   HIVE_JSON_NUMBER, HEALTH(log_commit)},
-    {"applied",  HIVE_JSON_NUMBER, HEALTH(log_applied)},
-    {"snapshot", HIVE_JSON_NUMBER, HEALTH(log_snapshot)},
-    {"group",    HIVE_JSON_TEXT,   HEALTH(log_group)},
-    {"digests",  HIVE_JSON_LIST,   LIST(digests, digest_count), .fields = digest_fields},
+    {"first",     HIVE_JSON_NUMBER, HEALTH(log_first)},
+    {"last",      HIVE_JSON_NUMBER, HEALTH(log_last)},
+    {"commit",    HIVE_JSON_NUMBER, HEALTH(log_commit)},
+    {"applied",   HIVE_JSON_NUMBER, HEALTH(log_applied)},
+    {"snapshot",  HIVE_JSON_NUMBER, HEALTH(log_snapshot)},
+    {"last_term", HIVE_JSON_NUMBER, HEALTH(log_last_term)},
+    {"group",     HIVE_JSON_TEXT,   HEALTH(log_group)},
+    {"digests",   HIVE_JSON_LIST,   LIST(digests, digest_count), .fields = digest_fields},
     {0},
 };
 

@@ -177,6 +177,7 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
         .election_timeout_ms = input->election_timeout_ms,
         .first = raft_first_index(raft),
         .last = raft_last_index(raft),
+        .last_term = raft_last_term(raft),
         .commit = raft_commit_index(raft),
         .has_caught_up = raft_has_caught_up(raft),
         .applied = replica_applied(tracker->replica),

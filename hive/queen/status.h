@@ -48,6 +48,7 @@ struct queen_status {
     /* The longest one. */
     int64_t election_timeout_ms;
     raft_index first, last, commit, applied, snapshot;
+    raft_term last_term;
     /* Once since its start; see raft_has_caught_up. */
     bool has_caught_up;
     /* Identifies the group; see fsm_log_hash. */

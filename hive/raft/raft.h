@@ -496,6 +496,7 @@ bool raft_term_is_durable(const struct raft *raft); /* the current term and vote
 raft_index raft_commit_index(const struct raft *raft);
 raft_index raft_first_index(const struct raft *raft); /* of the log; last + 1 if it is empty */
 raft_index raft_last_index(const struct raft *raft);
+raft_term raft_last_term(const struct raft *raft);
 raft_index raft_durable_index(const struct raft *raft);       /* of this server's own disk */
 int64_t raft_last_leader_contact_ms(const struct raft *raft); /* on the clock of the events; -1: never */
 uint64_t raft_dropped_messages(const struct raft *raft);

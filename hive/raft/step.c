@@ -366,6 +366,11 @@ raft_index raft_first_index(const struct raft *raft)
     return raft->log.first;
 }
 
+raft_term raft_last_term(const struct raft *raft)
+{
+    return raft_log_last_term(&raft->log);
+}
+
 raft_index raft_last_index(const struct raft *raft)
 {
     return raft_log_last(&raft->log);

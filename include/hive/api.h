@@ -132,6 +132,8 @@ struct hive_health {
     /* Unix time of the leader's last message; 0: never. */
     int64_t last_heartbeat_ms;
     uint64_t log_first, log_last, log_commit, log_applied, log_snapshot;
+    /* The term of the entry at log_last; 0 from version 0.3.0. */
+    uint64_t log_last_term;
     /* 16 hexadecimal digits that identify the cluster's log; empty: not known yet. */
     char log_group[20];
     /* Newest first; the first is at log_applied. */

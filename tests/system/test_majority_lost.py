@@ -1,6 +1,7 @@
 """The majority is lost permanently: what the last queen shows, and how it continues alone with everything in its log. The
 steps are those of docs/majority-lost.md."""
 
+import contextlib
 import glob
 import json
 import os
@@ -8,7 +9,7 @@ import shutil
 import subprocess
 
 import pytest
-from cluster import HIVE, PATIENCE_S, Cluster, Node, await_, call, free_port, hive
+from cluster import HIVE, PATIENCE_S, Cluster, Node, await_, call, connect, free_port, hive
 
 KEYS = 120
 
@@ -85,6 +86,33 @@ def test_a_queen_that_was_removed_while_it_was_down_does_not_count_as_a_voter(st
     for queen in (leader, removed):
         message = run(queen, "status").stderr.decode()
         assert f"2 voters 1 answers ({leader.address})" in message, message
+
+
+def test_an_old_leader_with_a_longer_log_does_not_decide_who_the_voters_are(start_cluster):
+    cluster = start_cluster(queens=3)
+    old = cluster.await_leader()
+    others = cluster.followers()
+    identity, last = old.health()["id"], old.health()["log"]["last"]
+    for queen in others:
+        queen.kill()
+    with contextlib.ExitStack() as stack:
+        for number in range(40):
+            connection = stack.enter_context(contextlib.closing(connect(old.address, None)))
+            connection.request("PUT", f"/kv/k{number}", b"")
+        await_(lambda: old.health()["raft_state"] != "LEADER", "it steps down")
+    longest = old.health()["log"]["last"]
+    old.kill()
+    for queen in others:
+        queen.start()
+    leader = cluster.await_leader()
+    assert run(leader, "members", "remove", identity).returncode == 0
+    if longest <= leader.health()["log"]["last"]:
+        pytest.skip(f"the old leader has stepped down after only {longest - last} writes")
+    cluster.followers()[0].kill()
+    await_(lambda: leader.health()["raft_state"] != "LEADER", "the new leader steps down")
+    old.start()
+    await_(old.is_up, "the old one answers")
+    assert "2 voters 1 answers" in run(old, "status").stderr.decode()
 
 
 def test_a_stale_backup_reports_what_it_lacks(start_cluster, tmp_path):
