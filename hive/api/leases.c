@@ -101,20 +101,20 @@ static void on_changed(const struct queen_answer *answer, void *context)
 }
 
 /* The lease has ended, and the leader deletes its keys one by one. The client shall not find them after the
- * answer, so this looks again after each command. If this queen stops leading, the next leader deletes
- * them. */
+ * answer, so this looks again whenever entries are applied. If this queen stops leading, the next leader
+ * deletes them. */
 static void on_ended(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
     const struct node *node = hive_request_context(request);
-    struct fsm_command again = {.type = FSM_LEASE_REVOKE};
     struct fsm_lease lease;
-    if (!answer_lease_id(request, hive_request_segment(request, 0, NULL), &again.lease))
+    uint64_t id;
+    if (!answer_lease_id(request, hive_request_segment(request, 0, NULL), &id))
         return;
-    if (!fsm_lease_get(queen_state(node->queen), again.lease, &lease) || lease.key_count == 0)
-        answer_changed(request, 200, again.lease);
+    if (!fsm_lease_get(queen_state(node->queen), id, &lease) || lease.key_count == 0)
+        answer_changed(request, 200, id);
     else if (answer->outcome == QUEEN_DONE)
-        queen_propose(node->queen, &again, on_ended, request);
+        queen_read_after(node->queen, answer->index + 1, on_ended, request);
     else
         hive_request_reply_problem(request, 504, "unknown-outcome",
                                    "the lease has ended, but its keys may not all be deleted yet: repeat "

@@ -332,6 +332,19 @@ def test_a_lock_gives_up_if_its_lease_is_always_over_before_the_answer(state):
     assert result.returncode == 3 and b"more than half of --ttl" in result.stderr, result
 
 
+def test_those_who_wait_for_the_end_of_a_lease_append_one_entry_each(start_cluster):
+    leader = start_cluster(queens=1).await_leader()
+    lease = leader.call("POST", "/leases", {"ttl_s": 600}).json()["lease"]
+    for batch in range(100):
+        puts = [{"op": "put", "key": f"{batch}/{number}", "value": "", "lease": lease} for number in range(64)]
+        assert leader.call("POST", "/txn", {"success": puts}).status == 200
+    last = leader.health()["log"]["last"]
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        statuses = list(pool.map(lambda _: leader.call("DELETE", f"/leases/{lease}").status, range(8)))
+    assert 200 in statuses and set(statuses) <= {200, 404} and leader.call("GET", "/kv").json()["entries"] == []
+    assert leader.health()["log"]["last"] - last <= 6400 + 8 + 2  # the leader removes the empty lease
+
+
 def test_the_end_of_a_lease_is_not_confirmed_while_it_has_keys(cluster):
     addresses = [node["address"] for node in cluster.ledger()["nodes"]]
     assert hive("members", "transfer", addresses[0], environment=cluster.environment).returncode == 0

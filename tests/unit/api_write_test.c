@@ -56,6 +56,12 @@ void queen_read(struct queen *queen, bool stale, queen_done *done, void *context
     done(&answer, context);
 }
 
+void queen_read_after(struct queen *queen, uint64_t index, queen_done *done, void *context)
+{
+    (void)index;
+    queen_read(queen, false, done, context);
+}
+
 void queen_read_last(struct queen *queen, queen_done *done, void *context)
 {
     queen_read(queen, false, done, context);
