@@ -115,12 +115,17 @@ void handle_list_events(struct hive_request *request, void *context)
 
 /* What a command does, in a word. Its key or number follows. */
 static const char *const command_words[FSM_COMMAND_TYPES] = {
-    [FSM_KV_DELETE] = "delete ",      [FSM_DRONE_REGISTER] = "drone ",
-    [FSM_DRONE_REMOVE] = "no drone ", [FSM_TASK_SUBMIT] = "new task ",
-    [FSM_TASK_CREATE] = "new task ",  [FSM_TASK_ASSIGN] = "give task ",
-    [FSM_TASK_UPDATE] = "task ",      [FSM_TASK_REPORT] = "task ",
-    [FSM_TASK_STOP] = "stop task ",   [FSM_ENTRY] = "",
-    [FSM_KV_EXPIRE] = "expire ",      [FSM_TXN] = "transaction",
+    [FSM_KV_DELETE] = "delete ",       [FSM_DRONE_REGISTER] = "drone ",
+    [FSM_DRONE_REMOVE] = "no drone ",  [FSM_DRONE_DRAIN] = "drain ",
+    [FSM_TASK_SUBMIT] = "new task ",   [FSM_TASK_CREATE] = "new task ",
+    [FSM_TASK_ASSIGN] = "give task ",  [FSM_TASK_UPDATE] = "task ",
+    [FSM_TASK_REPORT] = "task ",       [FSM_TASK_STOP] = "stop task ",
+    [FSM_TASK_RELEASE] = "release ",   [FSM_TASK_SPAWN] = "instance of ",
+    [FSM_TASK_SCALE] = "scale ",       [FSM_TASK_CHANGE] = "update ",
+    [FSM_TASK_RESTART] = "restart ",   [FSM_ENTRY] = "",
+    [FSM_LEASE_GRANT] = "new lease",   [FSM_LEASE_RENEW] = "renew lease ",
+    [FSM_LEASE_REVOKE] = "end lease ", [FSM_KV_EXPIRE] = "expire ",
+    [FSM_TXN] = "transaction",
 };
 
 /* Never more than a few words: programs can have secrets. */
@@ -141,6 +146,8 @@ static void describe_entry(const struct raft_entry *entry, char *text, size_t by
     if (command.type == FSM_KV_PUT || command.type == FSM_KV_PUT_LEASED)
         snprintf(text, bytes, "%.*s=%.*s", (int)(object.size < bytes ? object.size : bytes), object.data,
                  (int)(command.value.size < bytes ? command.value.size : bytes), command.value.data);
+    else if (command.type == FSM_LEASE_RENEW || command.type == FSM_LEASE_REVOKE)
+        snprintf(text, bytes, "%s%" PRIu64, word, command.lease);
     else if (command.task)
         snprintf(text, bytes, "%s%" PRIu64, word ? word : "task ", command.task);
     else

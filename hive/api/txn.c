@@ -230,6 +230,15 @@ static struct fsm_command command_of(const struct txn *txn)
                                 .failure = bytes_in(&txn->failure)};
 }
 
+static bool has_new_lease(struct fsm_bytes operations)
+{
+    struct fsm_command step;
+    while (fsm_list_next(&operations, &step))
+        if (step.ttl_ms)
+            return true;
+    return false;
+}
+
 static void on_applied(const struct queen_answer *answer, void *context)
 {
     struct txn *txn = context;
@@ -242,18 +251,11 @@ static void on_applied(const struct queen_answer *answer, void *context)
         else
             answer_full(
                 txn->request, HIVE_TXN_RESULT_BYTES,
-                "bytes can be read at once: read fewer or smaller values; or there are too many leases");
+                has_new_lease(command.success) || has_new_lease(command.failure)
+                    ? "bytes can be read at once: read fewer or smaller values; or there are too many leases"
+                    : "bytes can be read at once: read fewer or smaller values");
     }
     free_txn(txn);
-}
-
-static bool has_new_lease(struct fsm_bytes operations)
-{
-    struct fsm_command step;
-    while (fsm_list_next(&operations, &step))
-        if (step.ttl_ms)
-            return true;
-    return false;
 }
 
 static bool has_change(struct fsm_bytes operations)

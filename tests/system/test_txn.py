@@ -66,6 +66,10 @@ def test_the_log_says_what_it_is(shared):
     index = txn(shared, [put("log/a", "1")]).json()["index"]
     entries = {entry["index"]: entry["text"] for entry in shared.await_leader().call("GET", "/log").json()["entries"]}
     assert entries[index] == "transaction"
+    lease = shared.request("POST", "/leases", {"ttl_s": 600}).json()["lease"]
+    assert shared.request("DELETE", f"/leases/{lease}").status == 200
+    texts = [entry["text"] for entry in shared.await_leader().call("GET", "/log").json()["entries"]]
+    assert "new lease" in texts and f"end lease {lease}" in texts
 
 
 def test_a_comparison_that_does_not_hold_is_reported_with_the_index(shared):
