@@ -436,7 +436,9 @@ static bool is_idempotency_key(const char *key)
     size_t bytes = 0;
     while (key[bytes] >= ' ' && key[bytes] <= '~')
         bytes++;
-    return bytes > 0 && bytes <= HIVE_IDEMPOTENCY_KEY_BYTES && key[bytes] == '\0';
+    /* HTTP drops spaces at the ends of a header. */
+    return bytes > 0 && bytes <= HIVE_IDEMPOTENCY_KEY_BYTES && key[bytes] == '\0' && key[0] != ' ' &&
+           key[bytes - 1] != ' ';
 }
 
 bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, char **argv, int *exit_status)
@@ -450,9 +452,10 @@ bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, ch
     if (cli->quiet)
         stdout = fopen("/dev/null", "w"); /* programs that the verb runs keep their output */
     if (cli->key && !is_idempotency_key(cli->key)) {
-        *exit_status =
-            cli_fail(HIVE_EXIT_USAGE, "--idempotency-key must have 1 to %d printable ASCII characters",
-                     HIVE_IDEMPOTENCY_KEY_BYTES);
+        *exit_status = cli_fail(
+            HIVE_EXIT_USAGE,
+            "--idempotency-key must have 1 to %d printable ASCII characters, and no space at its ends",
+            HIVE_IDEMPOTENCY_KEY_BYTES);
         cli_end(cli);
         return false;
     }

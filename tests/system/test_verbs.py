@@ -644,5 +644,7 @@ def test_a_variable_that_is_not_set_changes_nothing(shared, run):
     for words in (["watch", "--key", ""], ["run", "--check", "", "--", "true"], ["run", "--name", "", "true"]):
         status, _, errors = run(*words)
         assert status == USAGE and f"{words[1]} is empty" in errors, (words, errors)
+    for key in ("", " ", "a ", " a"):  # HTTP drops spaces at the ends of a header
+        assert run("put", "--idempotency-key", key, "a", "1")[0] == USAGE, key
     assert run("lock", "deploy", "--", "test", "-z", "")[0] == OK
     assert run("stop", task)[0] == OK
