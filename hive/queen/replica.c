@@ -551,24 +551,26 @@ static void propose(struct replica *replica, const struct replica_proposal *prop
     }
 }
 
-/* The number of bytes by which this command would enlarge the store. */
-static int64_t growth_of(const struct replica *replica, struct fsm_command *command)
+/* The number of bytes by which this command would enlarge the store. Without `is_next`, other commands come
+ * before it, and may have deleted the old value already. */
+static int64_t growth_of(const struct replica *replica, struct fsm_command *command, bool is_next)
 {
     struct fsm_kv old;
     enum fsm_verb verb = fsm_changed_key(command);
     if (verb != FSM_VERB_PUT && verb != FSM_VERB_DELETE)
         return 0;
     int64_t after = verb == FSM_VERB_PUT ? (int64_t)fsm_kv_size(command->key, command->value) : 0;
-    return fsm_kv_get(replica->fsm, command->key, &old) ? after - (int64_t)fsm_kv_size(old.key, old.value)
-                                                        : after;
+    return is_next && fsm_kv_get(replica->fsm, command->key, &old)
+               ? after - (int64_t)fsm_kv_size(old.key, old.value)
+               : after;
 }
 
-static int64_t growth_of_all(const struct replica *replica, struct fsm_bytes operations)
+static int64_t growth_of_all(const struct replica *replica, struct fsm_bytes operations, bool is_next)
 {
     struct fsm_command operation;
     int64_t growth = 0;
     while (fsm_list_next(&operations, &operation))
-        growth += growth_of(replica, &operation);
+        growth += growth_of(replica, &operation, is_next);
     return growth;
 }
 
@@ -585,10 +587,10 @@ static bool is_beyond_store(const struct replica *replica, const struct replica_
     if (most == 0 || used + growth_most <= most ||
         fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
         return false;
-    int64_t growth = growth_of(replica, &command);
+    int64_t growth = growth_of(replica, &command, bytes == 0);
     if (command.type == FSM_TXN) { /* either list may be applied */
-        int64_t success = growth_of_all(replica, command.success),
-                failure = growth_of_all(replica, command.failure);
+        int64_t success = growth_of_all(replica, command.success, bytes == 0),
+                failure = growth_of_all(replica, command.failure, bytes == 0);
         growth = success > failure ? success : failure;
     }
     return growth > 0 && used + (uint64_t)growth > most;
@@ -613,7 +615,7 @@ static size_t useful_bytes(const struct replica *replica, const struct fsm_comma
     struct fsm_command operation;
     size_t bytes = SMALL_TXN_BYTES;
     for (struct fsm_bytes operations = txn->success; fsm_list_next(&operations, &operation);)
-        if (growth_of(replica, &operation) < 0)
+        if (growth_of(replica, &operation, true) < 0)
             bytes += 2 * (operation.key.size + OPERATION_BYTES);
     return bytes;
 }

@@ -251,6 +251,41 @@ static void a_full_store_accepts_only_writes_that_do_not_enlarge_it(void **state
     test_destroy(&test);
 }
 
+/* Each would fit alone, since it deletes the same large key. */
+static void pending_transactions_do_not_share_the_space_of_one_deleted_key(void **state)
+{
+    (void)state;
+    static const char value[800];
+    struct test_replica test = {0};
+    struct replica_config config = test_config(&test);
+    config.store_bytes = 1000;
+    config.raft.format = test.peer_format = FSM_FORMAT;
+    test_create(&test, &config, NULL, NULL);
+    test_lead(&test, 1);
+    put_and_expect(&test, 1, 900, QUEEN_DONE);
+    test.is_disk_slow = true;
+    test.answer_count = 0;
+    for (int i = 0; i < 3; i++) {
+        struct hive_buffer list = {0}, bytes = {0};
+        fsm_list_add(&list, &(struct fsm_command){.type = FSM_KV_DELETE, .key = {"key1", 4}});
+        if (i < 2)
+            fsm_list_add(&list, &(struct fsm_command){.type = FSM_KV_PUT,
+                                                      .key = {i ? "b" : "a", 1},
+                                                      .value = {value, sizeof value}});
+        fsm_command_encode(&(struct fsm_command){.type = FSM_TXN, .success = {list.data, list.size}}, &bytes);
+        struct replica_proposal proposal = {
+            .command = bytes.data, .bytes = bytes.size, .done = test_done, .context = test_client(&test, i)};
+        replica_propose(test.replica, test.now_ms, &proposal, 1);
+        hive_buffer_finish(&list);
+        hive_buffer_finish(&bytes);
+    }
+    assert_null(test_answer(&test, 0));
+    assert_non_null(test_answer(&test, 1));
+    assert_int_equal(test_answer(&test, 1)->outcome, QUEEN_BUSY);
+    assert_null(test_answer(&test, 2)); /* it only deletes */
+    test_destroy(&test);
+}
+
 /* They need more memory than their few bytes. */
 static void short_keys_fill_a_store(void **state)
 {
@@ -768,6 +803,7 @@ int main(void)
         cmocka_unit_test(the_log_stays_while_a_follower_gets_a_snapshot),
         cmocka_unit_test(the_log_kept_for_a_follower_is_limited_and_its_entries_are_not_read),
         cmocka_unit_test(a_full_store_accepts_only_writes_that_do_not_enlarge_it),
+        cmocka_unit_test(pending_transactions_do_not_share_the_space_of_one_deleted_key),
         cmocka_unit_test(short_keys_fill_a_store),
         cmocka_unit_test(with_a_full_disk_only_deletes_are_accepted_and_a_snapshot_is_taken),
         cmocka_unit_test(a_failed_snapshot_is_repeated_once_there_is_room),
