@@ -899,24 +899,6 @@ static enum hive_exit release(const struct cli *cli, const char *id, int64_t *re
     return exit_status;
 }
 
-/* Without its instances, which are tasks of their own, a service would not run. */
-static enum hive_exit release_instances(const struct cli *cli, const char *service, int64_t *released)
-{
-    enum hive_exit exit_status;
-    cJSON *json = cli_task_unfinished(cli, &exit_status);
-    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
-    cJSON_ArrayForEach(entry, entries) {
-        const char *id = "", *of = "", *state = "";
-        hive_json_string(entry, "id", &id, NULL);
-        hive_json_string(entry, "service", &of, NULL);
-        hive_json_string(entry, "state", &state, NULL);
-        if (exit_status == HIVE_EXIT_OK && strcmp(of, service) == 0 && strcmp(state, "held") == 0)
-            exit_status = release(cli, id, released);
-    }
-    cJSON_Delete(json);
-    return exit_status;
-}
-
 static enum hive_exit release_tasks(const struct tasks *tasks)
 {
     const struct cli *cli = &tasks->cli;
@@ -932,8 +914,6 @@ static enum hive_exit release_tasks(const struct tasks *tasks)
         exit_status = cli_task_find(cli, cli->arguments.items[i], false, id);
         if (exit_status == HIVE_EXIT_OK)
             exit_status = release(cli, id, &released);
-        if (exit_status == HIVE_EXIT_OK)
-            exit_status = release_instances(cli, id, &released);
     }
     if (exit_status != HIVE_EXIT_OK && released)
         return cli_fail(HIVE_EXIT_INCOMPLETE, "%lld released before an error occurred", (long long)released);

@@ -43,7 +43,7 @@ enum fsm_command_type {
     FSM_TASK_SUBMIT = 5,
     FSM_TASK_ASSIGN = 6,  /* pending -> assigned */
     FSM_TASK_UPDATE = 7,  /* assigned -> running, -> finished, or -> pending (returned) */
-    FSM_TASK_RELEASE = 8, /* held -> pending: one, or all */
+    FSM_TASK_RELEASE = 8, /* held -> pending: one, a service with its instances, or all */
     FSM_TASK_CREATE = 9,  /* like FSM_TASK_SUBMIT, for all kinds of tasks but "text" */
     FSM_TASK_REPORT = 10, /* like FSM_TASK_UPDATE, with the exit code or signal */
     FSM_TASK_STOP = 11,   /* stops it: at once if no drone has it, else when its drone has reported the end */

@@ -651,13 +651,13 @@ void tasks_release(struct fsm *fsm, uint64_t index, const struct fsm_command *co
         result->status = FSM_CONFLICT;
         return;
     }
-    if (one) {
-        set_state(fsm, one, one->task.is_service ? FSM_TASK_SERVICE : FSM_TASK_PENDING);
+    if (one && !one->task.is_service) {
+        set_state(fsm, one, FSM_TASK_PENDING);
         result->attempt = 1;
         return;
     }
     TAILQ_FOREACH(row, &fsm->tasks->unfinished, link) {
-        if (row->task.state != FSM_TASK_HELD)
+        if (row->task.state != FSM_TASK_HELD || (one && row != one && row->task.service != one->task.number))
             continue;
         set_state(fsm, row, row->task.is_service ? FSM_TASK_SERVICE : FSM_TASK_PENDING);
         result->attempt++;

@@ -233,7 +233,7 @@ def test_a_service_is_released_with_its_instances(start_cluster, tmp_path):
     with restored(tmp_path / "new", path) as other:
         assert other.await_leader().health()["tasks"]["held"] == 3
         assert f"hive tasks release {service}".encode() in hive("tasks", service, environment=environment(other)).stdout
-        assert hive("tasks", "release", service, environment=environment(other)).stdout == b"3 released\n"
+        assert other.request("POST", f"/tasks/{service}/release").json()["released"] == 3
 
 
 def restored(directory, path):
