@@ -339,6 +339,56 @@ static int take_next_name(struct cluster *cluster, const char *state, struct hiv
     return result;
 }
 
+char *cluster_linked_data(const struct hive_cluster_file *cluster_file,
+                          const struct hive_cluster_file_node *node)
+{
+    char *own = realpath(cluster_file->directory, NULL), *target = realpath(node->data_directory, NULL);
+    if (!own || (target && strncmp(target, own, strlen(own)) == 0 && target[strlen(own)] == '/')) {
+        free(target);
+        target = NULL;
+    }
+    free(own);
+    return target;
+}
+
+static int check_not_used_by(const char *name, const char *data, struct hive_error *error)
+{
+    struct hive_cluster_file other;
+    int result = 0;
+    if (hive_cluster_file_load(name, &other, NULL))
+        return 0;
+    for (size_t i = 0; i < other.node_count && !result; i++) {
+        char *target = realpath(other.nodes[i].data_directory, NULL);
+        if (target && strcmp(target, data) == 0)
+            result = hive_error_set(error, -EEXIST,
+                                    "the linked directory %s is also the data directory of %s in cluster %s: "
+                                    "remove the copy, and make it again with 'cp -aL'",
+                                    data, other.nodes[i].name, name);
+        free(target);
+    }
+    hive_cluster_file_finish(&other);
+    return result;
+}
+
+/* A copy of a cluster has the same links. Through a shared node, its writes would reach the original. */
+static int check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+{
+    char **names = NULL;
+    size_t count = 0;
+    int result = hive_cluster_file_names(&names, &count, error);
+    for (size_t i = 0; i < cluster_file->node_count && !result; i++) {
+        char *data = cluster_linked_data(cluster_file, &cluster_file->nodes[i]);
+        for (size_t j = 0; data && j < count && !result; j++)
+            if (strcmp(names[j], cluster_file->name) != 0)
+                result = check_not_used_by(names[j], data, error);
+        free(data);
+    }
+    for (size_t i = 0; i < count; i++)
+        free(names[i]);
+    free(names);
+    return result;
+}
+
 /* Takes the cluster of the given name, which may exist already. */
 static int take_named(struct cluster *cluster, const char *state, const struct cluster_options *options,
                       struct report *report, struct hive_error *error)
@@ -365,6 +415,8 @@ static int take_named(struct cluster *cluster, const char *state, const struct c
     result = take_directory(cluster, state, options->name, error);
     if (!result && cluster->is_resumed)
         result = check_nodes_ended(&cluster->cluster_file, error);
+    if (!result && cluster->is_resumed)
+        result = check_links(&cluster->cluster_file, error);
     if (!result && cluster->is_resumed && cluster->cluster_file.launcher.pid)
         report_event(report, REPORT_WAIT, "cluster",
                      "%s was not ended cleanly: its launcher, process %d, died", options->name,

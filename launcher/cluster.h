@@ -54,6 +54,11 @@ int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_err
  * or cannot be removed, the error is that of the last one. */
 int cluster_remove_fragments(size_t *removed, struct hive_error *error);
 
+/* If a link leads the node's data directory out of the cluster's: its real path, which the caller frees.
+ * Otherwise NULL. */
+char *cluster_linked_data(const struct hive_cluster_file *cluster_file,
+                          const struct hive_cluster_file_node *node);
+
 /* ---- names of clusters ---- */
 
 /* "hive-a" for 0, "hive-b" for 1, … "hive-aa" for 26. */

@@ -464,16 +464,14 @@ static void print_data_on_hosts(const struct hive_cluster_file *cluster_file)
 /* Links in a cluster's directory are not followed: a copy of the cluster would have the same. */
 static void print_linked_data(const struct hive_cluster_file *cluster_file)
 {
-    char *own = realpath(cluster_file->directory, NULL);
-    for (size_t i = 0; own && i < cluster_file->node_count; i++) {
+    for (size_t i = 0; i < cluster_file->node_count; i++) {
         const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
-        char *target = realpath(node->data_directory, NULL);
-        if (target && (strncmp(target, own, strlen(own)) != 0 || target[strlen(own)] != '/'))
+        char *target = cluster_linked_data(cluster_file, node);
+        if (target)
             printf("the data of %s in %s is only linked, and remains in %s\n", node->name, cluster_file->name,
                    target);
         free(target);
     }
-    free(own);
 }
 
 static enum hive_exit remove_all(const struct candidates *candidates)

@@ -114,6 +114,11 @@ def test_directories_that_were_moved_to_another_disk_can_be_wiped_and_pruned(sta
     state.order("wipe", "q1")
     assert os.path.islink(state.path("lab", "data", "q1")) and not (tmp_path / "q1" / "old").exists()
     assert launcher.end() == 0
+    shutil.copytree(state.path("lab"), state.path("copy"), symlinks=True)
+    for name in ("lab", "copy"):  # each would change the log of the other
+        assert f"{tmp_path / 'q1'} is also the data directory of" in state.refused("--name", name)
+    state.order("prune", "copy", "--yes")
+    assert os.listdir(tmp_path / "q1")
     assert f"remains in {tmp_path / 'q1'}\n" in state.order("prune", "lab", "--yes")
     assert state.clusters() == [] and os.listdir(tmp_path / "lab") == []
 
