@@ -644,9 +644,12 @@ const char *hive_request_header(struct hive_request *request, const char *name)
     const char *value = request_header(request, name);
     if (!value)
         return NULL;
-    size_t bytes = strlen(value) + 1;
-    struct text *text = hive_malloc(sizeof *text + bytes);
+    size_t bytes = strlen(value);
+    while (bytes > 0 && strchr(" \t", value[bytes - 1])) /* RFC 9110, §5.5 */
+        bytes--;
+    struct text *text = hive_malloc(sizeof *text + bytes + 1);
     SLIST_INSERT_HEAD(&request->texts, text, link);
+    text->text[bytes] = '\0';
     return memcpy(text->text, value, bytes);
 }
 

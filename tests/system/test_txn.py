@@ -62,6 +62,11 @@ def test_operations_are_done_together_at_any_queen(shared):
         assert [(e["key"], e["value"], e["index"]) for e in shared.entries("txn/")] == [("txn/a", "2", index)]
 
 
+def test_spaces_at_the_end_of_a_header_are_ignored(shared):
+    for queen in shared.queens:
+        assert queen.call("PUT", f"/kv/spaces/{queen.name}", b"1", headers={"If-None-Match": "* \t"}).status == 201
+
+
 def test_the_log_says_what_it_is(shared):
     index = txn(shared, [put("log/a", "1")]).json()["index"]
     entries = {entry["index"]: entry["text"] for entry in shared.await_leader().call("GET", "/log").json()["entries"]}
