@@ -148,6 +148,11 @@ static void describe_entry(const struct raft_entry *entry, char *text, size_t by
                  (int)(command.value.size < bytes ? command.value.size : bytes), command.value.data);
     else if (command.type == FSM_LEASE_RENEW || command.type == FSM_LEASE_REVOKE)
         snprintf(text, bytes, "%s%" PRIu64, word, command.lease);
+    else if (command.type == FSM_DRONE_DRAIN)
+        snprintf(text, bytes, "%s%s%.*s", command.drain ? "" : "end ", word, (int)command.drone.size,
+                 command.drone.data);
+    else if (command.type == FSM_TASK_RELEASE && !command.task)
+        snprintf(text, bytes, "%sall", word);
     else if (command.task)
         snprintf(text, bytes, "%s%" PRIu64, word ? word : "task ", command.task);
     else
