@@ -234,7 +234,7 @@ const struct api_meaning api_meanings[] = {
     {"failure", "What is done if one of the comparisons does not hold"},
     {"faults", "The faults of this node, if they are enabled"},
     {"file_bytes", "The size of the whole snapshot"},
-    {"finished_at_ms", "When it ended. 0: not yet"},
+    {"finished_at_ms", "When the leader got the report of its end. 0: not yet"},
     {"first", "The first entry that is kept"},
     {"format", "The newest format of entries that the queen can read"},
     {"founding", "The members of a cluster that is about to be formed"},

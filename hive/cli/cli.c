@@ -32,7 +32,7 @@ const struct hive_command cli_verbs[] = {
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive append PUT pizzatoppings pepperoni cheddar\n    Set a key; 'hive get pizzatoppings' "
                  "reads it\n"},
-    {VERB(del), .known_as = "delete unset", .completion = "key", .summary = "Remove keys from the store",
+    {VERB(del), .known_as = "delete rm unset", .completion = "key", .summary = "Remove keys from the store",
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "
                     "--help'. With --prefix, up to 128 keys are removed in one step. If it cannot be "
@@ -46,7 +46,9 @@ const struct hive_command cli_verbs[] = {
                     "or --replicas are stopped there, and started on other drones once these have room. All "
                     "others run to their end. This lasts until 'hive drain --undo', or until the drone was "
                     "away for so long that it is removed.\n\nWith --wait, prints how many tasks are left "
-                    "whenever that changes, and returns once others run those that had to move.",
+                    "whenever that changes, and returns once those that had to move have run elsewhere for 3 "
+                    "seconds. If one keeps failing there until --timeout, the exit status is 1. If the "
+                    "drain is undone meanwhile, the exit status is 6.",
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive drain d2 --wait --timeout 10m\n    Before the machine of d2 is restarted\nhive drain "
                  "d2 --undo\n    After that\n"},
@@ -98,11 +100,11 @@ const struct hive_command cli_verbs[] = {
          "next holder starts at once. The first one notices only at its next renewal, up to a third of --ttl "
          "later, so both run for a while.\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each "
          "holder of the lock. Storage that refuses lower numbers is safe from a holder that was "
-         "frozen.\n\nSignals are passed on to COMMAND, so send them to this process only, and not to its "
-         "group (KillMode=mixed for systemd). Otherwise COMMAND gets them twice, which many programs take as "
-         "the order to end at once. Only root can kill what sudo has started: write 'sudo hive lock', and "
-         "not 'hive lock NAME sudo'.\n\nOptions such as --cluster are not passed on. If COMMAND uses hive, "
-         "too, choose the cluster with $HIVE_CLUSTER or $HIVE_CONNECT.",
+         "frozen.\n\nSignals that would end this program are passed on to COMMAND, so send them to this "
+         "process only, and not to its group (KillMode=mixed for systemd). Otherwise COMMAND gets them "
+         "twice, which many programs take as the order to end at once. Only root can kill what sudo has "
+         "started: write 'sudo hive lock', and not 'hive lock NAME sudo'.\n\nOptions such as --cluster are "
+         "not passed on. If COMMAND uses hive, too, choose the cluster with $HIVE_CLUSTER or $HIVE_CONNECT.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive lock deploy -- ./deploy.sh\n    Only one deployment at a time, on whatever machine\n"},
     {VERB(logs), .known_as = "attach tail", .completion = "task -",

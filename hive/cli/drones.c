@@ -160,6 +160,9 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
     struct drone_row drone;
     enum hive_exit exit_status;
     for (int printed = -1, pause_ms = 0; (exit_status = find_drone(cli, address, &drone)) == HIVE_EXIT_OK;) {
+        if (!drone.is_draining)
+            return cli_fail(HIVE_EXIT_CONFLICT, "%s is no longer draining: it gets tasks again",
+                            hive_drone_label(drone.name, drone.address));
         if (drone.assigned != printed && !cli->json)
             printf("%d task%s left on %s\n", drone.assigned, drone.assigned == 1 ? "" : "s",
                    hive_drone_label(drone.name, drone.address));
@@ -205,50 +208,85 @@ static enum hive_exit record_moved(const struct drones *drones, const char *addr
     cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
     cJSON_ArrayForEach(entry, entries) {
-        const char *id = "", *drone = "", *state = "";
-        hive_json_string(entry, "id", &id, NULL);
-        hive_json_string(entry, "drone", &drone, NULL);
-        hive_json_string(entry, "state", &state, NULL);
-        if (strcmp(drone, address) == 0 ||
-            (strcmp(state, "assigned") == 0 && was_on(&drones->cli, id, address)))
-            cJSON_AddTrueToObject(drones->moved, id);
-    }
-    cJSON_Delete(json);
-    return exit_status;
-}
-
-/* Finds a task that has left the drones, and does not run on another one. One that has failed by itself, and
- * waits for its restart, does not count. */
-static enum hive_exit find_moving(const struct drones *drones, char id[HIVE_ID_BYTES])
-{
-    enum hive_exit exit_status;
-    cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
-    const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
-    id[0] = '\0';
-    cJSON_ArrayForEach(entry, entries) {
         struct cli_task task;
-        if (cli_task_read(entry, &task, NULL) == 0 && cJSON_HasObjectItem(drones->moved, task.id) &&
-            (strcmp(task.state, "assigned") == 0 ||
-             (strcmp(task.state, "pending") == 0 && !task.restart_at_ms)))
-            memcpy(id, task.id, HIVE_ID_BYTES);
+        if (cli_task_read(entry, &task, NULL) == 0 &&
+            (strcmp(task.drone, address) == 0 ||
+             (strcmp(task.state, "assigned") == 0 && was_on(&drones->cli, task.id, address))))
+            cJSON_AddTrueToObject(drones->moved, task.id);
         cli_task_finish(&task);
     }
     cJSON_Delete(json);
     return exit_status;
 }
 
-/* Until others run what the drones have run. Otherwise a script that restarts one machine after the other
- * could stop all instances of a service. */
+/* What has become of the tasks that have left the drones, from good to bad. */
+enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_WAITING, MOVE_FAILING };
+
+static enum move move_of(const struct cli_task *task)
+{
+    if (task->restart_at_ms) /* after a success, it is only due again */
+        return task->exit_code == 0 ? MOVE_RUNNING : MOVE_FAILING;
+    return strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ? MOVE_WAITING
+                                                                                       : MOVE_RUNNING;
+}
+
+/* Finds the moved task in the worst state. */
+static enum hive_exit find_moved(const struct drones *drones, char id[HIVE_ID_BYTES], enum move *worst)
+{
+    enum hive_exit exit_status;
+    cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
+    const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
+    *worst = MOVE_ENDED;
+    cJSON_ArrayForEach(entry, entries) {
+        struct cli_task task;
+        if (cli_task_read(entry, &task, NULL) == 0 && cJSON_HasObjectItem(drones->moved, task.id) &&
+            move_of(&task) > *worst) {
+            memcpy(id, task.id, HIVE_ID_BYTES);
+            *worst = move_of(&task);
+        }
+        cli_task_finish(&task);
+    }
+    cJSON_Delete(json);
+    return exit_status;
+}
+
+static enum hive_exit fail_unmoved(const struct drones *drones, const char *id, enum move move)
+{
+    double timeout_s = (double)drones->cli.timeout_ms / 1000;
+    if (move == MOVE_FAILING)
+        return cli_fail(
+            HIVE_EXIT_FAILED,
+            "%s fails on other drones: 'hive tasks %s' shows why. Do not drain the next drone before it runs",
+            id, id);
+    if (move == MOVE_RUNNING)
+        return cli_fail(HIVE_EXIT_PENDING,
+                        "%s has only just started on another drone after %g s: 'hive tasks %s' shows whether "
+                        "it keeps running",
+                        id, timeout_s, id);
+    return cli_fail(HIVE_EXIT_PENDING,
+                    "no other drone runs %s after %g s: 'hive tasks %s' shows why; to keep waiting, "
+                    "repeat the command; to give up, use --undo",
+                    id, timeout_s, id);
+}
+
+/* Until others have run what the drones have run, for as long as in an update. Otherwise a script that
+ * restarts one machine after the other could stop all instances of a service. */
 static enum hive_exit wait_until_moved(const struct drones *drones)
 {
-    char id[HIVE_ID_BYTES];
+    char id[HIVE_ID_BYTES], failed[HIVE_ID_BYTES] = "";
+    enum move move;
     enum hive_exit exit_status;
-    for (int pause_ms = 0; (exit_status = find_moving(drones, id)) == HIVE_EXIT_OK && *id;) {
-        if (hive_clock_monotonic_ms() >= drones->cli.deadline_ms)
-            return cli_fail(HIVE_EXIT_PENDING,
-                            "no other drone runs %s after %g s: 'hive tasks %s' shows why; to keep waiting, "
-                            "repeat the command; to give up, use --undo",
-                            id, (double)drones->cli.timeout_ms / 1000, id);
+    int64_t up_since_ms = 0;
+    for (int pause_ms = 0;
+         (exit_status = find_moved(drones, id, &move)) == HIVE_EXIT_OK && move != MOVE_ENDED;) {
+        int64_t now_ms = hive_clock_monotonic_ms();
+        up_since_ms = move != MOVE_RUNNING ? 0 : up_since_ms ? up_since_ms : now_ms;
+        if (up_since_ms && now_ms - up_since_ms >= HIVE_UPDATE_UP_MS)
+            break;
+        if (move == MOVE_FAILING)
+            memcpy(failed, id, sizeof failed);
+        if (now_ms >= drones->cli.deadline_ms)
+            return *failed ? fail_unmoved(drones, failed, MOVE_FAILING) : fail_unmoved(drones, id, move);
         cli_pause(pause_ms = cli_longer_pause(pause_ms));
     }
     return exit_status;

@@ -1342,6 +1342,32 @@ def test_a_drone_is_drained_once_others_run_its_programs(cluster):
     assert [task["drone"] for task in instances_of(cluster, service)] == [target.address]
 
 
+def test_draining_is_not_complete_while_a_moved_program_fails(cluster):
+    start_drone(cluster)
+    cluster.await_drones()
+    works = pathlib.Path(cluster.directory, "works")
+    works.touch()
+    task, mark = run(cluster, "--restart", "always", "--", "sh", "-c", f"test -e {works} && exec sleep 600; sleep 1; exit 1")
+    await_program(cluster, task, mark)
+    await_(lambda: any(pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() == b"sleep\x00600\x00" for pid in alive(mark)), "it works")
+    works.unlink()
+    drain = ["drain", "--wait", cluster.task(task)["drone"], "--timeout"]
+    drained = verb(cluster, *drain, str(5 * SLOWNESS))
+    assert drained.returncode == 1 and f"{task} fails on other drones" in drained.stderr.decode()
+
+
+def test_a_wait_for_a_drain_that_is_undone_fails(cluster):
+    task, mark = run(cluster, "--", "sleep", "600")
+    await_program(cluster, task, mark)
+    address = cluster.drones[0].address
+    command = [HIVE, "drain", "--connect", cluster.queens[0].address, "--wait", "--timeout", "1m", address]
+    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE) as waiting:
+        assert waiting.stdout.readline().startswith(b"1 task left")
+        assert verb(cluster, "drain", "--undo", address).returncode == 0
+        assert verb(cluster, "stop", task).returncode == 0
+        assert waiting.wait(PATIENCE_S) == 6
+
+
 def test_draining_goes_on_if_the_drone_is_lost_meanwhile(cluster):
     task, mark = run(cluster, "--restart", "always", "sleep", "600")
     await_program(cluster, task, mark)
