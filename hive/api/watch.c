@@ -18,12 +18,13 @@
 
 /* A keep-alive is sent after this many milliseconds without an event. */
 #define KEEP_ALIVE_MS 5000
-/* After this time without a leader, a queen ends its watches: another one may have newer data. */
-#define LEADERLESS_MS 5000
+/* After this time without a leader, or behind it without progress, a queen ends its watches: another one may
+ * have newer data. */
+#define STUCK_MS 5000
 /* Interval of this check. */
 #define CHECK_MS 1000
-/* An id that the leader has not reached by then is that of an earlier cluster. Another queen can be behind
- * for longer, while it gets a snapshot. */
+/* An id that the leader has not reached by then is that of an earlier cluster. Another queen may follow a
+ * leader that was deposed. */
 #define LEADER_AHEAD_MS 2000
 #define AHEAD_MS        30000
 /* Size of the text that is prepared at a time. */
@@ -43,9 +44,11 @@ struct watch {
     struct watch_feed feed;
     /* Sent bytes of feed.text. */
     size_t sent;
-    /* Monotonic: the time of the last sent data, the last time at which there was a leader, and
+    /* Monotonic: the time of the last sent data, the last time at which this queen was not stuck, and
      * the time of the next check. */
-    int64_t sent_ms, led_ms, check_ms;
+    int64_t sent_ms, unstuck_ms, check_ms;
+    /* The hub's index at the last check. */
+    uint64_t checked_index;
     int64_t begun_ms;
 };
 
@@ -107,19 +110,22 @@ static void check_id(struct watch *watch, int64_t now_ms)
         watch_feed_reject_id(&watch->feed, index);
 }
 
-/* Called if there is nothing to send. Returns false if the watch must end, because there has
- * been no leader for too long. */
+/* Called if there is nothing to send. Returns false if the watch must end, because this queen is
+ * stuck. */
 static bool keep_alive(struct watch *watch)
 {
     int64_t now_ms = hive_clock_monotonic_ms();
     if (now_ms >= watch->check_ms) {
         watch->check_ms = now_ms + CHECK_MS;
-        if (queen_has_leader(watch->queen)) {
-            watch->led_ms = now_ms;
+        uint64_t index = watch_hub_index(watch->hub);
+        bool is_current = queen_has_leader(watch->queen) && !queen_is_behind(watch->queen);
+        if (is_current || index != watch->checked_index)
+            watch->unstuck_ms = now_ms;
+        if (is_current)
             check_id(watch, now_ms);
-        }
+        watch->checked_index = index;
     }
-    if (now_ms - watch->led_ms >= LEADERLESS_MS)
+    if (now_ms - watch->unstuck_ms >= STUCK_MS)
         return false;
     if (now_ms - watch->sent_ms >= KEEP_ALIVE_MS)
         watch_feed_keep_alive(&watch->feed);
@@ -214,7 +220,8 @@ static void begin(struct hive_request *request, uint64_t index)
     hive_buffer_append_text(&watch->prefix, prefix ? prefix : "");
     watch->watcher =
         watch_hub_join(watch->hub, (struct fsm_bytes){watch->prefix.data, watch->prefix.size}, wake, watch);
-    watch->sent_ms = watch->led_ms = watch->begun_ms = hive_clock_monotonic_ms();
+    watch->sent_ms = watch->unstuck_ms = watch->begun_ms = hive_clock_monotonic_ms();
+    watch->checked_index = watch_hub_index(watch->hub);
     if (start)
         watch_feed_resume(&watch->feed, index);
     else if (is_list)
@@ -231,7 +238,15 @@ static void begin(struct hive_request *request, uint64_t index)
     hive_request_reply_stream(request, 200, "text/event-stream; charset=utf-8", &source, &watch->stream);
 }
 
-/* A watch on a follower that waits for the leader's index, and then until that entry is applied. */
+static void refuse(struct hive_request *request, const char *type, const char *why)
+{
+    if (answer_if_removed(request))
+        return;
+    hive_request_set_header(request, "Retry-After", "1");
+    hive_request_reply_problem(request, 503, type, "this queen %s: try again, or watch another one", why);
+}
+
+/* A watch on a follower that waits until the entry with the leader's index is applied. */
 struct opening {
     struct hive_request *request;
     uint64_t index;
@@ -240,59 +255,72 @@ struct opening {
 static void on_caught_up(const struct queen_answer *answer, void *context)
 {
     struct opening *opening = context;
-    if (answer->outcome == QUEEN_STOPPING)
+    if (answer->outcome == QUEEN_DONE)
+        begin(opening->request, opening->index);
+    else if (answer->outcome == QUEEN_STOPPING)
         answer_unless_done(opening->request, answer);
     else
-        begin(opening->request, opening->index);
+        refuse(opening->request, "no-quorum", "is behind the leader");
     free(opening);
 }
 
-/* If the leader does not answer, the watch starts earlier: it misses nothing. */
 static void on_leaders_index(struct hive_http_response *response, void *context)
 {
-    struct opening *opening = context;
-    const struct node *node = hive_request_context(opening->request);
-    if (response->status == 200)
-        answer_read_etag(response->etag, &opening->index);
-    queen_read_after(node->queen, opening->index, on_caught_up, opening);
+    struct hive_request *request = context;
+    const struct node *node = hive_request_context(request);
+    uint64_t index;
+    if (response->status == 200 && answer_read_etag(response->etag, &index)) {
+        struct opening *opening = hive_malloc(sizeof *opening);
+        *opening = (struct opening){.request = request, .index = index};
+        queen_read_after(node->queen, index, on_caught_up, opening);
+    } else if (response->status == 200 || response->status == 401) { /* the leader is of version 0.3.0 */
+        begin(request, watch_hub_index(queen_watch_hub(node->queen)));
+    } else {
+        refuse(request, "no-quorum", "did not get the current index from the leader");
+    }
 }
 
-/* A follower applies a write up to a heartbeat after it was acknowledged. A client that has written before it
- * watches must not get that write as a change. */
-static void begin_at_leaders_index(struct hive_request *request, const char *leader)
+static void ask_leader(struct hive_request *request, const char *leader)
 {
     const struct node *node = hive_request_context(request);
-    struct opening *opening = hive_malloc(sizeof *opening);
-    *opening = (struct opening){.request = request, .index = watch_hub_index(queen_watch_hub(node->queen))};
     char *url = hive_format("http://%s/kv?forward=0&limit=1&values=0", leader);
     struct hive_http_request question = {.method = "GET",
                                          .url = url,
                                          .token = hive_request_key(request),
                                          .timeout_ms = node->config->request_timeout_ms};
-    hive_http_client_start(node->client, &question, on_leaders_index, opening);
+    hive_http_client_start(node->client, &question, on_leaders_index, request);
     free(url);
 }
 
+static void on_read(const struct queen_answer *answer, void *context)
+{
+    struct hive_request *request = context;
+    if (answer->outcome == QUEEN_DONE)
+        begin(request, answer->index);
+    else if (answer->outcome == QUEEN_NOT_LEADER && answer->leader)
+        ask_leader(request, answer->leader);
+    else if (answer->outcome == QUEEN_NOT_LEADER)
+        refuse(request, "no-leader", "knows no leader now");
+    else if (answer->outcome == QUEEN_UNCONFIRMED)
+        refuse(request, "no-quorum", "may no longer be the leader");
+    else
+        answer_unless_done(request, answer);
+}
+
+/* Without an id, a watch starts like a linearizable read. Otherwise a client that has written before it
+ * watches could get that write as a change, or a listing without it. */
 void handle_watch(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    struct queen_status status;
     const char *start;
     if (answer_if_drone(request, node) || !read_start(request, &start, &(uint64_t){0}))
         return;
-    if (!queen_has_leader(node->queen)) {
-        if (answer_if_removed(request))
-            return;
-        hive_request_set_header(request, "Retry-After", "1");
-        hive_request_reply_problem(request, 503, "no-leader",
-                                   "this queen knows no leader now: try again, or watch another one");
-        return;
-    }
-    queen_status(node->queen, &status);
-    if (start || !*status.leader || queen_is_leader(node->queen, &(raft_term){0}))
-        begin(request, watch_hub_index(queen_watch_hub(node->queen)));
+    if (!queen_has_leader(node->queen))
+        refuse(request, "no-leader", "knows no leader now");
+    else if (start)
+        begin(request, 0);
     else
-        begin_at_leaders_index(request, status.leader);
+        answer_read(request, node, false, on_read, request);
 }
 
 /* ---- watch feed ---- */

@@ -1284,6 +1284,11 @@ bool queen_has_leader(const struct queen *queen)
     return raft_leader(replica_raft(queen->replica)) != 0 && !replica_is_halted(queen->replica);
 }
 
+bool queen_is_behind(const struct queen *queen)
+{
+    return raft_is_behind(replica_raft(queen->replica));
+}
+
 bool queen_is_leader(const struct queen *queen, raft_term *term)
 {
     const struct raft *raft = replica_raft(queen->replica);

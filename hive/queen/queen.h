@@ -119,6 +119,9 @@ void queen_members(struct queen *queen, struct raft_configuration *members,
 bool queen_has_leader(const struct queen *queen);
 bool queen_is_leader(const struct queen *queen, raft_term *term);
 
+/* True if this queen knows that it lacks committed entries, as while it waits for a snapshot. */
+bool queen_is_behind(const struct queen *queen);
+
 /* True if this queen was a member, and is none any more. */
 bool queen_was_removed(const struct queen *queen);
 

@@ -506,6 +506,8 @@ bool raft_lacks_acknowledged(const struct raft *raft);
 /* True once this server has led, or has committed all that was committed at its first contact with a leader
  * since its start. It stays true, even if the server falls behind again. */
 bool raft_has_caught_up(const struct raft *raft);
+/* True if a leader has reported a commit index that this server has not reached. */
+bool raft_is_behind(const struct raft *raft);
 
 /* The entry at `index`, or NULL outside of first…last. Valid until the next step. The later ones follow it in
  * memory. */

@@ -326,6 +326,8 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
     raft_follow(raft, message);
     if (!raft->first_leader_commit)
         raft->first_leader_commit = append->leader_commit;
+    if (append->leader_commit > raft->leader_commit)
+        raft->leader_commit = append->leader_commit;
 
     /* Compacted entries are committed, so they match, although their terms are no longer known. */
     raft_term own;
@@ -366,6 +368,11 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
         .format = raft->config.format,
     };
     raft_message_wait(raft, reply, raft_log_write_of(&raft->log, match));
+}
+
+bool raft_is_behind(const struct raft *raft)
+{
+    return raft->role != RAFT_LEADER && raft->commit < raft->leader_commit;
 }
 
 bool raft_has_caught_up(const struct raft *raft)

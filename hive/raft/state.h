@@ -150,6 +150,8 @@ struct raft {
     /* The first commit index above 0 that a leader has sent since the start: see raft_has_caught_up. */
     raft_index first_leader_commit;
     bool has_caught_up;
+    /* The highest commit index that a leader has sent. */
+    raft_index leader_commit;
 
     /* ---- candidate ---- */
 

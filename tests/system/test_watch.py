@@ -2,6 +2,7 @@
 snapshots."""
 
 import os
+import resource
 import subprocess
 import threading
 import time
@@ -224,6 +225,33 @@ def test_a_queen_without_a_leader_ends_its_streams(start_cluster):
     with pytest.raises(Refused) as refused:
         Watch(left)
     assert (refused.value.status, refused.value.problem) == (503, "no-leader")
+
+
+def test_a_queen_that_cannot_catch_up_serves_no_watch(start_cluster):
+    """It has a leader, but an old state, and no space for the snapshot."""
+    cluster = start_cluster(queens=3, queen_options=[*Cluster.calm_timers(), "--snapshot-entries", "10"])
+    leader = cluster.await_leader()
+    stuck = cluster.followers()[0]
+    cluster.put("k", b"old")
+    cluster.await_caught_up(stuck)
+    stuck.kill()
+    for number in range(30):
+        cluster.put(f"large/{number}", b"x" * 200_000)
+    leader.restart()  # it keeps its log for the missing queen
+    leader = cluster.await_leader()
+    index = index_of(cluster.put("k", b"new"))
+    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
+    resource.setrlimit(resource.RLIMIT_FSIZE, (2_000_000, limits[1]))
+    try:
+        stuck.start()
+    finally:
+        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+    await_(lambda: "cannot install" in (stuck.health()["reason"] or ""), "it fails to install the snapshot")
+    with Watch(stuck, index, prefix="k") as watch:
+        assert watch.next() is None and watch.ended_cleanly
+    with pytest.raises(Refused) as refused:
+        Watch(stuck, prefix="k", list=1)
+    assert refused.value.status == 503
 
 
 class Follower(threading.Thread):
