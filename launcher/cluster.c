@@ -92,10 +92,12 @@ static int check_nodes_ended(const struct hive_cluster_file *cluster_file, struc
  * systems keep a deleted file, and so its directory, as long as it is open. Requires cluster_lock_all. */
 static int remove_directory(const char *path, int *lock, struct hive_error *error)
 {
+    struct stat status;
+    bool is_link = lstat(path, &status) == 0 && S_ISLNK(status.st_mode); /* its target stays */
     char *data = hive_format("%s/data", path);
-    int result = hive_file_remove_tree(data, error);
+    int result = is_link ? 0 : hive_file_remove_tree(data, error);
     free(data);
-    DIR *directory = result ? NULL : opendir(path);
+    DIR *directory = result || is_link ? NULL : opendir(path);
     for (struct dirent *entry; directory && (entry = readdir(directory));) {
         if (!strcmp(entry->d_name, ".") || !strcmp(entry->d_name, "..") || !strcmp(entry->d_name, LOCK_NAME))
             continue;
@@ -108,8 +110,6 @@ static int remove_directory(const char *path, int *lock, struct hive_error *erro
         closedir(directory);
     close(*lock);
     *lock = -1;
-    if (!result)
-        result = hive_file_empty_directory(path, error); /* it may be a link to another disk */
     return result ? result : hive_file_remove_tree(path, error);
 }
 
@@ -342,8 +342,11 @@ static int take_next_name(struct cluster *cluster, const char *state, struct hiv
 char *cluster_linked_data(const struct hive_cluster_file *cluster_file,
                           const struct hive_cluster_file_node *node)
 {
+    struct stat status;
     char *own = realpath(cluster_file->directory, NULL), *target = realpath(node->data_directory, NULL);
-    if (!own || (target && strncmp(target, own, strlen(own)) == 0 && target[strlen(own)] == '/')) {
+    bool is_link = lstat(cluster_file->directory, &status) == 0 && S_ISLNK(status.st_mode);
+    if (!own ||
+        (target && !is_link && strncmp(target, own, strlen(own)) == 0 && target[strlen(own)] == '/')) {
         free(target);
         target = NULL;
     }

@@ -54,8 +54,8 @@ int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_err
  * or cannot be removed, the error is that of the last one. */
 int cluster_remove_fragments(size_t *removed, struct hive_error *error);
 
-/* If a link leads the node's data directory out of the cluster's: its real path, which the caller frees.
- * Otherwise NULL. */
+/* If the node's data is behind a link, also if the cluster's directory is one: its real path, which the
+ * caller frees. Otherwise NULL. */
 char *cluster_linked_data(const struct hive_cluster_file *cluster_file,
                           const struct hive_cluster_file_node *node);
 

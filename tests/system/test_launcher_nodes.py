@@ -120,7 +120,17 @@ def test_directories_that_were_moved_to_another_disk_can_be_wiped_and_pruned(sta
     state.order("prune", "copy", "--yes")
     assert os.listdir(tmp_path / "q1")
     assert f"remains in {tmp_path / 'q1'}\n" in state.order("prune", "lab", "--yes")
-    assert state.clusters() == [] and os.listdir(tmp_path / "lab") == []
+    assert state.clusters() == [] and os.listdir(tmp_path / "lab" / "data" / "q2")
+
+
+def test_a_second_link_to_a_cluster_neither_starts_nor_removes_it(state, tmp_path):
+    assert state.cluster(1, 0, "--name", "lab").end() == 0
+    shutil.move(state.path("lab"), tmp_path / "disk")
+    for name in ("lab", "copy"):  # as after 'cp -a'
+        os.symlink(tmp_path / "disk", state.path(name))
+    assert "is also the data directory of" in state.refused("--name", "copy")
+    assert "remains in" in state.order("prune", "copy", "--yes")
+    assert state.clusters() == ["lab"] and os.listdir(state.path("lab", "data", "q1"))
 
 
 def test_a_node_inherits_nothing_of_its_launcher(state):
