@@ -689,7 +689,8 @@ const struct hive_option cli_node_options[] = {
     {OPTION("max-store-bytes", INT, max_store_bytes, "N"), .group = QUEENS,
      .help =
          "Limit for the total size of keys and values, where each key counts at least 128 bytes: the leader "
-         "refuses writes that exceed it (1073741824, which is 1 GiB; 0: no limit)",
+         "refuses writes that exceed it, but those in flight can overshoot it (1073741824, which is 1 GiB; "
+         "0: no limit)",
      .max = INT64_C(1) << 50},
     {OPTION("state-machine", STRING, state_machine, "COMMAND"), .group = QUEENS,
      .help = "Run COMMAND beside this queen, and pass it the entries of 'hive append' (see "

@@ -551,26 +551,26 @@ static void propose(struct replica *replica, const struct replica_proposal *prop
     }
 }
 
-/* The number of bytes by which this command would enlarge the store. Without `is_next`, other commands come
- * before it, and may have deleted the old value already. */
-static int64_t growth_of(const struct replica *replica, struct fsm_command *command, bool is_next)
+/* The number of bytes by which this command would enlarge the store. Without `counts_old`, the value that it
+ * replaces does not count: pending commands may have used its space already. */
+static int64_t growth_of(const struct replica *replica, struct fsm_command *command, bool counts_old)
 {
     struct fsm_kv old;
     enum fsm_verb verb = fsm_changed_key(command);
     if (verb != FSM_VERB_PUT && verb != FSM_VERB_DELETE)
         return 0;
     int64_t after = verb == FSM_VERB_PUT ? (int64_t)fsm_kv_size(command->key, command->value) : 0;
-    return is_next && fsm_kv_get(replica->fsm, command->key, &old)
+    return counts_old && fsm_kv_get(replica->fsm, command->key, &old)
                ? after - (int64_t)fsm_kv_size(old.key, old.value)
                : after;
 }
 
-static int64_t growth_of_all(const struct replica *replica, struct fsm_bytes operations, bool is_next)
+static int64_t growth_of_all(const struct replica *replica, struct fsm_bytes operations, bool counts_old)
 {
     struct fsm_command operation;
     int64_t growth = 0;
     while (fsm_list_next(&operations, &operation))
-        growth += growth_of(replica, &operation, is_next);
+        growth += growth_of(replica, &operation, counts_old);
     return growth;
 }
 
@@ -587,7 +587,9 @@ static bool is_beyond_store(const struct replica *replica, const struct replica_
     if (most == 0 || used + growth_most <= most ||
         fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
         return false;
-    int64_t growth = growth_of(replica, &command, bytes == 0);
+    /* A single put gains nothing if its old value is gone by then, unless a transaction has taken that space.
+     * So the store can exceed its size by one transaction, but not again. */
+    int64_t growth = growth_of(replica, &command, bytes == 0 || fsm_kv_bytes(replica->fsm) <= most);
     if (command.type == FSM_TXN) { /* either list may be applied */
         int64_t success = growth_of_all(replica, command.success, bytes == 0),
                 failure = growth_of_all(replica, command.failure, bytes == 0);

@@ -283,6 +283,9 @@ static void pending_transactions_do_not_share_the_space_of_one_deleted_key(void 
     assert_non_null(test_answer(&test, 1));
     assert_int_equal(test_answer(&test, 1)->outcome, QUEEN_BUSY);
     assert_null(test_answer(&test, 2)); /* it only deletes */
+    test.answer_count = 0;
+    test_put(&test, 1, 1, 890);
+    assert_null(test_answer(&test, 1)); /* a smaller value does not have to wait */
     test_destroy(&test);
 }
 
