@@ -344,6 +344,9 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     struct heading heading = {title, true, tail, STYLE_BAD};
     if (tasks->has_details && tasks->shown_count)
         snprintf(title, sizeof title, "TASK %s", tasks->shown[tasks_selected(tasks)]->id);
+    else if (!view->ui->shown_ms && !tasks->is_complete && tasks->filter == TASKS_ALL && !tasks->address[0] &&
+             tasks->listed_ms)
+        snprintf(title, sizeof title, "TASKS, as far as known");
     else if (view->ui->shown_ms || (!tasks->is_complete && tasks->filter == TASKS_ALL))
         snprintf(title, sizeof title, "TASKS");
     else if (!tasks->is_complete)
