@@ -196,8 +196,8 @@ const struct hive_command cli_verbs[] = {
                     "instance halts an update, the number can only be raised or set to 0; otherwise the exit "
                     "status is 6. First update the service again.",
      .arguments_min = 2, .arguments_max = 2, .examples = "hive scale web 5\n    Run five instances\n"},
-    {VERB(snapshot), .known_as = "backup restore", .summary = "Save or check a backup of the cluster's state",
-     .synopsis = "save|verify FILE",
+    {VERB(snapshot), .known_as = "backup restore",
+     .summary = "Save or verify a backup of the cluster's state", .synopsis = "save|verify FILE",
      .description =
          "'save' gets a snapshot from the leader, with every write that was acknowledged before. "
          "FILE appears only once the snapshot is complete and checked. If FILE is \"-\", it is "
