@@ -28,7 +28,7 @@ static const char *const task_states[] = {"held",   "pending", "assigned", "runn
     "drone_name text|null, attempt int, detail text, submitted_at_ms int, assigned_at_ms int, "              \
     "finished_at_ms int, " EXIT "restart? Restart, stopping? flag, started_at_ms? int, "                     \
     "restart_at_ms? int, ports? {int}, replicas? int, instances? int, outdated? int, service? text, "        \
-    "superseded? flag, "
+    "superseded? flag, restarts? int, "
 
 const struct api_document api_documents[] = {
     {"Problem", .fields = "type text, title text, status int, detail text"},
@@ -312,6 +312,7 @@ const struct api_meaning api_meanings[] = {
     {"renew_ms", "The registration need not be renewed earlier"},
     {"replicas", "How many instances the service should have"},
     {"restart", "When the program is run again after its end"},
+    {"restarts", "How often the program has ended by itself and was restarted, since it last ran well"},
     {"restart_at_ms", "When it is run again. 0: at once, or not"},
     {"result", "Always OK"},
     {"Applied.result", "What the state machine has answered"},

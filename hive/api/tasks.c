@@ -456,6 +456,7 @@ static void append_program(struct hive_buffer *json, const struct fsm *fsm, cons
         json, ",\"restart\":\"%s\",\"stopping\":%s,\"started_at_ms\":%" PRId64 ",\"restart_at_ms\":%" PRId64,
         restart_names[task->restart], is_being_stopped(task) ? "true" : "false",
         answer_time(clock, started_at_ms), restart_time(task, clock));
+    hive_buffer_format(json, ",\"restarts\":%" PRIu32, task->restarts);
     append_ports(json, task->ports);
     if (task->is_service)
         hive_buffer_format(json, ",\"replicas\":%" PRIu32 ",\"instances\":%" PRIu32 ",\"outdated\":%" PRIu32,

@@ -154,6 +154,12 @@ static enum hive_exit require_drone(const struct cli *cli, const char *word, str
     return exit_status;
 }
 
+static enum hive_exit fail_undone(const struct drone_row *drone)
+{
+    return cli_fail(HIVE_EXIT_CONFLICT, "%s is no longer draining: it gets tasks again",
+                    hive_drone_label(drone->name, drone->address));
+}
+
 /* Prints how many tasks are left, whenever that changes. NOT_FOUND: the drone has left or was lost. */
 static enum hive_exit wait_until_empty(const struct cli *cli, const char *address)
 {
@@ -161,8 +167,7 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
     enum hive_exit exit_status;
     for (int printed = -1, pause_ms = 0; (exit_status = find_drone(cli, address, &drone)) == HIVE_EXIT_OK;) {
         if (!drone.is_draining)
-            return cli_fail(HIVE_EXIT_CONFLICT, "%s is no longer draining: it gets tasks again",
-                            hive_drone_label(drone.name, drone.address));
+            return fail_undone(&drone);
         if (drone.assigned != printed && !cli->json)
             printf("%d task%s left on %s\n", drone.assigned, drone.assigned == 1 ? "" : "s",
                    hive_drone_label(drone.name, drone.address));
@@ -182,14 +187,28 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
     return exit_status;
 }
 
-/* True if an earlier attempt of the task was on this drone. */
-static bool was_on(const struct cli *cli, const char *id, const char *address)
+/* What has become of the tasks that have left the drones, from good to bad. */
+enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_WAITING, MOVE_FAILING };
+
+static enum move move_of(const struct cli_task *task)
+{
+    /* Such a program is only due again. One that is stopped after a failed check can exit with 0, too. */
+    bool has_succeeded = task->exit_code == 0 && !(task->detail && *task->detail) && !*task->service;
+    if (task->restart_at_ms)
+        return has_succeeded ? MOVE_RUNNING : MOVE_FAILING;
+    return strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ? MOVE_WAITING
+                                                                                       : MOVE_RUNNING;
+}
+
+/* True if an earlier attempt of the task was on this drone, or if it has failed so often in a row that its
+ * history no longer shows where it ran before. */
+static bool may_have_been_on(const struct cli *cli, const struct cli_task *task, const char *address)
 {
     enum hive_exit exit_status;
-    bool is_found = false;
-    char *path = cli_path("/tasks/", id, "");
+    char *path = cli_path("/tasks/", task->id, "");
     cJSON *json = cli_get_json(cli, path, &exit_status);
     const cJSON *event, *events = json ? cJSON_GetObjectItemCaseSensitive(json, "events") : NULL;
+    bool is_found = task->restarts > 0 && cJSON_GetArraySize(events) >= HIVE_TASK_EVENTS;
     cJSON_ArrayForEach(event, events) {
         const char *drone = "";
         hive_json_string(event, "drone", &drone, NULL);
@@ -201,33 +220,27 @@ static bool was_on(const struct cli *cli, const char *id, const char *address)
 }
 
 /* Records the tasks that leave the drone, which is being drained. One that waits for another drone still has
- * the address of this one. Others may already be on their new drone, and not run yet. */
+ * the address of this one. If the command is repeated, others have left already, and are not up yet. */
 static enum hive_exit record_moved(const struct drones *drones, const char *address)
 {
     enum hive_exit exit_status;
+    int64_t now_ms = 0;
     cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
+    if (json)
+        hive_json_int(json, "now_ms", 0, INT64_MAX, &now_ms, NULL);
     cJSON_ArrayForEach(entry, entries) {
         struct cli_task task;
-        if (cli_task_read(entry, &task, NULL) == 0 &&
-            (strcmp(task.drone, address) == 0 ||
-             (strcmp(task.state, "assigned") == 0 && was_on(&drones->cli, task.id, address))))
+        bool is_valid = cli_task_read(entry, &task, NULL) == 0;
+        bool is_up = move_of(&task) == MOVE_RUNNING &&
+                     (task.restart_at_ms || now_ms - task.started_at_ms >= HIVE_UPDATE_UP_MS);
+        if (is_valid && (strcmp(task.drone, address) == 0 ||
+                         (task.attempt > 1 && !is_up && may_have_been_on(&drones->cli, &task, address))))
             cJSON_AddTrueToObject(drones->moved, task.id);
         cli_task_finish(&task);
     }
     cJSON_Delete(json);
     return exit_status;
-}
-
-/* What has become of the tasks that have left the drones, from good to bad. */
-enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_WAITING, MOVE_FAILING };
-
-static enum move move_of(const struct cli_task *task)
-{
-    if (task->restart_at_ms) /* after a success, it is only due again */
-        return task->exit_code == 0 ? MOVE_RUNNING : MOVE_FAILING;
-    return strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ? MOVE_WAITING
-                                                                                       : MOVE_RUNNING;
 }
 
 /* Finds the moved task in the worst state. */
@@ -269,6 +282,21 @@ static enum hive_exit fail_unmoved(const struct drones *drones, const char *id, 
                     id, timeout_s, id);
 }
 
+/* After --undo, the moved tasks may run on their old drone again. */
+static enum hive_exit check_still_draining(const struct cli *cli)
+{
+    enum hive_exit exit_status = HIVE_EXIT_OK;
+    for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++) {
+        struct drone_row drone;
+        exit_status = find_drone(cli, cli->arguments.items[i], &drone);
+        if (exit_status == HIVE_EXIT_NOT_FOUND)
+            exit_status = HIVE_EXIT_OK;
+        else if (exit_status == HIVE_EXIT_OK && !drone.is_draining)
+            exit_status = fail_undone(&drone);
+    }
+    return exit_status;
+}
+
 /* Until others have run what the drones have run, for as long as in an update. Otherwise a script that
  * restarts one machine after the other could stop all instances of a service. */
 static enum hive_exit wait_until_moved(const struct drones *drones)
@@ -277,19 +305,21 @@ static enum hive_exit wait_until_moved(const struct drones *drones)
     enum move move;
     enum hive_exit exit_status;
     int64_t up_since_ms = 0;
-    for (int pause_ms = 0;
-         (exit_status = find_moved(drones, id, &move)) == HIVE_EXIT_OK && move != MOVE_ENDED;) {
+    for (int pause_ms = 0;; cli_pause(pause_ms = cli_longer_pause(pause_ms))) {
+        exit_status = find_moved(drones, id, &move);
+        if (exit_status == HIVE_EXIT_OK)
+            exit_status = check_still_draining(&drones->cli);
+        if (exit_status != HIVE_EXIT_OK || move == MOVE_ENDED)
+            return exit_status;
         int64_t now_ms = hive_clock_monotonic_ms();
         up_since_ms = move != MOVE_RUNNING ? 0 : up_since_ms ? up_since_ms : now_ms;
         if (up_since_ms && now_ms - up_since_ms >= HIVE_UPDATE_UP_MS)
-            break;
+            return HIVE_EXIT_OK;
         if (move == MOVE_FAILING)
             memcpy(failed, id, sizeof failed);
         if (now_ms >= drones->cli.deadline_ms)
             return *failed ? fail_unmoved(drones, failed, MOVE_FAILING) : fail_unmoved(drones, id, move);
-        cli_pause(pause_ms = cli_longer_pause(pause_ms));
     }
-    return exit_status;
 }
 
 /* Drains a drone, or ends that. */

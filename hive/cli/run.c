@@ -807,7 +807,7 @@ static int exit_status_of(const struct cli_task *task)
 
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
-#define BROKEN_ATTEMPTS 3  /* of a new instance, which all have failed */
+#define BROKEN_ATTEMPTS 3  /* of an instance, which have failed in a row */
 
 enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
 
@@ -875,7 +875,7 @@ static bool find_broken(const cJSON *json, const char *service)
             continue;
         is_found = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded &&
                    strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
-                   task.attempt >= BROKEN_ATTEMPTS;
+                   task.restarts >= BROKEN_ATTEMPTS;
         if (is_found)
             cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
                      cli_task_failure(&task), task.id);

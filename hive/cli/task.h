@@ -15,9 +15,11 @@ struct cli_task {
     char drone[HIVE_ADDRESS_BYTES]; /* empty: none yet */
     char drone_name[HIVE_NAME_BYTES];
     int attempt;
-    char *detail;          /* owned: why it failed, or NULL */
-    int exit_code, signal; /* of a program: -1 and 0 if it has none */
-    char restart[16];      /* the policy; empty: it is no program */
+    int restarts;                /* after it has ended by itself, since it last ran well */
+    char service[HIVE_ID_BYTES]; /* of an instance; else empty */
+    char *detail;                /* owned: why it failed, or NULL */
+    int exit_code, signal;       /* of a program: -1 and 0 if it has none */
+    char restart[16];            /* the policy; empty: it is no program */
     bool is_stopping;
     bool is_up;             /* the leader has confirmed that it has stayed up */
     bool is_superseded;     /* an instance from before the last update or restart of its service */

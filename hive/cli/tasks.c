@@ -20,6 +20,8 @@ static const struct hive_json_field task_fields[] = {
     {"drone", HIVE_JSON_TEXT, HIVE_JSON_AT(struct cli_task, drone)},
     {"drone_name", HIVE_JSON_TEXT, HIVE_JSON_AT(struct cli_task, drone_name)},
     {"attempt", HIVE_JSON_INT, HIVE_JSON_AT(struct cli_task, attempt)},
+    {"restarts", HIVE_JSON_INT, HIVE_JSON_AT(struct cli_task, restarts)},
+    {"service", HIVE_JSON_TEXT, HIVE_JSON_AT(struct cli_task, service)},
     {"detail", HIVE_JSON_STRING, HIVE_JSON_AT(struct cli_task, detail)},
     {"kind", HIVE_JSON_TEXT, HIVE_JSON_AT(struct cli_task, kind)},
     {"exit_code", HIVE_JSON_INT, HIVE_JSON_AT(struct cli_task, exit_code)},

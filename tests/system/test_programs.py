@@ -1354,6 +1354,40 @@ def test_draining_is_not_complete_while_a_moved_program_fails(cluster):
     drain = ["drain", "--wait", cluster.task(task)["drone"], "--timeout"]
     drained = verb(cluster, *drain, str(5 * SLOWNESS))
     assert drained.returncode == 1 and f"{task} fails on other drones" in drained.stderr.decode()
+    await_(lambda: cluster.task(task)["restarts"] >= 3, "its history no longer has the drained drone")
+    assert verb(cluster, *drain, "0.1").returncode in (1, 9)
+
+
+def test_draining_is_not_complete_if_a_program_exits_with_0_after_a_failed_check(cluster):
+    start_drone(cluster)
+    cluster.await_drones()
+    broken = pathlib.Path(cluster.directory, "broken")
+    program = ["sh", "-c", "trap 'exit 0' TERM; sleep 600 & wait"]
+    task, _ = run(cluster, "--restart", "always", "--check", f"test ! -e {broken} || no-such-program", "--", *program)
+    drain = ["drain", "--wait", cluster.await_task(task, "running")["drone"], "--timeout"]
+    broken.touch()
+    assert verb(cluster, *drain, "0.1").returncode == 9
+    await_(lambda: cluster.task(task)["restarts"] >= 3, "it pauses for longer than a moved program must run")
+    assert verb(cluster, *drain, "4").returncode == 1
+
+
+def test_a_wait_for_a_drain_fails_if_the_program_returns_to_its_drone(cluster):
+    task, mark = run(cluster, "--restart", "always", "--", "sleep", "600")
+    await_program(cluster, task, mark)
+    address = cluster.drones[0].address
+    command = [HIVE, "drain", "--connect", cluster.queens[0].address, "--wait", "--timeout", "1m", address]
+    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE) as waiting:
+        assert any(line.startswith(b"0 tasks left") for line in waiting.stdout)
+        assert verb(cluster, "drain", "--undo", address).returncode == 0
+        assert waiting.wait(PATIENCE_S) == 6
+
+
+def test_restarts_that_were_asked_for_are_no_failures(cluster):
+    task, mark = run(cluster, "--restart", "always", "--", "sleep", "600")
+    await_program(cluster, task, mark)
+    assert verb(cluster, "restart", task).returncode == 0
+    await_(lambda: (cluster.task(task)["attempt"], cluster.task(task)["state"]) == (2, "running"), "it runs again")
+    assert cluster.task(task)["restarts"] == 0
 
 
 def test_a_wait_for_a_drain_that_is_undone_fails(cluster):
