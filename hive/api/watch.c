@@ -91,6 +91,8 @@ static void fill(struct watch *watch)
     while (has_more && watch->feed.text.size < FILL_BYTES) {
         if (watch->feed.need == WATCH_FEED_EVENTS) {
             has_more = watch_feed_read(&watch->feed, watch->hub, watch->watcher);
+        } else if (!watch->feed.cursor.size && queen_is_behind(watch->queen)) {
+            has_more = false; /* a listing is to be of the current state */
         } else {
             struct page page = {.watch = watch};
             queen_read(watch->queen, true, on_page, &page);

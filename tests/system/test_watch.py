@@ -232,8 +232,9 @@ def test_a_queen_that_cannot_catch_up_serves_no_watch(start_cluster):
     cluster = start_cluster(queens=3, queen_options=[*Cluster.calm_timers(), "--snapshot-entries", "10"])
     leader = cluster.await_leader()
     stuck = cluster.followers()[0]
-    cluster.put("k", b"old")
-    cluster.await_caught_up(stuck)
+    for _ in range(30):
+        cluster.put("k", b"old")
+    await_(lambda: stuck.health()["log"]["snapshot"] > 0, "it has no events from the beginning after a restart")
     stuck.kill()
     for number in range(30):
         cluster.put(f"large/{number}", b"x" * 200_000)
@@ -249,6 +250,9 @@ def test_a_queen_that_cannot_catch_up_serves_no_watch(start_cluster):
     await_(lambda: "cannot install" in (stuck.health()["reason"] or ""), "it fails to install the snapshot")
     with Watch(stuck, index, prefix="k") as watch:
         assert watch.next() is None and watch.ended_cleanly
+    with Watch(stuck, 0, prefix="k") as watch:
+        while event := watch.next():
+            assert event.name != "listed"
     with pytest.raises(Refused) as refused:
         Watch(stuck, prefix="k", list=1)
     assert refused.value.status == 503
