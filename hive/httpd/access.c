@@ -167,7 +167,7 @@ void access_identify(struct hive_request *request)
 {
     struct access *access = &request->access;
     const char *own = request->server->token;
-    const char *value = request_header(request, MHD_HTTP_HEADER_AUTHORIZATION);
+    const char *value = hive_request_header(request, MHD_HTTP_HEADER_AUTHORIZATION);
     access->credential = CREDENTIAL_NONE;
     if (!value)
         return;

@@ -65,6 +65,7 @@ def test_operations_are_done_together_at_any_queen(shared):
 def test_spaces_at_the_end_of_a_header_are_ignored(shared):
     for queen in shared.queens:
         assert queen.call("PUT", f"/kv/spaces/{queen.name}", b"1", headers={"If-None-Match": "* \t"}).status == 201
+        assert queen.call("HEAD", "/snapshot", token=f"{TOKEN} ").status == 200
 
 
 def test_the_log_says_what_it_is(shared):
