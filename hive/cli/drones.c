@@ -267,10 +267,10 @@ static enum hive_exit fail_unmoved(const struct drones *drones, const char *id, 
 {
     double timeout_s = (double)drones->cli.timeout_ms / 1000;
     if (move == MOVE_FAILING)
-        return cli_fail(
-            HIVE_EXIT_FAILED,
-            "%s fails on other drones: 'hive tasks %s' shows why. Do not drain the next drone before it runs",
-            id, id);
+        return cli_fail(HIVE_EXIT_FAILED,
+                        "%s fails on other drones: 'hive tasks %s' shows why. It may have come from the "
+                        "drained drone: check that before you drain the next one",
+                        id, id);
     if (move == MOVE_RUNNING)
         return cli_fail(HIVE_EXIT_PENDING,
                         "%s has only just started on another drone after %g s: 'hive tasks %s' shows whether "
