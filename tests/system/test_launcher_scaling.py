@@ -278,7 +278,7 @@ def test_a_wipe_that_fails_is_made_up_for_at_the_next_start(state):
         state.order("kill", "d1")
         (data / "old").touch()
         data.rename(f"{data}.real")
-        data.symlink_to(f"{data}.real")
+        data.touch()  # it is no directory
         state.order("wipe", "d1", status=1)
         data.unlink()
         pathlib.Path(f"{data}.real").rename(data)
