@@ -121,8 +121,8 @@ static void print_line(const char *type, const cJSON *json)
  * line, not with the next change. */
 static bool is_interrupted(struct watch *watch, int wait_ms)
 {
-    poll(watch->ends, 2, wait_ms);
-    return watch->ends[0].revents || watch->ends[1].revents;
+    struct pollfd ends[] = {watch->ends[0], watch->ends[1]};
+    return poll(ends, 2, wait_ms) > 0;
 }
 
 /* Signals all processes of the command, but not daemons that earlier runs have started. */
