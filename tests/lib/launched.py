@@ -194,7 +194,8 @@ class State:
             if launcher.process.poll() is None:
                 launcher.process.kill()
                 launcher.process.wait()
-        shutil.rmtree(self.home)
+        # The children of a killed launcher, such as ssh, may still remove or write their own files.
+        await_(lambda: shutil.rmtree(self.home, ignore_errors=True) or not os.path.exists(self.home), "the directory is gone")
 
 
 def control(state, method, path, body=None, cluster="hive-a"):
