@@ -19,6 +19,7 @@ from terminal import run_hivetop
 LAUNCHER = os.path.join(BUILD, "bin", "launcher")
 READY = r"ready in \d+ ms: leader q\d+, term \d+, \d+ drones?"
 ELECTION = f"{150 * SLOWNESS}-{300 * SLOWNESS}ms"
+MAX_NODES = 8  # of each role, with those that a test adds
 
 # Runs as a node that ignores SIGTERM.
 STUBBORN = f"""#!{sys.executable}
@@ -92,18 +93,24 @@ class State:
         self.environment.pop("HIVE_TOKEN", None)
         self.launchers = []
 
+    def with_own_ports(self, arguments):
+        """The launcher does not reserve the ports of a cluster that is stopped, or of a node that runs another program than
+        hive. The launchers of other tests could take the default ones in the meantime."""
+        exists = "--name" in arguments and os.path.exists(self.path(arguments[arguments.index("--name") + 1]))
+        if exists or "--port-queens" in arguments:
+            return arguments
+        return (*arguments, "--port-queens", str(free_ports(MAX_NODES)), "--port-drones", str(free_ports(MAX_NODES)))
+
     def start(self, *arguments, **options):
-        is_new = "--name" in arguments and not os.path.exists(self.path(arguments[arguments.index("--name") + 1]))
-        if ("--hive" in arguments or is_new) and "--port-queens" not in arguments:
-            # Ports are not reserved while a kept cluster is stopped, or while a node runs another program
-            # than hive. Other launchers could take the default ones.
-            arguments += ("--port-queens", str(free_ports(5)), "--port-drones", str(free_ports(5)))
+        if "--hive" in arguments or "--name" in arguments:
+            arguments = self.with_own_ports(arguments)
         self.launchers.append(Launcher(self, *arguments, **options))
         return self.launchers[-1]
 
     def cluster(self, queens=3, drones=0, *arguments, **options):
         """Starts a cluster, and returns its launcher when the cluster is ready."""
-        return self.start("--queens", str(queens), "--drones", str(drones), *arguments, **options).await_ready()
+        arguments = self.with_own_ports(("--queens", str(queens), "--drones", str(drones), *arguments))
+        return self.start(*arguments, **options).await_ready()
 
     def refused(self, *arguments):
         """The error message of a launcher that must not start."""

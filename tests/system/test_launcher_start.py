@@ -52,7 +52,7 @@ def test_clusters_get_names_and_ports_of_their_own(state):
     second.await_ready()
     assert state.clusters() == ["hive-a", "hive-b"]
     state.order("kill", "q1", "--cluster", "hive-a")
-    state.cluster(1)  # it does not get the port of a node that is down
+    state.start("--queens", "1", "--drones", "0").await_ready()  # it does not get the port of a node that is down
     assert len({node["address"] for name in state.clusters() for node in state.ledger(name)["nodes"]}) == 9
     assert "q1 is running" in state.order("restart", "q1", "--cluster", "hive-a")
     assert "hive-a, hive-b" in state.order("status", status=2) and "hive-a, hive-b" in state.order("kill", "q1", status=2)
