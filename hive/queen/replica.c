@@ -14,6 +14,8 @@
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "queen/answer.h"
+#include "queen/message_copy.h"
+#include "queen/space.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
 #include "state/state_machine.h"
@@ -144,69 +146,6 @@ static void messages_stop(struct replica *replica)
         queen_message_free(replica->unsent[i].message);
     }
     replica->unsent_count = 0;
-}
-
-/* ---- pending proposals ---- */
-
-/* Proposals that wait for their log entries to be applied. */
-
-static struct pending_proposal *item(const struct pending *pending, size_t place)
-{
-    return &pending->items[(pending->first + place) % pending->capacity];
-}
-
-static void pending_push(struct pending *pending, const struct pending_proposal *proposal)
-{
-    if (pending->count == pending->capacity) {
-        size_t capacity = pending->capacity ? pending->capacity * 2 : 64;
-        struct pending_proposal *items = hive_calloc(capacity, sizeof *items);
-        for (size_t i = 0; i < pending->count; i++)
-            items[i] = *item(pending, i);
-        free(pending->items);
-        pending->items = items;
-        pending->first = 0;
-        pending->capacity = capacity;
-    }
-    assert(pending->count == 0 || item(pending, pending->count - 1)->index < proposal->index);
-    *item(pending, pending->count++) = *proposal;
-    pending->bytes += proposal->bytes;
-}
-
-static const struct pending_proposal *pending_oldest(const struct pending *pending)
-{
-    return pending->count ? item(pending, 0) : NULL;
-}
-
-static void pending_pop_oldest(struct pending *pending)
-{
-    pending->bytes -= item(pending, 0)->bytes;
-    pending->first = (pending->first + 1) % pending->capacity;
-    pending->count--;
-    if (pending->timed_out > 0)
-        pending->timed_out--;
-}
-
-static const struct pending_proposal *pending_first_waiting(const struct pending *pending)
-{
-    return pending->timed_out < pending->count ? item(pending, pending->timed_out) : NULL;
-}
-
-static void pending_set_timed_out(struct pending *pending)
-{
-    item(pending, pending->timed_out++)->done = NULL;
-}
-
-static const struct pending_proposal *pending_newest(const struct pending *pending)
-{
-    return pending->count ? item(pending, pending->count - 1) : NULL;
-}
-
-static void pending_pop_newest(struct pending *pending)
-{
-    pending->bytes -= item(pending, pending->count - 1)->bytes;
-    pending->count--;
-    if (pending->timed_out > pending->count)
-        pending->timed_out = pending->count;
 }
 
 /* ---- snapshots ---- */
@@ -551,98 +490,6 @@ static void propose(struct replica *replica, const struct replica_proposal *prop
     }
 }
 
-/* The number of bytes by which this command would enlarge the store. Without `counts_old`, the value that it
- * replaces does not count: pending commands may have used its space already. */
-static int64_t growth_of(const struct replica *replica, struct fsm_command *command, bool counts_old)
-{
-    struct fsm_kv old;
-    enum fsm_verb verb = fsm_changed_key(command);
-    if (verb != FSM_VERB_PUT && verb != FSM_VERB_DELETE)
-        return 0;
-    int64_t after = verb == FSM_VERB_PUT ? (int64_t)fsm_kv_size(command->key, command->value) : 0;
-    return counts_old && fsm_kv_get(replica->fsm, command->key, &old)
-               ? after - (int64_t)fsm_kv_size(old.key, old.value)
-               : after;
-}
-
-static int64_t growth_of_all(const struct replica *replica, struct fsm_bytes operations, bool counts_old)
-{
-    struct fsm_command operation;
-    int64_t growth = 0;
-    while (fsm_list_next(&operations, &operation))
-        growth += growth_of(replica, &operation, counts_old);
-    return growth;
-}
-
-/* True if the store could exceed its maximum size with this command and with `bytes` of commands before it.
- * The leader checks this before it proposes. The state machine must not: queens may have different limits,
- * but must apply the same log with the same results. */
-static bool is_beyond_store(const struct replica *replica, const struct replica_proposal *proposal,
-                            size_t bytes)
-{
-    uint64_t most = replica->config.store_bytes, used = fsm_kv_bytes(replica->fsm) + bytes;
-    /* No command enlarges the store by more than this. */
-    size_t growth_most = proposal->bytes + (size_t)HIVE_TXN_STEPS * HIVE_KEY_LEAST_BYTES;
-    struct fsm_command command;
-    if (most == 0 || used + growth_most <= most ||
-        fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
-        return false;
-    /* A single put gains nothing if its old value is gone by then, unless a transaction has taken that space.
-     * So the store can exceed its size by one transaction, but not again. */
-    int64_t growth = growth_of(replica, &command, bytes == 0 || fsm_kv_bytes(replica->fsm) <= most);
-    if (command.type == FSM_TXN) { /* either list may be applied */
-        int64_t success = growth_of_all(replica, command.success, bytes == 0),
-                failure = growth_of_all(replica, command.failure, bytes == 0);
-        growth = success > failure ? success : failure;
-    }
-    return growth > 0 && used + (uint64_t)growth > most;
-}
-
-static bool has_put(struct fsm_bytes operations)
-{
-    struct fsm_command operation;
-    while (fsm_list_next(&operations, &operation))
-        if (fsm_changed_key(&operation) == FSM_VERB_PUT)
-            return true;
-    return false;
-}
-
-#define SMALL_TXN_BYTES 4096
-#define OPERATION_BYTES 32 /* beside its key */
-
-/* The size up to which a transaction is worth its space in the log: that of a delete and a comparison for
- * each existing key that it deletes. */
-static size_t useful_bytes(const struct replica *replica, const struct fsm_command *txn)
-{
-    struct fsm_command operation;
-    size_t bytes = SMALL_TXN_BYTES;
-    for (struct fsm_bytes operations = txn->success; fsm_list_next(&operations, &operation);)
-        if (growth_of(replica, &operation, true) < 0)
-            bytes += 2 * (operation.key.size + OPERATION_BYTES);
-    return bytes;
-}
-
-/* True for what clients add. The rest is small or makes room, and the cluster needs it. */
-static bool needs_space(const struct replica *replica, const struct replica_proposal *proposal)
-{
-    struct fsm_command command;
-    if (fsm_command_decode(proposal->command, proposal->bytes, &command, NULL))
-        return false;
-    switch (command.type) {
-    case FSM_KV_PUT:
-    case FSM_KV_PUT_LEASED:
-    case FSM_ENTRY:
-    case FSM_TASK_SUBMIT:
-    case FSM_TASK_CREATE:
-        return true;
-    case FSM_TXN:
-        return has_put(command.success) || has_put(command.failure) ||
-               proposal->bytes > useful_bytes(replica, &command);
-    default:
-        return false;
-    }
-}
-
 /* After this time, the members have reported to a new leader which formats they can read. */
 #define FORMAT_MS 1000
 
@@ -659,11 +506,13 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
         return replica->now_ms - replica->leader_since_ms < FORMAT_MS ? QUEEN_NOT_READY : QUEEN_TOO_OLD;
     if (is_leader && is_log_full(replica))
         return QUEEN_BUSY;
-    if (is_leader && replica->is_disk_full && needs_space(replica, proposal))
+    struct fsm_bytes command = {proposal->command, proposal->bytes};
+    if (is_leader && replica->is_disk_full && space_is_needed(replica->fsm, command))
         return QUEEN_DISK_FULL;
     /* It may fit once the pending ones are applied, or be the repetition of one of them. */
-    if (is_leader && is_beyond_store(replica, proposal, bytes))
-        return is_beyond_store(replica, proposal, 0) ? QUEEN_FULL : QUEEN_BUSY;
+    uint64_t store_bytes = replica->config.store_bytes;
+    if (is_leader && space_is_exceeded(replica->fsm, store_bytes, command, bytes))
+        return space_is_exceeded(replica->fsm, store_bytes, command, 0) ? QUEEN_FULL : QUEEN_BUSY;
     return QUEEN_DONE;
 }
 
@@ -1484,7 +1333,7 @@ void replica_destroy(struct replica *replica)
         return;
     raft_destroy(replica->raft);
     fsm_destroy(replica->fsm);
-    free(replica->pending.items);
+    pending_finish(&replica->pending);
     hive_buffer_finish(&replica->snapshot.piece);
     free(replica->unsent);
     free(replica);
@@ -1546,92 +1395,4 @@ raft_index replica_applied(const struct replica *replica)
 const struct digests *replica_digests(const struct replica *replica)
 {
     return &replica->digests;
-}
-
-/* ---- hashes of the log ---- */
-
-/* Two queens that are polled half a second apart, at 10,000 entries a second, are 5,000 entries apart. The
- * three newest multiples of 4,096 span more than that, so the queens have one in common. */
-
-_Static_assert(DIGESTS_LEVELS *DIGESTS_LEVEL_POINTS + 1 <= HIVE_DIGESTS, "a list has room for all");
-
-static const uint64_t steps[DIGESTS_LEVELS] = {DIGESTS_STEP, 256, 4096, 65536};
-
-void digests_add(struct digests *digests, uint64_t index, uint64_t term, uint64_t hash)
-{
-    digests->last = (struct digest){index, term, hash};
-    for (size_t level = DIGESTS_LEVELS; level-- > 0;) {
-        if (index % steps[level])
-            continue;
-        digests->levels[level][digests->next[level]] = digests->last;
-        digests->next[level] = (digests->next[level] + 1) % DIGESTS_LEVEL_POINTS;
-        return;
-    }
-}
-
-/* Inserts a digest in descending order of indexes. Duplicates and free slots are ignored. */
-static size_t insert(struct digest *list, size_t count, const struct digest *digest)
-{
-    size_t at = 0;
-    while (at < count && list[at].index > digest->index)
-        at++;
-    if (digest->index == 0 || (at < count && list[at].index == digest->index))
-        return count;
-    for (size_t i = count; i > at; i--)
-        list[i] = list[i - 1];
-    list[at] = *digest;
-    return count + 1;
-}
-
-size_t digests_list(const struct digests *digests, struct digest list[HIVE_DIGESTS])
-{
-    size_t count = insert(list, 0, &digests->last);
-    for (size_t level = 0; level < DIGESTS_LEVELS; level++) {
-        for (size_t i = 0; i < DIGESTS_LEVEL_POINTS; i++)
-            count = insert(list, count, &digests->levels[level][i]);
-    }
-    return count;
-}
-
-/* ---- copies of messages ---- */
-
-/* Copies of messages. Those of the core are valid only until its next step. */
-
-static void copy_entries(struct raft_append_entries *append)
-{
-    struct raft_entry *entries = hive_calloc(append->entry_count, sizeof *entries);
-    for (size_t i = 0; i < append->entry_count; i++) {
-        entries[i] = append->entries[i];
-        entries[i].data = hive_memdup(entries[i].data, entries[i].bytes);
-    }
-    append->entries = entries;
-}
-
-struct raft_message *queen_message_copy(const struct raft_message *message)
-{
-    struct raft_message *copy = hive_malloc(sizeof *copy);
-    *copy = *message;
-    if (message->type == RAFT_APPEND_ENTRIES)
-        copy_entries(&copy->append_entries);
-    if (message->type == RAFT_INSTALL_SNAPSHOT) {
-        struct raft_snapshot *snapshot = hive_malloc(sizeof *snapshot);
-        *snapshot = *message->install_snapshot.snapshot;
-        copy->install_snapshot.snapshot = snapshot;
-    }
-    return copy;
-}
-
-void queen_message_free(struct raft_message *message)
-{
-    if (!message)
-        return;
-    if (message->type == RAFT_APPEND_ENTRIES) {
-        struct raft_append_entries *append = &message->append_entries;
-        for (size_t i = 0; i < append->entry_count; i++)
-            free((void *)append->entries[i].data);
-        free((void *)append->entries);
-    }
-    if (message->type == RAFT_INSTALL_SNAPSHOT)
-        free((void *)message->install_snapshot.snapshot);
-    free(message);
 }

@@ -16,6 +16,8 @@
 #include "hive/buffer.h"
 #include "hive/limits.h"
 #include "queen/answer.h"
+#include "queen/digests.h"
+#include "queen/pending.h"
 #include "raft/raft.h"
 #include "state/state_machine.h"
 
@@ -85,45 +87,6 @@ struct replica_config {
     size_t apply_bytes;
     /* Of the random numbers. */
     uint64_t seed;
-};
-
-/* The hash of the log up to an entry. Queens with the same index must have the same term and hash. */
-struct digest {
-    uint64_t index, term, hash;
-};
-
-enum { DIGESTS_LEVELS = 4, DIGESTS_LEVEL_POINTS = 3, DIGESTS_STEP = 16 /* of the first level */ };
-
-/* Recent hashes of the log, chosen so that two queens usually have one index in common. Each level keeps the
- * newest indexes that are multiples of its step and of no higher one. Index 0 marks a free slot. */
-struct digests {
-    /* Of the last applied entry. */
-    struct digest last;
-    struct digest levels[DIGESTS_LEVELS][DIGESTS_LEVEL_POINTS];
-    /* The slot of the oldest one, which is overwritten next. */
-    size_t next[DIGESTS_LEVELS];
-};
-
-/* A proposal or membership change in the log that is not applied yet. */
-struct pending_proposal {
-    raft_index index;
-    raft_term term;
-    /* Size of the command. */
-    size_t bytes;
-    int64_t deadline_ms;
-    /* NULL if the request timed out: the client was answered UNKNOWN. */
-    queen_done *done;
-    void *context;
-};
-
-/* Pending proposals in log order, in a ring buffer. */
-struct pending {
-    struct pending_proposal *items;
-    size_t first, count, capacity;
-    /* The oldest ones that have timed out. They still count until their entries are applied or truncated. */
-    size_t timed_out;
-    /* Size of all commands, timed out or not. */
-    size_t bytes;
 };
 
 /* A read that waits until a quorum has confirmed this leader, or for an entry. */
@@ -349,15 +312,5 @@ raft_index replica_applied(const struct replica *replica);
 /* True if stale reads are possible. */
 bool replica_has_data(const struct replica *replica);
 const struct digests *replica_digests(const struct replica *replica);
-
-/* After the log was extended to `index`, which must be greater than all before. */
-void digests_add(struct digests *digests, uint64_t index, uint64_t term, uint64_t hash);
-
-/* Newest first. Returns their number, at most HIVE_DIGESTS. */
-size_t digests_list(const struct digests *digests, struct digest list[HIVE_DIGESTS]);
-
-/* A deep copy: with the entries and their data, or the description of the snapshot. */
-struct raft_message *queen_message_copy(const struct raft_message *message);
-void queen_message_free(struct raft_message *message);
 
 #endif

@@ -144,8 +144,8 @@ MUTANTS = [
            "> HIVE_TRAILING_BYTES)", "> HIVE_LOG_BYTES)"),
     Mutant("no-early-snapshot-on-a-small-disk", "limits in bytes", "hive/queen/replica.c",
            "(is_low && bytes >= LOW_SPACE_BYTES)", "(is_low && false)"),
-    Mutant("pending-writes-fill-store", "limits in bytes", "hive/queen/replica.c",
-           "used = fsm_kv_bytes(replica->fsm) + bytes;", "used = fsm_kv_bytes(replica->fsm);"),
+    Mutant("pending-writes-fill-store", "limits in bytes", "hive/queen/space.c",
+           "used = fsm_kv_bytes(fsm) + pending_bytes;", "used = fsm_kv_bytes(fsm);"),
     Mutant("restored-tasks-run-again", "restored group", "hive/state/apply.c", "tasks_hold(fsm);", "(void)0;"),
     # 14: liveness
     Mutant("no-stickiness", "14 stable leader", RAFT + "election.c",
