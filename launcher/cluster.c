@@ -121,16 +121,23 @@ static int lock_cluster(const struct hive_cluster_file *cluster_file, struct hiv
     return lock;
 }
 
-int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+/* Removes the directory if `check`, which runs with the cluster's lock, returns 0. */
+static int remove_if(int (*check)(const struct hive_cluster_file *, struct hive_error *),
+                     const struct hive_cluster_file *cluster_file, struct hive_error *error)
 {
     int lock = lock_cluster(cluster_file, error);
     if (lock < 0)
         return lock;
-    int result = check_nodes_ended(cluster_file, error);
+    int result = check(cluster_file, error);
     if (!result)
         return remove_directory(cluster_file->directory, &lock, error);
     close(lock);
     return result;
+}
+
+int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_error *error)
+{
+    return remove_if(check_nodes_ended, cluster_file, error);
 }
 
 /* If the cluster's lock is held, its launcher is just ending, and removes it. */
@@ -177,18 +184,6 @@ static int check_no_data(const struct hive_cluster_file *fragment, struct hive_e
     return result;
 }
 
-static int remove_fragment(const struct hive_cluster_file *fragment, struct hive_error *error)
-{
-    int lock = lock_cluster(fragment, error);
-    if (lock < 0)
-        return lock;
-    int result = check_no_data(fragment, error);
-    if (!result)
-        return remove_directory(fragment->directory, &lock, error);
-    close(lock);
-    return result;
-}
-
 int cluster_remove_fragments(size_t *removed, struct hive_error *error)
 {
     int result = 0;
@@ -202,7 +197,7 @@ int cluster_remove_fragments(size_t *removed, struct hive_error *error)
              *cluster_file = hive_cluster_file_path(&fragment, "cluster.json");
         if (access(lock, F_OK) == 0 && access(cluster_file, F_OK) != 0) {
             struct hive_error failure = {0};
-            int one = remove_fragment(&fragment, &failure);
+            int one = remove_if(check_no_data, &fragment, &failure);
             *removed += one == 0;
             if (one && one != -EWOULDBLOCK)
                 result = hive_error_set(error, one, "%s", failure.message);
