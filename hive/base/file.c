@@ -192,6 +192,31 @@ static int refuse(mode_t mode, const char *path, struct hive_error *error)
                           "%s is a %s and is not replaced: name a regular file", path, kind);
 }
 
+/* Resolves a symbolic link to a missing file. The file is created for that moment, so that the kernel decides
+ * whether the link may be followed. */
+static int resolve_dangling(const char *path, char **target, struct hive_error *error)
+{
+    struct stat created, found;
+    int file = open(path, O_WRONLY | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0600);
+    if (file < 0)
+        return failed(error, "create the file behind the link", path);
+    *target = realpath(path, NULL);
+    int result = *target && fstat(file, &created) == 0 && lstat(*target, &found) == 0
+                     ? 0
+                     : failed(error, "resolve", path);
+    close(file);
+    if (!result && (found.st_dev != created.st_dev || found.st_ino != created.st_ino ||
+                    !S_ISREG(found.st_mode) || found.st_size > 0))
+        result = hive_error_set(error, -EAGAIN, "cannot write %s: another process is changing it", path);
+    if (!result && unlink(*target) < 0)
+        result = failed(error, "replace", path);
+    if (result) {
+        free(*target);
+        *target = NULL;
+    }
+    return result;
+}
+
 int hive_file_target(const char *path, char **target, struct stat *old, struct hive_error *error)
 {
     *target = NULL;
@@ -210,12 +235,7 @@ int hive_file_target(const char *path, char **target, struct stat *old, struct h
             *target = hive_strdup(path);
             return 0;
         }
-        /* A symbolic link to a missing file: create the file, so that the link can be resolved. */
-        int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-        if (file < 0)
-            return failed(error, "create the file behind the link", path);
-        fstat(file, old);
-        close(file);
+        return resolve_dangling(path, target, error);
     }
     if (!S_ISREG(old->st_mode))
         return refuse(old->st_mode, path, error);

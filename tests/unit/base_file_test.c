@@ -182,6 +182,19 @@ static void the_file_behind_a_link_is_replaced(void **state)
     hive_buffer_finish(&content);
 }
 
+static void the_missing_file_behind_a_link_is_not_left_empty(void **state)
+{
+    (void)state;
+    char *target;
+    struct stat old;
+    assert_int_equal(symlink("file", in_folder("link")), 0);
+    assert_int_equal(hive_file_target(in_folder("link"), &target, &old, NULL), 0);
+    assert_string_equal(strrchr(target, '/'), "/file");
+    assert_int_equal(old.st_mode, 0);
+    assert_int_equal(count_entries(folder), 1);
+    free(target);
+}
+
 static void reading_stops_at_the_cap(void **state)
 {
     (void)state;
@@ -597,6 +610,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_regular_files_are_replaced, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(a_replaced_file_keeps_its_owner_and_mode, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(the_file_behind_a_link_is_replaced, make_folder, remove_folder),
+        cmocka_unit_test_setup_teardown(the_missing_file_behind_a_link_is_not_left_empty, make_folder,
+                                        remove_folder),
         cmocka_unit_test_setup_teardown(reading_stops_at_the_cap, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(reading_a_missing_name_is_an_error, make_folder, remove_folder),
         cmocka_unit_test_setup_teardown(directories_are_made_with_their_parents, make_folder, remove_folder),
