@@ -191,9 +191,9 @@ static unsigned open_screen(struct ui *ui, const struct model *model, int screen
         ui->unfinished && has_task_problem(model))
         tasks_go_to_troubled(ui->tasks, ui->unfinished);
     if (ui->screen == (enum ui_screen)screen && !is_output)
-        ui->screen = UI_SCREEN_MAIN;
+        ui_close_screen(ui);
     else if (is_there)
-        ui->screen = (enum ui_screen)screen;
+        ui_open_screen(ui, (enum ui_screen)screen);
     else
         ui_set_status(ui, model, EVENT_WARNING, "there are no %s here",
                       screen == UI_SCREEN_MESSAGES ? "messages" : "tasks");
@@ -333,7 +333,7 @@ static unsigned open_output(struct ui *ui, const struct model *model, int argume
     task_label(task, name);
     tasks_keep_selected(ui->tasks);
     output_open(ui->output, task->id, name);
-    ui->screen = UI_SCREEN_MESSAGES;
+    ui_open_screen(ui, UI_SCREEN_MESSAGES);
     return REACTION_NONE;
 }
 

@@ -172,7 +172,7 @@ static unsigned choose(struct ui *ui, const struct model *model, int at)
     case MENU_KEY:
         return keys_press(ui, model, line->value);
     case MENU_NODE: /* goes there */
-        ui->screen = UI_SCREEN_MAIN;
+        ui_open_screen(ui, UI_SCREEN_MAIN);
         ui->has_all_events = false;
         ui_select(ui, model->nodes[line->value]);
         return REACTION_NONE;

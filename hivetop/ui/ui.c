@@ -516,11 +516,16 @@ void ui_show_all_events(struct ui *ui, bool is_shown)
     ui->panel = is_shown ? UI_PANEL_EVENTS : is_drone ? UI_PANEL_DRONES : UI_PANEL_QUEENS;
 }
 
-/* Closes what covers the main screen, if anything does. */
+void ui_open_screen(struct ui *ui, enum ui_screen screen)
+{
+    if (screen != ui->screen)
+        ui->is_above_tasks = screen == UI_SCREEN_MESSAGES && ui->screen == UI_SCREEN_TASKS;
+    ui->screen = screen;
+}
+
 void ui_close_screen(struct ui *ui)
 {
-    bool is_output = ui->screen == UI_SCREEN_MESSAGES && ui->output && ui->output->task[0];
-    ui->screen = is_output ? UI_SCREEN_TASKS : UI_SCREEN_MAIN;
+    ui_open_screen(ui, ui->is_above_tasks ? UI_SCREEN_TASKS : UI_SCREEN_MAIN);
 }
 
 /* What is drawn above the others comes first, so that each Esc can be seen. */
@@ -691,6 +696,9 @@ unsigned ui_find_key(struct ui *ui, const struct model *model, int key)
 {
     if (key == KEYS_ENTER) {
         ui->mode = UI_TABLES;
+        if (ui->find[0] && ui->is_nothing_found)
+            ui_set_status(ui, model, EVENT_WARNING, "\"%s\" was not found%s", ui->find,
+                          ui->is_in_tasks ? " here, but in the tasks: press t and /" : "");
     } else if (key == KEYS_ESCAPE) {
         ui->mode = UI_TABLES;
         ui->find[0] = '\0';

@@ -137,6 +137,8 @@ struct scroll {
 
 struct ui {
     enum ui_screen screen;
+    /* The messages were opened from the tasks, to which closing them returns. */
+    bool is_above_tasks;
     enum ui_mode mode;
     /* A question was opened that was not drawn yet; cleared when it was. */
     bool is_unseen;
@@ -326,6 +328,7 @@ unsigned ui_go_back(struct ui *ui);
 /* On the whole screen, or closes them; then the panel of the selected node has the focus. */
 void ui_show_all_events(struct ui *ui, bool is_shown);
 
+void ui_open_screen(struct ui *ui, enum ui_screen screen);
 /* Closes the messages or the tasks. */
 void ui_close_screen(struct ui *ui);
 

@@ -419,6 +419,7 @@ TEST(nodes_are_found_as_one_types)
     expect_selected(scene, "nn", "d3");
     expect_selected(scene, "n", "d1");
     expect_selected(scene, "N", "d3");
+    expect_status(scene, "/yyy\r", "\"yyy\" was not found");
     expect_status(scene, "/zzz\rn", "\"zzz\" was not found");
     model_take_stopped(&scene->model, fixture_node(&scene->model, "q3"), true);
     expect_selected(scene, "/leader\r", "q1"); /* by anything in the row */

@@ -742,6 +742,21 @@ SCREEN_TEST(the_selection_stays_on_the_task_that_a_question_or_the_output_is_abo
     scene->ui.output = NULL;
 }
 
+SCREEN_TEST(closing_the_messages_returns_to_where_they_were_opened)
+{
+    struct messages messages;
+    messages_init(&messages, false);
+    scene->ui.messages = &messages;
+    press(scene, "l\033");
+    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    press(scene, "ll");
+    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    press(scene, "\033l\033");
+    assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
+    scene->ui.messages = NULL;
+    messages_finish(&messages);
+}
+
 /* Otherwise, the text that is typed next would be keys. */
 SCREEN_TEST(f3_finds_and_f4_filters_on_every_screen)
 {
@@ -805,6 +820,8 @@ SCREEN_TEST(the_output_of_a_task_is_shown_like_messages)
     press(scene, "ol"); /* the messages of nodes */
     assert_int_equal(scene->ui.screen, UI_SCREEN_MESSAGES);
     assert_false(messages_is_output(&messages));
+    press(scene, "\033");
+    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
     press(scene, "\033");
     assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
     press(scene, "o");
