@@ -170,8 +170,7 @@ static int acquire(struct lock *lock, bool is_patient)
         int signal_number = await_signal(lock, at_most(pause_ms, POLL_MAX_MS));
         if (signal_number > 0)
             return cli_ended_by(signal_number);
-        if (*lock->request || !is_taken(lock))
-            exit_status = take(lock, &error);
+        exit_status = !*lock->request && is_taken(lock) ? HIVE_EXIT_CONFLICT : take(lock, &error);
     }
     int signal_number = await_signal(lock, 0); /* it has arrived during the last request */
     if (signal_number <= 0)

@@ -3,11 +3,14 @@
 import concurrent.futures
 import glob
 import http.client
+import http.server
 import json
 import os
 import re
 import signal
 import subprocess
+import threading
+import time
 
 import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
@@ -330,6 +333,33 @@ def test_a_lock_gives_up_if_its_lease_is_always_over_before_the_answer(state):
     state.order("delay", "leader", "queens", "200ms")
     result = hive("lock", "--ttl", "500ms", "--try", "--timeout", "2s", "a", "--", "true", environment=state.environment)
     assert result.returncode == 3 and b"more than half of --ttl" in result.stderr, result
+
+
+def test_after_a_late_answer_a_lock_waits_for_its_rival():
+    """The first request is granted when the lease is over. Then a rival has the key."""
+    requests = []
+
+    class Leader(http.server.BaseHTTPRequestHandler):
+        def answer(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            if self.path.startswith("/kv/"):
+                requests.append(self.command)
+            if self.command == "PUT":
+                time.sleep(0.5)
+            body = b'{"status": "READY", "mode": "QUEEN", "raft_state": "LEADER", "term": 1}'
+            self.send_response(200)
+            self.send_header("ETag", '"7"')
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        do_GET = do_PUT = do_DELETE = answer
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Leader) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        result = hive("lock", f"--connect=127.0.0.1:{server.server_port}", "--ttl", "500ms", "--try", "a", "--", "true")
+        server.shutdown()
+    assert result.returncode == 6 and requests.count("DELETE") <= 1, (result, requests)
 
 
 def test_those_who_wait_for_the_end_of_a_lease_append_one_entry_each(start_cluster):
