@@ -171,6 +171,7 @@ static void on_machine(const struct queen_answer *answer, void *context)
     registration->cluster = fsm_log_hash(answer->fsm).group;
     registration->drones = fsm_drone_count(answer->fsm);
     if (is_registered(registration, answer->fsm)) {
+        controller_drone_renewed(registration->node->controller, registration->address);
         reply_registered(registration);
         finish(registration);
         return;

@@ -986,6 +986,15 @@ void controller_each_drone(struct controller *controller, const char *after,
     }
 }
 
+void controller_drone_renewed(struct controller *controller, const char *address)
+{
+    struct live_drone *drone = drone_health_find(&controller->drone_health, address);
+    if (!drone || !controller->is_leading)
+        return;
+    drone_health_renewed(&controller->drone_health, drone, hive_clock_monotonic_ms());
+    run_by(controller, drone_health_due_ms(&controller->drone_health));
+}
+
 int64_t controller_lost_ms(struct controller *controller)
 {
     return drone_health_lost_ms(&controller->drone_health);

@@ -57,6 +57,9 @@ void controller_each_drone(struct controller *controller, const char *after,
 /* The drone at `address`, without address and name. Returns false if it is unknown. */
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone);
 
+/* The drone at `address` has renewed its registration without a change, so nothing was written. */
+void controller_drone_renewed(struct controller *controller, const char *address);
+
 /* See drone_health_lost_ms. */
 int64_t controller_lost_ms(struct controller *controller);
 

@@ -283,10 +283,22 @@ void drone_health_missed(struct drone_health *health, struct live_drone *drone, 
 {
     end_heartbeat(health, drone);
     leave_list(health, drone);
-    drone->missed++;
+    if (drone->missed++ == 0)
+        drone->has_renewed = false;
     enter_list(health, drone);
     if (drone->heartbeat_due_ms > now_ms + health->heartbeat_ms)
         set_heartbeat(health, drone, now_ms + health->heartbeat_ms);
+}
+
+void drone_health_renewed(struct drone_health *health, struct live_drone *drone, int64_t now_ms)
+{
+    if (drone->missed == 0 || drone->has_renewed)
+        return;
+    leave_list(health, drone);
+    drone->has_renewed = true;
+    drone->missed = MISSED_LOST - 1;
+    enter_list(health, drone);
+    set_heartbeat(health, drone, now_ms);
 }
 
 void drone_health_replaced(struct drone_health *health, struct live_drone *drone, int64_t now_ms)

@@ -78,6 +78,8 @@ struct live_drone {
     bool is_asked;
     /* Heartbeats in a row that have failed. */
     int missed;
+    /* It has renewed its registration since the first of them. */
+    bool has_renewed;
     size_t place; /* in drone_health.drones */
 };
 
@@ -137,6 +139,10 @@ void drone_health_seen(struct drone_health *health, struct live_drone *drone, in
                        const struct resources *offer, int64_t now_ms);
 /* The heartbeat has failed: the next one follows soon. */
 void drone_health_missed(struct drone_health *health, struct live_drone *drone, int64_t now_ms);
+/* The drone has renewed its registration, perhaps after a restart. If it has missed heartbeats, it gets the
+ * next one at once, and is not lost unless that fails, too. This happens once until it answers: a drone that
+ * can send but not receive must be lost all the same. */
+void drone_health_renewed(struct drone_health *health, struct live_drone *drone, int64_t now_ms);
 /* Another drone answers at its address: it is lost at once. */
 void drone_health_replaced(struct drone_health *health, struct live_drone *drone, int64_t now_ms);
 /* According to its heartbeat, it still runs tasks that now belong to others. The next heartbeat is due at

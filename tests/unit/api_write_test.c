@@ -116,6 +116,11 @@ const char *controller_explain_pending(struct controller *controller, const stru
     return NULL;
 }
 
+void controller_drone_renewed(struct controller *controller, const char *address)
+{
+    (void)controller, (void)address;
+}
+
 int64_t controller_lost_ms(struct controller *controller)
 {
     (void)controller;

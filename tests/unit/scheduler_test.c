@@ -305,6 +305,25 @@ static void without_any_drone_the_reason_says_so_first(void **state)
                         "there is no drone: start one with --allow container");
 }
 
+static void a_silent_drone_that_registers_gets_one_more_heartbeat(void **state)
+{
+    (void)state;
+    start(1, 0);
+    for (int64_t seen_ms = 0; seen_ms <= 2 * LOST_MS; seen_ms += 2 * LOST_MS) { /* once for each silence */
+        int64_t lost_ms = seen_ms + LOST_MS;
+        all_answer(seen_ms);
+        for (int i = 2; i >= 1; i--)
+            drone_health_missed(&health, drone_health_ask(&health, lost_ms - i * HEARTBEAT_MS), lost_ms - 2);
+        assert_null(drone_health_ask(&health, lost_ms - 1));
+        drone_health_renewed(&health, drone_at("a"), lost_ms - 1);
+        assert_ptr_equal(drone_health_ask(&health, lost_ms - 1), drone_at("a"));
+        assert_null(drone_health_judge(&health, lost_ms));
+    }
+    drone_health_missed(&health, drone_at("a"), 3 * LOST_MS);
+    drone_health_renewed(&health, drone_at("a"), 3 * LOST_MS);
+    assert_ptr_equal(drone_health_judge(&health, 3 * LOST_MS), drone_at("a"));
+}
+
 /* So that the leader's load has a limit. */
 static void with_many_drones_there_is_more_time_between_heartbeats_and_until_one_is_lost(void **state)
 {
@@ -702,6 +721,7 @@ int main(void)
         TEST(instances_of_a_service_are_kept_apart),
         TEST(a_drone_that_refuses_tasks_gets_none_for_a_while),
         TEST(a_new_leader_does_not_know_what_drones_offer),
+        TEST(a_silent_drone_that_registers_gets_one_more_heartbeat),
         TEST(without_any_drone_the_reason_says_so_first),
         TEST(with_many_drones_there_is_more_time_between_heartbeats_and_until_one_is_lost),
         TEST(a_task_takes_one_step_at_a_time),
