@@ -315,8 +315,9 @@ static bool work(struct messages *messages)
     }
 }
 
-/* Those for the messages of nodes do not apply to an output, nor those for one output to anything else. */
-static void drop_other_patterns(struct messages *messages)
+/* The patterns and the position in the messages of nodes do not apply to an output, nor those in one output
+ * to anything else. */
+static void reset_if_switched(struct messages *messages)
 {
     const char *task = messages_is_output(messages) ? messages->output->task : "";
     if (strcmp(messages->patterns_task, task) == 0)
@@ -325,8 +326,9 @@ static void drop_other_patterns(struct messages *messages)
     messages->filter.source[0] = messages->find.source[0] = '\0';
     pattern_compile(&messages->filter);
     pattern_compile(&messages->find);
-    messages->has_found = false;
     restart_filter(messages);
+    if (messages->is_open)
+        close_logs(messages);
 }
 
 int messages_turn(struct messages *messages, const struct ui *ui, const struct model *model,
@@ -338,7 +340,7 @@ int messages_turn(struct messages *messages, const struct ui *ui, const struct m
             close_logs(messages);
         return -1;
     }
-    drop_other_patterns(messages);
+    reset_if_switched(messages);
     /* With a thousand nodes, there are thousands of turns per second, so the expensive steps are done less
      * often. */
     bool is_due = messages->read_ms == 0 || model->now_ms - messages->read_ms >= MESSAGES_READ_MS;
@@ -833,7 +835,7 @@ bool messages_lacks_key(const struct messages *messages, int key)
 unsigned messages_key(struct messages *messages, int key)
 {
     messages->status[0] = '\0';
-    drop_other_patterns(messages); /* keys can arrive before the first turn */
+    reset_if_switched(messages); /* keys can arrive before the first turn */
     if (messages->typing != MESSAGES_NOT_TYPING)
         return typing_key(messages, key);
     if (messages_lacks_key(messages, key)) {

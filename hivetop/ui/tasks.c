@@ -344,6 +344,11 @@ static bool jump(struct tasks *tasks, int direction, size_t first)
     return false;
 }
 
+static void report_no_match(struct tasks *tasks)
+{
+    snprintf(tasks->status, sizeof tasks->status, "no task has \"%s\"", tasks->find);
+}
+
 static unsigned typing_key(struct tasks *tasks, int key)
 {
     if (key == KEYS_ENTER || key == KEYS_ESCAPE) {
@@ -351,6 +356,8 @@ static unsigned typing_key(struct tasks *tasks, int key)
         if (key == KEYS_ESCAPE) {
             tasks->find[0] = '\0';
             tasks->selected = tasks->found_from;
+        } else if (tasks->find[0] && !jump(tasks, 1, 0)) {
+            report_no_match(tasks);
         }
     } else if (key == KEYS_EDITED) {
         tasks->selected = tasks->found_from;
@@ -365,7 +372,7 @@ static void find_next(struct tasks *tasks, int direction)
     if (!tasks->find[0])
         snprintf(tasks->status, sizeof tasks->status, "press / and type a text to find");
     else if (!jump(tasks, direction, 1))
-        snprintf(tasks->status, sizeof tasks->status, "no task has \"%s\"", tasks->find);
+        report_no_match(tasks);
 }
 
 /* ---- keys ---- */

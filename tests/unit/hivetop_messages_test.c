@@ -591,6 +591,19 @@ SCREEN_TEST(a_filter_for_messages_does_not_hide_the_output_of_a_task)
     messages.output = NULL;
 }
 
+SCREEN_TEST(the_position_in_an_output_does_not_apply_to_messages)
+{
+    const struct output output = {.task = "task-1"};
+    messages.output = &output;
+    turn(scene);
+    press(scene, "g");
+    press_key(scene, KEYS_RIGHT);
+    assert_true(!messages.is_following && messages.shift > 0);
+    messages.output = NULL;
+    turn(scene);
+    assert_true(messages.is_following && messages.shift == 0);
+}
+
 SCREEN_TEST(the_help_of_an_output_has_no_keys_for_nodes)
 {
     const struct output output = {.task = "task-1"};

@@ -314,6 +314,8 @@ SCREEN_TEST(the_search_goes_to_older_tasks)
     expect_task(scene, "q", 100); /* no match */
     expect_task(scene, "\x7f\x7f\rnn", 47);
     expect_task(scene, "NNN", 4); /* past the end */
+    press(scene, "/absent\r");
+    assert_string_equal(tasks.status, "no task has \"absent\"");
     press(scene, "/nowhere\rn");
     assert_string_equal(tasks.status, "no task has \"nowhere\"");
 }
