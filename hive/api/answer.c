@@ -315,6 +315,18 @@ void answer_full(struct hive_request *request, int cap, const char *what)
     hive_buffer_finish(&detail);
 }
 
+cJSON *answer_parse_public_body(struct hive_request *request, struct hive_error *error)
+{
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    if (!hive_request_has_token(request) &&
+        hive_json_check_values(body, bytes, HIVE_PUBLIC_BODY_VALUES, error)) {
+        hive_error_prefix(error, -EINVAL, "without the cluster's token");
+        return NULL;
+    }
+    return hive_json_parse_body(body, bytes, error);
+}
+
 void answer_needs_token(struct hive_request *request, const char *action)
 {
     hive_request_set_header(request, "WWW-Authenticate", "Bearer");

@@ -5,6 +5,7 @@
 
 #include "api/node.h"
 #include "hive/buffer.h"
+#include "hive/json.h"
 #include "hive/server.h"
 #include "queen/queen.h"
 
@@ -46,6 +47,10 @@ bool answer_if_crowded(struct hive_request *request, enum fsm_command_type type,
  * some". `what` is NULL if this kind of write has no limit of its own. For a write with an Idempotency-Key,
  * the limit of keys may be the cause, so the answer mentions it, too. */
 void answer_full(struct hive_request *request, int cap, const char *what);
+
+/* The JSON body of a request that needs no token, which the caller owns. NULL, with a message: it is invalid,
+ * or has more values than this client may send. */
+cJSON *answer_parse_public_body(struct hive_request *request, struct hive_error *error);
 
 /* Answers 401 to a client without the token, which needs it for `action`: "run programs". */
 void answer_needs_token(struct hive_request *request, const char *action);

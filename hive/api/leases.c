@@ -137,11 +137,9 @@ void handle_grant_lease(struct hive_request *request, void *context)
     struct node *node = context;
     struct fsm_command command = {.type = FSM_LEASE_GRANT};
     struct hive_error error;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     if (answer_if_drone(request, node))
         return;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_public_body(request, &error);
     const cJSON *ttl = cJSON_GetObjectItemCaseSensitive(json, "ttl_s");
     if (!json)
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);

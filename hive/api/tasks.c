@@ -159,18 +159,18 @@ static bool answer_if_too_many_texts(struct hive_request *request, const struct 
 void handle_submit_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error;
     if (answer_if_drone(request, node))
         return;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_public_body(request, &error);
     struct fsm_command command = {.type = FSM_TASK_SUBMIT};
     char *spec = NULL;
-    if (!json || unseal(request, json, &error) || parse_task(json, &command, &spec, &error)) {
-        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-    } else if (spec && !hive_request_has_token(request)) {
+    /* This comes first, because it takes long to check a large program. */
+    if (json && !hive_request_has_token(request) &&
+        (driver_find_program(json) || cJSON_HasObjectItem(json, "sealed"))) {
         answer_needs_token(request, "run programs");
+    } else if (!json || unseal(request, json, &error) || parse_task(json, &command, &spec, &error)) {
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (!answer_if_too_many_texts(request, node) &&
                answer_idempotency_key(request, &command.idempotency_key)) {
         queen_propose(node->queen, &command, on_submitted, request);

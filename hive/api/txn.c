@@ -281,13 +281,11 @@ void handle_txn(struct hive_request *request, void *context)
     struct node *node = context;
     struct hive_error error = {{0}};
     struct fsm_bytes key = {0};
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     if (answer_if_drone(request, node) || !answer_idempotency_key(request, &key))
         return;
     struct txn *txn = hive_calloc(1, sizeof *txn);
     txn->request = request;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_public_body(request, &error);
     bool is_valid = json && read_txn(json, txn, &error) == 0;
     cJSON_Delete(json);
     if (!is_valid) {

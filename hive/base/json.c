@@ -94,7 +94,7 @@ static const char *string_end(const char *at, const char *end)
     return end;
 }
 
-int hive_json_check_body(const char *data, size_t bytes, struct hive_error *error)
+int hive_json_check_values(const char *data, size_t bytes, int most, struct hive_error *error)
 {
     size_t values = 1;
     const char *end = data + bytes;
@@ -104,9 +104,9 @@ int hive_json_check_body(const char *data, size_t bytes, struct hive_error *erro
         if (next == '"')
             at = string_end(at, end);
     }
-    return values <= HIVE_BODY_VALUES
+    return values <= (size_t)most
                ? 0
-               : hive_error_set(error, -EINVAL, "too many values: a request may have %d", HIVE_BODY_VALUES);
+               : hive_error_set(error, -EINVAL, "too many values: a request may have %d", most);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -164,8 +164,9 @@ char *hive_json_print_sorted(const cJSON *json)
 
 cJSON *hive_json_parse_body(const char *data, size_t bytes, struct hive_error *error)
 {
-    cJSON *body =
-        hive_json_check_body(data, bytes, error) ? NULL : hive_json_parse_object(data, bytes, error);
+    cJSON *body = hive_json_check_values(data, bytes, HIVE_BODY_VALUES, error)
+                      ? NULL
+                      : hive_json_parse_object(data, bytes, error);
     const char *repeated = body ? find_repeated_name(body) : NULL;
     if (!repeated)
         return body;

@@ -202,7 +202,7 @@ static void on_answered(struct hive_http_response *response, void *context)
     if (drone && response->status == 401)
         drone->has_second_key = controller->config.second_token && !request->has_second_key;
     /* An answer with very many JSON values takes long to parse, and would block the event loop. */
-    if (hive_json_check_body(response->body.data, response->body.size, NULL))
+    if (hive_json_check_values(response->body.data, response->body.size, HIVE_BODY_VALUES, NULL))
         hive_buffer_clear(&response->body);
     request->done(response, context);
 }

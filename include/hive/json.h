@@ -16,10 +16,11 @@
  * Returns NULL and an error if it is invalid. The caller releases the document with cJSON_Delete(). */
 cJSON *hive_json_parse_object(const char *data, size_t bytes, struct hive_error *error);
 
-/* The same for the body of a request, which may have up to HIVE_BODY_VALUES values. hive_json_check_body only
- * checks it, and returns 0 or -EINVAL. */
+/* The same for the body of a request, which may have up to HIVE_BODY_VALUES values. */
 cJSON *hive_json_parse_body(const char *data, size_t bytes, struct hive_error *error);
-int hive_json_check_body(const char *data, size_t bytes, struct hive_error *error);
+
+/* 0 if the text has up to `most` values, or -EINVAL. This takes much less time than parsing it. */
+int hive_json_check_values(const char *data, size_t bytes, int most, struct hive_error *error);
 
 /* The document with the fields of each object sorted by name, so that equal documents have equal texts. The
  * caller owns the string. */

@@ -17,6 +17,8 @@
 #define HIVE_DISCARD_BYTES (256L * 1024 * 1024)
 /* Maximum number of values in a JSON body. Parsing takes up to 0.4 us for each, and blocks the event loop. */
 #define HIVE_BODY_VALUES 32768
+/* The same without the token. The largest transaction fits. */
+#define HIVE_PUBLIC_BODY_VALUES 4096
 /* Maximum size of the request for a certificate. Nodes send up to 1 kB. The time in which GnuTLS reads one
  * grows with the square of its size: with 16 kB it was a second, with 2 kB it is 20 ms at most. */
 #define HIVE_CERTIFICATE_REQUEST_BYTES 2048

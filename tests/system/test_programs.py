@@ -694,6 +694,8 @@ def test_programs_need_the_token_and_a_drone_that_allows_them(start_cluster):
     queen, drone = cluster.queens[0], cluster.drones[0]
     answer = queen.call("POST", "/submit_task", body, token=None)
     assert (answer.status, answer.problem) == (401, "unauthorized")
+    for unchecked in ({"exec": {"argv": 1}}, {"container": 1}, {"sealed": "c29tZXRoaW5n"}):  # checks cost the leader time
+        assert queen.call("POST", "/submit_task", unchecked, token=None).status == 401
     identity = queen.call("POST", "/submit_task", body).json()["id"]
     cluster.await_task(cluster.submit("a text that does not wait for the program"))
     assert cluster.task(identity)["state"] == "pending"

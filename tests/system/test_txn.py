@@ -327,3 +327,14 @@ def test_watch_prints_a_transaction_once_and_as_a_whole(count):
     server.shutdown()
     assert (result.returncode, result.stdout) == (0, b"11\tput\ta\t1\n11\tput\tb\t2\n"), result.stderr
     assert InterruptedQueen.resumed == [None, "10"]
+
+
+def test_without_the_token_no_body_has_more_values_than_a_transaction_needs(start_cluster):
+    leader = start_cluster(queens=1).await_leader()
+    lease = leader.call("POST", "/leases", {"ttl_s": 600}).json()["lease"]
+    puts = [{"op": "put", "key": str(number), "value": "", "lease": lease} for number in range(128)]
+    compare = [{"key": str(number), "index": 0} for number in range(128)]
+    assert leader.call("POST", "/txn", {"compare": compare, "success": puts, "failure": puts}, token=None).status == 200
+    for path in ("/txn", "/leases", "/submit_task"):
+        assert "too many values" in leader.call("POST", path, {"a": [0] * 5000}, token=None).json()["detail"]
+        assert "too many values" not in leader.call("POST", path, {"a": [0] * 5000}).json()["detail"]
