@@ -39,6 +39,8 @@ struct lock {
     /* The idempotency key of the request for it, until that is answered; and when that was sent first. */
     char request[HIVE_IDEMPOTENCY_KEY_BYTES];
     int64_t asked_ms;
+    /* That request may have been applied. */
+    bool is_in_doubt;
     uint64_t fence;
     /* The lease lasts at least until then, and goes on while the machine sleeps: see hive_clock_boot_ms. */
     int64_t ends_at_ms;
@@ -107,6 +109,7 @@ static enum hive_exit take(struct lock *lock, struct hive_error *error)
     }
     if (exit_status != HIVE_EXIT_UNAVAILABLE && exit_status != HIVE_EXIT_UNKNOWN)
         lock->request[0] = '\0';
+    lock->is_in_doubt = *lock->request && (lock->is_in_doubt || exit_status == HIVE_EXIT_UNKNOWN);
     hive_answer_finish(&answer);
     free(path);
     return exit_status;
@@ -141,6 +144,19 @@ static bool is_held(const struct lock *lock, enum hive_exit exit_status)
     return exit_status == HIVE_EXIT_OK && hive_clock_boot_ms() < lock->ends_at_ms - lock->ttl_ms / 2;
 }
 
+/* The cluster cannot be reached. `error` is that of the last attempt. */
+static int give_up(const struct lock *lock, int64_t waited_ms, const struct hive_error *error)
+{
+    double waited_s = (double)waited_ms / 1000;
+    if (!lock->is_in_doubt)
+        return (int)cli_fail(HIVE_EXIT_UNAVAILABLE, "gave up after %.1f s; the last attempt: %s", waited_s,
+                             error->message);
+    return (int)cli_fail(HIVE_EXIT_UNKNOWN,
+                         "gave up after %.1f s without running the command. No queen confirmed the request, "
+                         "so %s may stay taken for --ttl once the cluster is back; see 'hive status'",
+                         waited_s, lock->key);
+}
+
 /* Waits until the key is free, and takes it. Elections and programs that wait already go on for as long as
  * the cluster cannot be reached; others only for --timeout, and so do all whose user gave one. */
 static int acquire(struct lock *lock, bool is_patient)
@@ -160,8 +176,7 @@ static int acquire(struct lock *lock, bool is_patient)
                     HIVE_EXIT_UNAVAILABLE,
                     "the cluster takes more than half of --ttl to answer: choose a longer one");
         } else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
-            return (int)cli_fail(exit_status, "gave up after %.1f s; the last attempt: %s",
-                                 (double)(hive_clock_boot_ms() - begun_ms) / 1000, error.message);
+            return give_up(lock, hive_clock_boot_ms() - begun_ms, &error);
         else if (!is_away && exit_status != HIVE_EXIT_CONFLICT)
             return (int)cli_fail(exit_status, "%s", error.message);
         else if (is_away && is_patient && !pause_ms)

@@ -14,7 +14,7 @@ import time
 
 import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
-from processes import is_alive
+from processes import free_ports, is_alive
 
 
 @pytest.fixture
@@ -333,6 +333,25 @@ def test_a_lock_gives_up_if_its_lease_is_always_over_before_the_answer(state):
     state.order("delay", "leader", "queens", "200ms")
     result = hive("lock", "--ttl", "500ms", "--try", "--timeout", "2s", "a", "--", "true", environment=state.environment)
     assert result.returncode == 3 and b"more than half of --ttl" in result.stderr, result
+
+
+def test_a_lock_that_gives_up_reports_an_earlier_request_that_may_have_taken_it():
+    class Leader(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = b'{"status": "READY", "mode": "QUEEN", "raft_state": "LEADER", "term": 1}'
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_PUT(self):  # it dies without an answer
+            server.shutdown()
+            server.socket.close()
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", free_ports(1)), Leader) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        result = hive("lock", f"--connect=127.0.0.1:{server.server_port}", "--timeout", "3s", "a", "--", "true")
+    assert result.returncode == 4 and b"lock/a may stay taken" in result.stderr, result
 
 
 def test_after_a_late_answer_a_lock_waits_for_its_rival():
