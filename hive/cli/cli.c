@@ -351,6 +351,13 @@ static void set_problem(enum hive_exit exit_status, const char *type, const char
     problem = hive_options_problem(exit_status, type, detail);
 }
 
+cJSON *cli_swap_problem(cJSON *other)
+{
+    cJSON *last = problem;
+    problem = other;
+    return last;
+}
+
 void cli_set_problem_type(const char *type)
 {
     char *uri = hive_format(HIVE_PROBLEM_URI "%s", type);

@@ -176,6 +176,9 @@ enum hive_exit cli_fail(enum hive_exit exit_status, const char *format, ...)
 
 /* Gives the last error of cli_fail another type in JSON than that of its exit status. */
 void cli_set_problem_type(const char *type);
+/* Replaces the error that --json prints at the end, and takes ownership. Returns the previous one, which the
+ * caller owns. Both may be NULL. */
+cJSON *cli_swap_problem(cJSON *other);
 
 /* Prints the document as JSON if --json was given, and with `print` otherwise. Deletes it. */
 enum hive_exit cli_print(const struct cli *cli, cJSON *json, enum hive_exit (*print)(const cJSON *json));

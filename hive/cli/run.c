@@ -1391,6 +1391,14 @@ static enum hive_exit change_task(const struct change *change, const char *name,
     return result;
 }
 
+static void keep_first_failure(enum hive_exit *failure, cJSON **problem, enum hive_exit result)
+{
+    if (*failure != HIVE_EXIT_OK || result == HIVE_EXIT_OK)
+        return;
+    *failure = result;
+    *problem = cli_swap_problem(NULL);
+}
+
 /* Changes all tasks that were named, also after one that has ended already, for example. It waits only after
  * that, so that their grace periods overlap. */
 static int change_tasks(const struct hive_command *command, int argc, char **argv, bool is_restart)
@@ -1399,6 +1407,7 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     struct cli *cli = &change.cli;
     enum hive_exit result = HIVE_EXIT_OK, failure = HIVE_EXIT_OK;
     struct hive_buffer others = {0};
+    cJSON *problem = NULL;
     size_t done = 0;
     bool is_complete = true;
     int exit_status;
@@ -1416,18 +1425,20 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
             done++;
         else
             hive_buffer_format(&others, "%s%s", others.size ? ", " : "", name);
-        failure = failure == HIVE_EXIT_OK ? result : failure;
+        keep_first_failure(&failure, &problem, result);
     }
     begin_wait(cli, &wait);
     for (size_t i = 0; change.wait && i < done; i++) {
         wait.update = changed[i].before;
         wait.replicas = changed[i].replicas;
         result = wait_for_goal(wait, changed[i].id);
-        failure = failure == HIVE_EXIT_OK ? result : failure;
+        keep_first_failure(&failure, &problem, result);
         is_complete &= result == HIVE_EXIT_OK;
         if (result == HIVE_EXIT_PENDING)
             break;
     }
+    if (problem)
+        cJSON_Delete(cli_swap_problem(problem));
     if (others.size && done)
         failure = cli_fail(HIVE_EXIT_INCOMPLETE, "%s for %zu of %zu tasks; the others: %s",
                            is_complete ? "this was done" : "the change was accepted", done,
