@@ -141,7 +141,7 @@ struct live_drone *drone_health_register(struct drone_health *health, const stru
     if (drone->registered_index != registered->registered_index) {
         /* It has just registered, so it is alive. The first heartbeat is sent at once. */
         leave_list(health, drone);
-        drone->is_leaving = false;
+        drone->is_leaving = drone->has_renewed = false;
         drone->missed = 0;
         drone->last_seen_ms = now_ms;
         set_heartbeat(health, drone, now_ms);
@@ -231,7 +231,7 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         leave_list(health, drone);
         free(drone->warnings); /* of an earlier term */
         drone->warnings = NULL;
-        drone->was_seen = drone->is_leaving = false;
+        drone->was_seen = drone->is_leaving = drone->has_renewed = false;
         drone->is_suspect = true;
         drone->missed = 0;
         drone->last_seen_ms = now_ms;
@@ -268,7 +268,7 @@ void drone_health_seen(struct drone_health *health, struct live_drone *drone, in
     end_heartbeat(health, drone);
     leave_list(health, drone);
     drone->was_seen = true;
-    drone->is_suspect = drone->has_strays = false;
+    drone->is_suspect = drone->has_strays = drone->has_renewed = false;
     drone->missed = 0;
     drone->last_seen_ms = now_ms;
     drone->running = running;
@@ -283,8 +283,7 @@ void drone_health_missed(struct drone_health *health, struct live_drone *drone, 
 {
     end_heartbeat(health, drone);
     leave_list(health, drone);
-    if (drone->missed++ == 0)
-        drone->has_renewed = false;
+    drone->missed++;
     enter_list(health, drone);
     if (drone->heartbeat_due_ms > now_ms + health->heartbeat_ms)
         set_heartbeat(health, drone, now_ms + health->heartbeat_ms);
@@ -296,7 +295,7 @@ void drone_health_renewed(struct drone_health *health, struct live_drone *drone,
         return;
     leave_list(health, drone);
     drone->has_renewed = true;
-    drone->missed = MISSED_LOST - 1;
+    drone->missed = MISSED_LOST - 1 - drone->is_asked; /* one that was sent already does not count */
     enter_list(health, drone);
     set_heartbeat(health, drone, now_ms);
 }

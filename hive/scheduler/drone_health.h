@@ -78,7 +78,7 @@ struct live_drone {
     bool is_asked;
     /* Heartbeats in a row that have failed. */
     int missed;
-    /* It has renewed its registration since the first of them. */
+    /* See drone_health_renewed. */
     bool has_renewed;
     size_t place; /* in drone_health.drones */
 };

@@ -545,6 +545,30 @@ def test_a_program_is_restarted_on_request(cluster):
     assert cluster.await_task(again, "running")["name"] == "job"
 
 
+def test_a_silent_drone_that_registers_again_gets_a_heartbeat_at_once(start_cluster):
+    options = ["--drone-heartbeat", "5h", "--drone-suspect", "10h", "--drone-lost", "20h"]
+    leader, heartbeats = start_cluster(queens=1, queen_options=options).await_leader(), []
+
+    class Drone(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            heartbeats.append(self.path)
+            self.send_error(500)
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Drone) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        registration = {"address": f"127.0.0.1:{server.server_port}", "name": "silent"}
+        await_(lambda: leader.call("POST", "/register", registration).status == 200 and len(heartbeats) >= 2, "it gets another")
+        server.shutdown()
+
+
+def test_stop_describes_the_failure_that_its_exit_status_stands_for(cluster):
+    ended = run_to_end(cluster)
+    for names, status, kind in (((ended, "unknown"), 6, "finished"), (("unknown", ended), 5, "not-found")):
+        result = verb(cluster, "stop", "--json", *names)
+        problem = json.loads(result.stdout)
+        assert (result.returncode, problem["exit_status"], problem["type"].split("/")[-1]) == (status, status, kind)
+
+
 def test_a_frozen_drone_that_returns_stops_what_another_one_has_taken_over(cluster):
     first = cluster.drones[0]
     once, once_mark = run(cluster, "sleep", "600")

@@ -324,6 +324,22 @@ static void a_silent_drone_that_registers_gets_one_more_heartbeat(void **state)
     assert_ptr_equal(drone_health_judge(&health, 3 * LOST_MS), drone_at("a"));
 }
 
+static void a_heartbeat_from_before_the_registration_is_not_the_last_one(void **state)
+{
+    (void)state;
+    start(1, 0);
+    all_answer(0);
+    misses("a", 2);
+    struct live_drone *drone = drone_health_ask(&health, LOST_MS - 2);
+    for (int64_t now_ms = LOST_MS; now_ms <= LOST_MS + 1; now_ms++) {
+        assert_ptr_equal(drone, drone_at("a"));
+        drone_health_renewed(&health, drone, now_ms - 1);
+        drone_health_missed(&health, drone, now_ms);
+        assert_ptr_equal(drone_health_judge(&health, now_ms), now_ms == LOST_MS ? NULL : drone);
+        drone = drone_health_ask(&health, now_ms);
+    }
+}
+
 /* So that the leader's load has a limit. */
 static void with_many_drones_there_is_more_time_between_heartbeats_and_until_one_is_lost(void **state)
 {
@@ -721,6 +737,7 @@ int main(void)
         TEST(instances_of_a_service_are_kept_apart),
         TEST(a_drone_that_refuses_tasks_gets_none_for_a_while),
         TEST(a_new_leader_does_not_know_what_drones_offer),
+        TEST(a_heartbeat_from_before_the_registration_is_not_the_last_one),
         TEST(a_silent_drone_that_registers_gets_one_more_heartbeat),
         TEST(without_any_drone_the_reason_says_so_first),
         TEST(with_many_drones_there_is_more_time_between_heartbeats_and_until_one_is_lost),
