@@ -150,7 +150,7 @@ static bool append_drone(const struct drone_status *drone, void *context)
                        drone->silent_ms < 0 ? 0 : drones->now_ms - drone->silent_ms, drone->running,
                        drone->is_draining ? ",\"draining\":true" : "");
     if (drone->cpus_used_milli)
-        hive_buffer_format(json, ",\"cpus_used\":%g", (double)drone->cpus_used_milli / 1000);
+        hive_buffer_format(json, ",\"cpus_used\":%.12g", (double)drone->cpus_used_milli / 1000);
     if (drone->memory_used_mb)
         hive_buffer_format(json, ",\"memory_used_mb\":%" PRId64, drone->memory_used_mb);
     if (drone->warnings)

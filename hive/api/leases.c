@@ -20,8 +20,8 @@ static int64_t since_last_command_ms(struct hive_request *request, const struct 
 static void append_lease(struct hive_buffer *json, const struct fsm_lease *lease, int64_t passed_ms)
 {
     int64_t left_ms = lease->left_ms > passed_ms ? lease->left_ms - passed_ms : 0;
-    hive_buffer_format(json, "{\"lease\":%" PRIu64 ",\"ttl_s\":%g,\"left_s\":%g,\"keys\":%zu}", lease->id,
-                       (double)lease->ttl_ms / 1000, (double)left_ms / 1000, lease->key_count);
+    hive_buffer_format(json, "{\"lease\":%" PRIu64 ",\"ttl_s\":%.12g,\"left_s\":%.12g,\"keys\":%zu}",
+                       lease->id, (double)lease->ttl_ms / 1000, (double)left_ms / 1000, lease->key_count);
 }
 
 int answer_read_ttl(double ttl_s, uint32_t *ttl_ms, struct hive_error *error)

@@ -20,7 +20,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%" PRId64, id);
     cli_table_add(table, "%" PRId64, keys);
     cli_table_add(table, "%.1fs", cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(entry, "left_s")));
-    cli_table_add(table, "%gs", cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(entry, "ttl_s")));
+    cli_table_add(table, "%.12gs", cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(entry, "ttl_s")));
     return result;
 }
 
