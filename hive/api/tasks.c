@@ -167,7 +167,7 @@ void handle_submit_task(struct hive_request *request, void *context)
     char *spec = NULL;
     /* This comes first, because it takes long to check a large program. */
     if (json && !hive_request_has_token(request) &&
-        (driver_find_program(json) || cJSON_HasObjectItem(json, "sealed"))) {
+        (driver_find_program(json) || hive_json_find(json, "sealed"))) {
         answer_needs_token(request, "run programs");
     } else if (!json || unseal(request, json, &error) || parse_task(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
