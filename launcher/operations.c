@@ -292,6 +292,8 @@ static void advance_node(struct operation *operation, int64_t now_ms)
     struct node *node = operation->nodes->items[i];
     node->plan.wanted = goals[verb];
     node->plan.is_restart = verb == CONTROL_RESTART && node->plan.actual != RUN_DOWN;
+    if (node->plan.is_restart && target_is_word(operation->request->node))
+        operation->note = "it was up, so it was stopped first; to start a node that is down, give its name";
     node->plan.is_forced |= verb == CONTROL_KILL;
     if (node->plan.wanted == RUN_DOWN)
         node->must_wipe = false; /* this request replaces an earlier one to wipe the node */

@@ -896,7 +896,8 @@ static const struct hive_option *find_long(const struct parser *parser, const ch
     if (count > 1)
         hive_error_set(parser->error, -EINVAL, "'--%s' could be any of %s", name, matches);
     else if (is_of_verbs(parser->command, name))
-        hive_error_set(parser->error, -EINVAL, "--%s comes after a verb that takes it: '%s VERB --%s'", name,
+        hive_error_set(parser->error, -EINVAL,
+                       "--%s is only for some verbs, and comes after them: '%s VERB --%s'", name,
                        parser->command->name, name);
     else if (nearest.name)
         hive_error_set(parser->error, -EINVAL, "unknown option '--%s': did you mean '--%s'?", name,

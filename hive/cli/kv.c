@@ -26,8 +26,8 @@ const struct hive_option cli_get_options[] = {
      .letter = 'k',
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct get, keys_only),
-     .help = "With --prefix: print one key a line, without values. Control characters are escaped, but "
-             "backslashes are not: --json has the exact keys"},
+     .help = "With --prefix: print one key a line, without values. Keys with line breaks are escaped, and "
+             "can then look like others: --json has the exact keys"},
     {.name = "stale",
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct get, stale),

@@ -347,7 +347,12 @@ static int configure_queens(struct cli_node *node, struct node_config *config, s
     if (group > HIVE_QUEENS)
         return hive_error_set(error, -EINVAL, "a group of %zu queens is too large: the limit is %d", group,
                               HIVE_QUEENS);
-    if (node->queen && group % 2 == 0)
+    if (node->queen && group % 2 == 0 && list->count == node->queen_list.count && !node->advertise)
+        hive_log_warning("even number of queens, with this one", LOG_N("queens", group),
+                         LOG_S("advice",
+                               "if --queen-list has this queen under a name, give that with --advertise; "
+                               "otherwise, one queen less tolerates as many failures"));
+    else if (node->queen && group % 2 == 0)
         hive_log_warning("even number of queens", LOG_N("queens", group), LOG_N("may_fail", (group - 1) / 2),
                          LOG_S("advice", "with one queen less the group tolerates as many failures, with one "
                                          "more it tolerates another"));
@@ -596,7 +601,9 @@ const struct hive_option cli_node_options[] = {
     {OPTION("queen", FLAG, queen, NULL),
      .help = "Run a queen: a member of the Raft group that stores the cluster's state"},
     {OPTION("queen-host", WORDS, queen_hosts, "HOST:PORT"),
-     .help = "Run a drone, and register it with this queen; if several are given, they are tried in turn",
+     .help =
+         "Run a drone, and register it with this queen; if several are given, they are tried in turn. If a "
+         "name cannot be resolved at the start, and no other queen is on another machine, --listen is needed",
      .completion = "queen-address"},
     {OPTION("interface", STRING, interface, "NAME"),
      .help = "Listen on the IPv4 address of this network interface (default: the address from which the "

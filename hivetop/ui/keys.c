@@ -131,7 +131,8 @@ static unsigned filter(struct ui *ui, const struct model *model, int argument)
     }
     ui->is_filtered = !ui->is_filtered;
     ui_set_status(ui, model, EVENT_INFO, "showing %s",
-                  ui->is_filtered ? "only nodes that are not well; f shows all" : "all nodes");
+                  ui->is_filtered ? "only nodes that are not well, and the selected one; f shows all"
+                                  : "all nodes");
     return REACTION_NONE;
 }
 

@@ -221,7 +221,7 @@ static void errors_name_the_option_and_the_remedy(void **state)
         const struct hive_command *command;
         const char *line, *message;
     } cases[] = {
-        {&ship, "--port sail", "--port comes after a verb that takes it: 'ship VERB --port'"},
+        {&ship, "--port sail", "--port is only for some verbs, and comes after them: 'ship VERB --port'"},
         {&plain, "--qu", "'--qu' could be any of --queen, --quiet"},
         {&plain, "--he", "--help"},
         {&plain, "--prot 80", "unknown option '--prot': did you mean '--port'?"},
