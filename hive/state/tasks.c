@@ -711,13 +711,16 @@ void tasks_update(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 
 void tasks_on_drone_removed(struct fsm *fsm, const char *drone, int64_t time_ms)
 {
+    const char *unreported = "its drone was lost before it reported a start";
     struct task_row *row;
 
     while ((row = next_on_drone(fsm, drone, NULL)))
         if (row->task.state == FSM_TASK_RUNNING)
             end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of("its drone was lost while it ran"), time_ms);
+        else if (row->task.is_stopping) /* it may run without having passed its check */
+            end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of(unreported), time_ms);
         else
-            return_task(fsm, row, "its drone was lost before it reported a start", time_ms);
+            return_task(fsm, row, unreported, time_ms);
 }
 
 bool fsm_task_get(const struct fsm *fsm, uint64_t number, struct fsm_task *task)

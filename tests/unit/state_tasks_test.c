@@ -304,6 +304,12 @@ TEST(a_task_is_stopped_at_once_or_by_its_drone)
     stop(2);
     report(FSM_TASK_PENDING, FSM_NO_EXIT_CODE, 8000);
     assert_int_equal(task_of(2).state, FSM_TASK_STOPPED);
+
+    begin_with_program(FSM_RESTART_ALWAYS);
+    assign(2, "h:1");
+    stop(2);
+    remove_drone("h:1"); /* which may have begun it */
+    assert_int_equal(task_of(2).state, FSM_TASK_LOST);
 }
 
 static struct fsm_result restart(uint64_t number)
