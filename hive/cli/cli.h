@@ -75,7 +75,7 @@ struct cli {
 
 #define CLI_JSON_OPTION                                                                                      \
     {                                                                                                        \
-        .name = "json", .type = HIVE_OPTION_FLAG, .offset = offsetof(struct cli, json),                      \
+        .name = "json", .letter = 'j', .type = HIVE_OPTION_FLAG, .offset = offsetof(struct cli, json),       \
         .help = "Print one JSON object instead of text", .group = "Cluster"                                  \
     }
 
