@@ -290,7 +290,7 @@ static char *compose_request(const struct identity *identity, const struct node_
 /* While the cluster's token is being changed, clients may have either of two, and a drone a key of each. */
 static int save_second_key(const struct identity *identity, const cJSON *json, struct hive_error *error)
 {
-    if (cJSON_HasObjectItem(json, "second_token"))
+    if (hive_json_has(json, "second_token"))
         return save_field(json, "second_token", identity->second_token, error);
     unlink(identity->second_token);
     return 0;

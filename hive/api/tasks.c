@@ -63,7 +63,7 @@ static int parse_work(const cJSON *json, struct fsm_command *command, char **spe
     const char *const known[] = {program ? program->name : "text", "name",     "$schema",
                                  program ? "restart" : NULL,       "replicas", NULL};
     const char *text;
-    if (!program && !cJSON_HasObjectItem(json, "text"))
+    if (!program && !hive_json_has(json, "text"))
         return hive_error_set(error, -EINVAL, "the task must have \"text\", \"exec\" or \"container\"");
     if (hive_json_check_names(json, "the task", known, error))
         return -EINVAL;
@@ -167,7 +167,7 @@ void handle_submit_task(struct hive_request *request, void *context)
     char *spec = NULL;
     /* This comes first, because it takes long to check a large program. */
     if (json && !hive_request_has_token(request) &&
-        (driver_find_program(json) || hive_json_find(json, "sealed"))) {
+        (driver_find_program(json) || hive_json_has(json, "sealed"))) {
         answer_needs_token(request, "run programs");
     } else if (!json || unseal(request, json, &error) || parse_task(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
@@ -536,7 +536,7 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
     if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
         return NULL;
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
-    bool has_check = cJSON_HasObjectItem(spec, "check");
+    bool has_check = hive_json_has(spec, "check");
     cJSON_Delete(spec);
     if (has_check)
         return "its health check has not succeeded yet";

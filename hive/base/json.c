@@ -190,6 +190,11 @@ const cJSON *hive_json_find(const cJSON *object, const char *name)
     return cJSON_IsNull(item) ? NULL : item;
 }
 
+bool hive_json_has(const cJSON *object, const char *name)
+{
+    return hive_json_find(object, name) != NULL;
+}
+
 /* Finds a field that is of the type which `is_type` checks. */
 static int find(const cJSON *object, const char *name, cJSON_bool (*is_type)(const cJSON *), const char *type,
                 const cJSON **item, struct hive_error *error)
@@ -287,7 +292,7 @@ int hive_json_check_names(const cJSON *object, const char *name, const char *con
             i++;
         if (known[i] && cJSON_GetObjectItemCaseSensitive(object, known[i]) != field)
             return hive_error_set(error, -EINVAL, "%s has the field \"%s\" twice", name, known[i]);
-        if (known[i])
+        if (known[i] || cJSON_IsNull(field))
             continue;
         char names[HIVE_ERROR_BYTES / 2] = "";
         for (size_t used = i = 0; known[i] && used < sizeof names; i++)

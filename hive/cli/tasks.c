@@ -106,9 +106,8 @@ static int rank_of(const cJSON *entry, bool is_program)
     const char *state = "", *kind = "";
     hive_json_string(entry, "state", &state, NULL);
     hive_json_string(entry, "kind", &kind, NULL);
-    return 8 * (strcmp(kind, "text") != 0) +
-           4 * !cJSON_HasObjectItem(entry, is_program ? "replicas" : "service") +
-           (is_finished(state) ? 0 : 1 + cJSON_HasObjectItem(entry, "replicas"));
+    return 8 * (strcmp(kind, "text") != 0) + 4 * !hive_json_has(entry, is_program ? "replicas" : "service") +
+           (is_finished(state) ? 0 : 1 + hive_json_has(entry, "replicas"));
 }
 
 /* Each instance of a service has its own output: the user should know that there is more than this one. */
@@ -801,7 +800,7 @@ static enum hive_exit print_instances(const cJSON *json)
     hive_json_string(json, "service", &service, NULL);
     hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL);
     int count = cli_task_instances(json, service);
-    if (cJSON_HasObjectItem(json, "replicas"))
+    if (hive_json_has(json, "replicas"))
         printf("\n%d of %d instances run\n", cli_task_running_instances(json, service, false), (int)replicas);
     else if (count)
         puts("");

@@ -12,6 +12,7 @@
 #include "drone/exec_spec.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
+#include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/terminal.h"
 
@@ -54,9 +55,9 @@ const struct driver driver_container = {.name = "container", .check = container_
 
 const struct driver *driver_find_program(const cJSON *json)
 {
-    return cJSON_HasObjectItem(json, driver_exec.name)        ? &driver_exec
-           : cJSON_HasObjectItem(json, driver_container.name) ? &driver_container
-                                                              : NULL;
+    return hive_json_has(json, driver_exec.name)        ? &driver_exec
+           : hive_json_has(json, driver_container.name) ? &driver_container
+                                                        : NULL;
 }
 
 /* ---- text ---- */

@@ -35,6 +35,8 @@ int hive_json_int(const cJSON *object, const char *name, int64_t min, int64_t ma
 int hive_json_bool(const cJSON *object, const char *name, bool *value, struct hive_error *error);
 /* The field, of any type; NULL if it is missing or null. The document owns it. */
 const cJSON *hive_json_find(const cJSON *object, const char *name);
+/* True unless it is missing or null. Unlike cJSON_HasObjectItem, this does not ignore case. */
+bool hive_json_has(const cJSON *object, const char *name);
 int hive_json_object(const cJSON *object, const char *name, const cJSON **value, struct hive_error *error);
 int hive_json_array(const cJSON *object, const char *name, const cJSON **value, struct hive_error *error);
 
@@ -44,7 +46,7 @@ int hive_json_bytes(const cJSON *object, const char *name, struct hive_buffer *b
                     struct hive_error *error);
 
 /* -EINVAL and a message if `object`, which the message calls NAME, has a field twice, or one that is not in
- * `known`, which ends with NULL. */
+ * `known`, which ends with NULL. An unknown field that is null counts as missing. */
 int hive_json_check_names(const cJSON *object, const char *name, const char *const *known,
                           struct hive_error *error);
 
