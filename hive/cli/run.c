@@ -579,7 +579,7 @@ static void keep_options(cJSON *exec, const cJSON *old)
     if (!old)
         return;
     bool has_program = cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(exec, "argv")) > 0,
-         has_files = cJSON_HasObjectItem(exec, "image") || cJSON_HasObjectItem(exec, "rootfs");
+         has_files = hive_json_has(exec, "image") || hive_json_has(exec, "rootfs");
     if (!has_program)
         cJSON_DeleteItemFromObjectCaseSensitive(exec, "argv");
     cJSON_ArrayForEach(option, old) {
@@ -641,7 +641,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
         return NULL;
     }
     cJSON *json = cJSON_CreateObject();
-    bool is_container = run->image || run->rootfs || cJSON_HasObjectItem(service, "container");
+    bool is_container = run->image || run->rootfs || hive_json_has(service, "container");
     cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");
     cJSON *argv = cJSON_AddArrayToObject(exec, "argv"), *env = cJSON_AddObjectToObject(exec, "env");
     const cJSON *old = cJSON_GetObjectItemCaseSensitive(service, exec->string);
@@ -818,6 +818,7 @@ struct wait {
     int replicas;        /* what GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
+    cJSON *first_attempts;            /* by the ids of instances; see attempts_without_being_up */
     char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
 };
 
@@ -862,8 +863,20 @@ static void explain_instance(struct wait *wait, const cJSON *json, const char *s
     }
 }
 
-/* Reports a new instance that ends again and again. */
-static bool find_broken(const cJSON *json, const char *service)
+/* Counts the attempts of an instance since this command has first seen it, or last seen it up. */
+static int attempts_without_being_up(struct wait *wait, const struct cli_task *task)
+{
+    cJSON *first = cJSON_GetObjectItemCaseSensitive(wait->first_attempts, task->id);
+    if (!first)
+        first = cJSON_AddNumberToObject(wait->first_attempts, task->id, task->attempt);
+    if (task->is_up)
+        cJSON_SetNumberValue(first, task->attempt);
+    return task->attempt - first->valueint;
+}
+
+/* Reports a new instance that ends again and again. One that succeeds just before it would be up has no
+ * `restarts`. */
+static bool find_broken(struct wait *wait, const cJSON *json, const char *service)
 {
     const cJSON *entry;
     bool is_found = false;
@@ -873,9 +886,10 @@ static bool find_broken(const cJSON *json, const char *service)
         hive_json_string(entry, "service", &of, NULL);
         if (is_found || strcmp(of, service) != 0)
             continue;
-        is_found = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded &&
-                   strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
-                   task.restarts >= BROKEN_ATTEMPTS;
+        bool is_new = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded;
+        int attempts = is_new ? attempts_without_being_up(wait, &task) : 0;
+        is_found = is_new && strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
+                   (task.restarts >= BROKEN_ATTEMPTS || attempts >= BROKEN_ATTEMPTS);
         if (is_found)
             cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
                      cli_task_failure(&task), task.id);
@@ -907,7 +921,7 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
     bool has_surplus = wait->goal == GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
     bool is_over = !all || (!service->outdated && !has_surplus &&
                             cli_task_running_instances(all, service->id, true) >= service->replicas);
-    if (!is_over && must_look && find_broken(all, service->id)) {
+    if (!is_over && find_broken(wait, all, service->id)) {
         *result = HIVE_EXIT_FAILED;
         is_over = true;
     }
@@ -951,8 +965,8 @@ static bool is_reached(struct wait *wait, const struct cli_task *task, enum hive
 /* True if the service has another program than `update`, which is a request or an earlier state. */
 static bool is_replaced(const cJSON *service, const cJSON *update)
 {
-    const char *kind = cJSON_HasObjectItem(update, "container") ? "container" : "exec";
-    return cJSON_HasObjectItem(update, kind) &&
+    const char *kind = hive_json_has(update, "container") ? "container" : "exec";
+    return hive_json_has(update, kind) &&
            !cJSON_Compare(cJSON_GetObjectItemCaseSensitive(service, kind),
                           cJSON_GetObjectItemCaseSensitive(update, kind), true);
 }
@@ -963,6 +977,7 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
     const struct cli *cli = wait.cli;
     cJSON *first = NULL;
     enum hive_exit result;
+    wait.first_attempts = cJSON_CreateObject();
     for (;; cli_pause(SERVICE_POLL_MS)) {
         struct cli_task task;
         cJSON *json;
@@ -993,6 +1008,7 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
             break;
         }
     }
+    cJSON_Delete(wait.first_attempts);
     cJSON_Delete(first);
     return result;
 }
@@ -1049,7 +1065,7 @@ static int wait_for_program(const struct run *run, const char *id)
 static bool is_for_service(const char *body)
 {
     cJSON *json = hive_json_parse_object(body, strlen(body), NULL);
-    bool is_service = cJSON_HasObjectItem(json, "replicas");
+    bool is_service = hive_json_has(json, "replicas");
     cJSON_Delete(json);
     return is_service;
 }

@@ -561,6 +561,23 @@ def test_a_silent_drone_that_registers_again_gets_a_heartbeat_at_once(start_clus
         server.shutdown()
 
 
+def test_a_field_of_a_task_that_is_null_counts_as_missing(cluster):
+    queen, program = cluster.queens[0], {"argv": ["true"], "check": None}
+    assert queen.call("POST", "/submit_task", {"text": "a", "exec": None, "container": None}, token=None).status == 200
+    assert queen.call("POST", "/submit_task", {"text": "a", "EXEC": 1}, token=None).status == 400
+    answer = queen.call("POST", "/submit_task", {"text": None, "exec": program, "container": None, "replicas": None})
+    cluster.await_task(answer.json()["id"])
+
+
+@pytest.mark.slow
+def test_a_wait_ends_if_instances_succeed_just_before_they_are_confirmed_as_up(start_cluster):
+    cluster = start_cluster(queens=1)
+    start_drone(cluster)
+    cluster.await_drones()
+    result = verb(cluster, "run", "--wait", "--name", "short", "--replicas", "1", "--", "sleep", "3.05")
+    assert result.returncode == 0 or b"does not stay up" in result.stderr, result  # it may be confirmed in its last moment
+
+
 def test_stop_describes_the_failure_that_its_exit_status_stands_for(cluster):
     ended = run_to_end(cluster)
     for names, status, kind in (((ended, "unknown"), 6, "finished"), (("unknown", ended), 5, "not-found")):
