@@ -140,7 +140,7 @@ def test_requests_to_a_hung_leader_do_not_delay_those_to_its_successor(start_clu
 @pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer needs much more time")
 def test_many_who_want_the_list_of_drones_do_not_depose_the_leader(start_cluster, enough_descriptors):
     """This needs no token. All these answers took a millisecond in each turn of the leader's loop."""
-    cluster = start_cluster(token=None, queen_options=["--drone-lost", "10m"])
+    cluster = start_cluster(token=None, queen_options=["--drone-lost", "10m", "--election-timeout", "600-750ms"])
     leader = cluster.await_leader()
     with concurrent.futures.ThreadPoolExecutor(8) as threads:
         drones = [{"address": f"127.0.0.1:{port}"} for port in range(1, 1101)]  # more than one turn takes

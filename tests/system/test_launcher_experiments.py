@@ -93,6 +93,7 @@ def test_lessons_at_the_same_time_leave_nothing_behind(state, tmp_path):
         await_(lambda: state.ledger()["slow"] == slow, f"the lesson that slows the cluster {slow} times waits for a leader")
         return lesson
 
-    with begin(3, "do pause leader\ndo kill follower\n") as first, begin(5, ""):
+    # With one queen left, that could count as the leader for a moment, which would end the lesson.
+    with begin(3, "do pause q1\ndo kill q2\ndo kill q3\n") as first, begin(5, ""):
         first.kill()
     await_(lambda: set(states(state).values()) == {"running"} and state.ledger()["slow"] == 0, "all is as before")
