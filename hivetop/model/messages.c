@@ -551,7 +551,7 @@ static int message_compare(const struct message *a, const struct message *b)
 /* New lines are nearly always the newest, and are inserted near the end. After any other change everything
  * is sorted again, which takes some milliseconds. */
 
-#define SLACK 256 /* free places behind the matches */
+#define SLACK 256 /* free places before and behind the matches */
 
 void message_list_finish(struct message_list *list)
 {
@@ -568,12 +568,12 @@ static int compare(const void *a, const void *b)
 void message_list_restart(struct message_list *list)
 {
     size_t needed = list->all_count + SLACK;
-    if (list->capacity < needed) {
-        list->capacity = needed + needed / 4;
+    if (list->capacity < needed + SLACK) {
+        list->capacity = needed + needed / 4 + SLACK;
         free(list->shown);
         list->shown = hive_calloc(list->capacity, sizeof(struct message *));
     }
-    list->first = list->last = list->capacity - SLACK;
+    list->first = list->last = needed;
     list->unfiltered = list->all_count;
 }
 

@@ -591,6 +591,27 @@ SCREEN_TEST(a_filter_for_messages_does_not_hide_the_output_of_a_task)
     messages.output = NULL;
 }
 
+TEST(a_list_that_is_rebuilt_again_and_again_does_not_grow)
+{
+    enum { LINES = 1000 };
+    static struct message_file of_lines;
+    struct message *line = hive_calloc(1, sizeof *line + 1);
+    struct message_list list = {0};
+    const struct message_filter filter = {0};
+    (void)scene;
+    line->file = &of_lines;
+    line->is_match = true;
+    for (int round = 0; round < 20; round++) {
+        message_list_rebuild(&list, NULL, 0);
+        for (int i = 0; i < LINES; i++)
+            message_list_add(&list, line, &filter);
+        assert_int_equal(list.last - list.first, LINES);
+    }
+    assert_in_range(list.capacity, LINES, 4 * LINES);
+    message_list_finish(&list);
+    free(line);
+}
+
 SCREEN_TEST(the_position_in_an_output_does_not_apply_to_messages)
 {
     const struct output output = {.task = "task-1"};
