@@ -263,7 +263,8 @@ def greeting():
 
 def test_many_handshakes_at_once_do_not_depose_the_leader(authority, start_cluster):
     """Everybody can begin one. A hundred with this key held the leader's loop for more than a second."""
-    cluster = start_cluster(queens=3, queen_options=authority.options(key=SLOW_KEY), authority=authority.path)
+    cluster = start_cluster(queens=3, queen_options=[*authority.options(key=SLOW_KEY), "--election-timeout", f"{600 * SLOWNESS}-{750 * SLOWNESS}ms"],
+                            authority=authority.path)
     leader = cluster.await_leader()
     term = leader.health()["term"]
     host, port = leader.address.split(":")
