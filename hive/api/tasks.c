@@ -57,8 +57,12 @@ static int parse_restart(const cJSON *json, enum fsm_restart *restart, struct hi
 }
 
 /* Reads the text of a task, or the specification for its driver, which the caller frees. */
-static int parse_work(const cJSON *json, struct fsm_command *command, char **spec, struct hive_error *error)
+static int parse_work(cJSON *json, struct fsm_command *command, char **spec, struct hive_error *error)
 {
+    static const char *const of_some_kinds[] = {"text", "exec", "container", "restart", "replicas"};
+    for (size_t i = 0; i < sizeof of_some_kinds / sizeof *of_some_kinds; i++)
+        if (!hive_json_has(json, of_some_kinds[i])) /* null is valid for the other kinds, too */
+            cJSON_DeleteItemFromObjectCaseSensitive(json, of_some_kinds[i]);
     const struct driver *program = driver_find_program(json);
     const char *const known[] = {program ? program->name : "text", "name",     "$schema",
                                  program ? "restart" : NULL,       "replicas", NULL};
@@ -97,7 +101,7 @@ static int parse_work(const cJSON *json, struct fsm_command *command, char **spe
 
 /* Returns 0, or -EINVAL and a message. Strings belong to the document, except for
  * `*spec`, which the caller owns. */
-static int parse_task(const cJSON *json, struct fsm_command *command, char **spec, struct hive_error *error)
+static int parse_task(cJSON *json, struct fsm_command *command, char **spec, struct hive_error *error)
 {
     const char *name = "";
     if (parse_work(json, command, spec, error))

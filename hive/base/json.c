@@ -292,7 +292,7 @@ int hive_json_check_names(const cJSON *object, const char *name, const char *con
             i++;
         if (known[i] && cJSON_GetObjectItemCaseSensitive(object, known[i]) != field)
             return hive_error_set(error, -EINVAL, "%s has the field \"%s\" twice", name, known[i]);
-        if (known[i] || cJSON_IsNull(field))
+        if (known[i])
             continue;
         char names[HIVE_ERROR_BYTES / 2] = "";
         for (size_t used = i = 0; known[i] && used < sizeof names; i++)

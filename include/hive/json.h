@@ -46,7 +46,7 @@ int hive_json_bytes(const cJSON *object, const char *name, struct hive_buffer *b
                     struct hive_error *error);
 
 /* -EINVAL and a message if `object`, which the message calls NAME, has a field twice, or one that is not in
- * `known`, which ends with NULL. An unknown field that is null counts as missing. */
+ * `known`, which ends with NULL. */
 int hive_json_check_names(const cJSON *object, const char *name, const char *const *known,
                           struct hive_error *error);
 
