@@ -807,7 +807,7 @@ static int exit_status_of(const struct cli_task *task)
 
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
-#define BROKEN_ATTEMPTS 3  /* of an instance, which have failed in a row */
+#define BROKEN_ATTEMPTS 3  /* of an instance, which have ended by themselves */
 
 enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
 
@@ -818,7 +818,7 @@ struct wait {
     int replicas;        /* what GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
-    cJSON *first_attempts;            /* by the ids of instances; see attempts_without_being_up */
+    cJSON *ends;                      /* by the ids of instances: see record_end */
     char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
 };
 
@@ -863,19 +863,19 @@ static void explain_instance(struct wait *wait, const cJSON *json, const char *s
     }
 }
 
-/* Counts the attempts of an instance since this command has first seen it, or last seen it up. */
-static int attempts_without_being_up(struct wait *wait, const struct cli_task *task)
+/* Records that this attempt of an instance has ended by itself. Returns how many have during the wait. */
+static int record_end(struct wait *wait, const struct cli_task *task)
 {
-    cJSON *first = cJSON_GetObjectItemCaseSensitive(wait->first_attempts, task->id);
-    if (!first)
-        first = cJSON_AddNumberToObject(wait->first_attempts, task->id, task->attempt);
-    if (task->is_up)
-        cJSON_SetNumberValue(first, task->attempt);
-    return task->attempt - first->valueint;
+    cJSON *attempts = cJSON_GetObjectItemCaseSensitive(wait->ends, task->id);
+    if (!attempts)
+        attempts = cJSON_AddArrayToObject(wait->ends, task->id);
+    int count = cJSON_GetArraySize(attempts);
+    if (count == 0 || cJSON_GetArrayItem(attempts, count - 1)->valueint != task->attempt)
+        cJSON_AddItemToArray(attempts, cJSON_CreateNumber(task->attempt));
+    return cJSON_GetArraySize(attempts);
 }
 
-/* Reports a new instance that ends again and again. One that succeeds just before it would be up has no
- * `restarts`. */
+/* Reports a new instance that ends again and again. `restarts` is not enough, because a success resets it. */
 static bool find_broken(struct wait *wait, const cJSON *json, const char *service)
 {
     const cJSON *entry;
@@ -886,10 +886,9 @@ static bool find_broken(struct wait *wait, const cJSON *json, const char *servic
         hive_json_string(entry, "service", &of, NULL);
         if (is_found || strcmp(of, service) != 0)
             continue;
-        bool is_new = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded;
-        int attempts = is_new ? attempts_without_being_up(wait, &task) : 0;
-        is_found = is_new && strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
-                   (task.restarts >= BROKEN_ATTEMPTS || attempts >= BROKEN_ATTEMPTS);
+        is_found = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded &&
+                   strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
+                   (task.restarts >= BROKEN_ATTEMPTS || record_end(wait, &task) >= BROKEN_ATTEMPTS);
         if (is_found)
             cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
                      cli_task_failure(&task), task.id);
@@ -915,8 +914,6 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
     wait->replicas = service->replicas;
     if (wait->goal == GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
         cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
-    if (service->outdated && !must_look)
-        return false;
     cJSON *all = cli_task_unfinished(wait->cli, result);
     bool has_surplus = wait->goal == GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
     bool is_over = !all || (!service->outdated && !has_surplus &&
@@ -977,7 +974,7 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
     const struct cli *cli = wait.cli;
     cJSON *first = NULL;
     enum hive_exit result;
-    wait.first_attempts = cJSON_CreateObject();
+    wait.ends = cJSON_CreateObject();
     for (;; cli_pause(SERVICE_POLL_MS)) {
         struct cli_task task;
         cJSON *json;
@@ -1008,7 +1005,7 @@ static enum hive_exit wait_for_goal(struct wait wait, const char *id)
             break;
         }
     }
-    cJSON_Delete(wait.first_attempts);
+    cJSON_Delete(wait.ends);
     cJSON_Delete(first);
     return result;
 }
