@@ -2,8 +2,8 @@
  * once it has no children left, nothing of the task runs any more, and until then it finds all processes of
  * the task below itself, whatever sessions and process groups they have made.
  *
- * The task ends with its program. What the program has left behind is stopped like the program itself:
- * SIGTERM, and SIGKILL after the grace period.
+ * The task ends with its program. What the program has left behind gets a moment to end, and is then stopped
+ * like the program itself: SIGTERM, and SIGKILL after the grace period.
  *
  * A container belongs to its engine, whose client is the program here: it passes SIGTERM on, and then has to
  * clean up. So only the client gets SIGTERM, and before SIGKILL the engine removes the container. */
@@ -41,6 +41,9 @@
 #define CHECK_MS      1000 /* how often to check that the drone is there */
 #define CONTAINER_MS  50   /* how often to check that the engine has made the container */
 #define KILL_AGAIN_MS 20   /* at first, as processes can be born while others are killed */
+
+/* After the end of the program, for filters of its output such as "exec > >(tee log)". */
+#define LINGER_MS 1000
 
 #define PORT_ATTEMPTS 20
 
@@ -80,6 +83,7 @@ struct supervisor {
     int signals;
     pid_t program; /* 0: it has ended, with this status: */
     int wait_status;
+    bool is_lingering; /* since then, other processes still run */
     enum reason reason;
     /* Monotonic; INT64_MAX: never. */
     int64_t stop_ms, kill_ms, check_ms;
@@ -613,11 +617,21 @@ static void take_signal(struct supervisor *supervisor)
 /* Its grace period must not count as time for which the program has stayed up. */
 static void report_ending(struct supervisor *supervisor)
 {
-    bool is_ending = supervisor->reason == REASON_ENDED || supervisor->reason == REASON_UNHEALTHY;
+    bool is_ending = supervisor->is_lingering || supervisor->reason == REASON_ENDED ||
+                     supervisor->reason == REASON_UNHEALTHY;
     if (!is_ending || supervisor->status.is_ending)
         return;
     supervisor->status.is_ending = true;
     task_status_write(supervisor->directory, &supervisor->status);
+}
+
+/* The program has left processes behind. At `stop_ms`, they are stopped with REASON_ENDED. */
+static void linger(struct supervisor *supervisor, int64_t now_ms)
+{
+    int64_t stop_ms = now_ms + (supervisor->is_container ? 0 : LINGER_MS);
+    supervisor->is_lingering = true;
+    if (stop_ms < supervisor->stop_ms)
+        supervisor->stop_ms = stop_ms;
 }
 
 /* Until nothing of the task runs any more. */
@@ -626,7 +640,7 @@ static void supervise(struct supervisor *supervisor)
     while (reap(supervisor)) {
         int64_t now_ms = hive_clock_monotonic_ms(), due_ms = supervisor->check_ms;
         if (!supervisor->program && supervisor->reason == REASON_NONE && end_check(supervisor))
-            stop_task(supervisor, REASON_ENDED, supervisor->spec.grace_ms); /* it has left processes behind */
+            linger(supervisor, now_ms);
         if (now_ms >= supervisor->stop_ms)
             stop_task(supervisor, REASON_TIMEOUT, supervisor->spec.grace_ms);
         if (now_ms >= supervisor->check_ms)

@@ -565,23 +565,26 @@ def test_a_field_of_a_task_that_is_null_counts_as_missing(cluster):
     queen, program = cluster.queens[0], {"argv": ["true"], "check": None}
     assert queen.call("POST", "/submit_task", {"text": "a", "exec": None, "container": None}, token=None).status == 200
     assert queen.call("POST", "/submit_task", {"text": "a", "EXEC": 1}, token=None).status == 400
+    assert queen.call("POST", "/submit_task", {"exec": {"argv": ["true"], "unknown": None}}).status == 400
     answer = queen.call("POST", "/submit_task", {"text": None, "exec": program, "container": None, "replicas": None})
     cluster.await_task(answer.json()["id"])
 
 
 @pytest.mark.slow
-def test_a_wait_ends_if_instances_succeed_just_before_they_are_confirmed_as_up(start_cluster):
+def test_a_wait_ends_if_an_instance_succeeds_again_and_again(start_cluster, tmp_path):
+    """The other instance never passes its check, so the two are never up at the same time."""
     cluster = start_cluster(queens=1)
     start_drone(cluster)
     cluster.await_drones()
-    result = verb(cluster, "run", "--wait", "--name", "short", "--replicas", "1", "--", "sleep", "3.05")
-    assert result.returncode == 0 or b"does not stay up" in result.stderr, result  # it may be confirmed in its last moment
+    script = f"mkdir {tmp_path}/first && exec sleep 600; touch ready; exec sleep 4.2"
+    result = verb(cluster, "run", "--wait", "--name", "short", "--replicas", "2", "--check", "test -e ready", "--", "sh", "-c", script)
+    assert result.returncode == 1 and b"does not stay up" in result.stderr, result
 
 
 def test_stop_describes_the_failure_that_its_exit_status_stands_for(cluster):
     ended = run_to_end(cluster)
     for names, status, kind in (((ended, "unknown"), 6, "finished"), (("unknown", ended), 5, "not-found")):
-        result = verb(cluster, "stop", "--json", *names)
+        result = verb(cluster, "stop", "-j", *names)
         problem = json.loads(result.stdout)
         assert (result.returncode, problem["exit_status"], problem["type"].split("/")[-1]) == (status, status, kind)
 
@@ -834,6 +837,11 @@ def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(clust
     (tmp_path / "begun").unlink()
     identity, _ = run(cluster, "--check", check, "--", "sh", "-c", f"sleep 600 & {wait}")
     assert "what it left in the background was stopped" in cluster.await_task(identity, "succeeded")["detail"]
+
+
+def test_a_filter_of_the_output_may_finish_after_the_program(cluster):
+    script = "exec > >(cat > kept; sleep 0.05; cat kept); echo result"
+    assert verb(cluster, "run", "--wait", "--", "bash", "-c", script).stdout == b"result\n"
 
 
 def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
