@@ -556,13 +556,21 @@ static void go_first(struct messages *messages)
     messages->is_at_top = messages->is_going_first = true;
 }
 
+/* Scrolls the line to the middle of the screen, as far as possible. */
 static void go_to(struct messages *messages, const struct message *line)
 {
+    size_t begin, end;
     messages->found = place_of(line, 0);
     messages->has_found = true;
-    messages->bottom = messages->found;
     messages->is_following = false;
-    scroll_by(messages, messages->rows / 2);
+    messages_range(messages, &begin, &end);
+    struct cursor cursor = {find_place(messages, &messages->found, begin, end), 0};
+    if (cursor.index >= end)
+        return;
+    go_down(messages, &cursor, end, messages_layout_make(messages, messages->columns).width,
+            messages->rows / 2);
+    messages->bottom = place_of(messages->list.shown[cursor.index], cursor.below);
+    scroll_by(messages, 0);
 }
 
 void messages_click(struct messages *messages, size_t index)

@@ -580,6 +580,19 @@ SCREEN_TEST(a_search_also_finds_newer_lines)
     shows(scene, "line 77.");
 }
 
+SCREEN_TEST(a_match_is_shown_wherever_it_is)
+{
+    log_lines(1, 100);
+    turn(scene);
+    for (int line = 1; line <= 100; line++) {
+        char keys[32], text[32];
+        snprintf(keys, sizeof keys, "G/line %d.\r", line);
+        snprintf(text, sizeof text, "line %d.", line);
+        type(scene, keys);
+        shows(scene, text);
+    }
+}
+
 SCREEN_TEST(a_filter_for_messages_does_not_hide_the_output_of_a_task)
 {
     const struct output output = {.task = "task-1"};
