@@ -675,6 +675,22 @@ static bool update_fits(const struct fsm_task *task, const struct fsm_command *c
            fsm_bytes_compare(command->drone, fsm_bytes_of(task->drone)) == 0;
 }
 
+static void note_last_end(const struct fsm_task_event *event, void *context)
+{
+    if (fsm_task_is_finished(event->state))
+        *(enum fsm_task_state *)context = event->state;
+}
+
+/* True if an attempt that its drone reports as lost will be repeated, was short, and follows another lost
+ * one. The program may be the cause, for example if it kills its supervisor. */
+static bool is_lost_again(const struct fsm_task *task, int64_t time_ms)
+{
+    enum fsm_task_state last_end = FSM_TASK_PENDING;
+    fsm_task_each_event(task, note_last_end, &last_end);
+    return last_end == FSM_TASK_LOST && is_restarted(task, FSM_TASK_LOST) && !task->is_moving &&
+           (!task->started_at_ms || time_ms - task->started_at_ms < HIVE_RESTART_DONE_MS);
+}
+
 void tasks_update(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
@@ -703,10 +719,14 @@ void tasks_update(struct fsm *fsm, uint64_t index, const struct fsm_command *com
         return;
     }
     drones_drop_task(fsm->drones, command->drone);
-    if (command->state == FSM_TASK_PENDING)
+    if (command->state == FSM_TASK_PENDING) {
         return_task(fsm, row, "its drone did not accept it", command->time_ms);
-    else
-        end_attempt(fsm, row, command->state, command->detail, command->time_ms);
+        return;
+    }
+    bool must_pause = command->state == FSM_TASK_LOST && is_lost_again(&row->task, command->time_ms);
+    end_attempt(fsm, row, command->state, command->detail, command->time_ms);
+    if (must_pause)
+        row->task.not_before_ms = command->time_ms + restart_pause_ms(&row->task);
 }
 
 void tasks_on_drone_removed(struct fsm *fsm, const char *drone, int64_t time_ms)

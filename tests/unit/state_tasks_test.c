@@ -277,6 +277,19 @@ TEST(the_policy_decides_which_ends_restart_a_program)
     }
 }
 
+TEST(attempts_that_are_lost_right_after_their_start_are_not_repeated_without_a_pause)
+{
+    static const int64_t run_ms[] = {100, 100, 100, HIVE_RESTART_DONE_MS}, pause_ms[] = {0, 1000, 2000, 0};
+    begin_with_program(FSM_RESTART_ALWAYS);
+    for (int i = 0; i < 4; i++) {
+        int64_t end_ms = 5000 + 10000 * i + run_ms[i];
+        assign(2, "h:1");
+        report(FSM_TASK_RUNNING, FSM_NO_EXIT_CODE, end_ms - run_ms[i]);
+        report(FSM_TASK_LOST, FSM_NO_EXIT_CODE, end_ms);
+        assert_int_equal(task_of(2).not_before_ms, pause_ms[i] ? end_ms + pause_ms[i] : 0);
+    }
+}
+
 TEST(a_task_is_stopped_at_once_or_by_its_drone)
 {
     begin_with_program(FSM_RESTART_ALWAYS);
