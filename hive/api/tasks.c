@@ -1,4 +1,5 @@
 /* Tasks: submits, stops and lists them. On a drone: runs them and returns their output. */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 
@@ -177,6 +178,7 @@ void handle_submit_task(struct hive_request *request, void *context)
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (!answer_if_too_many_texts(request, node) &&
                answer_idempotency_key(request, &command.idempotency_key)) {
+        assert(!spec || hive_request_has_token(request));
         queen_propose(node->queen, &command, on_submitted, request);
     }
     cJSON_free(spec);
@@ -281,6 +283,7 @@ void handle_update_task(struct hive_request *request, void *context)
     if (answer_if_drone(request, node))
         return;
     cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON_DeleteItemFromObjectCaseSensitive(json, "replicas"); /* ignored, so 0 is valid, too */
     if (!json || unseal(request, json, &error) || parse_work(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (!spec || fsm_task_number(id) == 0) {

@@ -793,8 +793,11 @@ static int exit_status_of(const struct cli_task *task)
 {
     char plain[32];
     const char *detail = task->detail ? task->detail : "";
-    if (strcmp(task->state, "succeeded") == 0 && !strstr(detail, FSM_OUTPUT_LOST))
+    if (strcmp(task->state, "succeeded") == 0 && !strstr(detail, FSM_OUTPUT_LOST)) {
+        if (*detail) /* such as a filter of its output that was stopped */
+            cli_fail(HIVE_EXIT_OK, "%s: %s", task->id, detail);
         return HIVE_EXIT_OK;
+    }
     snprintf(plain, sizeof plain, "exit code %d", task->exit_code);
     if (strcmp(detail, plain) != 0)
         cli_fail(HIVE_EXIT_FAILED, "%s %s%s%s", task->id, task->state, *detail ? ": " : "", detail);
@@ -807,6 +810,7 @@ static int exit_status_of(const struct cli_task *task)
 
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
+#define LIST_POLLS      4  /* during an update; shorter than the pause after the end of an instance */
 #define BROKEN_ATTEMPTS 3  /* of an instance, which have ended by themselves */
 
 enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
@@ -914,6 +918,8 @@ static bool is_settled(struct wait *wait, const struct cli_task *service, enum h
     wait->replicas = service->replicas;
     if (wait->goal == GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
         cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
+    if (service->outdated && !must_look && wait->polls % LIST_POLLS != 0)
+        return false;
     cJSON *all = cli_task_unfinished(wait->cli, result);
     bool has_surplus = wait->goal == GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
     bool is_over = !all || (!service->outdated && !has_surplus &&

@@ -842,6 +842,14 @@ def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(clust
 def test_a_filter_of_the_output_may_finish_after_the_program(cluster):
     script = "exec > >(cat > kept; sleep 0.05; cat kept); echo result"
     assert verb(cluster, "run", "--wait", "--", "bash", "-c", script).stdout == b"result\n"
+    late = verb(cluster, "run", "--wait", "--", "bash", "-c", "exec > >(sleep 600; cat); echo result")
+    assert late.returncode == 0 and b"what it left in the background was stopped" in late.stderr
+
+
+def test_an_update_ignores_the_number_of_instances(cluster):
+    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
+    assert cluster.request("POST", f"/tasks/{service}/update", {"exec": {"argv": ["sleep", "601"]}, "replicas": 0}).status == 200
+    assert cluster.task(service)["replicas"] == 1
 
 
 def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
