@@ -188,6 +188,21 @@ static const char *fault_of_all(const struct hive_request *request, const struct
     return NULL;
 }
 
+#define FIELD_BYTES       64 /* what libmicrohttpd needs for each header, cookie and parameter */
+#define ANSWER_HEAD_BYTES 2048
+
+/* The head of the answer needs the same memory as the fields of the request and a copy of its cookies. If it
+ * does not fit, libmicrohttpd closes the connection, although the request has been carried out. */
+static bool has_room_for_answer(struct MHD_Connection *handle, size_t head_bytes)
+{
+    const char *cookies = MHD_lookup_connection_value(handle, MHD_HEADER_KIND, MHD_HTTP_HEADER_COOKIE);
+    int fields = MHD_get_connection_values(handle, MHD_HEADER_KIND, NULL, NULL) +
+                 MHD_get_connection_values(handle, MHD_COOKIE_KIND, NULL, NULL) +
+                 MHD_get_connection_values(handle, MHD_GET_ARGUMENT_KIND, NULL, NULL);
+    return head_bytes + (cookies ? strlen(cookies) : 0) + (size_t)fields * FIELD_BYTES + ANSWER_HEAD_BYTES <=
+           HIVE_CONNECTION_BYTES;
+}
+
 /* ---- requests of web pages ---- */
 
 /* True if this is a host name that an attacker cannot own. `host` is HOST, HOST:PORT or [IPV6]:PORT. */
@@ -270,6 +285,9 @@ bool request_head_check(struct hive_request *request, const char *version)
     if (head_bytes > HIVE_HEADER_BYTES)
         return refuse(request, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE, "bad-request",
                       "the headers are too long: the limit is %d bytes", HIVE_HEADER_BYTES);
+    if (!has_room_for_answer(handle, head_bytes))
+        return refuse(request, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE, "bad-request",
+                      "there are too many headers, or too many bytes of cookies");
     head.fault = fault_of_request_line(request, version);
     if (!head.fault)
         MHD_get_connection_values_n(handle, MHD_HEADER_KIND, read_header, &head);

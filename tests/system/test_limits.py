@@ -441,3 +441,18 @@ def test_requests_in_a_row_on_one_connection_are_answered_in_order(node):
             assert status_of(receive(connection)) in (200, 201)
             connection.sendall(b"GET /kv/row HTTP/1.1\r\nHost: localhost\r\n\r\n")
             assert receive(connection).endswith(value)
+
+
+def test_a_write_whose_answer_would_not_fit_beside_its_headers_is_not_applied(start_cluster):
+    leader = start_cluster(queens=1).await_leader()
+    host, port = leader.address.split(":")
+    cookies = [f"Cookie: a={'0' * size}\r\n" for size in range(6000, 8200, 20)]
+    for number, headers in enumerate(cookies + ["a: b\r\n" * count for count in range(150, 260, 2)]):
+        with socket.create_connection((host, int(port)), PATIENCE_S) as client:
+            client.sendall(f"PUT /kv/{number} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n".encode())
+            try:
+                is_confirmed = client.recv(12) == b"HTTP/1.1 201"
+            except ConnectionResetError:
+                is_confirmed = False
+        assert is_confirmed or number > 0
+        assert (leader.call("GET", f"/kv/{number}").status == 200) == is_confirmed, len(headers)
