@@ -555,6 +555,23 @@ static void explain(const struct queens_status *status, char reason[CLI_REASON_B
     }
 }
 
+/* The next queen in turn. One that reports a problem comes last: it may be unable to catch up. */
+static const struct cli_queen *find_next(const struct cli_seek *seek, const struct queens_status *status,
+                                         enum cli_wanted wanted)
+{
+    const struct cli_queen *troubled = NULL;
+    for (size_t i = 0; i < seek->count; i++) {
+        const struct cli_queen *queen = find(status, seek->addresses[(seek->turn + i) % seek->count]);
+        if (!queen || !queen->is_answered || queen->is_drone ||
+            (wanted != CLI_WANTED_ANY && !*queen->health.leader))
+            continue;
+        if (wanted == CLI_WANTED_ANY || !*queen->health.reason)
+            return queen;
+        troubled = troubled ? troubled : queen;
+    }
+    return troubled;
+}
+
 bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[HIVE_ADDRESS_BYTES])
 {
     struct hive_target target = {.addresses = seek->addresses, .count = seek->count};
@@ -563,16 +580,8 @@ bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[
     for (size_t i = 0; i < status.count; i++)
         if (!status.queens[i]->is_drone)
             add_address(seek, status.queens[i]->address);
-    const struct cli_queen *found = NULL;
-    if (wanted == CLI_WANTED_LEADER)
-        found = find_leader(&status);
-    else
-        for (size_t i = 0; i < seek->count && !found; i++) {
-            const struct cli_queen *queen = find(&status, seek->addresses[(seek->turn + i) % seek->count]);
-            if (queen && queen->is_answered && !queen->is_drone &&
-                (wanted == CLI_WANTED_ANY || *queen->health.leader))
-                found = queen;
-        }
+    const struct cli_queen *found =
+        wanted == CLI_WANTED_LEADER ? find_leader(&status) : find_next(seek, &status, wanted);
     if (found)
         snprintf(address, HIVE_ADDRESS_BYTES, "%s", found->address);
     else

@@ -8,7 +8,7 @@ import threading
 import time
 
 import pytest
-from cluster import PATIENCE_S, TOKEN, Cluster, Unknown, await_
+from cluster import PATIENCE_S, TOKEN, Cluster, Unknown, await_, hive
 from watcher import Refused, Watch
 
 
@@ -256,6 +256,9 @@ def test_a_queen_that_cannot_catch_up_serves_no_watch(start_cluster):
     with pytest.raises(Refused) as refused:
         Watch(stuck, prefix="k", list=1)
     assert refused.value.status == 503
+    connect = f"--connect={stuck.address},{leader.address}"  # it would wait for the first one for longer than this
+    listed = hive("watch", connect, "--list", "-n", "1", "--timeout", "4s", "k", environment={**os.environ, "HIVE_TOKEN": TOKEN})
+    assert listed.returncode == 0 and b"new" in listed.stdout, listed
 
 
 class Follower(threading.Thread):
