@@ -11,7 +11,10 @@
 struct drones {
     struct cli cli;
     bool undo, wait;
-    cJSON *moved; /* the ids of tasks that others are to run; owned */
+    /* Owned. By the ids of tasks that others are to run: the id of their service, or "". */
+    cJSON *moved;
+    /* Owned. The ids of those that were confirmed as up there, or have succeeded. */
+    cJSON *confirmed;
 };
 
 const struct hive_option cli_drones_options[] = {CLI_OPTIONS};
@@ -188,7 +191,7 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
 }
 
 /* What has become of the tasks that have left the drones, from good to bad. */
-enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_WAITING, MOVE_FAILING };
+enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_UNCONFIRMED, MOVE_WAITING, MOVE_FAILING };
 
 static enum move move_of(const struct cli_task *task)
 {
@@ -236,29 +239,66 @@ static enum hive_exit record_moved(const struct drones *drones, const char *addr
                      (task.restart_at_ms || now_ms - task.started_at_ms >= HIVE_UPDATE_UP_MS);
         if (is_valid && (strcmp(task.drone, address) == 0 ||
                          (task.attempt > 1 && !is_up && may_have_been_on(&drones->cli, &task, address))))
-            cJSON_AddTrueToObject(drones->moved, task.id);
+            cJSON_AddStringToObject(drones->moved, task.id, task.service);
         cli_task_finish(&task);
     }
     cJSON_Delete(json);
     return exit_status;
 }
 
-/* Finds the moved task in the worst state. */
+/* The ids of the services that have lost a moved instance, as in an update. The caller owns them. */
+static cJSON *find_changed_services(const struct drones *drones, const cJSON *entries)
+{
+    cJSON *gone = cJSON_Duplicate(drones->moved, true), *services = cJSON_CreateObject();
+    const cJSON *entry;
+    cJSON_ArrayForEach(entry, entries) {
+        const char *id = "";
+        hive_json_string(entry, "id", &id, NULL);
+        cJSON_DeleteItemFromObjectCaseSensitive(gone, id);
+    }
+    cJSON_ArrayForEach(entry, gone) {
+        if (*entry->valuestring)
+            cJSON_AddTrueToObject(services, entry->valuestring);
+    }
+    cJSON_Delete(gone);
+    return services;
+}
+
+/* A task is still listed as running for a while after its drone has died. */
+static enum move confirmed_move_of(const struct drones *drones, const struct cli_task *task)
+{
+    enum move move = move_of(task);
+    if (move != MOVE_RUNNING || hive_json_has(drones->confirmed, task->id))
+        return move;
+    if (!task->is_up && !task->restart_at_ms)
+        return MOVE_UNCONFIRMED;
+    cJSON_AddTrueToObject(drones->confirmed, task->id);
+    return MOVE_RUNNING;
+}
+
+/* Finds the moved task in the worst state. If an instance was replaced, its whole service counts. */
 static enum hive_exit find_moved(const struct drones *drones, char id[HIVE_ID_BYTES], enum move *worst)
 {
     enum hive_exit exit_status;
     cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
+    cJSON *services = find_changed_services(drones, entries);
     *worst = MOVE_ENDED;
     cJSON_ArrayForEach(entry, entries) {
         struct cli_task task;
-        if (cli_task_read(entry, &task, NULL) == 0 && cJSON_HasObjectItem(drones->moved, task.id) &&
-            move_of(&task) > *worst) {
+        enum move move = MOVE_ENDED;
+        bool is_valid = cli_task_read(entry, &task, NULL) == 0;
+        if (is_valid && hive_json_has(services, task.id))
+            move = cli_task_instances(json, task.id) < task.replicas ? MOVE_WAITING : MOVE_ENDED;
+        else if (is_valid && (hive_json_has(drones->moved, task.id) || hive_json_has(services, task.service)))
+            move = confirmed_move_of(drones, &task);
+        if (move > *worst) {
             memcpy(id, task.id, HIVE_ID_BYTES);
-            *worst = move_of(&task);
+            *worst = move;
         }
         cli_task_finish(&task);
     }
+    cJSON_Delete(services);
     cJSON_Delete(json);
     return exit_status;
 }
@@ -271,10 +311,10 @@ static enum hive_exit fail_unmoved(const struct drones *drones, const char *id, 
                         "%s fails on other drones: 'hive tasks %s' shows why. It may have come from the "
                         "drained drone: check that before you drain the next one",
                         id, id);
-    if (move == MOVE_RUNNING)
+    if (move < MOVE_WAITING)
         return cli_fail(HIVE_EXIT_PENDING,
-                        "%s has only just started on another drone after %g s: 'hive tasks %s' shows whether "
-                        "it keeps running",
+                        "%s has started on another drone, but is not confirmed as up after %g s: 'hive tasks "
+                        "%s' shows whether it keeps running",
                         id, timeout_s, id);
     return cli_fail(HIVE_EXIT_PENDING,
                     "no other drone runs %s after %g s: 'hive tasks %s' shows why; to keep waiting, "
@@ -312,8 +352,8 @@ static enum hive_exit wait_until_moved(const struct drones *drones)
         if (exit_status != HIVE_EXIT_OK || move == MOVE_ENDED)
             return exit_status;
         int64_t now_ms = hive_clock_monotonic_ms();
-        up_since_ms = move != MOVE_RUNNING ? 0 : up_since_ms ? up_since_ms : now_ms;
-        if (up_since_ms && now_ms - up_since_ms >= HIVE_UPDATE_UP_MS)
+        up_since_ms = move >= MOVE_WAITING ? 0 : up_since_ms ? up_since_ms : now_ms;
+        if (move == MOVE_RUNNING && now_ms - up_since_ms >= HIVE_UPDATE_UP_MS)
             return HIVE_EXIT_OK;
         if (move == MOVE_FAILING)
             memcpy(failed, id, sizeof failed);
@@ -348,7 +388,7 @@ static enum hive_exit check_for_lost(const struct drones *drones)
         const char *id = "", *detail = "";
         hive_json_string(entry, "id", &id, NULL);
         hive_json_string(entry, "detail", &detail, NULL);
-        if (cJSON_HasObjectItem(drones->moved, id))
+        if (hive_json_has(drones->moved, id))
             exit_status =
                 cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", id, detail);
     }
@@ -390,6 +430,7 @@ static enum hive_exit drain_all(struct drones *drones)
     enum hive_exit exit_status = HIVE_EXIT_OK;
     int64_t deadline_ms = hive_clock_monotonic_ms() + drones->cli.timeout_ms;
     drones->moved = cJSON_CreateObject();
+    drones->confirmed = cJSON_CreateObject();
     struct drone_row drone;
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
         exit_status = require_drone(&drones->cli, words[i], &drone); /* a wrong name changes nothing */
@@ -402,6 +443,7 @@ static enum hive_exit drain_all(struct drones *drones)
     if (exit_status == HIVE_EXIT_OK && drones->cli.json)
         printf("{\"result\":\"OK\"}\n");
     cJSON_Delete(drones->moved);
+    cJSON_Delete(drones->confirmed);
     return exit_status;
 }
 

@@ -1401,6 +1401,30 @@ def test_a_drone_is_drained_once_others_run_its_programs(cluster):
     assert [task["drone"] for task in instances_of(cluster, service)] == [target.address]
 
 
+@pytest.mark.parametrize("fault", ["its new drone is frozen", "an update replaces it"])
+def test_draining_is_not_complete_until_a_moved_instance_is_confirmed_as_up(start_cluster, fault):
+    cluster = start_cluster(queens=1, queen_options=["--drone-suspect", "1m", "--drone-lost", "2m"])
+    first = start_drone(cluster)
+    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
+    [instance] = await_(lambda: instances_of(cluster, service), "it runs")
+    second = start_drone(cluster)
+    cluster.await_drones()
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        drained = threads.submit(verb, cluster, "drain", first.address, "--wait", "--timeout", f"{7 * SLOWNESS}s")
+        await_(lambda: [task["drone"] for task in instances_of(cluster, service)] == [second.address], "it has moved")
+        if fault == "its new drone is frozen":
+            second.pause()
+        else:
+            assert verb(cluster, "update", service, "--", "false").returncode == 0
+        was_up = any(event["time_ms"] <= time.time() * 1000 - 2500 for event in cluster.task(instance["id"])["events"]
+                     if event["state"] == "running" and event["drone"] == second.address)  # fmt: skip
+        status = drained.result().returncode
+    second.resume()
+    if was_up:
+        pytest.skip("the machine was too busy to cause the fault in time")
+    assert status in (1, 9)
+
+
 def test_draining_is_not_complete_while_a_moved_program_fails(cluster):
     start_drone(cluster)
     cluster.await_drones()
