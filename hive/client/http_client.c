@@ -146,6 +146,7 @@ void hive_http_client_limit_bytes(struct hive_http_client *client, size_t bytes)
 void hive_http_client_limit(struct hive_http_client *client, int connections)
 {
     curl_multi_setopt(client->multi, CURLMOPT_MAX_HOST_CONNECTIONS, (long)connections);
+    curl_multi_setopt(client->multi, CURLMOPT_MAXCONNECTS, (long)connections);
 }
 
 static void destroy_exchange(struct exchange *exchange)

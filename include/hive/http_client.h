@@ -104,7 +104,7 @@ void hive_http_client_start(struct hive_http_client *client, const struct hive_h
                             hive_http_done *done, void *context);
 
 /* The client opens no more connections than this to each server; further requests to it wait for one of
- * them. */
+ * them. Beyond as many to all servers together, it closes idle ones. */
 void hive_http_client_limit(struct hive_http_client *client, int connections);
 
 /* The client holds no more than this of all answers that are being received, apart from small ones. Requests

@@ -118,6 +118,24 @@ def test_forwarded_requests_leave_descriptors_for_the_log(start_cluster, enough_
     assert follower.is_up()
 
 
+def test_connections_to_former_leaders_do_not_add_up(start_cluster, enough_descriptors):
+    cluster = start_cluster(queens=4, token=None, queen_options=Cluster.calm_timers(), descriptors=DESCRIPTORS)
+    cluster.await_leader()
+    follower, *leaders = cluster.queens
+    host, port = follower.address.split(":")
+    for leader in leaders:
+        await_(lambda leader=leader: hive("members", "transfer", f"--connect={follower.address}", leader.address).returncode == 0
+               and follower.health()["leader"] == leader.address, "the next one leads")  # fmt: skip
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(socket.create_connection((host, int(port)), PATIENCE_S)) for _ in range(300)]
+            follower.pause()
+            for client in clients:
+                client.sendall(request("PUT", "/kv/forwarded", b"1"))
+            follower.resume()
+            assert all(client.recv(12) for client in clients)
+    await_(lambda: len(os.listdir(f"/proc/{follower.process.pid}/fd")) < 200, "most connections are closed", 5 * SLOWNESS)
+
+
 def test_requests_to_a_hung_leader_do_not_delay_those_to_its_successor(start_cluster, enough_descriptors):
     """They occupied all connections over which a follower may forward, until their timeout."""
     cluster = start_cluster(token=None, queen_options=["--request-timeout", "60s"], descriptors=DESCRIPTORS)
