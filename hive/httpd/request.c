@@ -531,7 +531,8 @@ static enum MHD_Result call_handler(struct hive_request *request)
 static enum MHD_Result serve(struct hive_request *request)
 {
     uint64_t start_ns = uv_hrtime();
-    enum MHD_Result result = access_check_body(request) ? call_handler(request) : send_answer(request);
+    bool is_accepted = request_head_check_trailers(request) && access_check_body(request);
+    enum MHD_Result result = is_accepted ? call_handler(request) : send_answer(request);
     server_spend(request->server, start_ns, request->is_anonymous);
     return result;
 }

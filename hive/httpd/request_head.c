@@ -203,6 +203,22 @@ static bool has_room_for_answer(struct MHD_Connection *handle, size_t head_bytes
            HIVE_CONNECTION_BYTES;
 }
 
+static enum MHD_Result add_field_bytes(void *context, enum MHD_ValueKind kind, const char *name,
+                                       size_t name_bytes, const char *value, size_t value_bytes)
+{
+    (void)kind, (void)name, (void)value;
+    *(size_t *)context += FIELD_BYTES + name_bytes + value_bytes;
+    return MHD_YES;
+}
+
+bool request_head_check_trailers(struct hive_request *request)
+{
+    size_t bytes = 0;
+    MHD_get_connection_values_n(request->connection->handle, MHD_FOOTER_KIND, add_field_bytes, &bytes);
+    return bytes <= ANSWER_HEAD_BYTES / 2 || refuse(request, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE,
+                                                    "bad-request", "the trailers are too long");
+}
+
 /* ---- requests of web pages ---- */
 
 /* True if this is a host name that an attacker cannot own. `host` is HOST, HOST:PORT or [IPV6]:PORT. */

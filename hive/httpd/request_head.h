@@ -16,6 +16,9 @@ bool request_head_is_too_long(const char *target);
  * uncertain where the request ends. */
 bool request_head_check(struct hive_request *request, const char *version);
 
+/* The same for the fields behind a chunked body, which take the same memory as the headers. */
+bool request_head_check_trailers(struct hive_request *request);
+
 /* Sets the names that the Host header may have, besides those of this machine. `names` ends
  * with NULL, and may be NULL. */
 void request_head_configure(struct hive_server *server, const char *const *names);
