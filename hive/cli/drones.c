@@ -7,6 +7,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "state/state_machine.h"
 
 struct drones {
     struct cli cli;
@@ -196,7 +197,10 @@ enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_UNCONFIRMED, MOVE_WAITING, MOVE_FAILI
 static enum move move_of(const struct cli_task *task)
 {
     /* Such a program is only due again. One that is stopped after a failed check can exit with 0, too. */
-    bool has_succeeded = task->exit_code == 0 && !(task->detail && *task->detail) && !*task->service;
+    const char *detail = task->detail ? task->detail : "";
+    bool has_succeeded =
+        task->exit_code == 0 && !*task->service &&
+        (!*detail || strstr(detail, FSM_LEFT_BEHIND) == detail || strstr(detail, FSM_OUTPUT_LOST) == detail);
     if (task->restart_at_ms)
         return has_succeeded ? MOVE_RUNNING : MOVE_FAILING;
     return strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ? MOVE_WAITING
@@ -227,16 +231,12 @@ static bool may_have_been_on(const struct cli *cli, const struct cli_task *task,
 static enum hive_exit record_moved(const struct drones *drones, const char *address)
 {
     enum hive_exit exit_status;
-    int64_t now_ms = 0;
     cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
-    if (json)
-        hive_json_int(json, "now_ms", 0, INT64_MAX, &now_ms, NULL);
     cJSON_ArrayForEach(entry, entries) {
         struct cli_task task;
         bool is_valid = cli_task_read(entry, &task, NULL) == 0;
-        bool is_up = move_of(&task) == MOVE_RUNNING &&
-                     (task.restart_at_ms || now_ms - task.started_at_ms >= HIVE_UPDATE_UP_MS);
+        bool is_up = move_of(&task) == MOVE_RUNNING && (task.restart_at_ms || task.is_up);
         if (is_valid && (strcmp(task.drone, address) == 0 ||
                          (task.attempt > 1 && !is_up && may_have_been_on(&drones->cli, &task, address))))
             cJSON_AddStringToObject(drones->moved, task.id, task.service);

@@ -718,7 +718,7 @@ static void describe_end(struct supervisor *supervisor)
         break;
     case REASON_ENDED:
         if (code == 0)
-            snprintf(detail, sizeof detail, "exit code 0, but what it left in the background was stopped");
+            snprintf(detail, sizeof detail, FSM_LEFT_BEHIND);
         break;
     case REASON_TIMEOUT:
         status->state = FSM_TASK_FAILED;

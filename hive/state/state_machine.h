@@ -107,6 +107,8 @@ enum fsm_restart {
 
 /* In the detail of a task whose drone could not store all output. */
 #define FSM_OUTPUT_LOST "a part of its output is lost"
+/* The beginning of the detail of a success, if the program has left processes behind. */
+#define FSM_LEFT_BEHIND "exit code 0, but what it left in the background was stopped"
 
 /* Bytes owned by the caller. */
 struct fsm_bytes {

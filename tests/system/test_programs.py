@@ -1418,11 +1418,21 @@ def test_draining_is_not_complete_until_a_moved_instance_is_confirmed_as_up(star
             assert verb(cluster, "update", service, "--", "false").returncode == 0
         was_up = any(event["time_ms"] <= time.time() * 1000 - 2500 for event in cluster.task(instance["id"])["events"]
                      if event["state"] == "running" and event["drone"] == second.address)  # fmt: skip
-        status = drained.result().returncode
+        statuses = {drained.result().returncode}
+    if fault == "its new drone is frozen":  # the command is repeated
+        statuses.add(verb(cluster, "drain", first.address, "--wait", "--timeout", "1s").returncode)
     second.resume()
     if was_up:
         pytest.skip("the machine was too busy to cause the fault in time")
-    assert status in (1, 9)
+    assert statuses <= {1, 9}
+
+
+def test_a_moved_program_that_succeeds_and_leaves_a_process_behind_does_not_fail_the_drain(cluster):
+    task, _ = run(cluster, "--restart", "always", "--", "sh", "-c", "sleep 600 & true")
+    drone = await_(lambda: cluster.task(task)["drone"], "it has a drone")
+    start_drone(cluster)
+    cluster.await_drones()
+    assert verb(cluster, "drain", "--wait", drone, "--timeout", f"{25 * SLOWNESS}s").returncode == 0
 
 
 def test_draining_is_not_complete_while_a_moved_program_fails(cluster):
