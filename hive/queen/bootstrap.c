@@ -249,16 +249,36 @@ static void record_joined(struct bootstrap *bootstrap, raft_index index)
     make_joined_durable(bootstrap);
 }
 
+/* The address at which a polled queen lists this one, if that is not its own; or NULL. */
+static const char *find_other_address(const struct bootstrap *bootstrap, const char *source)
+{
+    for (size_t i = 0; i < bootstrap->polled; i++) {
+        const struct bootstrap_peer *peer = &bootstrap->peers[i];
+        const struct raft_member *member =
+            raft_configuration_find(&peer->answer.configuration, bootstrap->self.id);
+        if (peer->listed == source && member && strcmp(member->address, bootstrap->self.address) != 0)
+            return member->address;
+    }
+    return NULL;
+}
+
 static void explain_membership(struct bootstrap *bootstrap, enum bootstrap_membership membership,
                                const char *source)
 {
     char reason[HIVE_ERROR_BYTES] = "";
+    const char *other = find_other_address(bootstrap, source);
     switch (membership) {
     case BOOTSTRAP_MEMBER:
-        snprintf(reason, sizeof reason,
-                 "%.150s lists this queen as a member of the group: the log is on its way, unless a "
-                 "firewall keeps the leader from this queen",
-                 source);
+        if (other)
+            snprintf(reason, sizeof reason,
+                     "the group knows this queen as %.100s: start it with that address, or run 'hive members "
+                     "remove %.100s' and join again with an empty directory",
+                     other, other);
+        else
+            snprintf(reason, sizeof reason,
+                     "%.150s lists this queen as a member of the group: the log is on its way, unless a "
+                     "firewall keeps the leader from this queen",
+                     source);
         break;
     case BOOTSTRAP_REMOVED:
         snprintf(reason, sizeof reason, "%.150s reports that this queen was removed from the group", source);

@@ -258,3 +258,18 @@ def test_a_name_can_have_addresses_at_which_no_queen_listens(tmp_path):
         cluster.queens[names.index(followed)].kill()
         other = addresses[followed == names[0]]
         await_(lambda: call(other, "GET", "/healthz").json()["leader"] not in (None, followed), "another one follows")
+
+
+def test_a_joining_queen_whose_address_was_corrected_reports_the_one_that_the_group_knows(start_cluster, tmp_path):
+    leader = start_cluster(queens=1, token=None).await_leader()
+    port, wrong = free_port(), f"127.0.0.1:{free_port()}"
+    command = [HIVE, "--queen", "--port", str(port), "--data-dir", tmp_path / "data", "--join", leader.address]
+    with subprocess.Popen([*command, "--advertise", wrong], stderr=subprocess.DEVNULL) as queen:
+        await_(lambda: wrong.encode() in leader.call("GET", "/members").body, "it is a member")
+        queen.terminate()
+    with subprocess.Popen(command, stderr=subprocess.DEVNULL) as queen:
+        try:
+            await_(lambda: f"knows this queen as {wrong}" in (call(f"127.0.0.1:{port}", "GET", "/healthz").json()["reason"] or ""),
+                   "it explains why it gets no log")  # fmt: skip
+        finally:
+            queen.terminate()
