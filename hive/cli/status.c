@@ -386,11 +386,23 @@ static size_t voters_of(const struct cli_queen *queen)
 }
 
 /* A queen that follows a leader, although none has answered here; or NULL. */
+/* The queen with this address, or NULL. */
+static const struct cli_queen *find(const struct queens_status *status, const char *address)
+{
+    for (size_t i = 0; i < status->count; i++)
+        if (strcmp(status->queens[i]->address, address) == 0)
+            return status->queens[i];
+    return NULL;
+}
+
+/* A queen whose leader has not answered. One that has answered has stepped down in the meantime. */
 static const struct cli_queen *find_follower(const struct queens_status *status)
 {
     for (size_t i = 0; i < status->count; i++) {
         const struct cli_queen *queen = status->queens[i];
-        if (queen->is_answered && !queen->is_drone && queen->health.ready && *queen->health.leader)
+        const struct cli_queen *leader = find(status, queen->health.leader);
+        if (queen->is_answered && !queen->is_drone && queen->health.ready && *queen->health.leader &&
+            !(leader && leader->is_answered))
             return queen;
     }
     return NULL;
@@ -531,15 +543,6 @@ void cli_seek_finish(struct cli_seek *seek)
 {
     free(seek->addresses);
     *seek = (struct cli_seek){0};
-}
-
-/* The queen with this address, or NULL. */
-static const struct cli_queen *find(const struct queens_status *status, const char *address)
-{
-    for (size_t i = 0; i < status->count; i++)
-        if (strcmp(status->queens[i]->address, address) == 0)
-            return status->queens[i];
-    return NULL;
 }
 
 /* Why there is no leader, or no queen. */
