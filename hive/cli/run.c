@@ -1031,7 +1031,8 @@ static void on_interrupt(int number)
 
 static int wait_for_program(const struct run *run, const char *id)
 {
-    snprintf(interrupted, sizeof interrupted, "\nhive: %s goes on: to end it, run 'hive stop %s'\n", id, id);
+    snprintf(interrupted, sizeof interrupted, "%shive: %s goes on: to end it, run 'hive stop %s'\n",
+             isatty(STDERR_FILENO) ? "\n" : "", id, id);
     static const int signals[] = {SIGINT, SIGTERM, SIGPIPE};
     for (size_t i = 0; i < sizeof signals / sizeof *signals && !run->cli.quiet; i++)
         if (signal(signals[i], SIG_IGN) != SIG_IGN) /* else it runs in the background */
