@@ -564,7 +564,7 @@ static const char *const legend[] = {
     "                C  candidate   x  down       z  paused",
     "                ?  no answer",
     "Beside a name:  *  leader      !  not well    .  starting",
-    "                +  marked, for X and |",
+    "                +  marked, for X and |; others as above",
     "~       the last known value of a node that is not up",
     "BEHIND  log entries that the queen has not acknowledged",
     "LOAD    tasks, reserved CPUs or memory: the fullest",

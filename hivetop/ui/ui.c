@@ -289,6 +289,7 @@ void ui_select(struct ui *ui, const struct node *node)
     snprintf(ui->selected, sizeof ui->selected, "%s", node->address);
     ui->panel = node->role == HIVE_ROLE_QUEEN ? UI_PANEL_QUEENS : UI_PANEL_DRONES;
     ui->picture = node->role == HIVE_ROLE_QUEEN ? ui->picture : UI_PICTURE_NONE;
+    ui->has_all_events = false;
     snprintf(ui->left[ui->panel], sizeof ui->left[ui->panel], "%s", node->address);
 }
 

@@ -477,6 +477,17 @@ TEST(p_selects_the_node_of_the_hint_also_from_another_problem)
 }
 
 /* The queens' own warnings, which 'hive status' shows, too. */
+TEST(p_leaves_the_events_to_show_the_node_that_it_selects)
+{
+    calm_model(scene, 3, 1);
+    model_take_stopped(&scene->model, fixture_node(&scene->model, "q2"), true);
+    press(scene, "e");
+    assert_true(scene->ui.has_all_events);
+    press(scene, "p");
+    assert_string_equal(ui_selected(&scene->ui, &scene->model, NULL)->name, "q2");
+    assert_false(scene->ui.has_all_events);
+}
+
 TEST(warnings_of_queens_are_problems)
 {
     struct model *model = calm_model(scene, 3, 2);
