@@ -64,7 +64,7 @@ _reserved_ports = {}
 
 def reserve_port(port):
     """True if no process listens on the port, and no other test has reserved it. A reservation is a socket in the
-    abstract namespace. It is visible to the tests of other checkouts, and lasts exactly as long as the process."""
+    abstract namespace. It is visible to the tests of other checkouts, and ends with the test or its process."""
     if port in _reserved_ports:
         return False
     reservation = socket.socket(socket.AF_UNIX)
@@ -77,6 +77,15 @@ def reserve_port(port):
         return False
     _reserved_ports[port] = reservation
     return True
+
+
+@contextlib.contextmanager
+def releasing_ports():
+    """Ends the reservations that are made within it. Each takes a descriptor, and select() accepts only the first 1,024."""
+    before = set(_reserved_ports)
+    yield
+    for port in set(_reserved_ports) - before:
+        _reserved_ports.pop(port).close()
 
 
 def free_ports(count):

@@ -18,7 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 from cluster import HIVE, SLOWNESS, Cluster  # noqa: E402
 from launched import Local, State  # noqa: E402
-from processes import kill_processes_with  # noqa: E402
+from processes import kill_processes_with, releasing_ports  # noqa: E402
 from terminal import Terminal  # noqa: E402
 
 TEST_LIMIT_S = 120 * SLOWNESS + float(os.environ.get("HIVE_TURMOIL_SECONDS", 0))
@@ -62,12 +62,13 @@ def ends_in_time_and_with_its_processes(request):
     limit.start()
     faulthandler.dump_traceback_later(2 * limit_s, exit=True)
     os.environ["HIVE_TEST"] = name
-    yield
-    faulthandler.cancel_dump_traceback_later()
-    is_late = not limit.is_alive()
-    limit.cancel()
-    del os.environ["HIVE_TEST"]
-    kill_processes_with("HIVE_TEST", name)
+    with releasing_ports():
+        yield
+        faulthandler.cancel_dump_traceback_later()
+        is_late = not limit.is_alive()
+        limit.cancel()
+        del os.environ["HIVE_TEST"]
+        kill_processes_with("HIVE_TEST", name)
     assert not is_late, f"the test took longer than {limit_s} s"
 
 
