@@ -547,6 +547,11 @@ void tasks_change(struct fsm *fsm, uint64_t index, const struct fsm_command *com
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;
     }
+    if (command->spec.size > row->task.spec.size &&
+        tasks->unfinished_bytes + command->spec.size - row->task.spec.size > HIVE_TASKS_UNFINISHED_BYTES) {
+        result->status = FSM_FULL;
+        return;
+    }
     set_state(fsm, row, row->task.state);
     tasks->unfinished_bytes -= row_bytes(row);
     fsm_text_replace(&row->task.kind, command->kind);

@@ -794,6 +794,28 @@ TEST(the_texts_of_tasks_are_limited_in_bytes)
     assert_int_equal(apply(command).status, FSM_OK);
 }
 
+TEST(an_update_cannot_exceed_the_limit_of_unfinished_tasks)
+{
+    static char large[HIVE_TASK_TEXT_BYTES];
+    memset(large, 'x', sizeof large);
+    struct fsm_command create = {.type = FSM_TASK_CREATE,
+                                 .kind = bytes_of("exec"),
+                                 .spec = bytes_of("{}"),
+                                 .restart = FSM_RESTART_ALWAYS,
+                                 .replicas = 1};
+    begin_with_program(FSM_RESTART_NEVER);
+    struct fsm_command change = {.type = FSM_TASK_CHANGE,
+                                 .task = apply(create).task,
+                                 .kind = create.kind,
+                                 .spec = {large, sizeof large}};
+    create.spec = change.spec;
+    while (apply(create).status == FSM_OK)
+        ;
+    assert_int_equal(apply(change).status, FSM_FULL);
+    change.spec = bytes_of("[]");
+    assert_int_equal(apply(change).status, FSM_OK);
+}
+
 TEST(task_ids_have_one_spelling)
 {
     static const char *const wrong[] = {"",
