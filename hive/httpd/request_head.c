@@ -206,8 +206,10 @@ static bool has_room_for_answer(struct MHD_Connection *handle, size_t head_bytes
 static enum MHD_Result add_field_bytes(void *context, enum MHD_ValueKind kind, const char *name,
                                        size_t name_bytes, const char *value, size_t value_bytes)
 {
-    (void)kind, (void)name, (void)value;
-    *(size_t *)context += FIELD_BYTES + name_bytes + value_bytes;
+    bool is_one_line = (uintptr_t)value > (uintptr_t)name; /* then the blanks between them count, too */
+    (void)kind;
+    *(size_t *)context +=
+        FIELD_BYTES + (is_one_line ? (uintptr_t)value - (uintptr_t)name : name_bytes) + value_bytes;
     return MHD_YES;
 }
 

@@ -448,7 +448,8 @@ def test_a_write_whose_answer_would_not_fit_beside_its_headers_is_not_applied(st
     host, port = leader.address.split(":")
     cookies = [f"Cookie: a={'0' * size}\r\n" for size in range(6000, 8200, 20)]
     many = ["a: b\r\n" * count for count in range(150, 260)]
-    trailers = [f"Transfer-Encoding: chunked\r\n\r\n0\r\n{fields}" for fields in many + [f"a: {'0' * 16000}\r\n"]]
+    padded = [f"a:{' ' * count}b\r\n" for count in range(15800, 16100, 50)]
+    trailers = [f"Transfer-Encoding: chunked\r\n\r\n0\r\n{fields}" for fields in many + [f"a: {'0' * 16000}\r\n"] + padded]
     for number, headers in enumerate(cookies + many + trailers):
         with socket.create_connection((host, int(port)), PATIENCE_S) as client:
             client.sendall(f"PUT /kv/{number} HTTP/1.1\r\nHost: localhost\r\n{headers}\r\n".encode())
