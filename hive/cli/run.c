@@ -1183,8 +1183,12 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         result = HIVE_EXIT_USAGE;
     cli_task_finish(&task);
     cJSON_Delete(service);
+    struct hive_error error;
+    int64_t replicas = 0; /* of a --file */
+    update = body ? hive_json_parse_object(body, strlen(body), NULL) : NULL;
+    if (hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, &error) == -EINVAL)
+        result = cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
     if (body && result == HIVE_EXIT_OK) {
-        update = hive_json_parse_object(body, strlen(body), NULL);
         body = seal_program(&run.cli, body);
         int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &result);
         if (http_status == 422 && result == HIVE_EXIT_FAILED) { /* the key was used for another write */
@@ -1194,11 +1198,9 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
                          id);
         }
     }
-    int64_t replicas = 0; /* of a --file */
     char key[HIVE_DIGEST_BYTES];
     enum hive_exit scaled = HIVE_EXIT_OK;
-    if (result == HIVE_EXIT_OK && !hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, NULL) &&
-        replicas) {
+    if (result == HIVE_EXIT_OK && replicas) {
         if (run.cli.key) { /* the second write needs another key, which a repetition must find again */
             hive_digest(run.cli.key, strlen(run.cli.key), key);
             run.cli.key = key;

@@ -655,6 +655,20 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
                : 0;
 }
 
+/* The directory is locked. So if its last drone still runs, that has another one, whose programs this drone
+ * would take over. */
+static int check_is_no_copy(const struct exec *exec, struct hive_error *error)
+{
+    int64_t max_grace_ms;
+    struct hive_process last = supervisor_read_drone(exec->directory, &max_grace_ms);
+    if (last.pid == getpid() || !hive_process_is_alive(last))
+        return 0;
+    return hive_error_set(error, -EBUSY,
+                          "%s is a copy of the directory of a drone that runs (process %d): give this drone "
+                          "an empty --data-dir",
+                          exec->directory, (int)last.pid);
+}
+
 static int prepare(struct exec *exec, struct hive_error *error)
 {
     int result = hive_file_make_directories(exec->directory, 0700, error);
@@ -667,8 +681,10 @@ static int prepare(struct exec *exec, struct hive_error *error)
     char *lock = hive_format("%s/lock", exec->directory);
     if (!result) {
         exec->drone_lock = hive_file_lock(lock, error);
-        result = exec->drone_lock < 0 ? exec->drone_lock : write_drone_file(exec, error);
+        result = exec->drone_lock < 0 ? exec->drone_lock : check_is_no_copy(exec, error);
     }
+    if (!result)
+        result = write_drone_file(exec, error);
     free(lock);
     return result;
 }

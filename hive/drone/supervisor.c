@@ -562,12 +562,11 @@ static void remove_container(struct supervisor *supervisor)
     close(events[0].fd);
 }
 
-/* The drone, and the longest grace period that programs get when it stops. */
-static struct hive_process read_drone(const struct supervisor *supervisor, int64_t *max_grace_ms)
+struct hive_process supervisor_read_drone(const char *tasks, int64_t *max_grace_ms)
 {
     struct hive_buffer text = {0};
     struct hive_process drone = {0};
-    char *path = hive_format("%s/../" SUPERVISOR_DRONE_FILE, supervisor->directory);
+    char *path = hive_format("%s/" SUPERVISOR_DRONE_FILE, tasks);
     *max_grace_ms = INT64_MAX;
     if (hive_file_read(path, 100, &text, NULL) == 0 && text.size) {
         char *end;
@@ -577,6 +576,14 @@ static struct hive_process read_drone(const struct supervisor *supervisor, int64
     }
     free(path);
     hive_buffer_finish(&text);
+    return drone;
+}
+
+static struct hive_process read_drone(const struct supervisor *supervisor, int64_t *max_grace_ms)
+{
+    char *tasks = hive_format("%s/..", supervisor->directory);
+    struct hive_process drone = supervisor_read_drone(tasks, max_grace_ms);
+    free(tasks);
     return drone;
 }
 

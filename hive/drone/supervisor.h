@@ -50,4 +50,8 @@ void supervisor_remove_work(const char *work);
  * EXIT_FAILURE, it is the errno because of which the program was not started. */
 int supervisor_main(const char *directory);
 
+/* The last drone of this directory of tasks (pid 0: none), and the longest grace period that programs get
+ * when it stops. */
+struct hive_process supervisor_read_drone(const char *tasks, int64_t *max_grace_ms);
+
 #endif

@@ -850,6 +850,20 @@ def test_an_update_ignores_the_number_of_instances(cluster):
     service, _ = run(cluster, "--replicas", "1", "sleep", "600")
     assert cluster.request("POST", f"/tasks/{service}/update", {"exec": {"argv": ["sleep", "601"]}, "replicas": 0}).status == 200
     assert cluster.task(service)["replicas"] == 1
+    file = pathlib.Path(cluster.directory, "task.json")
+    file.write_text('{"exec": {"argv": ["sleep", "602"]}, "replicas": "5"}')
+    assert verb(cluster, "update", service, "--file", str(file)).returncode == 2  # the command would scale it
+    assert cluster.task(service)["exec"]["argv"] == ["sleep", "601"]
+
+
+def test_a_drone_refuses_a_copy_of_the_directory_of_one_that_runs(cluster, tmp_path):
+    """It would take over the programs of the other one, and stop them."""
+    identity, mark = run(cluster, "sleep", "600")
+    await_program(cluster, identity, mark)
+    subprocess.run(["cp", "-a", os.path.join(cluster.directory, "data1"), tmp_path / "copy"], check=True)
+    copy = hive("--queen-host", cluster.queens[0].address, "--port", "0", "--allow", "exec", "--data-dir", str(tmp_path / "copy"),
+                environment={**os.environ, "HIVE_TOKEN": TOKEN})  # fmt: skip
+    assert copy.returncode == 1 and b"is a copy" in copy.stderr and alive(mark), copy
 
 
 def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
