@@ -1,5 +1,4 @@
 /* Tasks: submits, stops and lists them. On a drone: runs them and returns their output. */
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 
@@ -176,9 +175,10 @@ void handle_submit_task(struct hive_request *request, void *context)
         answer_needs_token(request, "run programs");
     } else if (!json || unseal(request, json, &error) || parse_task(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    } else if (spec && !hive_request_has_token(request)) { /* whatever the check above has missed */
+        answer_needs_token(request, "run programs");
     } else if (!answer_if_too_many_texts(request, node) &&
                answer_idempotency_key(request, &command.idempotency_key)) {
-        assert(!spec || hive_request_has_token(request));
         queen_propose(node->queen, &command, on_submitted, request);
     }
     cJSON_free(spec);
