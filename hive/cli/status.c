@@ -385,7 +385,6 @@ static size_t voters_of(const struct cli_queen *queen)
     return voters;
 }
 
-/* A queen that follows a leader, although none has answered here; or NULL. */
 /* The queen with this address, or NULL. */
 static const struct cli_queen *find(const struct queens_status *status, const char *address)
 {
