@@ -97,8 +97,9 @@ def _close(cluster):
 
 
 @pytest.fixture
-def start_cluster(tmp_path):
-    """start_cluster(queens=3, drones=0, …): a cluster for one test, which may break it."""
+def start_cluster(tmp_path, mount_disk):
+    """start_cluster(queens=3, drones=0, …): a cluster for one test, which may break it. It depends on mount_disk so that its
+    nodes are stopped before their disks are unmounted."""
     clusters = []
 
     def start(**options):

@@ -382,8 +382,9 @@ def test_after_a_late_answer_a_lock_waits_for_its_rival():
 
 
 def test_those_who_wait_for_the_end_of_a_lease_append_one_entry_each(start_cluster):
-    leader = start_cluster(queens=1).await_leader()
-    lease = leader.call("POST", "/leases", {"ttl_s": 600}).json()["lease"]
+    cluster = start_cluster(queens=1)
+    lease = cluster.request("POST", "/leases", {"ttl_s": 600}).json()["lease"]  # a new leader is not ready at once
+    leader = cluster.await_leader()
     for batch in range(100):
         puts = [{"op": "put", "key": f"{batch}/{number}", "value": "", "lease": lease} for number in range(64)]
         assert leader.call("POST", "/txn", {"success": puts}).status == 200

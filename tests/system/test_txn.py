@@ -330,8 +330,9 @@ def test_watch_prints_a_transaction_once_and_as_a_whole(count):
 
 
 def test_without_the_token_no_body_has_more_values_than_a_transaction_needs(start_cluster):
-    leader = start_cluster(queens=1).await_leader()
-    lease = leader.call("POST", "/leases", {"ttl_s": 600}).json()["lease"]
+    cluster = start_cluster(queens=1)
+    lease = cluster.request("POST", "/leases", {"ttl_s": 600}).json()["lease"]  # a new leader is not ready at once
+    leader = cluster.await_leader()
     puts = [{"op": "put", "key": str(number), "value": "", "lease": lease} for number in range(128)]
     compare = [{"key": str(number), "index": 0} for number in range(128)]
     assert leader.call("POST", "/txn", {"compare": compare, "success": puts, "failure": puts}, token=None).status == 200
