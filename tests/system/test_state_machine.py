@@ -147,7 +147,7 @@ def test_a_result_that_is_no_longer_known_is_not_worth_a_repetition(start_counte
     assert append(cluster, b"add x 1", key="old").json()["result"] == 1
     for _ in range(1000):
         append(cluster, b"get x")
-    answer = cluster.request("POST", "/entries", b"add x 1", headers={"Idempotency-Key": "old"})
+    answer = cluster.await_leader().call("POST", "/entries", b"add x 1", headers={"Idempotency-Key": "old"})
     assert answer.status == 504 and b"no longer known" in answer.body and b"repeat" not in answer.body
 
 

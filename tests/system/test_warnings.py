@@ -87,7 +87,7 @@ def test_a_nearly_full_disk_takes_large_transactions_only_if_they_delete_keys(st
     cluster = start_cluster(queens=1)
     queen = cluster.await_leader()
     keys = [f"{number:0500}" for number in range(100)]
-    assert queen.call("POST", "/txn", {"success": [{"op": "put", "key": key, "value": ""} for key in keys]}).status == 200
+    assert cluster.request("POST", "/txn", {"success": [{"op": "put", "key": key, "value": ""} for key in keys]}).status == 200
     assert queen.call("PUT", "/kv/early", b"1", headers={"Idempotency-Key": "early"}).status == 201
     queen.environment = {**queen.environment, **bad_disk(tmp_path, free_mb=3)}
     queen.restart()
