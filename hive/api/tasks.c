@@ -61,7 +61,7 @@ static int parse_work(cJSON *json, struct fsm_command *command, char **spec, str
 {
     static const char *const of_some_kinds[] = {"text", "exec", "container", "restart", "replicas"};
     for (size_t i = 0; i < sizeof of_some_kinds / sizeof *of_some_kinds; i++)
-        if (!hive_json_has(json, of_some_kinds[i])) /* null is valid for the other kinds, too */
+        if (!hive_json_has(json, of_some_kinds[i])) /* if null, it must not count as unknown below */
             cJSON_DeleteItemFromObjectCaseSensitive(json, of_some_kinds[i]);
     const struct driver *program = driver_find_program(json);
     const char *const known[] = {program ? program->name : "text", "name",     "$schema",

@@ -12,7 +12,7 @@
 struct drones {
     struct cli cli;
     bool undo, wait;
-    /* Owned. By the ids of tasks that others are to run: the id of their service, or "". */
+    /* Owned. Maps the id of each task that must move to the id of its service, or to "". */
     cJSON *moved;
     /* Owned. The ids of those that were confirmed as up there, or have succeeded. */
     cJSON *confirmed;

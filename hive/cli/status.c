@@ -394,7 +394,8 @@ static const struct cli_queen *find(const struct queens_status *status, const ch
     return NULL;
 }
 
-/* A queen whose leader has not answered. One that has answered has stepped down in the meantime. */
+/* A queen that follows a leader which has not answered; or NULL. A leader that has answered here has stepped
+ * down in the meantime. */
 static const struct cli_queen *find_follower(const struct queens_status *status)
 {
     for (size_t i = 0; i < status->count; i++) {

@@ -655,8 +655,8 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
                : 0;
 }
 
-/* The directory is locked. So if its last drone still runs, that has another one, whose programs this drone
- * would take over. */
+/* This drone holds the directory's lock. So if the drone that is recorded there still runs, the directory is
+ * a copy, and this drone would take over the programs of the original. */
 static int check_is_no_copy(const struct exec *exec, struct hive_error *error)
 {
     int64_t max_grace_ms;
