@@ -52,6 +52,7 @@ struct pending_request {
     bool is_old;               /* it had begun to run HIVE_UPDATE_UP_MS or more before */
     bool is_stop;              /* the task is to be stopped or moved */
     bool is_sent;              /* to a drone; else it is a proposal, or waits to be sent */
+    bool is_first_order;       /* no earlier order of this attempt can have reached the drone */
     bool has_second_key;       /* signed with the drone's key of the second token */
     hive_http_done *done;
     char address[HIVE_ADDRESS_BYTES];
@@ -150,6 +151,8 @@ static void on_proposed(const struct queen_answer *answer, void *context)
     bool is_done = answer->outcome == QUEEN_DONE && answer->result->status != FSM_FULL;
     int64_t retry_ms = is_done ? 0 : hive_clock_monotonic_ms() + RETRY_MS;
     struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
+    if (is_done && answer->result->type == FSM_TASK_ASSIGN && answer->result->status == FSM_OK)
+        scheduler_set_unsent(&controller->scheduler, request->task, true);
     if (request->task)
         scheduler_done(&controller->scheduler, request->task, retry_ms);
     else if (drone)
@@ -515,8 +518,14 @@ static void record(struct pending_request *request, const struct drone_report *r
     propose(request, &command);
 }
 
-/* The drone is alive and does not take the task: another one shall have it. */
-static void give_back(struct pending_request *request, int status, const char *reason)
+/* The drone does not have the task: another one shall get it. */
+static void give_back(struct pending_request *request)
+{
+    record(request, &(struct drone_report){.state = FSM_TASK_PENDING, .exit_code = FSM_NO_EXIT_CODE});
+}
+
+/* The drone is alive, and does not take the task. */
+static void take_refusal(struct pending_request *request, int status, const char *reason)
 {
     struct controller *controller = request->controller;
     struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
@@ -528,7 +537,7 @@ static void give_back(struct pending_request *request, int status, const char *r
         drone->refusal_log_ms = now_ms + REFUSAL_PAUSE_MS;
         drone_health_avoid(drone, now_ms + controller->config.lost_ms);
     }
-    record(request, &(struct drone_report){.state = FSM_TASK_PENDING, .exit_code = FSM_NO_EXIT_CODE});
+    give_back(request);
 }
 
 static void on_sent(struct hive_http_response *response, void *context)
@@ -568,11 +577,16 @@ static void on_sent(struct hive_http_response *response, void *context)
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {
         struct hive_problem problem;
         hive_problem_read(response, &problem);
-        give_back(request, response->status, *report.detail ? report.detail : problem.detail);
+        take_refusal(request, response->status, *report.detail ? report.detail : problem.detail);
         return;
     }
     if (drone && response->error_number == -ETIMEDOUT && request->state == FSM_TASK_ASSIGNED)
         drone->unanswered_task = request->task;
+    if (request->is_first_order && !response->status && !response->was_sent) {
+        scheduler_set_unsent(&controller->scheduler, request->task, true);
+        if (drone && response->error_number == -ECONNREFUSED) /* it has stopped */
+            drone_health_suspect(&controller->drone_health, drone, hive_clock_monotonic_ms());
+    }
     /* Still running, busy, not reachable, or it does not know this cluster yet: ask again. */
     int64_t retry_ms = hive_clock_monotonic_ms() + RETRY_MS;
     if (report.state)
@@ -686,6 +700,23 @@ static void replace(struct controller *controller, const struct fsm *fsm, const 
         scheduler_done(&controller->scheduler, service->number, now_ms + RETRY_MS);
 }
 
+static struct pending_request *new_task_request(struct controller *controller, const struct fsm_task *task,
+                                                const struct live_drone *drone, int64_t now_ms)
+{
+    struct scheduler *scheduler = &controller->scheduler;
+    struct pending_request *request = new_request(controller, drone->address);
+    controller->requests_left--;
+    request->task = task->number;
+    request->attempt = task->attempt;
+    request->state = task->state;
+    request->longest_pause_ms = scheduler_longest_pause(scheduler, task, now_ms);
+    request->is_program = task->spec.size > 0;
+    request->is_old = task->state == FSM_TASK_RUNNING &&
+                      llabs(now_ms + scheduler->offset_ms - task->started_at_ms) >= HIVE_UPDATE_UP_MS;
+    request->is_first_order = scheduler_set_unsent(scheduler, task->number, false);
+    return request;
+}
+
 static void begin_step(struct controller *controller, const struct fsm *fsm, uint64_t number, int64_t now_ms)
 {
     struct fsm_task task;
@@ -706,19 +737,12 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
     case SCHEDULER_REPLACE:
         replace(controller, fsm, &task, now_ms);
         break;
-    case SCHEDULER_SEND: {
-        struct pending_request *request = new_request(controller, drone->address);
-        controller->requests_left--;
-        request->task = number;
-        request->attempt = task.attempt;
-        request->state = task.state;
-        request->longest_pause_ms = scheduler_longest_pause(&controller->scheduler, &task, now_ms);
-        request->is_program = task.spec.size > 0;
-        request->is_old = task.state == FSM_TASK_RUNNING && llabs(now_ms + controller->scheduler.offset_ms -
-                                                                  task.started_at_ms) >= HIVE_UPDATE_UP_MS;
-        send_task(request, &task, drone);
+    case SCHEDULER_SEND:
+        send_task(new_task_request(controller, &task, drone, now_ms), &task, drone);
         break;
-    }
+    case SCHEDULER_GIVE_BACK:
+        give_back(new_task_request(controller, &task, drone, now_ms));
+        break;
     }
 }
 

@@ -300,6 +300,18 @@ void drone_health_renewed(struct drone_health *health, struct live_drone *drone,
     set_heartbeat(health, drone, now_ms);
 }
 
+void drone_health_suspect(struct drone_health *health, struct live_drone *drone, int64_t now_ms)
+{
+    if (drone->is_suspect)
+        return;
+    leave_list(health, drone);
+    drone->is_suspect = true;
+    enter_list(health, drone);
+    settle(health, drone, false);
+    hive_log_warning("drone is suspect", LOG_S("drone", drone->name), LOG_S("address", drone->address),
+                     LOG_N("silent_ms", now_ms - drone->last_seen_ms));
+}
+
 void drone_health_replaced(struct drone_health *health, struct live_drone *drone, int64_t now_ms)
 {
     end_heartbeat(health, drone);
@@ -327,14 +339,8 @@ struct live_drone *drone_health_judge(struct drone_health *health, int64_t now_m
 {
     int64_t suspect_ms = health->suspect_ms + extra_ms(health), lost_ms = drone_health_lost_ms(health);
     struct live_drone *drone;
-    while ((drone = TAILQ_FIRST(&health->failing)) && now_ms - drone->last_seen_ms >= suspect_ms) {
-        leave_list(health, drone);
-        drone->is_suspect = true;
-        enter_list(health, drone);
-        settle(health, drone, false);
-        hive_log_warning("drone is suspect", LOG_S("drone", drone->name), LOG_S("address", drone->address),
-                         LOG_N("silent_ms", now_ms - drone->last_seen_ms));
-    }
+    while ((drone = TAILQ_FIRST(&health->failing)) && now_ms - drone->last_seen_ms >= suspect_ms)
+        drone_health_suspect(health, drone, now_ms);
     drone = TAILQ_FIRST(&health->suspect);
     if (!drone || now_ms - drone->last_seen_ms < lost_ms || now_ms < health->next_removal_ms)
         return NULL;

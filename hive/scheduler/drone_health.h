@@ -143,6 +143,8 @@ void drone_health_missed(struct drone_health *health, struct live_drone *drone, 
  * next one at once, and is not lost unless that fails, too. This happens once until it answers: a drone that
  * can send but not receive must be lost all the same. */
 void drone_health_renewed(struct drone_health *health, struct live_drone *drone, int64_t now_ms);
+/* It gets no tasks until it answers a heartbeat. This does not change when it is lost. */
+void drone_health_suspect(struct drone_health *health, struct live_drone *drone, int64_t now_ms);
 /* Another drone answers at its address: it is lost at once. */
 void drone_health_replaced(struct drone_health *health, struct live_drone *drone, int64_t now_ms);
 /* According to its heartbeat, it still runs tasks that now belong to others. The next heartbeat is due at

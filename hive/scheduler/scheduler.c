@@ -185,6 +185,7 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
     bool is_restarted = task->state == FSM_TASK_PENDING && !task->not_before_ms;
     bool has_changed = item->state != task->state || is_restarted || (is_stopping && !item->is_stopping);
     item->is_gone = false;
+    item->is_unsent &= task->state == FSM_TASK_ASSIGNED;
     item->state = task->state;
     if (is_on_drone)
         put_on(scheduler, item, drone_health_find(scheduler->health, task->drone));
@@ -320,7 +321,8 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
     if (task->state == FSM_TASK_PENDING)
         return assign(scheduler, item, task, now_ms, drone);
     bool is_service = task->state == FSM_TASK_SERVICE;
-    if (!is_service && (!item->drone || item->drone->is_suspect)) {
+    bool is_stranded = !is_service && (!item->drone || item->drone->is_suspect);
+    if (is_stranded && !(item->drone && item->is_unsent)) {
         move_to(scheduler, item, now_ms + LOOK_MS); /* the drone answers again or is lost */
         return SCHEDULER_NOTHING;
     }
@@ -331,7 +333,8 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
     leave_queue(scheduler, item);
     item->is_busy = true;
     *drone = item->drone;
-    return !is_service                        ? SCHEDULER_SEND
+    return is_stranded                        ? SCHEDULER_GIVE_BACK
+           : !is_service                      ? SCHEDULER_SEND
            : task->instances < task->replicas ? SCHEDULER_SPAWN
                                               : SCHEDULER_REPLACE;
 }
@@ -400,6 +403,15 @@ uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fs
     struct instances instances = {.scheduler = scheduler, .service = service, .now_ms = now_ms};
     fsm_task_each_unfinished(fsm, add_instance, &instances);
     return instances.unconfirmed;
+}
+
+bool scheduler_set_unsent(struct scheduler *scheduler, uint64_t task, bool is_unsent)
+{
+    struct scheduler_item *item = find(scheduler, task);
+    bool was_unsent = item && item->is_unsent;
+    if (item)
+        item->is_unsent = is_unsent && item->state == FSM_TASK_ASSIGNED;
+    return was_unsent;
 }
 
 void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_before_ms)

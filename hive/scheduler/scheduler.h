@@ -11,6 +11,7 @@ enum scheduler_step {
     SCHEDULER_SPAWN,   /* propose one more instance of this service */
     SCHEDULER_REPLACE, /* stop one outdated instance of this service, if it is time: see scheduler_replace */
     SCHEDULER_SEND,    /* send it to `drone`, which answers a repeated id and attempt with the task's state */
+    SCHEDULER_GIVE_BACK, /* propose to take it from `drone`, which is suspect and has never received it */
 };
 
 /* An unfinished task, or a service that lacks instances or has outdated ones. */
@@ -25,6 +26,8 @@ struct scheduler_item {
     bool is_assigning;
     /* The task has ended. It is removed when its step ends. */
     bool is_gone;
+    /* This leader has assigned it, and no order can have reached its drone. */
+    bool is_unsent;
     /* It was being stopped when its last step began. */
     bool is_stopping;
     /* Its drone has reported that the program still runs after HIVE_UPDATE_UP_MS. Its age alone does not
@@ -117,6 +120,9 @@ uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fs
 void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up);
 bool scheduler_was_asked(struct scheduler *scheduler, uint64_t task);
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);
+
+/* Sets `is_unsent` of the task, and returns what it was. Each new leader begins with false. */
+bool scheduler_set_unsent(struct scheduler *scheduler, uint64_t task, bool is_unsent);
 
 /* The step has ended. The next one may start at `not_before_ms`. */
 void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_before_ms);

@@ -202,6 +202,20 @@ def test_a_task_of_a_drone_that_dies_before_starting_it_goes_to_another(start_cl
     assert dying.printed() == []
 
 
+def test_tasks_do_not_wait_for_a_drone_that_refuses_connections(start_cluster):
+    patient = ["--drone-suspect", "10m", "--drone-lost", "20m"]
+    cluster = start_cluster(queens=1, drones=2, queen_options=patient, drone_options=EAGER)
+    cluster.await_drones()
+    dead, alive = cluster.drones
+    dead.kill()
+    identities = [cluster.submit(f"text {number}") for number in range(20)]
+    assert {cluster.await_task(identity)["drone"] for identity in identities} == {alive.address}
+    assert drones_of(cluster)[dead.address]["state"] == "suspect"
+    alive.kill()
+    dead.start()
+    assert cluster.await_task(cluster.submit("welcome back"))["drone"] == dead.address
+
+
 def test_a_task_is_done_although_its_leader_dies_after_accepting_it(start_cluster):
     cluster = start_cluster(queens=3, drones=2, queen_options=IMPATIENT, drone_options=EAGER)
     cluster.await_drones()

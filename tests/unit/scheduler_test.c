@@ -506,6 +506,23 @@ static void tasks_on_a_suspect_drone_wait_until_it_answers_or_is_lost(void **sta
     assert_int_equal(next_step(&tasks[0], 10, &drone), SCHEDULER_SEND);
 }
 
+static void a_task_leaves_a_suspect_drone_only_if_no_order_can_have_reached_it(void **state)
+{
+    struct live_drone *drone;
+    (void)state;
+    start(1, 1);
+    all_answer(0);
+    move_to_drone(0, FSM_TASK_ASSIGNED, "a");
+    scheduler_set_unsent(&scheduler, 1, true);
+    drone_health_suspect(&health, drone_at("a"), 0);
+    assert_null(pick(NULL, 0));
+    assert_int_equal(next_step(&tasks[0], 0, &drone), SCHEDULER_GIVE_BACK);
+    assert_string_equal(drone->address, "a");
+    scheduler_done(&scheduler, 1, 0);
+    scheduler_set_unsent(&scheduler, 1, false);
+    assert_int_equal(next_step(&tasks[0], 0, &drone), SCHEDULER_NOTHING);
+}
+
 static void programs_go_to_drones_that_allow_them_and_have_no_strays(void **state)
 {
     (void)state;
@@ -748,6 +765,7 @@ int main(void)
         TEST(a_running_task_is_asked_less_and_less_often_until_it_is_stopped),
         TEST(a_new_leader_leaves_tasks_that_run_for_long_to_the_heartbeats),
         TEST(tasks_on_a_suspect_drone_wait_until_it_answers_or_is_lost),
+        cmocka_unit_test(a_task_leaves_a_suspect_drone_only_if_no_order_can_have_reached_it),
         TEST(programs_go_to_drones_that_allow_them_and_have_no_strays),
         TEST(a_program_goes_to_a_drone_that_offers_what_it_needs),
         TEST(reservations_count_while_programs_are_on_a_drone),
