@@ -1,16 +1,12 @@
-/* hive run, hive logs and hive stop: programs on drones. The state of a task comes from the queens, its
- * output from the drone. */
+/* hive run, update, stop, restart and scale: the verbs that start and change programs on drones. */
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
-#include "cli/task.h"
-#include "hive/clock.h"
+#include "cli/wait.h"
 #include "hive/encoding.h"
-#include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
@@ -18,276 +14,6 @@
 
 #define EXIT_NO_RESULT 125 /* of 'run --wait': no program should use it, as with docker and timeout(1) */
 #define EXIT_SIGNAL    128 /* and the number of the signal, as in a shell */
-
-/* The interval between requests grows. Once it has reached this value, a task that is still waiting needs the
- * user's attention. */
-#define EXPLAIN_PAUSE_MS 300
-
-/* ---- output ---- */
-
-/* Where a reader of the output is. */
-struct reader {
-    int attempt;
-    char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES]; /* of the attempt */
-    uint64_t from;
-    uint64_t end;      /* of the output when it was read first */
-    bool has_begun;    /* it has output, or had none yet */
-    bool has_failed;   /* and this was reported */
-    bool has_gap;      /* of any attempt */
-    bool is_once;      /* only what is there at first is wanted */
-    bool wants_status; /* the exit status of the program is that of the command */
-    /* Of what was there at first, only the last lines are printed. -1: all, or that was done. */
-    int64_t lines;
-    struct hive_buffer held;
-};
-
-/* Prints the output before `reader->from`. */
-static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
-{
-    bool had_failed = ferror(stdout);
-    if (cli->json && output->size) {
-        cJSON *part = cJSON_CreateObject();
-        cJSON_AddNumberToObject(part, "attempt", reader->attempt);
-        cJSON_AddNumberToObject(part, "from", (double)(reader->from - output->size));
-        cli_add_bytes(part, "output", output->data, output->size);
-        cli_print_json(part);
-    } else {
-        fwrite(output->data, 1, output->size, stdout);
-    }
-    if (fflush(stdout) || (ferror(stdout) && !had_failed))
-        cli_fail(HIVE_EXIT_FAILED, "cannot write to standard output: %s", strerror(errno));
-}
-
-/* Parts can end within a character. Returns the size of its beginning, unless there is nothing else. */
-static size_t unfinished_bytes(const struct hive_buffer *output)
-{
-    size_t bytes = 1;
-    while (bytes < 3 && bytes < output->size && (output->data[output->size - bytes] & 0xc0) == 0x80)
-        bytes++;
-    unsigned char first = bytes < output->size ? (unsigned char)output->data[output->size - bytes] : 0;
-    size_t whole = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    return whole > bytes ? bytes : 0;
-}
-
-static void hold_output(struct reader *reader, const struct hive_buffer *output)
-{
-    struct hive_buffer *held = &reader->held;
-    hive_buffer_append(held, output->data, output->size);
-    size_t start = held->size;
-    for (int64_t lines = reader->lines; start > 0 && lines > 0; lines--)
-        while (--start > 0 && held->data[start - 1] != '\n')
-            continue;
-    hive_buffer_consume(held, start);
-}
-
-/* Everything that was there at first was read. */
-static void print_held(const struct cli *cli, struct reader *reader)
-{
-    if (reader->lines >= 0)
-        write_output(cli, reader, &reader->held);
-    reader->lines = -1;
-    hive_buffer_finish(&reader->held);
-}
-
-/* The drone has not reported a start of this attempt, or has refused it. A short program can end without such
- * a report, so the state counts, too. */
-static bool has_not_started(const struct cli_task *task)
-{
-    return !task->started_at_ms &&
-           (strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ||
-            strcmp(task->state, "stopped") == 0);
-}
-
-/* Prints a part of the output, and returns how many bytes that were, or a negative errno. */
-static int64_t print_part(const struct cli *cli, const struct cli_task *task, struct reader *reader)
-{
-    char key[HIVE_TOKEN_BYTES] = "";
-    struct hive_http_response response;
-    struct hive_error error;
-    struct hive_buffer output = {0};
-    struct hive_problem problem;
-    int64_t from = 0, next = 0, end = 0;
-    if (*cli->target.token)
-        hive_drone_key(cli->target.token, reader->drone_name, key);
-    char *url = hive_format("http://%s/tasks/%s/output?attempt=%d&from=%" PRIu64, reader->drone, task->id,
-                            reader->attempt, reader->from);
-    int result = hive_http_call(
-        &(struct hive_http_request){.method = "GET", .url = url, .token = key, .timeout_ms = cli->timeout_ms},
-        &response, &error);
-    free(url);
-    if (response.status != 200) {
-        hive_problem_read(&response, &problem);
-        result = hive_error_set(&error, result ? result : -EIO, "%s", problem.detail);
-    }
-    cJSON *json = result ? NULL : hive_json_parse_object(response.body.data, response.body.size, &error);
-    if (!result && (!json || hive_json_bytes(json, "output", &output, &error) ||
-                    hive_json_int(json, "from", 0, INT64_MAX, &from, &error) ||
-                    hive_json_int(json, "next", 0, INT64_MAX, &next, &error) ||
-                    hive_json_int(json, "end", 0, INT64_MAX, &end, &error)))
-        result = -EINVAL;
-    /* The drone has dropped the rest of what was there at first. */
-    bool is_over = !result && reader->is_once && reader->has_begun && (uint64_t)from > reader->end;
-    /* There may be no output yet. A command that waits also ignores the loss of the drone at that stage. */
-    bool is_starting = (response.status == 404 && has_not_started(task)) ||
-                       (!reader->is_once && strcmp(task->state, "assigned") == 0);
-    if (result && !reader->has_failed && !is_starting)
-        cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s", task->id, reader->drone,
-                 error.message);
-    reader->has_failed = result && !is_starting;
-    if (is_over) {
-        output.size = 0;
-    } else if (!result) {
-        if (!reader->has_begun)
-            reader->end = (uint64_t)end;
-        reader->has_begun = true;
-        reader->has_gap |= (uint64_t)from > reader->from;
-        if ((uint64_t)from > reader->from && reader->lines < 0) /* else only the end is wanted */
-            cli_fail(HIVE_EXIT_FAILED, "%" PRIu64 " bytes are missing here: the drone has dropped them",
-                     (uint64_t)from - reader->from);
-        size_t unfinished = cli->json ? unfinished_bytes(&output) : 0; /* it comes again, with its rest */
-        output.size -= unfinished;
-        reader->from = (uint64_t)next - unfinished;
-        if (reader->lines < 0)
-            write_output(cli, reader, &output);
-        else
-            hold_output(reader, &output);
-        if (reader->from >= reader->end)
-            print_held(cli, reader);
-    }
-    cJSON_Delete(json);
-    hive_http_response_finish(&response);
-    int64_t bytes = (int64_t)output.size;
-    hive_buffer_finish(&output);
-    return result && !is_starting ? result : ferror(stdout) ? -EPIPE : bytes;
-}
-
-/* Prints all output that is there. A program may always have written more until the next part arrives, so
- * `is_once` ends at what was there at first. Returns how many bytes that were, or a negative errno. */
-static int64_t print_parts(const struct cli *cli, const struct cli_task *task, struct reader *reader)
-{
-    int64_t bytes, all = 0;
-    do {
-        bytes = print_part(cli, task, reader);
-        all += bytes;
-    } while (bytes > 0 && !(reader->is_once && reader->from >= reader->end));
-    if (reader->has_begun)
-        print_held(cli, reader);
-    return bytes < 0 ? bytes : all;
-}
-
-/* Prints all output that is there, first what is left of the attempt before. Returns true if there was some,
- * or a negative errno. */
-static int print_output(const struct cli *cli, const struct cli_task *task, struct reader *reader)
-{
-    int64_t bytes, before = 0;
-    if (!task->attempt || !*task->restart)
-        return 0;
-    if (!*task->drone_name) { /* the drone is not registered */
-        if (!cli_task_is_finished(task))
-            return 0;
-        if (!reader->has_failed)
-            cli_fail(HIVE_EXIT_FAILED, "the output of %s is on %s, which has left the cluster", task->id,
-                     task->drone);
-        reader->has_failed = true;
-        return -ENOENT;
-    }
-    if (task->attempt != reader->attempt) {
-        while (reader->has_begun && !reader->has_failed && (bytes = print_part(cli, task, reader)) > 0)
-            before += bytes;
-        *reader = (struct reader){.attempt = task->attempt,
-                                  .has_gap = reader->has_gap,
-                                  .is_once = reader->is_once,
-                                  .wants_status = reader->wants_status,
-                                  .lines = reader->lines};
-        memcpy(reader->drone, task->drone, sizeof reader->drone);
-        memcpy(reader->drone_name, task->drone_name, sizeof reader->drone_name);
-    }
-    bytes = print_parts(cli, task, reader);
-    return bytes < 0 ? (int)bytes : before + bytes > 0;
-}
-
-static enum hive_exit get_task(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json)
-{
-    enum hive_exit exit_status;
-    struct hive_error error;
-    char *path = cli_path("/tasks/", id, "");
-    *task = (struct cli_task){0};
-    *json = cli_get_json(cli, path, &exit_status);
-    free(path);
-    if (*json && cli_task_read(*json, task, &error))
-        return cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message);
-    return exit_status;
-}
-
-/* Reports why the task does not run, unless `explained` is the same reason, which it becomes. False: there is
- * none to report. */
-static bool explain(const struct cli_task *task, char explained[HIVE_ERROR_BYTES])
-{
-    const char *reason = task->restart_at_ms ? task->detail : task->waiting_for;
-    if (!reason || !*reason)
-        return false;
-    if (strcmp(reason, explained) != 0)
-        cli_fail(HIVE_EXIT_OK, "%s %s: %s", task->id,
-                 task->restart_at_ms ? "has failed, and will be restarted" : "is waiting", reason);
-    snprintf(explained, HIVE_ERROR_BYTES, "%s", reason);
-    return true;
-}
-
-/* In "hive run -w -- check | grep -q OK", grep ends just before the end of the program is known. */
-#define STATUS_GRACE_MS 3000
-
-/* Like cli_pause, but the end of the reader of the output counts only after a grace time. `*end_ms` is when
- * that is over; 0 at first. */
-static void pause_with_grace(int pause_ms, int64_t *end_ms)
-{
-    if (!*end_ms) {
-        if (poll(&(struct pollfd){.fd = STDOUT_FILENO}, 1, pause_ms) > 0)
-            *end_ms = hive_clock_monotonic_ms() + STATUS_GRACE_MS;
-    } else if (hive_clock_monotonic_ms() < *end_ms) {
-        poll(NULL, 0, pause_ms);
-    } else {
-        cli_pause(pause_ms);
-    }
-}
-
-/* Prints the output until the task has ended, or with `reader->is_once`, as far as it is there. INCOMPLETE:
- * the drone has dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state,
- * for the caller to release, also if the output could not be read. */
-static enum hive_exit read_output(const struct cli *cli, const char *id, bool with_output,
-                                  struct reader *reader, struct cli_task *task, cJSON **json)
-{
-    char explained[HIVE_ERROR_BYTES] = "";
-    int pause_ms = 0;
-    int64_t give_up_ms = 0, grace_end_ms = 0; /* monotonic */
-    for (;;) {
-        enum hive_exit exit_status = get_task(cli, id, task, json);
-        int printed = exit_status == HIVE_EXIT_OK && with_output ? print_output(cli, task, reader) : 0;
-        if (exit_status == HIVE_EXIT_OK && printed == -EPIPE)
-            exit_status = HIVE_EXIT_FAILED;
-        /* The task had not started, so all further output is new. */
-        if (!reader->is_once && (!task->attempt || strcmp(task->state, "assigned") == 0))
-            reader->lines = -1;
-        bool is_service = task->replicas >= 0; /* it has no output itself */
-        bool is_over = reader->is_once || is_service || cli_task_is_finished(task);
-        if (is_over && !reader->is_once && printed < 0 && !give_up_ms) /* the drone may be restarting */
-            give_up_ms = hive_clock_monotonic_ms() + cli->timeout_ms;
-        if (exit_status == HIVE_EXIT_OK && is_over &&
-            (printed >= 0 || hive_clock_monotonic_ms() >= give_up_ms))
-            return printed < 0 ? HIVE_EXIT_FAILED : reader->has_gap ? HIVE_EXIT_INCOMPLETE : HIVE_EXIT_OK;
-        if (exit_status == HIVE_EXIT_OK && pause_ms >= EXPLAIN_PAUSE_MS)
-            explain(task, explained);
-        cli_task_finish(task);
-        cJSON_Delete(*json);
-        *json = NULL;
-        if (exit_status != HIVE_EXIT_OK)
-            return exit_status;
-        pause_ms = printed > 0 ? cli_longer_pause(0) : cli_longer_pause(pause_ms);
-        if (reader->wants_status)
-            pause_with_grace(pause_ms, &grace_end_ms);
-        else
-            cli_pause(pause_ms);
-    }
-}
 
 /* ---- run ---- */
 
@@ -456,8 +182,6 @@ const struct hive_option cli_run_options[] = {
     {0},
 };
 
-#define WAIT_LIMIT_HELP "There is no limit unless --timeout is given: after that time, the exit status is 9"
-
 #define OPTION(option_name, option_type, member, value)                                                      \
     .name = option_name, .type = HIVE_OPTION_##option_type, .offset = offsetof(struct run, member),          \
     .argument = value
@@ -466,7 +190,7 @@ const struct hive_option cli_run_options[] = {
 const struct hive_option cli_update_options[] = {
     {OPTION("wait", FLAG, wait, NULL), .letter = 'w',
      .help = "Wait until all instances are replaced and have run for 3 seconds, or one does not stay up. "
-             WAIT_LIMIT_HELP},
+             CLI_WAIT_LIMIT_HELP},
     {OPTION("file", STRING, file, "FILE"), .letter = 'f', .completion = "file",
      .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
     {OPTION("env", TEXTS, env, "NAME=VALUE"), .letter = 'e',
@@ -806,216 +530,6 @@ static int exit_status_of(const struct cli_task *task)
     return task->exit_code > 0 ? task->exit_code : EXIT_NO_RESULT;
 }
 
-/* ---- waiting for a service, or for a change ---- */
-
-#define SERVICE_POLL_MS 200
-#define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
-#define LIST_POLLS      4  /* during an update; shorter than the pause after the end of an instance */
-#define BROKEN_ATTEMPTS 3  /* of an instance, which have ended by themselves */
-
-enum goal { GOAL_UP, GOAL_SCALED, GOAL_ENDED };
-
-struct wait {
-    const struct cli *cli;
-    enum goal goal;
-    const cJSON *update; /* a request or task with the awaited program; NULL: the one found first */
-    int replicas;        /* what GOAL_SCALED waits for; else the number that was found last */
-    int64_t deadline_ms; /* monotonic; 0: none */
-    int polls;
-    cJSON *ends;                      /* by the ids of instances: see record_end */
-    char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
-};
-
-/* For verbs whose --timeout has no default while they wait: call it before the first request. */
-static struct wait prepare_wait(struct cli *cli, enum goal goal)
-{
-    struct wait wait = {.cli = cli, .goal = goal};
-    if (cli->timeout_ms)
-        wait.deadline_ms = hive_clock_monotonic_ms() + cli->timeout_ms;
-    else
-        cli->timeout_ms = CLI_TIMEOUT_MS;
-    return wait;
-}
-
-/* Call it after the change was sent, which gets the whole --timeout so that its outcome is known. */
-static void begin_wait(struct cli *cli, const struct wait *wait)
-{
-    cli->deadline_ms = wait->deadline_ms;
-    cli->is_patient = !wait->deadline_ms;
-    cli->reports_outage = true;
-}
-
-/* Reports why a new instance of the service does not run, unless that was the last thing to be reported. */
-static void explain_instance(struct wait *wait, const cJSON *json, const char *service)
-{
-    const cJSON *entry;
-    bool is_explained = false;
-    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
-        struct cli_task task;
-        const char *id = "", *of = "", *state = "";
-        cJSON *instance = NULL;
-        hive_json_string(entry, "id", &id, NULL);
-        hive_json_string(entry, "service", &of, NULL);
-        hive_json_string(entry, "state", &state, NULL);
-        if (is_explained || strcmp(of, service) != 0 || strcmp(state, "running") == 0 ||
-            cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(entry, "superseded")))
-            continue;
-        is_explained =
-            get_task(wait->cli, id, &task, &instance) == HIVE_EXIT_OK && explain(&task, wait->explained);
-        cli_task_finish(&task);
-        cJSON_Delete(instance);
-    }
-}
-
-/* Records that this attempt of an instance has ended by itself. Returns how many have during the wait. */
-static int record_end(struct wait *wait, const struct cli_task *task)
-{
-    cJSON *attempts = cJSON_GetObjectItemCaseSensitive(wait->ends, task->id);
-    if (!attempts)
-        attempts = cJSON_AddArrayToObject(wait->ends, task->id);
-    int count = cJSON_GetArraySize(attempts);
-    if (count == 0 || cJSON_GetArrayItem(attempts, count - 1)->valueint != task->attempt)
-        cJSON_AddItemToArray(attempts, cJSON_CreateNumber(task->attempt));
-    return cJSON_GetArraySize(attempts);
-}
-
-/* Reports a new instance that ends again and again. `restarts` is not enough, because a success resets it. */
-static bool find_broken(struct wait *wait, const cJSON *json, const char *service)
-{
-    const cJSON *entry;
-    bool is_found = false;
-    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
-        struct cli_task task;
-        const char *of = "";
-        hive_json_string(entry, "service", &of, NULL);
-        if (is_found || strcmp(of, service) != 0)
-            continue;
-        is_found = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded &&
-                   strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
-                   (task.restarts >= BROKEN_ATTEMPTS || record_end(wait, &task) >= BROKEN_ATTEMPTS);
-        if (is_found)
-            cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
-                     cli_task_failure(&task), task.id);
-        cli_task_finish(&task);
-    }
-    return is_found;
-}
-
-/* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
- * If a later change is the reason, it is CONFLICT: scripts roll back after FAILED, which would undo it. */
-static bool is_settled(struct wait *wait, const struct cli_task *service, enum hive_exit *result)
-{
-    bool must_look = ++wait->polls % LOOK_POLLS == 0;
-    if (cli_task_is_finished(service)) {
-        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", service->id, service->state);
-        return true;
-    }
-    if (service->replicas != wait->replicas && (wait->goal == GOAL_SCALED || service->replicas == 0)) {
-        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s was scaled to %d in the meantime", service->id,
-                           service->replicas);
-        return true;
-    }
-    wait->replicas = service->replicas;
-    if (wait->goal == GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
-        cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
-    if (service->outdated && !must_look && wait->polls % LIST_POLLS != 0)
-        return false;
-    cJSON *all = cli_task_unfinished(wait->cli, result);
-    bool has_surplus = wait->goal == GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
-    bool is_over = !all || (!service->outdated && !has_surplus &&
-                            cli_task_running_instances(all, service->id, true) >= service->replicas);
-    if (!is_over && find_broken(wait, all, service->id)) {
-        *result = HIVE_EXIT_FAILED;
-        is_over = true;
-    }
-    if (!is_over && must_look)
-        explain_instance(wait, all, service->id);
-    cJSON_Delete(all);
-    return is_over;
-}
-
-/* The same for a task that was restarted. Its old attempt is being stopped from the request on, and is
- * followed by no pause, so it cannot be mistaken for the new one. */
-static bool is_restarted(struct wait *wait, const struct cli_task *task, enum hive_exit *result)
-{
-    if (cli_task_is_finished(task)) {
-        enum hive_exit failure = strcmp(task->state, "stopped") == 0 ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED;
-        if (strcmp(task->state, "succeeded") != 0)
-            *result = cli_fail(failure, "%s %s%s%s", task->id, task->state,
-                               task->detail && *task->detail ? ": " : "", task->detail ? task->detail : "");
-        return true;
-    }
-    if (strcmp(task->state, "pending") == 0 && task->restart_at_ms) {
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task->id,
-                           cli_task_failure(task), task->id);
-        return true;
-    }
-    if (++wait->polls % LOOK_POLLS == 0 && !task->is_stopping)
-        explain(task, wait->explained);
-    return strcmp(task->state, "running") == 0 && !task->is_stopping && task->is_up;
-}
-
-static bool is_reached(struct wait *wait, const struct cli_task *task, enum hive_exit *result)
-{
-    if (wait->goal == GOAL_ENDED && strcmp(task->state, "lost") == 0)
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", task->id,
-                           cli_task_failure(task));
-    if (wait->goal == GOAL_ENDED)
-        return cli_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
-    return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, result);
-}
-
-/* True if the service has another program than `update`, which is a request or an earlier state. */
-static bool is_replaced(const cJSON *service, const cJSON *update)
-{
-    const char *kind = hive_json_has(update, "container") ? "container" : "exec";
-    return hive_json_has(update, kind) &&
-           !cJSON_Compare(cJSON_GetObjectItemCaseSensitive(service, kind),
-                          cJSON_GetObjectItemCaseSensitive(update, kind), true);
-}
-
-/* Waits until the task or service has reached the goal. With --json, prints it, unless it was stopped. */
-static enum hive_exit wait_for_goal(struct wait wait, const char *id)
-{
-    const struct cli *cli = wait.cli;
-    cJSON *first = NULL;
-    enum hive_exit result;
-    wait.ends = cJSON_CreateObject();
-    for (;; cli_pause(SERVICE_POLL_MS)) {
-        struct cli_task task;
-        cJSON *json;
-        result = get_task(cli, id, &task, &json);
-        if (result == HIVE_EXIT_OK && !wait.update && wait.goal != GOAL_ENDED)
-            wait.update = first = cJSON_Duplicate(json, true);
-        if (result == HIVE_EXIT_OK && is_replaced(json, wait.update))
-            result = cli_fail(HIVE_EXIT_CONFLICT,
-                              wait.goal == GOAL_SCALED
-                                  ? "%s was scaled, but an update has begun before all its instances were up"
-                                  : "another update of %s has replaced this change",
-                              id);
-        bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, &result);
-        cli_task_finish(&task);
-        if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != GOAL_ENDED)
-            cli_print_json(json);
-        else
-            cJSON_Delete(json);
-        /* The change was made, so no exit status may suggest that it was not. */
-        if (is_over && result != HIVE_EXIT_UNAVAILABLE)
-            break;
-        if (wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms) {
-            result = cli_fail(
-                HIVE_EXIT_PENDING,
-                "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", id,
-                (double)cli->timeout_ms / 1000, result == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "",
-                id);
-            break;
-        }
-    }
-    cJSON_Delete(wait.ends);
-    cJSON_Delete(first);
-    return result;
-}
-
 /* ---- waiting for a program ---- */
 
 static char interrupted[2 * HIVE_ID_BYTES + 64];
@@ -1037,10 +551,9 @@ static int wait_for_program(const struct run *run, const char *id)
     for (size_t i = 0; i < sizeof signals / sizeof *signals && !run->cli.quiet; i++)
         if (signal(signals[i], SIG_IGN) != SIG_IGN) /* else it runs in the background */
             signal(signals[i], on_interrupt);
-    struct reader reader = {.lines = -1, .wants_status = true};
     struct cli_task task;
     cJSON *json;
-    bool is_whole = read_output(&run->cli, id, !run->cli.json, &reader, &task, &json) == HIVE_EXIT_OK;
+    bool is_whole = cli_task_follow(&run->cli, id, &task, &json) == HIVE_EXIT_OK;
     if (!json) {
         cli_fail(HIVE_EXIT_FAILED, "%s was accepted, but its result is not known: see 'hive tasks %s'", id,
                  id);
@@ -1056,7 +569,7 @@ static int wait_for_program(const struct run *run, const char *id)
         if (!run->cli.json)
             puts(id);
         fflush(stdout);
-        return (int)wait_for_goal((struct wait){.cli = &run->cli, .goal = GOAL_UP}, id);
+        return (int)cli_wait_for_goal((struct cli_wait){.cli = &run->cli, .goal = CLI_GOAL_UP}, id);
     }
     if (run->cli.json)
         cli_print_json(json);
@@ -1172,13 +685,13 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         return exit_status;
     }
     enum hive_exit result = HIVE_EXIT_USAGE;
-    struct wait wait = prepare_wait(&run.cli, GOAL_UP);
+    struct cli_wait wait = cli_wait_prepare(&run.cli, CLI_GOAL_UP);
     cJSON *service = NULL, *update = NULL;
     struct cli_task task = {0};
     if (!run.file && !has_description(&run, 1))
         cli_fail(result, "give what to change: a program, an --image, or an option such as --env");
     else if ((result = cli_task_find(&run.cli, run.cli.arguments.items[0], false, id)) == HIVE_EXIT_OK &&
-             (result = get_task(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&
+             (result = cli_task_get(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&
              !(body = run.file ? read_body(&run, 1) : build_body(&run, 1, service)))
         result = HIVE_EXIT_USAGE;
     cli_task_finish(&task);
@@ -1212,10 +725,10 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         cli_fail(HIVE_EXIT_INCOMPLETE, "%s was updated, but %s scaled%s: see 'hive tasks %s'", id,
                  scaled == HIVE_EXIT_UNKNOWN ? "may not have been" : "not",
                  scaled == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "", id);
-    begin_wait(&run.cli, &wait);
+    cli_wait_begin(&run.cli, &wait);
     wait.update = update;
     if (body && result == HIVE_EXIT_OK && run.wait)
-        result = wait_for_goal(wait, id);
+        result = cli_wait_for_goal(wait, id);
     if (scaled != HIVE_EXIT_OK && (result == HIVE_EXIT_OK || result == HIVE_EXIT_PENDING))
         result = HIVE_EXIT_INCOMPLETE;
     cJSON_Delete(update);
@@ -1223,135 +736,6 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     finish(&run);
     cli_end(&run.cli);
     return result;
-}
-
-/* ---- logs ---- */
-
-struct logs {
-    struct cli cli;
-    bool follow;
-    int64_t lines;   /* -1: all */
-    int64_t attempt; /* 0: the last one */
-};
-
-const struct hive_option cli_logs_options[] = {
-    {.name = "follow",
-     .letter = 'f',
-     .type = HIVE_OPTION_FLAG,
-     .offset = offsetof(struct logs, follow),
-     .help = "Continue until the task has ended"},
-    {.name = "lines",
-     .letter = 'n',
-     .type = HIVE_OPTION_INT,
-     .offset = offsetof(struct logs, lines),
-     .argument = "N",
-     .help = "Begin with the last N lines (default: with all that the drone has kept)",
-     .max = INT32_MAX},
-    {.name = "attempt",
-     .type = HIVE_OPTION_INT,
-     .offset = offsetof(struct logs, attempt),
-     .argument = "N",
-     .help =
-         "Print the output of an earlier attempt, such as one that has failed. 'hive tasks TASK' lists them",
-     .min = 1,
-     .max = INT32_MAX},
-    CLI_OPTIONS,
-};
-
-/* Only the events of a task have the drones of earlier attempts. */
-static enum hive_exit print_attempt(const struct cli *cli, const char *id, int attempt, int64_t lines)
-{
-    struct reader reader = {.attempt = attempt, .is_once = true, .lines = lines};
-    struct cli_task task;
-    cJSON *json;
-    enum hive_exit exit_status = get_task(cli, id, &task, &json);
-    const cJSON *event, *events = json ? cJSON_GetObjectItemCaseSensitive(json, "events") : NULL;
-    cJSON_ArrayForEach(event, events) {
-        const char *drone = "", *name = "";
-        int64_t number = 0;
-        hive_json_int(event, "attempt", 0, INT32_MAX, &number, NULL);
-        hive_json_string(event, "drone", &drone, NULL);
-        hive_json_string(event, "drone_name", &name, NULL);
-        if (number == attempt) {
-            snprintf(reader.drone, sizeof reader.drone, "%s", drone);
-            snprintf(reader.drone_name, sizeof reader.drone_name, "%s", name);
-        }
-    }
-    if (exit_status == HIVE_EXIT_OK && !*reader.drone) {
-        exit_status =
-            cli_fail(HIVE_EXIT_NOT_FOUND, "%s has no attempt %d, or it is no longer remembered", id, attempt);
-    } else if (exit_status == HIVE_EXIT_OK && !*reader.drone_name) {
-        exit_status =
-            cli_fail(HIVE_EXIT_FAILED, "the output is on %s, which has left the cluster", reader.drone);
-    } else if (exit_status == HIVE_EXIT_OK) {
-        task.state[0] = '\0'; /* it is that of the last attempt */
-        exit_status = print_parts(cli, &task, &reader) < 0 ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
-    }
-    cli_task_finish(&task);
-    cJSON_Delete(json);
-    return exit_status;
-}
-
-/* Otherwise, a program that could not be started looks like one that has nothing to say. */
-static void explain_silence(const struct cli *cli, const struct cli_task *task)
-{
-    const char *reason = task->waiting_for ? task->waiting_for : task->detail;
-    if (reason && *reason)
-        cli_fail(HIVE_EXIT_OK, "%s has no output: %s", task->id, reason);
-    else if (!cli->quiet && isatty(STDERR_FILENO))
-        cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, cli_task_is_finished(task) ? "" : " yet");
-}
-
-int cli_logs(const struct hive_command *command, int argc, char **argv)
-{
-    struct logs logs = {.lines = -1};
-    char id[HIVE_ID_BYTES];
-    struct cli_task task;
-    cJSON *json = NULL;
-    int exit_status;
-    if (!cli_parse(&logs.cli, command, argc, argv, &exit_status))
-        return exit_status;
-    if (logs.follow && logs.attempt) {
-        cli_end(&logs.cli);
-        return cli_fail(HIVE_EXIT_USAGE,
-                        "--follow and --attempt cannot be combined: --follow begins with the last attempt");
-    }
-    if (!cli_find(&logs.cli, &exit_status))
-        return exit_status;
-    struct reader reader = {.is_once = !logs.follow, .lines = logs.lines};
-    bool is_patient = logs.follow && !logs.cli.timeout_ms; /* unless the user has set a limit */
-    if (!logs.cli.timeout_ms)
-        logs.cli.timeout_ms = CLI_TIMEOUT_MS;
-    exit_status = cli_task_find(&logs.cli, logs.cli.arguments.items[0], true, id);
-    logs.cli.is_patient = is_patient;
-    if (exit_status == HIVE_EXIT_OK && logs.attempt)
-        exit_status = print_attempt(&logs.cli, id, (int)logs.attempt, logs.lines);
-    else if (exit_status == HIVE_EXIT_OK)
-        exit_status = read_output(&logs.cli, id, true, &reader, &task, &json);
-    if (exit_status == HIVE_EXIT_INCOMPLETE) /* as with every log that is rotated */
-        exit_status = HIVE_EXIT_OK;
-    if (json) {
-        if (!*task.restart)
-            exit_status =
-                cli_fail(HIVE_EXIT_FAILED, "%s is a text, which its drone has printed into its own log", id);
-        else if (task.replicas >= 0)
-            exit_status = cli_fail(
-                HIVE_EXIT_FAILED,
-                "%s is a service: 'hive tasks %s' lists its instances, which have the output", id, id);
-        else if (exit_status == HIVE_EXIT_OK && !reader.from)
-            explain_silence(&logs.cli, &task);
-        else if (task.detail && strstr(task.detail, FSM_OUTPUT_LOST))
-            cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);
-        const char *service;
-        if (logs.follow && !logs.cli.quiet && hive_json_string(json, "service", &service, NULL) == 0 &&
-            cli_task_is_finished(&task))
-            cli_fail(HIVE_EXIT_OK, "the instance %s has ended; 'hive tasks %s' shows its service", id,
-                     service);
-        cli_task_finish(&task);
-        cJSON_Delete(json);
-    }
-    cli_end(&logs.cli);
-    return exit_status;
 }
 
 /* ---- stop, restart ---- */
@@ -1364,7 +748,7 @@ struct change {
 #define WAIT_OPTION(text)                                                                                    \
     {                                                                                                        \
         .name = "wait", .letter = 'w', .type = HIVE_OPTION_FLAG, .offset = offsetof(struct change, wait),    \
-        .help = text ". " WAIT_LIMIT_HELP                                                                    \
+        .help = text ". " CLI_WAIT_LIMIT_HELP                                                                \
     }
 
 const struct hive_option cli_stop_options[] = {
@@ -1396,7 +780,7 @@ static enum hive_exit change_task(const struct change *change, const char *name,
     if (result == HIVE_EXIT_OK && is_restart && change->wait) {
         struct cli_task task;
         cJSON_Delete(changed->before);
-        result = get_task(cli, id, &task, &changed->before);
+        result = cli_task_get(cli, id, &task, &changed->before);
         changed->replicas = task.replicas;
         cli_task_finish(&task);
     }
@@ -1435,7 +819,7 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     int exit_status;
     if (!cli_begin(cli, command, argc, argv, &exit_status))
         return exit_status;
-    struct wait wait = prepare_wait(cli, is_restart ? GOAL_UP : GOAL_ENDED);
+    struct cli_wait wait = cli_wait_prepare(cli, is_restart ? CLI_GOAL_UP : CLI_GOAL_ENDED);
     if (change.wait && !is_restart) /* the wait finds remaining instances, and a task that was lost */
         cli->harmless_problem = "finished";
     struct changed_task *changed = hive_calloc(cli->arguments.count, sizeof *changed);
@@ -1449,11 +833,11 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
             hive_buffer_format(&others, "%s%s", others.size ? ", " : "", name);
         keep_first_failure(&failure, &problem, result);
     }
-    begin_wait(cli, &wait);
+    cli_wait_begin(cli, &wait);
     for (size_t i = 0; change.wait && i < done; i++) {
         wait.update = changed[i].before;
         wait.replicas = changed[i].replicas;
-        result = wait_for_goal(wait, changed[i].id);
+        result = cli_wait_for_goal(wait, changed[i].id);
         keep_first_failure(&failure, &problem, result);
         is_complete &= result == HIVE_EXIT_OK;
         if (result == HIVE_EXIT_PENDING)
@@ -1502,7 +886,7 @@ int cli_scale(const struct hive_command *command, int argc, char **argv)
     int exit_status;
     if (!cli_begin(cli, command, argc, argv, &exit_status))
         return exit_status;
-    struct wait wait = prepare_wait(cli, GOAL_SCALED);
+    struct cli_wait wait = cli_wait_prepare(cli, CLI_GOAL_SCALED);
     const char *number = cli->arguments.items[1];
     long replicas = strtol(number, &end, 10);
     enum hive_exit result = HIVE_EXIT_USAGE;
@@ -1513,9 +897,9 @@ int cli_scale(const struct hive_command *command, int argc, char **argv)
     if (result == HIVE_EXIT_OK)
         result = set_replicas(cli, id, replicas, !change.wait);
     wait.replicas = (int)replicas;
-    begin_wait(cli, &wait);
+    cli_wait_begin(cli, &wait);
     if (result == HIVE_EXIT_OK && change.wait)
-        result = wait_for_goal(wait, id);
+        result = cli_wait_for_goal(wait, id);
     cli_end(cli);
     return result;
 }

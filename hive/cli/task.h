@@ -39,6 +39,19 @@ bool cli_task_is_finished(const struct cli_task *task);
 /* Why an instance of a service has ended, and waits for its restart. */
 const char *cli_task_failure(const struct cli_task *task);
 
+/* Requests the task. In any case, the caller releases `task`, and `*json`, from which it was read. Prints
+ * errors. */
+enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json);
+
+/* Reports why the task does not run, unless `explained` is the same reason, which it becomes. False: there is
+ * none to report. */
+bool cli_task_explain(const struct cli_task *task, char explained[HIVE_ERROR_BYTES]);
+
+/* Waits for the end of the task, and prints its output unless --json was given. INCOMPLETE: the drone has
+ * dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state, for the caller
+ * to release, also if the output could not be read. */
+enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json);
+
 /* All tasks that have not ended, as GET /tasks lists them, for the caller to delete. NULL: see
  * `*exit_status`. Prints errors. */
 cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status);

@@ -73,6 +73,31 @@ const char *cli_task_failure(const struct cli_task *task)
     return task->detail && *task->detail ? task->detail : "exit code 0";
 }
 
+enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json)
+{
+    enum hive_exit exit_status;
+    struct hive_error error;
+    char *path = cli_path("/tasks/", id, "");
+    *task = (struct cli_task){0};
+    *json = cli_get_json(cli, path, &exit_status);
+    free(path);
+    if (*json && cli_task_read(*json, task, &error))
+        return cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message);
+    return exit_status;
+}
+
+bool cli_task_explain(const struct cli_task *task, char explained[HIVE_ERROR_BYTES])
+{
+    const char *reason = task->restart_at_ms ? task->detail : task->waiting_for;
+    if (!reason || !*reason)
+        return false;
+    if (strcmp(reason, explained) != 0)
+        cli_fail(HIVE_EXIT_OK, "%s %s: %s", task->id,
+                 task->restart_at_ms ? "has failed, and will be restarted" : "is waiting", reason);
+    snprintf(explained, HIVE_ERROR_BYTES, "%s", reason);
+    return true;
+}
+
 cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status)
 {
     char path[48];

@@ -1,0 +1,32 @@
+/* The option --wait of the verbs that start or change a task or a service. Thread: main. */
+#ifndef CLI_WAIT_H
+#define CLI_WAIT_H
+
+#include "cli/task.h"
+
+#define CLI_WAIT_LIMIT_HELP                                                                                  \
+    "There is no limit unless --timeout is given: after that time, the exit status is 9"
+
+enum cli_goal { CLI_GOAL_UP, CLI_GOAL_SCALED, CLI_GOAL_ENDED };
+
+struct cli_wait {
+    const struct cli *cli;
+    enum cli_goal goal;
+    const cJSON *update; /* a request or task with the awaited program; NULL: the one found first */
+    int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
+    int64_t deadline_ms; /* monotonic; 0: none */
+    int polls;
+    cJSON *ends;                      /* by the ids of instances: see record_end */
+    char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
+};
+
+/* For verbs whose --timeout has no default while they wait: call it before the first request. */
+struct cli_wait cli_wait_prepare(struct cli *cli, enum cli_goal goal);
+
+/* Call it after the change was sent, which gets the whole --timeout so that its outcome is known. */
+void cli_wait_begin(struct cli *cli, const struct cli_wait *wait);
+
+/* Waits until the task or service has reached the goal. With --json, prints it, unless it was stopped. */
+enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id);
+
+#endif
