@@ -125,8 +125,8 @@ static int64_t print_part(const struct cli *cli, const struct cli_task *task, st
     bool is_starting = (response.status == 404 && has_not_started(task)) ||
                        (!reader->is_once && strcmp(task->state, "assigned") == 0);
     if (result && !reader->has_failed && !is_starting)
-        cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s", task->id, reader->drone,
-                 error.message);
+        cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s%s", task->id, reader->drone,
+                 error.message, reader->is_once ? "" : "; trying again");
     reader->has_failed = result && !is_starting;
     if (is_over) {
         output.size = 0;

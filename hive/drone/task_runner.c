@@ -64,7 +64,8 @@ struct task {
     enum fsm_task_state state; /* ASSIGNED while queued */
     /* By the driver: a repeated request is answered with `state`. */
     bool is_reported;
-    bool is_ending; /* see struct task_answer */
+    bool is_ending;   /* see struct task_answer */
+    bool was_stopped; /* the driver was asked to stop it */
     /* Monotonic: when it finished. 0: it has not, or a queen has the result. */
     int64_t news_ms;
     char *detail;
@@ -298,6 +299,17 @@ struct task *task_runner_adopt(struct task_runner *task_runner, const struct dri
     return task;
 }
 
+/* The leader repeats its request until the task has ended, so only the first one is logged. Call with the
+ * lock held. */
+static void stop_running(struct task *task, const char *reason)
+{
+    if (!task->was_stopped)
+        hive_log_info("stopping task", LOG_S("id", task->id), LOG_N("attempt", task->attempt),
+                      LOG_S("reason", reason));
+    task->was_stopped = true;
+    task->driver->stop(task->driver->context, task->id, task->attempt);
+}
+
 /* True if an earlier attempt of the task has not ended: then it is stopped, and a later one has to wait. Call
  * with the lock held. */
 static bool has_earlier(struct task_runner *task_runner, const char *id, uint32_t attempt)
@@ -308,7 +320,7 @@ static bool has_earlier(struct task_runner *task_runner, const char *id, uint32_
          task = RB_NEXT(task_tree, &task_runner->by_id, task)) {
         if (!task->driver->stop || fsm_task_is_finished(task->state))
             continue;
-        task->driver->stop(task->driver->context, id, task->attempt);
+        stop_running(task, "the leader no longer expects this attempt");
         has_one = true;
     }
     return has_one;
@@ -332,7 +344,7 @@ static bool forget_other_clusters(struct task_runner *task_runner, const struct 
             continue;
         }
         if (task->driver->stop)
-            task->driver->stop(task->driver->context, task->id, task->attempt);
+            stop_running(task, "it belongs to another cluster");
         have_ended = false;
     }
     return have_ended;
@@ -604,7 +616,7 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
         if (task->driver == &none)
             task_runner->done--; /* this drone has never had it */
     } else if (is_known && !fsm_task_is_finished(task->state) && task->driver->stop) {
-        task->driver->stop(task->driver->context, id, attempt);
+        stop_running(task, "the leader requests it");
     }
     pthread_mutex_unlock(&task_runner->lock);
     reply_all(&waiters,

@@ -171,7 +171,7 @@ def test_run_gets_the_output_from_a_drone_that_is_restarted(cluster):
         cluster.drones[0].kill()  # until now, the reader has waited for the pipe
         with concurrent.futures.ThreadPoolExecutor() as pool:
             output = pool.submit(reader.stdout.read)
-            assert reader.stderr.readline().startswith(b"hive: cannot read the output")
+            assert re.fullmatch(rb"hive: cannot read the output .*; trying again\n", reader.stderr.readline())
             cluster.drones[0].start()
             assert len(output.result()) == 1000000
         assert reader.wait(PATIENCE_S) == 0
@@ -445,7 +445,7 @@ def test_a_new_cluster_never_gets_results_of_an_old_one(cluster):
         assert [task["id"] for task in cluster.request("GET", "/tasks").json()["tasks"]] == ["task-5"]
 
 
-def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(cluster):
+def test_a_drone_that_gets_another_address_is_there_once_and_restarts_its_programs(cluster):
     drone = start_drone(cluster, "--name", "worker", "--label", "a=b")
     cluster.await_drones()
     old = drone.address
@@ -461,6 +461,7 @@ def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(
     for identity, mark in tasks:
         await_(lambda: cluster.task(identity)["drone"] == new, "the task is assigned to the new one")
         await_program(cluster, identity, mark)
+    assert drone.log_text().count(f"stopping task id={tasks[0][0]} attempt=1 reason=") == 1
 
 
 def test_a_drone_ends_when_its_data_directory_is_removed(cluster):
