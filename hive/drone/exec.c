@@ -655,18 +655,36 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
                : 0;
 }
 
-/* This drone holds the directory's lock. So if the drone that is recorded there still runs, the directory is
- * a copy, and this drone would take over the programs of the original. */
+/* The supervisor of a task of this name, if it runs in another directory than this drone's; else 0. */
+static pid_t find_foreign_supervisor(const struct exec *exec, const char *name)
+{
+    struct task_status status;
+    char *directory = hive_format("%s/%s", exec->directory, name);
+    bool is_foreign = task_status_read(directory, &status, NULL) == 0 && status.state == FSM_TASK_RUNNING &&
+                      supervisor_runs_elsewhere(status.supervisor, directory);
+    free(directory);
+    return is_foreign ? status.supervisor.pid : 0;
+}
+
+/* With a copy of a directory, this drone would take over the programs of the original. */
 static int check_is_no_copy(const struct exec *exec, struct hive_error *error)
 {
-    int64_t max_grace_ms;
-    struct hive_process last = supervisor_read_drone(exec->directory, &max_grace_ms);
-    if (last.pid == getpid() || !hive_process_is_alive(last))
+    struct dirent **entries;
+    pid_t foreign = 0;
+    int count = scandir(exec->directory, &entries, is_task, NULL);
+    for (int i = 0; i < count; i++) {
+        if (!foreign)
+            foreign = find_foreign_supervisor(exec, entries[i]->d_name);
+        free(entries[i]);
+    }
+    if (count >= 0)
+        free(entries);
+    if (!foreign)
         return 0;
     return hive_error_set(error, -EBUSY,
-                          "%s is a copy of the directory of a drone that runs (process %d): give this drone "
-                          "an empty --data-dir",
-                          exec->directory, (int)last.pid);
+                          "%s is a copy of a directory whose programs still run (see process %d): give this "
+                          "drone an empty --data-dir",
+                          exec->directory, (int)foreign);
 }
 
 static int prepare(struct exec *exec, struct hive_error *error)

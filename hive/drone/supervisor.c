@@ -562,11 +562,12 @@ static void remove_container(struct supervisor *supervisor)
     close(events[0].fd);
 }
 
-struct hive_process supervisor_read_drone(const char *tasks, int64_t *max_grace_ms)
+/* The drone, and the longest grace period that programs get when it stops. */
+static struct hive_process read_drone(const struct supervisor *supervisor, int64_t *max_grace_ms)
 {
     struct hive_buffer text = {0};
     struct hive_process drone = {0};
-    char *path = hive_format("%s/" SUPERVISOR_DRONE_FILE, tasks);
+    char *path = hive_format("%s/../" SUPERVISOR_DRONE_FILE, supervisor->directory);
     *max_grace_ms = INT64_MAX;
     if (hive_file_read(path, 100, &text, NULL) == 0 && text.size) {
         char *end;
@@ -576,14 +577,6 @@ struct hive_process supervisor_read_drone(const char *tasks, int64_t *max_grace_
     }
     free(path);
     hive_buffer_finish(&text);
-    return drone;
-}
-
-static struct hive_process read_drone(const struct supervisor *supervisor, int64_t *max_grace_ms)
-{
-    char *tasks = hive_format("%s/..", supervisor->directory);
-    struct hive_process drone = supervisor_read_drone(tasks, max_grace_ms);
-    free(tasks);
     return drone;
 }
 
@@ -905,11 +898,22 @@ static int run(struct supervisor *supervisor)
     return 0;
 }
 
+bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *directory)
+{
+    char path[32];
+    struct stat actual, expected;
+    snprintf(path, sizeof path, "/proc/%d/cwd", (int)supervisor.pid);
+    return stat(path, &actual) == 0 && stat(directory, &expected) == 0 && hive_process_is_alive(supervisor) &&
+           (actual.st_dev != expected.st_dev || actual.st_ino != expected.st_ino);
+}
+
 int supervisor_main(const char *directory)
 {
     sigset_t handled, signals;
     mode_t mask = umask(077);
     close_range(STDERR_FILENO + 1, ~0U, 0);
+    if (chdir(directory) < 0) /* see supervisor_runs_elsewhere */
+        return EXIT_FAILURE;
     signal(SIGXFSZ, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
     signal(SIGUSR1, SIG_IGN);

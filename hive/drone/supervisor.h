@@ -50,8 +50,7 @@ void supervisor_remove_work(const char *work);
  * EXIT_FAILURE, it is the errno because of which the program was not started. */
 int supervisor_main(const char *directory);
 
-/* The last drone of this directory of tasks (pid 0: none), and the longest grace period that programs get
- * when it stops. */
-struct hive_process supervisor_read_drone(const char *tasks, int64_t *max_grace_ms);
+/* True if this supervisor is alive, and its task's directory is known to be another one than `directory`. */
+bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *directory);
 
 #endif

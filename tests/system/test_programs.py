@@ -857,11 +857,12 @@ def test_an_update_ignores_the_number_of_instances(cluster):
     assert cluster.task(service)["exec"]["argv"] == ["sleep", "601"]
 
 
-def test_a_drone_refuses_a_copy_of_the_directory_of_one_that_runs(cluster, tmp_path):
+def test_a_drone_refuses_a_copy_of_a_directory_whose_programs_run(cluster, tmp_path):
     """It would take over the programs of the other one, and stop them."""
     identity, mark = run(cluster, "sleep", "600")
     await_program(cluster, identity, mark)
     subprocess.run(["cp", "-a", os.path.join(cluster.directory, "data1"), tmp_path / "copy"], check=True)
+    cluster.drones[0].kill()  # the program goes on, for the drone that is started next
     copy = hive("--queen-host", cluster.queens[0].address, "--port", "0", "--allow", "exec", "--data-dir", str(tmp_path / "copy"),
                 environment={**os.environ, "HIVE_TOKEN": TOKEN})  # fmt: skip
     assert copy.returncode == 1 and b"is a copy" in copy.stderr and alive(mark), copy
