@@ -15,10 +15,16 @@
 #include "hive/signature.h"
 #include "scheduler/controller.h"
 
-static void answer_tasks_full(struct hive_request *request)
+static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
 {
-    answer_full(request, HIVE_TASKS_UNFINISHED,
-                "tasks are unfinished, which is the limit: wait for some, or start more drones");
+    const struct node *node = hive_request_context(request);
+    if (result->type == FSM_TASK_SUBMIT && fsm_task_room(queen_state(node->queen), 0) == FSM_TASKS_TOO_MANY)
+        answer_full(request, HIVE_TASKS_UNFINISHED,
+                    "tasks are unfinished, which is the limit: wait for some, or start more drones");
+    else
+        answer_full(request, HIVE_TASKS_UNFINISHED_BYTES >> 20,
+                    "MiB is the limit for the texts and programs of all unfinished tasks: wait for some, or "
+                    "stop them");
 }
 
 static void on_submitted(const struct queen_answer *answer, void *context)
@@ -33,7 +39,7 @@ static void on_submitted(const struct queen_answer *answer, void *context)
         return;
     }
     if (answer->result->status != FSM_OK) {
-        answer_tasks_full(request);
+        answer_tasks_full(request, answer->result);
         return;
     }
     char id[HIVE_ID_BYTES];
@@ -234,7 +240,7 @@ static void on_changed(const struct queen_answer *answer, void *context)
     if (answer->result->status == FSM_NOT_FOUND) {
         answer_no_task(request);
     } else if (answer->result->status == FSM_FULL) {
-        answer_tasks_full(request);
+        answer_tasks_full(request, answer->result);
     } else if (answer->result->status == FSM_CONFLICT && answer->result->type == FSM_TASK_SCALE &&
                answer->result->task) {
         answer_update_failing(request, answer->result->task);
@@ -534,10 +540,18 @@ struct reading {
     const struct node *node;
 };
 
+static bool lacks_instances(const struct fsm_task *task)
+{
+    return task->state == FSM_TASK_SERVICE && task->instances < task->replicas;
+}
+
 /* Why the task does not run yet, or NULL. */
 static const char *explain_waiting(const struct node *node, const struct fsm_task *task,
                                    const struct answer_clock *clock)
 {
+    if (lacks_instances(task) &&
+        fsm_task_room(queen_state(node->queen), task->spec.size) != FSM_TASKS_HAVE_ROOM)
+        return "there is no room for its other instances: the unfinished tasks are too many or too large";
     if (task->state == FSM_TASK_PENDING && !restart_time(task, clock))
         return controller_explain_pending(node->controller, task);
     if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
@@ -596,7 +610,8 @@ static bool add_task(const struct fsm_task *task, void *context)
     hive_buffer_append_text(&page->json, "{");
     append_task(&page->json, page->fsm, task, &page->clock);
     append_up(&page->json, page->node, task);
-    bool is_waiting = task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED;
+    bool is_waiting =
+        task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED || lacks_instances(task);
     if (is_waiting && page->explained++ < EXPLAINED_TASKS)
         append_text_or_null(&page->json, "waiting_for", explain_waiting(page->node, task, &page->clock));
     hive_buffer_append_text(&page->json, "}");

@@ -99,6 +99,7 @@ static bool is_settled(struct cli_wait *wait, const struct cli_task *service, en
     wait->replicas = service->replicas;
     if (wait->goal == CLI_GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
         cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
+    bool is_explained = cli_task_explain(service, wait->explained);
     if (service->outdated && !must_look && wait->polls % LIST_POLLS != 0)
         return false;
     cJSON *all = cli_task_unfinished(wait->cli, result);
@@ -110,7 +111,7 @@ static bool is_settled(struct cli_wait *wait, const struct cli_task *service, en
         *result = HIVE_EXIT_FAILED;
         is_over = true;
     }
-    if (!is_over && must_look)
+    if (!is_over && must_look && !is_explained)
         explain_instance(wait, all, service->id);
     cJSON_Delete(all);
     return is_over;

@@ -681,9 +681,14 @@ static void propose_step(struct controller *controller, enum fsm_command_type ty
 }
 
 /* A service gets many missing instances at once: the state machine makes no more than it lacks. */
-static void spawn(struct controller *controller, const struct fsm_task *service)
+static void spawn(struct controller *controller, const struct fsm *fsm, const struct fsm_task *service,
+                  int64_t now_ms)
 {
     uint32_t missing = service->replicas - service->instances;
+    if (fsm_task_room(fsm, service->spec.size) != FSM_TASKS_HAVE_ROOM) {
+        scheduler_done(&controller->scheduler, service->number, now_ms + RETRY_MS);
+        return;
+    }
     do
         propose_step(controller, FSM_TASK_SPAWN, service, service->number, "");
     while (--missing > 0 && !turn_is_over(controller));
@@ -732,7 +737,7 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
         propose_step(controller, FSM_TASK_ASSIGN, &task, number, drone->address);
         break;
     case SCHEDULER_SPAWN:
-        spawn(controller, &task);
+        spawn(controller, fsm, &task, now_ms);
         break;
     case SCHEDULER_REPLACE:
         replace(controller, fsm, &task, now_ms);

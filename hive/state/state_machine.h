@@ -443,6 +443,14 @@ struct fsm_task_counts {
 };
 struct fsm_task_counts fsm_task_counts(const struct fsm *fsm);
 
+/* Whether there is room for one more unfinished task, whose text or program has this size. */
+enum fsm_task_room {
+    FSM_TASKS_HAVE_ROOM,
+    FSM_TASKS_TOO_MANY,  /* HIVE_TASKS_UNFINISHED */
+    FSM_TASKS_TOO_LARGE, /* HIVE_TASKS_UNFINISHED_BYTES */
+};
+enum fsm_task_room fsm_task_room(const struct fsm *fsm, size_t bytes);
+
 struct fsm_lease {
     uint64_t id;
     /* `left_ms` is 0 if it has ended, and its keys are not deleted yet. */

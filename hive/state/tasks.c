@@ -280,17 +280,25 @@ static bool has_service(const struct tasks *tasks, struct fsm_bytes name)
     return false;
 }
 
+enum fsm_task_room fsm_task_room(const struct fsm *fsm, size_t bytes)
+{
+    const struct fsm_task_counts *counts = &fsm->tasks->counts;
+
+    if (counts->pending + counts->assigned + counts->running + counts->held + counts->services >=
+        HIVE_TASKS_UNFINISHED)
+        return FSM_TASKS_TOO_MANY;
+    if (fsm->format >= 1 && fsm->tasks->unfinished_bytes + bytes > HIVE_TASKS_UNFINISHED_BYTES)
+        return FSM_TASKS_TOO_LARGE;
+    return FSM_TASKS_HAVE_ROOM;
+}
+
 /* Adds a task, or an instance of `service`. */
 static void add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                 const struct fsm_task *service, struct fsm_result *result)
 {
     struct tasks *tasks = fsm->tasks;
-    const struct fsm_task_counts *counts = &tasks->counts;
 
-    bool is_full = counts->pending + counts->assigned + counts->running + counts->held + counts->services >=
-                   HIVE_TASKS_UNFINISHED;
-    if (is_full || (fsm->format >= 1 && tasks->unfinished_bytes + command->text.size + command->spec.size >
-                                            HIVE_TASKS_UNFINISHED_BYTES)) {
+    if (fsm_task_room(fsm, command->text.size + command->spec.size) != FSM_TASKS_HAVE_ROOM) {
         result->status = FSM_FULL;
         return;
     }

@@ -857,6 +857,20 @@ def test_an_update_ignores_the_number_of_instances(cluster):
     assert cluster.task(service)["exec"]["argv"] == ["sleep", "601"]
 
 
+def test_a_service_without_room_for_its_instances_reports_that_and_writes_nothing(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    file = tmp_path / "large.json"
+    file.write_text(json.dumps({"replicas": 4096, "exec": {"argv": ["true"], "env": {"A": "x" * 60000}}}))
+    services = [verb(cluster, "run", "--file", str(file)).stdout.decode().strip() for _ in range(2)]
+    await_(lambda: any("no room" in (cluster.task(each)["waiting_for"] or "") for each in services), "it is full")
+    refused = verb(cluster, "run", "--file", str(file))
+    assert refused.returncode == 1 and b"256 MiB is the limit" in refused.stderr
+    before = cluster.leader().health()["log"]["last"]
+    waiting = verb(cluster, "scale", "--wait", f"--timeout={2 * SLOWNESS}s", services[1], "4096")
+    assert waiting.returncode == 9 and b"no room for its other instances" in waiting.stderr
+    assert cluster.leader().health()["log"]["last"] - before < 10
+
+
 def test_a_drone_refuses_a_copy_of_a_directory_whose_programs_run(cluster, tmp_path):
     """It would take over the programs of the other one, and stop them."""
     identity, mark = run(cluster, "sleep", "600")
