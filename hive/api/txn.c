@@ -145,7 +145,7 @@ static int read_list(const cJSON *json, const char *name, read_step *read, struc
         number++;
     }
     if (read == read_operation && !fsm_list_is_valid(bytes_in(list), false))
-        return hive_error_set(error, -EINVAL, "\"%s\" changes a key twice", name);
+        return hive_error_set(error, -EINVAL, "a transaction must not change the same key twice");
     return 0;
 }
 

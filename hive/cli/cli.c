@@ -89,7 +89,8 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Waits until nobody else holds the lock, runs COMMAND, releases the lock, and exits with the exit "
          "status of COMMAND, or with 128 + N if signal N has ended it. With --timeout, waits for no longer "
-         "than that, and exits with 6 if somebody else still has it. Those who wait get it in no particular "
+         "than that, and exits with 6 if somebody else still has it. Status 4 means that COMMAND was not "
+         "run, but the lock may stay taken for --ttl. Those who wait get it in no particular "
          "order.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGINT, SIGHUP or SIGQUIT, or "
          "COMMAND fails after another signal, all its processes are ended before the lock is released: those "
          "that outlive COMMAND get SIGKILL after two thirds of --ttl, so let a wrapper script use 'exec'. "

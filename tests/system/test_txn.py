@@ -152,7 +152,7 @@ def test_no_key_is_left_when_the_end_of_its_lease_is_answered(shared):
 
 @pytest.mark.parametrize("document, advice", [
     ({"then": []}, "unknown field"),
-    ({"success": [put("a", "1"), {"op": "delete", "key": "a"}]}, "changes a key twice"),
+    ({"success": [put("a", "1"), {"op": "delete", "key": "a"}]}, "must not change the same key twice"),
     ({"success": [{"op": "increment", "key": "a"}]}, 'success[0]: "op" must be'),
     ({"success": [put("a", "1"), put("", "1")]}, 'success[1]: "key" must have'),
     ({"success": [{"op": "put", "key": "a"}]}, '"value" is missing'),
