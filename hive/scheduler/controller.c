@@ -70,6 +70,11 @@ struct controller {
     bool is_dirty;
     bool is_leading;
     raft_term term;
+    /* The term in which this leader has applied all entries of its predecessors. Until then, it must not act
+     * on its state: a task that is assigned there may have run on another drone since. */
+    raft_term caught_up_term;
+    /* The term of the read that waits for that; 0: there is none. */
+    raft_term reading_term;
     uint64_t cluster; /* as fsm_log_hash's group */
     int64_t due_ms;   /* when the timer expires; INT64_MAX: it is not set */
     struct drone_health drone_health;
@@ -898,6 +903,35 @@ static int64_t earlier(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
+static void on_caught_up(const struct queen_answer *answer, void *context)
+{
+    struct controller *controller = context;
+    bool is_done = answer->outcome == QUEEN_DONE;
+    if (is_done)
+        controller->caught_up_term = controller->reading_term;
+    controller->reading_term = 0;
+    run_by(controller, hive_clock_monotonic_ms() + (is_done ? 0 : RETRY_MS));
+}
+
+/* Takes the steps of tasks that are due. Returns when the next ones are. */
+static int64_t work_on_tasks(struct controller *controller, const struct fsm *fsm, int64_t now_ms)
+{
+    if (controller->caught_up_term != controller->term) {
+        if (!controller->reading_term) {
+            controller->reading_term = controller->term;
+            queen_read(controller->config.queen, false, on_caught_up, controller);
+        }
+        return INT64_MAX;
+    }
+    if (controller->load_from)
+        load_tasks(controller, fsm);
+    else
+        schedule(controller, fsm, now_ms);
+    int64_t due_ms = controller->load_from ? now_ms : scheduler_due_ms(&controller->scheduler);
+    return scheduler_has_homeless(&controller->scheduler) ? earlier(due_ms, controller->homeless_due_ms)
+                                                          : due_ms;
+}
+
 /* Does what is due, and sets the timer for what is due next. */
 static void on_state(const struct queen_answer *answer, void *context)
 {
@@ -920,16 +954,10 @@ static void on_state(const struct queen_answer *answer, void *context)
         drone_health_start_leading(&controller->drone_health, now_ms);
     controller->requests_left = REQUESTS_AT_ONCE;
     remove_lost(controller, now_ms);
-    if (controller->load_from)
-        load_tasks(controller, answer->fsm);
-    else
-        schedule(controller, answer->fsm, now_ms);
+    int64_t due_ms = work_on_tasks(controller, answer->fsm, now_ms);
     controller->requests_left = REQUESTS_AT_ONCE; /* many tasks must not delay heartbeats */
     send_heartbeats(controller, now_ms);
-    int64_t due_ms = controller->load_from ? now_ms : drone_health_due_ms(&controller->drone_health);
-    due_ms = earlier(due_ms, scheduler_due_ms(&controller->scheduler));
-    if (scheduler_has_homeless(&controller->scheduler))
-        due_ms = earlier(due_ms, controller->homeless_due_ms);
+    due_ms = earlier(due_ms, drone_health_due_ms(&controller->drone_health));
     due_ms = earlier(earlier(due_ms, now_ms + IDLE_MS), controller->due_ms);
     run_at(controller, due_ms);
 }

@@ -216,6 +216,40 @@ def test_tasks_do_not_wait_for_a_drone_that_refuses_connections(start_cluster):
     assert cluster.await_task(cluster.submit("welcome back"))["drone"] == dead.address
 
 
+def test_a_restarted_leader_sends_no_orders_while_it_replays_its_log(start_cluster):
+    """Its snapshot has the task on a drone that never got it. Only the log shows that another one has done it."""
+    patient = ["--drone-suspect", "10m", "--drone-lost", "20m", "--snapshot-bytes", "0"]
+    cluster = start_cluster(queens=1, drones=1, queen_options=patient, drone_options=EAGER)
+    cluster.await_drones()
+    queen, first = cluster.queens[0], cluster.drones[0]
+    arguments = queen.arguments
+    first.pause()
+    identity = cluster.submit("only once")
+    cluster.await_task(identity, "assigned")
+    index = queen.health()["log"]["applied"]
+    queen.kill()
+    first.kill()
+    queen.arguments = [*arguments, "--snapshot-entries", "1"]
+    queen.start()
+    await_(lambda: queen.health()["log"]["snapshot"] >= index, "the assignment is in a snapshot")
+    queen.kill()
+    queen.arguments = arguments
+    queen.start()
+    for _ in range(50):
+        cluster.put("ballast", "x" * 1000000)
+    queen.kill()
+    queen.arguments = [*arguments, *IMPATIENT]
+    queen.start()
+    second = cluster.add_drone()
+    assert cluster.await_task(identity)["drone"] == second.address
+    queen.kill()
+    first.start()
+    await_(first.is_up, "the first drone is back")
+    queen.start()
+    cluster.await_drones()
+    assert lines_of(cluster) == [f"{identity}: only once"]
+
+
 def test_a_task_is_done_although_its_leader_dies_after_accepting_it(start_cluster):
     cluster = start_cluster(queens=3, drones=2, queen_options=IMPATIENT, drone_options=EAGER)
     cluster.await_drones()
