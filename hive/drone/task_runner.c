@@ -85,6 +85,7 @@ struct task_runner {
     bool has_no_thread;  /* task_runner_start_here */
     int64_t starting_ms; /* monotonic: since when a driver starts a task; 0: none does */
     atomic_bool is_stopping;
+    bool is_closed; /* no request may wait any more: see task_runner_answer_rest */
     struct task_tree by_id;
     struct task_list queued, begun, finished; /* finished: oldest first */
     size_t finished_count, remembered;
@@ -250,6 +251,7 @@ void task_runner_answer_rest(struct task_runner *task_runner)
     struct waiters waiters = STAILQ_HEAD_INITIALIZER(waiters);
     struct task *task;
     pthread_mutex_lock(&task_runner->lock);
+    task_runner->is_closed = true;
     TAILQ_FOREACH(task, &task_runner->begun, link) {
         STAILQ_CONCAT(&waiters, &task->waiters);
         task->waiter_count = 0;
@@ -358,7 +360,9 @@ static int find_or_begin(struct task_runner *task_runner, struct task_order *ord
     struct task *task = find_from(task_runner, order->id, order->attempt);
     if (task && task->attempt != order->attempt)
         return -ESTALE;
-    if (task_runner->is_stopping && !(task && task->is_reported))
+    /* A task that has begun is not refused while it is being stopped: another drone would get it
+     * meanwhile. */
+    if (task ? task_runner->is_closed && !task->is_reported : task_runner->is_stopping)
         return -ESHUTDOWN;
     *found = task;
     if (task)

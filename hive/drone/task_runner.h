@@ -49,7 +49,7 @@ bool task_runner_is_stalled(struct task_runner *task_runner);
 /* Instead of a thread: task_runner_submit starts the drivers itself, so they must never block. */
 void task_runner_start_here(struct task_runner *task_runner);
 
-/* Refuses waiting and later tasks, and waits for the task thread. */
+/* Refuses tasks that have not begun, and waits for the task thread. */
 void task_runner_stop(struct task_runner *task_runner);
 
 /* Answers all requests that still wait. Call it after task_runner_stop, once the drivers have stopped: a

@@ -377,6 +377,18 @@ def test_a_drone_can_limit_the_grace_period_and_another_signal_ends_its_wait(sta
         os.kill(program, signal.SIGKILL)
 
 
+def test_a_program_that_is_not_healthy_yet_moves_only_after_its_drone_has_stopped_it(cluster, tmp_path):
+    events = tmp_path / "events"
+    script = f"trap 'sleep 4; echo end >> {events}; exit' TERM; echo start >> {events}; while :; do sleep 0.1; done"
+    run(cluster, "--restart", "always", "--grace", "1m", "--check", "false", "--", "sh", "-c", script)
+    await_(events.exists, "it has begun")
+    start_drone(cluster)
+    cluster.await_drones()
+    cluster.drones[0].terminate()
+    await_(lambda: len(events.read_text().split()) == 3, "it has moved")
+    assert events.read_text().split() == ["start", "end", "start"]
+
+
 def test_a_drone_can_keep_its_programs_also_one_that_is_not_healthy_yet(start_cluster):
     """The queen's request waited for that, and the drone for its answer."""
     cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
