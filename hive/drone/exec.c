@@ -625,17 +625,39 @@ static int is_task(const struct dirent *entry)
     return task_directory_parse(entry->d_name, id, &attempt);
 }
 
+struct found_task {
+    char *name;
+    int64_t ended_ns; /* see task_status_end_ns */
+};
+
+static int compare_ends(const void *a, const void *b)
+{
+    const struct found_task *first = a, *second = b;
+    int order = (first->ended_ns > second->ended_ns) - (first->ended_ns < second->ended_ns);
+    return order ? order : strverscmp(first->name, second->name);
+}
+
+/* In the order of their ends, because the tasks that are adopted first are also deleted first. */
 static void adopt_all(struct exec *exec)
 {
     struct dirent **entries;
-    int count = scandir(exec->directory, &entries, is_task, versionsort);
-    int64_t end_ms = hive_clock_monotonic_ms() + CLAIMED_MS;
+    int count = scandir(exec->directory, &entries, is_task, NULL);
+    if (count < 0)
+        return;
+    struct found_task *tasks = hive_calloc((size_t)count + 1, sizeof *tasks);
     for (int i = 0; i < count; i++) {
-        adopt(exec, entries[i]->d_name, end_ms);
-        free(entries[i]);
+        char *directory = hive_format("%s/%s", exec->directory, entries[i]->d_name);
+        tasks[i] = (struct found_task){.name = entries[i]->d_name, .ended_ns = task_status_end_ns(directory)};
+        free(directory);
     }
-    if (count >= 0)
-        free(entries);
+    qsort(tasks, (size_t)count, sizeof *tasks, compare_ends);
+    int64_t end_ms = hive_clock_monotonic_ms() + CLAIMED_MS;
+    for (int i = 0; i < count; i++)
+        adopt(exec, tasks[i].name, end_ms);
+    for (int i = 0; i < count; i++)
+        free(entries[i]);
+    free(entries);
+    free(tasks);
 }
 
 /* ---- start and stop ---- */

@@ -81,6 +81,17 @@ char *task_directory_read(const char *directory, const char *name)
     return hive_buffer_take(&text);
 }
 
+int64_t task_status_end_ns(const char *directory)
+{
+    struct task_status status;
+    struct stat file;
+    char *path = hive_format("%s/status", directory);
+    bool has_ended = task_status_read(directory, &status, NULL) == 0 && status.state != FSM_TASK_RUNNING &&
+                     stat(path, &file) == 0;
+    free(path);
+    return has_ended ? file.st_mtim.tv_sec * INT64_C(1000000000) + file.st_mtim.tv_nsec : INT64_MAX;
+}
+
 int task_directory_claim(const char *directory)
 {
     char *path = hive_format("%s/claimed", directory);

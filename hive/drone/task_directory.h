@@ -55,6 +55,8 @@ char *task_directory_read(const char *directory, const char *name);
 int task_status_write(const char *directory, const struct task_status *status);
 /* -ENOENT if there is none yet. */
 int task_status_read(const char *directory, struct task_status *status, struct hive_error *error);
+/* When the task has ended, in nanoseconds since 1970, according to its status file. INT64_MAX: not yet. */
+int64_t task_status_end_ns(const char *directory);
 
 /* 0 for the first caller only: a supervisor that may run the program, or a drone that prevents that. -EEXIST
  * for later ones, or another negative errno. */

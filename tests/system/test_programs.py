@@ -1870,6 +1870,28 @@ def test_old_outputs_do_not_fill_a_small_disk(start_cluster, mount_disk, tmp_pat
     assert verb(cluster, "run", "--wait", "--", "true").returncode == 0
 
 
+def test_a_restarted_drone_deletes_outputs_in_the_order_of_their_ends(start_cluster, mount_disk, tmp_path):
+    """A long program has the lowest id, but may have the newest result."""
+    disk = mount_disk(tmp_path / "disk", "size=8m,mode=700")
+    cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
+    drone = cluster.add_drone("--allow", "exec", "--data-dir", str(disk), "--capacity", "2")
+
+    def write_a_megabyte():
+        identity, _ = run(cluster, "--", "head", "-c", "1000000", "/dev/zero")
+        cluster.await_task(identity)
+        return identity
+
+    long, _ = run(cluster, "--", "sh", "-c", f"until [ -e {tmp_path}/go ]; do sleep 0.1; done; echo result")
+    short = [write_a_megabyte() for _ in range(3)]
+    (tmp_path / "go").touch()
+    cluster.await_task(long)
+    drone.restart()
+    while verb(cluster, "logs", short[0]).returncode == 0 or len(short) == 3:
+        short.append(write_a_megabyte())
+        assert len(short) < 8
+    assert verb(cluster, "logs", long).stdout == b"result\n"
+
+
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):
     identity, mark = run(cluster, "sleep", "600")
     [program] = await_program(cluster, identity, mark)
