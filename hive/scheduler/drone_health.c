@@ -113,6 +113,8 @@ static void end_heartbeat(struct drone_health *health, struct live_drone *drone)
     if (drone->is_asked)
         RB_INSERT(drone_heartbeats, &health->by_heartbeat, drone);
     drone->is_asked = false;
+    health->awaited -= drone->is_awaited;
+    drone->is_awaited = false;
 }
 
 static struct live_drone *add(struct drone_health *health, const struct fsm_drone *registered, int64_t now_ms)
@@ -168,8 +170,8 @@ void drone_health_remove(struct drone_health *health, struct live_drone *drone)
 {
     assert(LIST_EMPTY(&drone->tasks));
     leave_list(health, drone);
-    if (!drone->is_asked)
-        RB_REMOVE(drone_heartbeats, &health->by_heartbeat, drone);
+    end_heartbeat(health, drone);
+    RB_REMOVE(drone_heartbeats, &health->by_heartbeat, drone);
     RB_REMOVE(drone_addresses, &health->by_address, drone);
     if (drone->place < health->open_count)
         swap(health, drone->place, --health->open_count);
@@ -232,7 +234,8 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         free(drone->warnings); /* of an earlier term */
         drone->warnings = NULL;
         drone->was_seen = drone->is_leaving = drone->has_renewed = false;
-        drone->is_suspect = true;
+        drone->is_suspect = drone->is_awaited = true;
+        health->awaited++;
         drone->missed = 0;
         drone->last_seen_ms = now_ms;
         set_heartbeat(health, drone, now_ms);

@@ -76,6 +76,8 @@ struct live_drone {
     TAILQ_ENTRY(live_drone) by_seen;
     /* A heartbeat was sent and not answered yet; then it is not in the tree by_heartbeat. */
     bool is_asked;
+    /* It counts in drone_health.awaited. */
+    bool is_awaited;
     /* Heartbeats in a row that have failed. */
     int missed;
     /* See drone_health_renewed. */
@@ -103,6 +105,8 @@ struct drone_health {
     /* The first `open_count` drones can get tasks. Otherwise, the order has no meaning. */
     struct live_drone **drones;
     size_t count, open_count, allocated;
+    /* Drones that have neither answered nor missed the first heartbeat of this leader. */
+    size_t awaited;
     /* No open drone has fewer tasks. */
     uint32_t fewest_tasks;
     /* Incremented when a task that no drone could take may fit now. */

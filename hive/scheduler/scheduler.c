@@ -273,8 +273,15 @@ static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_
     if (is_kept_apart)
         count_instances(scheduler, item->service, 1);
     *drone = drone_health_pick(scheduler->health, item->is_program ? &item->needs : NULL, &failures, now_ms);
+    bool is_shared = *drone && (*drone)->instances > 0;
     if (is_kept_apart)
         count_instances(scheduler, item->service, -1);
+    if (is_shared &&
+        scheduler->health->awaited) { /* else the first drone to answer would get all instances */
+        *drone = NULL;
+        move_to(scheduler, item, now_ms + LOOK_MS);
+        return SCHEDULER_NOTHING;
+    }
     leave_queue(scheduler, item);
     if (!*drone) {
         item->is_homeless = true;
@@ -364,7 +371,7 @@ struct instances {
     struct scheduler *scheduler;
     const struct fsm_task *service;
     int64_t now_ms;
-    uint64_t running, broken; /* outdated ones */
+    uint64_t running, suspect, broken; /* outdated ones */
     uint32_t up_to_date;
     uint64_t unconfirmed;
 };
@@ -376,10 +383,14 @@ static bool add_instance(const struct fsm_task *task, void *context)
         return true;
     bool is_up = fsm_task_is_up(task, instances->now_ms);
     bool is_new = task->changed_index == instances->service->changed_index;
-    if (is_new && is_up && !scheduler_is_up(instances->scheduler, task->number))
+    const struct live_drone *drone = drone_health_find(instances->scheduler->health, task->drone);
+    bool is_suspect = drone && drone->is_suspect;
+    if (is_new && is_up && (is_suspect || !scheduler_is_up(instances->scheduler, task->number)))
         instances->unconfirmed = task->number;
     else if (is_new)
         instances->up_to_date += is_up;
+    else if (is_up && is_suspect)
+        instances->suspect = task->number;
     else if (is_up)
         instances->running = task->number;
     else
@@ -394,7 +405,7 @@ uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, c
     fsm_task_each_unfinished(fsm, add_instance, &instances);
     if (instances.up_to_date < service->instances - service->outdated)
         return 0;
-    return instances.broken ? instances.broken : instances.running;
+    return instances.broken ? instances.broken : instances.suspect ? instances.suspect : instances.running;
 }
 
 uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fsm *fsm,

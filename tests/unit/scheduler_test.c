@@ -267,6 +267,24 @@ static void instances_of_a_service_are_kept_apart(void **state)
     assert_ptr_equal(drone_of_next_instance(), drone_at("a"));
 }
 
+static void a_new_leader_waits_for_its_drones_before_it_puts_instances_together(void **state)
+{
+    struct live_drone *drone;
+    (void)state;
+    start(3, 0);
+    answers("a", &nothing, 0);
+    tasks[0].state = FSM_TASK_RUNNING;
+    tasks[0].drone = "a";
+    tasks[0].service = tasks[2].service = 9;
+    take(0);
+    take(2);
+    assert_int_equal(scheduler_begin(&scheduler, &tasks[2], 0, &drone), SCHEDULER_NOTHING);
+    misses("b", 1);
+    assert_int_equal(scheduler_begin(&scheduler, &tasks[2], 0, &drone), SCHEDULER_NOTHING);
+    drone_health_remove(&health, drone_at("c"));
+    assert_ptr_equal(drone_of_next_instance(), drone_at("a"));
+}
+
 static void a_drone_that_refuses_tasks_gets_none_for_a_while(void **state)
 {
     (void)state;
@@ -663,13 +681,13 @@ static struct fsm_bytes text(const char *value)
     return (struct fsm_bytes){value, strlen(value)};
 }
 
-static uint64_t start_instance(struct machine *machine, uint64_t service, int64_t time_ms)
+static uint64_t start_instance(struct machine *machine, uint64_t service, const char *drone, int64_t time_ms)
 {
     uint64_t task = apply(machine, (struct fsm_command){.type = FSM_TASK_SPAWN, .task = service});
-    apply(machine, (struct fsm_command){.type = FSM_TASK_ASSIGN, .task = task, .drone = text("a:1")});
+    apply(machine, (struct fsm_command){.type = FSM_TASK_ASSIGN, .task = task, .drone = text(drone)});
     apply(machine, (struct fsm_command){.type = FSM_TASK_REPORT,
                                         .task = task,
-                                        .drone = text("a:1"),
+                                        .drone = text(drone),
                                         .attempt = 1,
                                         .state = FSM_TASK_RUNNING,
                                         .time_ms = time_ms});
@@ -690,8 +708,8 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
                                                            .spec = text("{}"),
                                                            .restart = FSM_RESTART_ALWAYS,
                                                            .replicas = 2});
-    start_instance(&machine, number, 1);
-    uint64_t second = start_instance(&machine, number, 1);
+    start_instance(&machine, number, "a:1", 1);
+    uint64_t second = start_instance(&machine, number, "a:1", 1);
     apply(&machine, (struct fsm_command){
                         .type = FSM_TASK_CHANGE, .task = number, .kind = text("exec"), .spec = text("{} ")});
     fsm_task_get(machine.fsm, number, &service);
@@ -699,7 +717,7 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
                      second);
     apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = second});
     struct fsm_task instance;
-    fsm_task_get(machine.fsm, start_instance(&machine, number, 1000), &instance);
+    fsm_task_get(machine.fsm, start_instance(&machine, number, "a:1", 1000), &instance);
     fsm_task_get(machine.fsm, number, &service);
     scheduler_take(&scheduler, instance.number, &instance);
     /* Its age is not enough: its drone may be silent. */
@@ -710,6 +728,42 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
                          0);
     assert_int_not_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 - HIVE_UPDATE_KNOWN_UP_MS),
                          0);
+    fsm_destroy(machine.fsm);
+}
+
+static void an_update_does_not_rely_on_instances_on_suspect_drones(void **state)
+{
+    struct machine machine = {.fsm = fsm_create()};
+    struct fsm_task service, instance;
+    const int64_t later_ms = 1 + HIVE_UPDATE_KNOWN_UP_MS;
+    (void)state;
+    start(2, 0);
+    answers("b", &nothing, 0);
+    fsm_set_format(machine.fsm, FSM_FORMAT);
+    for (size_t i = 0; i < 2; i++)
+        apply(&machine, (struct fsm_command){.type = FSM_DRONE_REGISTER,
+                                             .drone = text(drones[i].address),
+                                             .name = text("name"),
+                                             .capacity = 9});
+    uint64_t number = apply(&machine, (struct fsm_command){.type = FSM_TASK_CREATE,
+                                                           .kind = text("exec"),
+                                                           .spec = text("{}"),
+                                                           .restart = FSM_RESTART_ALWAYS,
+                                                           .replicas = 2});
+    uint64_t silent = start_instance(&machine, number, "a", 1),
+             healthy = start_instance(&machine, number, "b", 1);
+    apply(&machine, (struct fsm_command){
+                        .type = FSM_TASK_CHANGE, .task = number, .kind = text("exec"), .spec = text("{} ")});
+    fsm_task_get(machine.fsm, number, &service);
+    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), silent);
+    apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = silent});
+    fsm_task_get(machine.fsm, start_instance(&machine, number, "a", 1), &instance);
+    fsm_task_get(machine.fsm, number, &service);
+    scheduler_take(&scheduler, instance.number, &instance);
+    scheduler_set_up(&scheduler, instance.number, true);
+    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), 0);
+    answers("a", &nothing, 0);
+    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), healthy);
     fsm_destroy(machine.fsm);
 }
 
@@ -752,6 +806,8 @@ int main(void)
         TEST(binpack_fills_a_drone_before_it_begins_another),
         TEST(a_task_goes_where_it_has_failed_least_often),
         TEST(instances_of_a_service_are_kept_apart),
+        TEST(a_new_leader_waits_for_its_drones_before_it_puts_instances_together),
+        TEST(an_update_does_not_rely_on_instances_on_suspect_drones),
         TEST(a_drone_that_refuses_tasks_gets_none_for_a_while),
         TEST(a_new_leader_does_not_know_what_drones_offer),
         TEST(a_heartbeat_from_before_the_registration_is_not_the_last_one),
@@ -765,7 +821,7 @@ int main(void)
         TEST(a_running_task_is_asked_less_and_less_often_until_it_is_stopped),
         TEST(a_new_leader_leaves_tasks_that_run_for_long_to_the_heartbeats),
         TEST(tasks_on_a_suspect_drone_wait_until_it_answers_or_is_lost),
-        cmocka_unit_test(a_task_leaves_a_suspect_drone_only_if_no_order_can_have_reached_it),
+        TEST(a_task_leaves_a_suspect_drone_only_if_no_order_can_have_reached_it),
         TEST(programs_go_to_drones_that_allow_them_and_have_no_strays),
         TEST(a_program_goes_to_a_drone_that_offers_what_it_needs),
         TEST(reservations_count_while_programs_are_on_a_drone),
