@@ -18,7 +18,7 @@
 static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
 {
     const struct node *node = hive_request_context(request);
-    if (result->type == FSM_TASK_SUBMIT && fsm_task_room(queen_state(node->queen), 0) == FSM_TASKS_TOO_MANY)
+    if (result->type != FSM_TASK_CHANGE && fsm_task_room(queen_state(node->queen), 0) == FSM_TASKS_TOO_MANY)
         answer_full(request, HIVE_TASKS_UNFINISHED,
                     "tasks are unfinished, which is the limit: wait for some, or start more drones");
     else
@@ -448,7 +448,7 @@ static void append_ports(struct hive_buffer *json, const char *ports)
 static int64_t restart_time(const struct fsm_task *task, const struct answer_clock *clock)
 {
     int64_t time_ms = task->not_before_ms + clock->ahead_ms;
-    return task->not_before_ms && time_ms > clock->now_ms ? time_ms : 0;
+    return task->state == FSM_TASK_PENDING && task->not_before_ms && time_ms > clock->now_ms ? time_ms : 0;
 }
 
 /* Also before it begins again, perhaps on another drone. */

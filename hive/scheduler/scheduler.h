@@ -107,8 +107,8 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
                                     struct live_drone **drone);
 
 /* Of the instances of a service that has outdated ones: the one to replace now, first those that do not run
- * anyway, then those on suspect drones. 0: none, since not all that were replaced have run long enough. `now_ms` is on the clock of the
- * replicated state. */
+ * anyway, then those on suspect drones. 0: none, since not all that were replaced have run long enough.
+ * `now_ms` is on the clock of the replicated state. */
 uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, const struct fsm_task *service,
                            int64_t now_ms);
 

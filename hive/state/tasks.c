@@ -645,6 +645,7 @@ void tasks_hold(struct fsm *fsm)
         if (row->task.state == FSM_TASK_RUNNING)
             fsm_text_replace(&row->task.detail, fsm_bytes_of("it was running when the backup was made"));
         set_state(fsm, row, FSM_TASK_HELD);
+        fsm_text_replace(&row->task.ports, fsm_bytes_of(""));
         row->task.assigned_at_ms = row->task.not_before_ms = 0;
         row->task.is_moving = row->task.must_restart = false;
     }

@@ -277,7 +277,9 @@ def test_a_restart_on_request_does_not_wait_for_the_pause_after_a_failure(cluste
     await_(lambda: cluster.task(identity)["attempt"] == 3, "it runs again")
     starts = [event["time_ms"] for event in cluster.task(identity)["events"] if event["attempt"] == 3]
     assert starts[0] < pause_ends_ms
+    await_(lambda: cluster.task(identity)["restart_at_ms"], "it has failed again")
     verb(cluster, "stop", identity)
+    assert not cluster.await_task(identity, "stopped")["restart_at_ms"]
 
 
 def test_all_processes_of_a_stopped_task_end_even_if_they_ignore_sigterm(cluster):
@@ -881,6 +883,14 @@ def test_a_service_without_room_for_its_instances_reports_that_and_writes_nothin
     waiting = verb(cluster, "scale", "--wait", f"--timeout={2 * SLOWNESS}s", services[1], "4096")
     assert waiting.returncode == 9 and b"no room for its other instances" in waiting.stderr
     assert cluster.leader().health()["log"]["last"] - before < 10
+
+
+def test_the_limit_of_the_number_of_tasks_is_named_for_programs_too(start_cluster):
+    cluster = start_cluster(queens=1)
+    for _ in range(16):
+        verb(cluster, "run", "--replicas", "4096", "true")
+    refusal = await_(lambda: verb(cluster, "run", "true").stderr, "the table is full")
+    assert b"65536 tasks are unfinished" in refusal
 
 
 def test_a_drone_refuses_a_copy_of_a_directory_whose_programs_run(cluster, tmp_path):

@@ -631,7 +631,16 @@ TEST(a_restored_cluster_does_not_revive_tasks_that_were_being_stopped)
     uint64_t kept = spawn(2).task, surplus = spawn(2).task;
     assign(surplus, "h:1");
     scale(2, 1);
+    assign(kept, "h:1");
+    apply((struct fsm_command){.type = FSM_TASK_REPORT,
+                               .task = kept,
+                               .drone = bytes_of("h:1"),
+                               .attempt = 1,
+                               .state = FSM_TASK_RUNNING,
+                               .ports = bytes_of("http=80")});
+    assert_string_equal(task_of(kept).ports, "http=80");
     fsm_begin_at(fsm, 1000, FSM_FORMAT);
+    assert_string_equal(task_of(kept).ports, "");
     assert_int_equal(task_of(surplus).state, FSM_TASK_STOPPED);
     assert_true(task_of(surplus).finished_at_ms >= task_of(surplus).assigned_at_ms);
     assert_int_equal(task_of(kept).state, FSM_TASK_HELD);
