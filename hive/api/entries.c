@@ -125,7 +125,7 @@ static void on_appended(const struct queen_answer *answer, void *context)
 static bool answer_if_full(struct hive_request *request, const struct node *node)
 {
     raft_term term;
-    if (!queen_is_leader(node->queen, &term) ||
+    if (!queen_is_leader(node->queen, &term) || queen_is_behind(node->queen) ||
         fsm_entries_bytes(queen_state(node->queen)) <= HIVE_ENTRIES_BYTES)
         return false;
     state_program_let_others_lead(node->state_program);

@@ -706,7 +706,7 @@ static bool has_majority(const struct cli_queen *leader, const struct baseline *
 
 static bool has_caught_up(const struct cli_queen *queen, const struct baseline *baseline)
 {
-    return queen->is_answered && queen->health.ready && queen->health.log_commit >= baseline->log_last;
+    return queen->is_answered && queen->health.ready && queen->health.log_applied >= baseline->log_last;
 }
 
 /* The leader knows what a peer has on its disk, and the peer whether it is ready. `status` has an entry for

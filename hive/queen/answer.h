@@ -20,9 +20,9 @@ enum queen_outcome {
     QUEEN_DISK_FULL,   /* a write that needs space: there is hardly any on the leader's disk */
     QUEEN_BUSY,        /* too many requests are pending */
     QUEEN_STOPPING,    /* this queen is shutting down */
-    QUEEN_NOT_READY,   /* a new leader does not know yet which commands all members can read */
-    QUEEN_TOO_OLD,     /* a member has a version that cannot read this command */
-    QUEEN_REFUSED,     /* a membership change or leadership transfer; `refusal` is the reason */
+    QUEEN_NOT_READY, /* a new leader is still behind, or does not know which commands all members can read */
+    QUEEN_TOO_OLD,   /* a member has a version that cannot read this command */
+    QUEEN_REFUSED,   /* a membership change or leadership transfer; `refusal` is the reason */
 };
 
 struct queen_answer {

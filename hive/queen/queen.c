@@ -1286,7 +1286,7 @@ bool queen_has_leader(const struct queen *queen)
 
 bool queen_is_behind(const struct queen *queen)
 {
-    return raft_is_behind(replica_raft(queen->replica));
+    return replica_is_behind(queen->replica);
 }
 
 bool queen_is_leader(const struct queen *queen, raft_term *term)

@@ -1,13 +1,9 @@
-/* A queen: one member of the Raft group, with the replicated state machine, on one event loop.
- *
- *     HTTP handlers ──► queen_propose, queen_read, … ──┐                ┌──► log (disk_thread.h)
- *     other queens  ──► streams (peers.h) ─────────────┼──► replica.h ──┼──► streams
- *     timers        ───────────────────────────────────┘                └──► callbacks with answers, watch.h
- *
- * All requests of one turn of the loop are handled together: one write to the log, and one message to each
- * peer. Slow work (disk, snapshots) runs on other threads.
- *
- * All functions and callbacks run on the thread of the loop. Callbacks must not block. */
+/* A queen: one member of the Raft group, with the replicated state machine, on one event loop.  HTTP handlers
+ * ──► queen_propose, queen_read, … ──┐                ┌──► log (disk_thread.h) other queens  ──► streams
+ * (peers.h) ─────────────┼──► replica.h ──┼──► streams timers        ───────────────────────────────────┘
+ * └──► callbacks with answers, watch.h  All requests of one turn of the loop are handled together: one write
+ * to the log, and one message to each peer. Slow work (disk, snapshots) runs on other threads.  All functions
+ * and callbacks run on the thread of the loop. Callbacks must not block. */
 #ifndef QUEEN_QUEEN_H
 #define QUEEN_QUEEN_H
 
@@ -119,7 +115,7 @@ void queen_members(struct queen *queen, struct raft_configuration *members,
 bool queen_has_leader(const struct queen *queen);
 bool queen_is_leader(const struct queen *queen, raft_term *term);
 
-/* True if this queen knows that it lacks committed entries, as while it waits for a snapshot. */
+/* See replica_is_behind. */
 bool queen_is_behind(const struct queen *queen);
 
 /* True if this queen was a member, and is none any more. */

@@ -45,6 +45,14 @@ static bool has_unapplied(const struct replica *replica)
     return !replica->is_halted && replica->applied < raft_commit_index(replica->raft);
 }
 
+bool replica_is_behind(const struct replica *replica)
+{
+    const struct raft *raft = replica->raft;
+    if (raft_role(raft) == RAFT_LEADER)
+        return replica->applied_term != raft_current_term(raft);
+    return !raft_has_caught_up(raft) || raft_is_behind(raft) || has_unapplied(replica);
+}
+
 /* ---- outgoing messages ---- */
 
 /* Messages that depend on a write are kept until that write is durable. Replies that wait too long are
@@ -511,9 +519,11 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
         return QUEEN_DISK_FULL;
     /* It may fit once the pending ones are applied, or be the repetition of one of them. */
     uint64_t store_bytes = replica->config.store_bytes;
-    if (is_leader && space_is_exceeded(replica->fsm, store_bytes, command, bytes))
-        return space_is_exceeded(replica->fsm, store_bytes, command, 0) ? QUEEN_FULL : QUEEN_BUSY;
-    return QUEEN_DONE;
+    if (!is_leader || !space_is_exceeded(replica->fsm, store_bytes, command, bytes))
+        return QUEEN_DONE;
+    if (replica_is_behind(replica))
+        return QUEEN_NOT_READY;
+    return space_is_exceeded(replica->fsm, store_bytes, command, 0) ? QUEEN_FULL : QUEEN_BUSY;
 }
 
 #define REPEATED_BYTES ((size_t)1024 * 1024)
@@ -986,6 +996,7 @@ static void install(struct replica *replica, const struct raft_update *update)
     replica->fsm = replica->received_fsm;
     replica->received_fsm = NULL;
     replica->applied = snapshot->index;
+    replica->applied_term = snapshot->term;
     replica->has_data = true;
     restart_log_hash(replica, snapshot);
     if (update->install_keeps_log)
@@ -1071,6 +1082,7 @@ static void apply(struct replica *replica)
             return;
         }
         replica->applied = entry->index;
+        replica->applied_term = entry->term;
         hash(replica, entry);
         if (entry->type == RAFT_ENTRY_COMMAND) {
             fsm_apply_decoded(replica->fsm, entry->index, &content.command,
@@ -1084,6 +1096,9 @@ static void apply(struct replica *replica)
         clients_applied(replica, entry, &result);
     }
     replica->has_data |= replica->applied > 0 && !has_unapplied(replica);
+    replica->has_caught_up |=
+        raft_has_caught_up(replica->raft) &&
+        (raft_role(replica->raft) == RAFT_LEADER ? !replica_is_behind(replica) : !has_unapplied(replica));
     clients_finish_late_reads(replica);
 }
 
@@ -1380,6 +1395,11 @@ const struct raft *replica_raft(const struct replica *replica)
 struct fsm *replica_machine(const struct replica *replica)
 {
     return replica->fsm;
+}
+
+bool replica_has_caught_up(const struct replica *replica)
+{
+    return replica->has_caught_up;
 }
 
 bool replica_has_data(const struct replica *replica)

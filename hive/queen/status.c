@@ -179,7 +179,7 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
         .last = raft_last_index(raft),
         .last_term = raft_last_term(raft),
         .commit = raft_commit_index(raft),
-        .has_caught_up = raft_has_caught_up(raft),
+        .has_caught_up = replica_has_caught_up(tracker->replica),
         .applied = replica_applied(tracker->replica),
         .snapshot = replica_snapshot_index(tracker->replica),
         .group = fsm_log_hash(replica_machine(tracker->replica)).group,

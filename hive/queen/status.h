@@ -49,7 +49,7 @@ struct queen_status {
     int64_t election_timeout_ms;
     raft_index first, last, commit, applied, snapshot;
     raft_term last_term;
-    /* Once since its start; see raft_has_caught_up. */
+    /* Once since its start; see replica_has_caught_up. */
     bool has_caught_up;
     /* Identifies the group; see fsm_log_hash. */
     uint64_t group;

@@ -12,9 +12,6 @@
 #define READ_EVENTS 1024
 /* A sleeping watcher is woken when this fraction of the ring was filled with events that do not match. */
 #define WAKE_FRACTION 4
-/* An index this far ahead of this queen belongs to another group, so this queen may never reach it. No queen
- * that follows a leader is this many entries behind, except a new one that waits for its first snapshot. */
-#define AHEAD_MAX ((uint64_t)1 << 20)
 
 /* An event and its data. */
 struct stored_event {
@@ -236,7 +233,7 @@ int watch_hub_read(struct watch_hub *hub, struct watcher *watcher, uint64_t afte
 {
     watcher->is_asleep = false;
     *seen = after;
-    if (after < hub->dropped_index || (hub->index > 0 && after > hub->index + AHEAD_MAX)) {
+    if (after < hub->dropped_index) {
         *seen = hub->dropped_index;
         return -ESTALE;
     }

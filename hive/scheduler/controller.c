@@ -31,6 +31,8 @@
 /* A step that did not help is tried again after this time. */
 #define RETRY_MS 200
 #define IDLE_MS  1000
+/* How often a new leader checks whether it has applied the entries of its predecessors. */
+#define BEHIND_PAUSE_MS 5
 /* A refusal of a drone is logged if there was none for this time. */
 #define REFUSAL_PAUSE_MS 60000
 /* When tasks that fit on no drone have used up their time, they wait for this time. */
@@ -70,11 +72,6 @@ struct controller {
     bool is_dirty;
     bool is_leading;
     raft_term term;
-    /* The term in which this leader has applied all entries of its predecessors. Until then, it must not act
-     * on its state: a task that is assigned there may have run on another drone since. */
-    raft_term caught_up_term;
-    /* The term of the read that waits for that; 0: there is none. */
-    raft_term reading_term;
     uint64_t cluster; /* as fsm_log_hash's group */
     int64_t due_ms;   /* when the timer expires; INT64_MAX: it is not set */
     struct drone_health drone_health;
@@ -903,26 +900,12 @@ static int64_t earlier(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
-static void on_caught_up(const struct queen_answer *answer, void *context)
-{
-    struct controller *controller = context;
-    bool is_done = answer->outcome == QUEEN_DONE;
-    if (is_done)
-        controller->caught_up_term = controller->reading_term;
-    controller->reading_term = 0;
-    run_by(controller, hive_clock_monotonic_ms() + (is_done ? 0 : RETRY_MS));
-}
-
 /* Takes the steps of tasks that are due. Returns when the next ones are. */
 static int64_t work_on_tasks(struct controller *controller, const struct fsm *fsm, int64_t now_ms)
 {
-    if (controller->caught_up_term != controller->term) {
-        if (!controller->reading_term) {
-            controller->reading_term = controller->term;
-            queen_read(controller->config.queen, false, on_caught_up, controller);
-        }
-        return INT64_MAX;
-    }
+    /* A task that is assigned in an old state may have run on another drone since. */
+    if (queen_is_behind(controller->config.queen))
+        return now_ms + BEHIND_PAUSE_MS;
     if (controller->load_from)
         load_tasks(controller, fsm);
     else

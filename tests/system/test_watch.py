@@ -1,6 +1,7 @@
 """Watching keys: every change arrives once and in log order, also if the watcher changes queens, and after crashes and
 snapshots."""
 
+import contextlib
 import os
 import resource
 import subprocess
@@ -15,6 +16,39 @@ from watcher import Refused, Watch
 def index_of(answer):
     assert answer.status in (200, 201), answer
     return answer.json()["index"]
+
+
+def test_a_queen_that_replays_its_log_is_not_ready_and_does_not_act_on_its_past_state(start_cluster):
+    cluster = start_cluster(queens=1, queen_options=["--snapshot-bytes", "0", "--max-store-bytes", "1500000"])
+    queen = cluster.await_leader()
+    arguments = queen.arguments
+    cluster.put("conf", b"old")
+    index = index_of(cluster.put("ballast", bytes(1000000)))
+    queen.arguments = [*arguments, "--snapshot-entries", "1"]
+    queen.restart()
+    await_(lambda: queen.is_up() and queen.health()["log"]["snapshot"] >= index, "the old value is in a snapshot")
+    queen.arguments = arguments
+    queen.restart()
+    cluster.fill([("ballast", bytes(1000000))] * 100)
+    cluster.delete("ballast")
+    index = index_of(cluster.put("conf", b"new"))
+
+    def restart_and_try(request):
+        """Returns the first result that is not None. Pauses could be longer than the replay."""
+        queen.restart()
+        deadline = time.monotonic() + PATIENCE_S
+        while time.monotonic() < deadline:
+            with contextlib.suppress(OSError, Unknown, Refused):
+                if (result := request()) is not None:
+                    return result
+        raise AssertionError("the queen does not answer")
+
+    with restart_and_try(lambda: Watch(queen, "1", prefix="conf")) as watch:
+        watch.next("too-old")
+        assert watch.next("entry").value == b"new"
+    health = restart_and_try(lambda: queen.health() if queen.call("GET", "/readyz").status == 200 else None)
+    assert health["log"]["applied"] > index
+    assert restart_and_try(lambda: None if (status := queen.call("PUT", "/kv/a", bytes(600000)).status) == 503 else status) == 201
 
 
 # ---- one stream ----

@@ -110,7 +110,7 @@ static void a_watcher_gets_the_events_of_its_prefix_after_its_position(void **st
     expect_read(some, 12, 0, "16=a/y ", 18);
     expect_read(all, 9, -ESTALE, "", 10);
     expect_read(all, 19, -EAGAIN, "", 19);
-    expect_read(all, UINT64_C(1) << 52, -ESTALE, "", 10); /* an index of another cluster */
+    expect_read(all, 1 << 22, -EAGAIN, "", 1 << 22); /* this queen may still replay a long log */
     watch_hub_leave(hub, some);
     watch_hub_leave(hub, all);
 }
