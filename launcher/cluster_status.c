@@ -26,6 +26,7 @@ static void take_health(struct queen_status *queen, const struct hive_health *he
     queen->has_answered = true;
     queen->term = health->term;
     queen->is_leader = health->raft_state == HIVE_RAFT_LEADER;
+    queen->has_leader = *health->leader;
     queen->is_voter = *health->standing ? strcmp(health->standing, "voter") == 0
                                         : health->raft_state != HIVE_RAFT_LEARNER; /* version 0.2 or older */
     queen->voters = queen->is_voter;
@@ -94,16 +95,14 @@ const struct queen_status *cluster_status_find(const struct cluster_status *stat
     return NULL;
 }
 
-/* Queens that have answered and are voters. */
-static size_t count_live_voters(const struct cluster_status *status)
-{
-    size_t live = 0;
-    for (size_t i = 0; i < status->count; i++)
-        live += status->queens[i].is_voter;
-    return live;
-}
-
 /* ---- the majority ---- */
+
+/* A queen that is cut off from the leader answers the launcher all the same. It may even have been
+ * removed. */
+static bool is_live_voter(const struct queen_status *queen, const struct queen_status *leader)
+{
+    return queen->is_voter && (!leader || (queen->has_leader && queen->term == leader->term));
+}
 
 bool quorum_survives(const struct quorum *quorum, bool is_removal)
 {
@@ -115,11 +114,13 @@ struct quorum quorum_of(const struct cluster_status *status, const char *name)
 {
     const struct queen_status *leader = cluster_status_leader(status),
                               *queen = cluster_status_find(status, name);
-    struct quorum quorum = {.live_voters = count_live_voters(status), .voters = leader ? leader->voters : 0};
+    struct quorum quorum = {.voters = leader ? leader->voters : 0};
+    for (size_t i = 0; i < status->count; i++)
+        quorum.live_voters += is_live_voter(&status->queens[i], leader);
     for (size_t i = 0; i < status->count && !leader; i++)
         if (status->queens[i].voters > quorum.voters)
             quorum.voters = status->queens[i].voters;
-    quorum.is_live = queen && queen->is_voter;
-    quorum.is_voter = quorum.is_live || !queen || !queen->has_answered;
+    quorum.is_live = queen && is_live_voter(queen, leader);
+    quorum.is_voter = !queen || !queen->has_answered || queen->is_voter;
     return quorum;
 }

@@ -22,7 +22,7 @@ struct queen_status {
     pid_t pid; /* 0: it runs on another host */
     /* The rest is valid only if it has answered. */
     bool has_answered;
-    bool is_leader, is_voter;
+    bool is_leader, is_voter, has_leader;
     uint64_t term;
     /* Number of voters in the cluster, if this is the leader. */
     size_t voters;

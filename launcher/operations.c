@@ -410,13 +410,15 @@ static bool check_quorum(struct operation *operation, const char *name)
                        "status'), or use --force",
                        is_removal ? "change its members" : "let it rejoin");
     else
-        answer_problem(operation, 409, "conflict",
-                       "without %s, only %zu of %zu voting queens would be up, which is no majority: "
-                       "the cluster could neither write nor %s; %s first. With --force, the majority may be "
-                       "lost for good",
-                       name, quorum.live_voters - quorum.is_live, quorum.voters - is_removal,
-                       is_removal ? "change its members" : "let it rejoin",
-                       quorum.live_voters < quorum.voters ? "start the others" : "use 'launcher add queen'");
+        answer_problem(
+            operation, 409, "conflict",
+            "without %s, only %zu of %zu voting queens would be up and connected, which is no majority: "
+            "the cluster could neither write nor %s; %s first. With --force, the majority may be "
+            "lost for good",
+            name, quorum.live_voters - quorum.is_live, quorum.voters - is_removal,
+            is_removal ? "change its members" : "let it rejoin",
+            quorum.live_voters < quorum.voters ? "start or reconnect the others"
+                                               : "use 'launcher add queen'");
     return false;
 }
 

@@ -228,6 +228,13 @@ def test_a_removal_that_is_not_confirmed_has_an_unknown_outcome_and_can_be_repea
     assert gone not in names(state) and voters(state) == {address(state, name) for name in names(state)}
 
 
+def test_a_queen_that_is_cut_off_does_not_count_for_the_majority_of_a_wipe(state):
+    start(state)
+    state.order("partition", "q3")
+    await_(lambda: not leader_of(state, "q3") and leader_of(state, "q1") and leader_of(state, "q2"), "it is alone")
+    assert "no majority" in state.order("wipe", "q2", status=6)
+
+
 def test_force_removes_a_queen_without_a_majority(state):
     start(state)
     state.order("kill", "q1")
