@@ -79,6 +79,18 @@ static void describe_holder(char *text, size_t bytes)
     snprintf(text, bytes, "%s (pid %d)", *host ? host : "unknown", (int)getpid());
 }
 
+/* Like hive_call. The queen that answers is tried first the next time: the search for it counts against the
+ * lease, and takes long if others are down. */
+static enum hive_exit call_cluster(struct lock *lock, const struct hive_call *call,
+                                   struct hive_answer *answer, struct hive_error *error)
+{
+    enum hive_exit exit_status = hive_call(&lock->cli.target, call, answer, error);
+    if (exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_CONFLICT ||
+        exit_status == HIVE_EXIT_NOT_FOUND)
+        hive_target_prefer(&lock->cli.target, answer->from);
+    return exit_status;
+}
+
 /* CONFLICT: somebody else has it. */
 static enum hive_exit take(struct lock *lock, struct hive_error *error)
 {
@@ -102,7 +114,7 @@ static enum hive_exit take(struct lock *lock, struct hive_error *error)
         .is_keyed = true,
         .key = lock->request,
     };
-    enum hive_exit exit_status = hive_call(&lock->cli.target, &call, &answer, error);
+    enum hive_exit exit_status = call_cluster(lock, &call, &answer, error);
     if (exit_status == HIVE_EXIT_OK) {
         lock->fence = strtoull(answer.etag + (*answer.etag == '"'), NULL, 10);
         lock->ends_at_ms = lock->asked_ms + lock->ttl_ms;
@@ -115,12 +127,12 @@ static enum hive_exit take(struct lock *lock, struct hive_error *error)
     return exit_status;
 }
 
-static bool is_taken(const struct lock *lock)
+static bool is_taken(struct lock *lock)
 {
     struct hive_answer answer = {0};
     const struct hive_call call = {
         .method = "GET", .path = lock->path, .timeout_ms = CALL_MAX_MS, .is_idempotent = true};
-    enum hive_exit exit_status = hive_call(&lock->cli.target, &call, &answer, NULL);
+    enum hive_exit exit_status = call_cluster(lock, &call, &answer, NULL);
     hive_answer_finish(&answer);
     return exit_status == HIVE_EXIT_OK;
 }
@@ -157,12 +169,16 @@ static int give_up(const struct lock *lock, int64_t waited_ms, const struct hive
                          waited_s, lock->key);
 }
 
+/* After this many, a wait without a limit reports that answers come too late. */
+#define LATE_ANSWERS 3
+
 /* Waits until the key is free, and takes it. Elections and programs that wait already go on for as long as
  * the cluster cannot be reached; others only for --timeout, and so do all whose user gave one. */
 static int acquire(struct lock *lock, bool is_patient)
 {
     struct hive_error error = {{0}};
     int64_t begun_ms = hive_clock_boot_ms(), give_up_ms = begun_ms + lock->cli.timeout_ms;
+    int late_answers = 0;
     enum hive_exit exit_status = take(lock, &error);
     for (int pause_ms = 0; !is_held(lock, exit_status); pause_ms = cli_longer_pause(pause_ms)) {
         bool is_away = exit_status == HIVE_EXIT_UNAVAILABLE || exit_status == HIVE_EXIT_UNKNOWN;
@@ -175,6 +191,8 @@ static int acquire(struct lock *lock, bool is_patient)
                 return (int)cli_fail(
                     HIVE_EXIT_UNAVAILABLE,
                     "the cluster takes more than half of --ttl to answer: choose a longer one");
+            if (is_patient && ++late_answers == LATE_ANSWERS)
+                cli_fail(HIVE_EXIT_OK, "the cluster takes more than half of --ttl to answer; trying again");
         } else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
             return give_up(lock, hive_clock_boot_ms() - begun_ms, &error);
         else if (!is_away && exit_status != HIVE_EXIT_CONFLICT)
@@ -205,7 +223,7 @@ static bool renew(struct lock *lock)
                                    .timeout_ms = at_most(lock->ttl_ms / 6, CALL_MAX_MS),
                                    .is_idempotent = true,
                                    .is_for_leader = lock->renews_at_leader};
-    enum hive_exit exit_status = hive_call(&lock->cli.target, &call, &answer, NULL);
+    enum hive_exit exit_status = call_cluster(lock, &call, &answer, NULL);
     if (exit_status == HIVE_EXIT_OK)
         lock->ends_at_ms = began_ms + lock->ttl_ms;
     else

@@ -669,6 +669,17 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
     return result;
 }
 
+void hive_target_prefer(struct hive_target *target, const char *address)
+{
+    size_t place = 0;
+    while (place < target->count && strcmp(target->addresses[place], address) != 0)
+        place++;
+    if (place == target->count)
+        target->addresses = hive_realloc(target->addresses, ++target->count, sizeof *target->addresses);
+    memmove(target->addresses + 1, target->addresses, place * sizeof *target->addresses);
+    snprintf(target->addresses[0], sizeof *target->addresses, "%s", address);
+}
+
 void hive_target_finish(struct hive_target *target)
 {
     free(target->addresses);

@@ -264,6 +264,8 @@ struct hive_target {
 int hive_target_find(const struct hive_strings *connect, const char *cluster, struct hive_target *target,
                      struct hive_error *error);
 void hive_target_finish(struct hive_target *target);
+/* Makes `address` the first one to be tried, and adds it if it is new. */
+void hive_target_prefer(struct hive_target *target, const char *address);
 
 /* For messages, if none of the addresses answered. */
 #define HIVE_TARGET_HINT   "if the cluster has other queens, name them, too: "

@@ -8,6 +8,7 @@ import json
 import os
 import re
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -108,6 +109,14 @@ def test_a_holder_that_cannot_reach_the_cluster_ends_its_command_in_time(cluster
     status, _, errors = end_of(holder)
     assert status == 125 and "lost lock/job: sh was ended" in errors
     assert not is_alive(int((tmp_path / "pid").read_text()))
+
+
+def test_an_election_is_won_while_the_first_queens_do_not_answer(cluster):
+    with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
+        silent = [f"127.0.0.1:{server.getsockname()[1]}" for server in (first, second)]
+        addresses = ",".join(silent + [node["address"] for node in cluster.ledger()["nodes"]])
+        candidate = start(cluster, "elect", "--connect", addresses, "--ttl", "2s", "job", "echo", "elected")
+        assert end_of(candidate)[:2] == (0, "elected\n")
 
 
 def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
