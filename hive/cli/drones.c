@@ -7,7 +7,6 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "state/state_machine.h"
 
 struct drones {
     struct cli cli;
@@ -196,13 +195,8 @@ enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_UNCONFIRMED, MOVE_WAITING, MOVE_FAILI
 
 static enum move move_of(const struct cli_task *task)
 {
-    /* Such a program is only due again. One that is stopped after a failed check can exit with 0, too. */
-    const char *detail = task->detail ? task->detail : "";
-    bool has_succeeded =
-        task->exit_code == 0 && !*task->service &&
-        (!*detail || strstr(detail, FSM_LEFT_BEHIND) == detail || strstr(detail, FSM_OUTPUT_LOST) == detail);
     if (task->restart_at_ms)
-        return has_succeeded ? MOVE_RUNNING : MOVE_FAILING;
+        return cli_task_is_due_again(task) ? MOVE_RUNNING : MOVE_FAILING;
     return strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ? MOVE_WAITING
                                                                                        : MOVE_RUNNING;
 }

@@ -36,6 +36,10 @@ void cli_task_finish(struct cli_task *task);
 /* It will never run again. */
 bool cli_task_is_finished(const struct cli_task *task);
 
+/* It has succeeded, and waits for its next run (--restart always). False for instances, which should not
+ * end. */
+bool cli_task_is_due_again(const struct cli_task *task);
+
 /* Why an instance of a service has ended, and waits for its restart. */
 const char *cli_task_failure(const struct cli_task *task);
 

@@ -73,6 +73,15 @@ const char *cli_task_failure(const struct cli_task *task)
     return task->detail && *task->detail ? task->detail : "exit code 0";
 }
 
+bool cli_task_is_due_again(const struct cli_task *task)
+{
+    /* One that is stopped after a failed check can exit with 0, too. */
+    const char *detail = task->detail ? task->detail : "";
+    return task->restart_at_ms && task->exit_code == 0 && !*task->service &&
+           (!*detail || strstr(detail, FSM_LEFT_BEHIND) == detail ||
+            strstr(detail, FSM_OUTPUT_LOST) == detail);
+}
+
 enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json)
 {
     enum hive_exit exit_status;

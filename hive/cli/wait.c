@@ -128,6 +128,8 @@ static bool is_restarted(struct cli_wait *wait, const struct cli_task *task, enu
                                task->detail && *task->detail ? ": " : "", task->detail ? task->detail : "");
         return true;
     }
+    if (cli_task_is_due_again(task))
+        return true;
     if (strcmp(task->state, "pending") == 0 && task->restart_at_ms) {
         *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task->id,
                            cli_task_failure(task), task->id);

@@ -282,6 +282,13 @@ def test_a_restart_on_request_does_not_wait_for_the_pause_after_a_failure(cluste
     assert not cluster.await_task(identity, "stopped")["restart_at_ms"]
 
 
+def test_a_wait_for_a_restart_ends_if_a_program_that_runs_regularly_succeeds(cluster):
+    identity, _ = run(cluster, "--restart", "always", "true")
+    await_(lambda: cluster.task(identity)["restart_at_ms"], "it has run")
+    result = verb(cluster, "restart", "--wait", identity)
+    assert (result.returncode, result.stderr) == (0, b"")
+
+
 def test_all_processes_of_a_stopped_task_end_even_if_they_ignore_sigterm(cluster):
     identity, mark = run(cluster, "--name", "stubborn", "--grace", "100ms", "--", "sh", "-c", STUBBORN)
     await_program(cluster, identity, mark, 4)
