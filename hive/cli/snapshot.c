@@ -20,7 +20,7 @@
 #include "store/disk.h"
 #include "store/store.h"
 
-/* A queen writes its whole state before it sends the first byte. */
+/* A queen writes its whole state before it sends the first byte. After that, --timeout applies. */
 #define SILENCE_MS       (10 * 60 * 1000)
 #define PAUSE_MS         250
 #define HEALTH_MS        1000
@@ -44,6 +44,7 @@ struct snapshot {
     int file;              /* open for writing */
     struct pollfd signals; /* readable after SIGINT or SIGTERM */
     uint64_t bytes;        /* received */
+    int64_t received_ms;   /* monotonic time of the last ones */
     uint64_t synced;       /* bytes of them that are synced */
     bool shows_progress;   /* on standard error */
     int64_t shown_ms;      /* monotonic time of the last progress message */
@@ -200,6 +201,7 @@ static bool write_chunk(const void *data, size_t bytes, void *context)
         snapshot->synced = snapshot->bytes;
     }
     show_progress(snapshot, false);
+    snapshot->received_ms = hive_clock_monotonic_ms(); /* writing may have taken long */
     return !snapshot->error_number;
 }
 
@@ -254,8 +256,15 @@ static void download(struct snapshot *snapshot, const char *address)
     struct hive_http_client *client = hive_http_client_create();
     snapshot->is_ended = false;
     hive_http_client_start(client, &request, end_download, snapshot);
-    while (!snapshot->is_ended && !snapshot->signals.revents)
-        hive_http_client_wait(client, &snapshot->signals, 1, 1000);
+    while (!snapshot->is_ended && !snapshot->signals.revents) {
+        hive_http_client_wait(client, &snapshot->signals, 1, PAUSE_MS);
+        int64_t silent_ms = hive_clock_monotonic_ms() - snapshot->received_ms;
+        if (!snapshot->is_ended && snapshot->bytes && silent_ms >= snapshot->cli.timeout_ms) {
+            snprintf(snapshot->seek.reason, sizeof snapshot->seek.reason, "%.200s has stopped sending",
+                     address);
+            snapshot->is_ended = true;
+        }
+    }
     hive_http_client_destroy(client);
     free(url);
 }

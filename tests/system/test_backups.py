@@ -11,7 +11,7 @@ import threading
 
 import pytest
 from bad_disk import bad_disk
-from cluster import HIVE, SLOWNESS, TOKEN, Cluster, await_, call, decode_entry, free_port, hive
+from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, decode_entry, free_port, hive
 from watcher import Watch
 
 
@@ -103,6 +103,20 @@ def test_a_backup_that_breaks_off_does_not_look_complete(start_cluster):
     with pytest.raises((http.client.IncompleteRead, ConnectionResetError)):
         response.read()
     connection.close()
+
+
+def test_a_backup_gives_up_if_its_queen_stops_sending(start_cluster):
+    cluster = start_cluster(queens=1)
+    cluster.fill((f"large/{i}", os.urandom(1 << 20)) for i in range(40))  # more than the buffers of the sockets hold
+    command = [HIVE, "snapshot", "save", f"--timeout={SLOWNESS}s", "-"]
+    with subprocess.Popen(command, env=environment(cluster), stdout=subprocess.PIPE, stderr=subprocess.PIPE) as saving:
+        try:
+            assert saving.stdout.read(1)
+            cluster.queens[0].pause()
+            errors = saving.communicate(timeout=PATIENCE_S)[1]
+        finally:
+            saving.kill()
+    assert saving.returncode == 1 and b"has stopped sending" in errors
 
 
 def test_a_backup_needs_the_token_and_a_queen(shared):
