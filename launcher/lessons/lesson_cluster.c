@@ -283,15 +283,27 @@ static void append_from_cluster(struct lesson_cluster *cluster, const char *key,
     hive_target_finish(&target);
 }
 
-static void append_from_node(const struct hive_cluster_file_node *node, const char *key, const char *query,
-                             struct hive_buffer *value)
+/* The key with which requests to this node are signed. */
+static void find_secret(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
+                        char secret[HIVE_TOKEN_BYTES])
+{
+    char token[HIVE_TOKEN_BYTES] = "";
+    hive_cluster_file_token(&cluster->file, token, NULL);
+    hive_cluster_file_node_key(node, token, secret);
+}
+
+static void append_from_node(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
+                             const char *key, const char *query, struct hive_buffer *value)
 {
     struct hive_buffer url = {0};
     struct hive_http_response reply = {0};
     hive_buffer_format(&url, "http://%s/kv/", node->address);
     hive_path_append(&url, key);
     hive_buffer_append_text(&url, query);
-    const struct hive_http_request request = {.method = "GET", .url = url.data, .timeout_ms = POLL_MS};
+    char secret[HIVE_TOKEN_BYTES];
+    find_secret(cluster, node, secret);
+    const struct hive_http_request request = {
+        .method = "GET", .url = url.data, .token = secret, .timeout_ms = POLL_MS};
     if (hive_http_call(&request, &reply, NULL) == 0 && reply.status == 200)
         hive_buffer_append(value, reply.body.data, reply.body.size);
     hive_http_response_finish(&reply);
@@ -313,9 +325,9 @@ static bool append_of_node(struct lesson_cluster *cluster, const char *word, str
         if (strcmp(field, "up") == 0)
             hive_buffer_append_text(value, cluster->healths[i] ? "yes" : "no");
         else if (strncmp(field, "kv.", 3) == 0)
-            append_from_node(node, field + 3, "?consistency=stale", value);
+            append_from_node(cluster, node, field + 3, "?consistency=stale", value);
         else if (strncmp(field, "read.", 5) == 0)
-            append_from_node(node, field + 5, "?forward=0", value);
+            append_from_node(cluster, node, field + 5, "?forward=0", value);
         else
             append_field(cluster, cluster->healths[i], field, value);
         return true;
@@ -435,9 +447,8 @@ static int put_at(struct lesson_cluster *cluster, const struct hive_cluster_file
 {
     struct hive_buffer url = {0};
     struct hive_http_response reply = {0};
-    char token[HIVE_TOKEN_BYTES] = "", secret[HIVE_TOKEN_BYTES];
-    hive_cluster_file_token(&cluster->file, token, NULL);
-    hive_cluster_file_node_key(node, token, secret);
+    char secret[HIVE_TOKEN_BYTES];
+    find_secret(cluster, node, secret);
     hive_buffer_format(&url, "http://%s/kv/", node->address);
     hive_path_append(&url, key);
     hive_buffer_append_text(&url, "?forward=0");

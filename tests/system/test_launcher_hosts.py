@@ -82,6 +82,13 @@ def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
     await_nothing_left(hosts)
 
 
+def test_a_lesson_reads_keys_from_queens_on_other_hosts(state, hosts, tmp_path):
+    start(state, hosts)
+    assert hive("put", "a", "1", environment=state.environment).returncode == 0
+    (tmp_path / "mine.lesson").write_text("title T\nawait q2.kv.a is 1\n", encoding="utf-8")
+    state.order("lesson", str(tmp_path / "mine.lesson"), "--auto", "--cluster", "hive-a")
+
+
 def test_the_program_can_have_a_relative_path(state, hosts, monkeypatch):
     monkeypatch.chdir(os.path.dirname(HIVE))
     assert start(state, hosts, "--hive", "./hive").end() == 0
