@@ -142,6 +142,8 @@ void nodes_add(struct nodes *nodes, struct hive_cluster_file_node *node)
     nodes->items[at]->was_started = nodes->is_ready;
     nodes->items[at]->must_wipe = node->host != NULL; /* there may be data of a removed node of that name */
     nodes->is_changed = true;
+    if (nodes->links.slow && node->role == HIVE_ROLE_QUEEN) /* the others delay their messages to it, too */
+        nodes_slow_down(nodes, nodes->links.slow, nodes->links.is_tied);
     *node = (struct hive_cluster_file_node){0};
 }
 

@@ -12,7 +12,7 @@ import time
 import urllib.request
 
 import pytest
-from cluster import HIVE, PATIENCE_S, await_, hive
+from cluster import HIVE, PATIENCE_S, await_, call, hive
 from launched import ELECTION, STUBBORN, control
 from processes import free_ports, is_alive
 
@@ -233,6 +233,18 @@ def test_a_queen_that_is_cut_off_does_not_count_for_the_majority_of_a_wipe(state
     state.order("partition", "q3")
     await_(lambda: not leader_of(state, "q3") and leader_of(state, "q1") and leader_of(state, "q2"), "it is alone")
     assert "no majority" in state.order("wipe", "q2", status=6)
+
+
+def test_messages_to_a_queen_that_is_added_in_slow_motion_are_slow_too(state):
+    start(state)
+    state.order("slow", "2")
+    state.order("add", "queen")
+    token = pathlib.Path(state.path("hive-a", "token")).read_text(encoding="ascii").strip()
+
+    def delayed():
+        return [rule["to"] for rule in call(address(state, "q1"), "GET", "/faults", token=token).json()["rules"]]
+
+    await_(lambda: address(state, "q4") in delayed(), "q1 delays its messages to q4")
 
 
 def test_force_removes_a_queen_without_a_majority(state):
