@@ -438,6 +438,11 @@ static void await_process(struct operation *operation, size_t i)
         answer_replaced(operation, operation->names[0]);
     } else if (plan->actual == RUN_DOWN) {
         operation->removed_json = hive_cluster_file_node_json(&operation->nodes->cluster_file->nodes[i]);
+        if (operation->nodes->cluster_file->nodes[i].host && !operation->note)
+            operation->note = operation->nodes->cluster_file->keep
+                                  ? "its data remains on its host, below "
+                                    "${XDG_STATE_HOME:-~/.local/state}/hive-hosts: delete it there"
+                                  : "its data remains on its host until the cluster ends";
         nodes_remove(operation->nodes, i);
         operation->phase = PHASE_DONE;
     }

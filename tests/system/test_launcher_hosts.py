@@ -71,6 +71,7 @@ def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
     assert "joined" in state.order("add", "queen", "2")
     assert len({node["address"] for node in state.ledger()["nodes"]}) == 8
     assert "started mode=QUEEN" in state.order("logs", "q5")
+    assert "its data remains on its host" in state.order("remove", "d3")
     log = state.path("hive-a", "logs", "d1.log")
     os.rename(log, log + ".1")
     launcher.signal(signal.SIGHUP)
