@@ -169,9 +169,56 @@ static int64_t print_parts(const struct cli *cli, const struct cli_task *task, s
     return bytes < 0 ? bytes : all;
 }
 
-/* Prints all output that is there, first what is left of the attempt before. Returns true if there was some,
- * or a negative errno. */
-static int print_output(const struct cli *cli, const struct cli_task *task, struct reader *reader)
+/* Finds the drone of `reader->attempt` in the events of the task `json`; its address stays empty if they do
+ * not reach back so far. Returns false if the attempt is known not to have run. */
+static bool find_attempt(const cJSON *json, struct reader *reader)
+{
+    const cJSON *event;
+    bool has_run = false;
+    cJSON_ArrayForEach(event, cJSON_GetObjectItemCaseSensitive(json, "events")) {
+        const char *drone = "", *name = "", *state = "";
+        int64_t number = 0;
+        hive_json_int(event, "attempt", 0, INT32_MAX, &number, NULL);
+        hive_json_string(event, "drone", &drone, NULL);
+        hive_json_string(event, "drone_name", &name, NULL);
+        hive_json_string(event, "state", &state, NULL);
+        if (number != reader->attempt)
+            continue;
+        snprintf(reader->drone, sizeof reader->drone, "%s", drone);
+        snprintf(reader->drone_name, sizeof reader->drone_name, "%s", name);
+        has_run |= strcmp(state, "assigned") != 0 && strcmp(state, "pending") != 0;
+    }
+    return has_run || !*reader->drone;
+}
+
+/* Prints the attempts that have begun and ended since the last one that was read, for example while standard
+ * output was blocked. Returns false if a part of their output is missing. */
+static bool print_missed_attempts(const struct cli *cli, const struct cli_task *task, const cJSON *json,
+                                  int last)
+{
+    struct cli_task ended = *task;
+    int missing = 0;
+    bool is_whole = true;
+    ended.state[0] = '\0'; /* it is that of the last attempt */
+    for (int attempt = last + 1; attempt < task->attempt; attempt++) {
+        struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1};
+        if (!find_attempt(json, &reader))
+            continue;
+        if (!*reader.drone_name)
+            missing++;
+        else if (print_parts(cli, &ended, &reader) < 0 || reader.has_gap)
+            is_whole = false;
+    }
+    if (missing)
+        cli_fail(HIVE_EXIT_FAILED, "the output of %d attempt%s of %s is missing here", missing,
+                 missing == 1 ? "" : "s", task->id);
+    return is_whole && !missing;
+}
+
+/* Prints all output that is there, first what is left of earlier attempts. `json` is the task, too. Returns
+ * true if there was some, or a negative errno. */
+static int print_output(const struct cli *cli, const struct cli_task *task, const cJSON *json,
+                        struct reader *reader)
 {
     int64_t bytes, before = 0;
     if (!task->attempt || !*task->restart)
@@ -188,6 +235,8 @@ static int print_output(const struct cli *cli, const struct cli_task *task, stru
     if (task->attempt != reader->attempt) {
         while (reader->has_begun && !reader->has_failed && (bytes = print_part(cli, task, reader)) > 0)
             before += bytes;
+        if (reader->attempt || reader->wants_status) /* else it begins with the last attempt */
+            reader->has_gap |= !print_missed_attempts(cli, task, json, reader->attempt);
         *reader = (struct reader){.attempt = task->attempt,
                                   .has_gap = reader->has_gap,
                                   .is_once = reader->is_once,
@@ -228,7 +277,7 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
     int64_t give_up_ms = 0, grace_end_ms = 0; /* monotonic */
     for (;;) {
         enum hive_exit exit_status = cli_task_get(cli, id, task, json);
-        int printed = exit_status == HIVE_EXIT_OK && with_output ? print_output(cli, task, reader) : 0;
+        int printed = exit_status == HIVE_EXIT_OK && with_output ? print_output(cli, task, *json, reader) : 0;
         if (exit_status == HIVE_EXIT_OK && printed == -EPIPE)
             exit_status = HIVE_EXIT_FAILED;
         /* The task had not started, so all further output is new. */
@@ -295,25 +344,13 @@ const struct hive_option cli_logs_options[] = {
     CLI_OPTIONS,
 };
 
-/* Only the events of a task have the drones of earlier attempts. */
 static enum hive_exit print_attempt(const struct cli *cli, const char *id, int attempt, int64_t lines)
 {
     struct reader reader = {.attempt = attempt, .is_once = true, .lines = lines};
     struct cli_task task;
     cJSON *json;
     enum hive_exit exit_status = cli_task_get(cli, id, &task, &json);
-    const cJSON *event, *events = json ? cJSON_GetObjectItemCaseSensitive(json, "events") : NULL;
-    cJSON_ArrayForEach(event, events) {
-        const char *drone = "", *name = "";
-        int64_t number = 0;
-        hive_json_int(event, "attempt", 0, INT32_MAX, &number, NULL);
-        hive_json_string(event, "drone", &drone, NULL);
-        hive_json_string(event, "drone_name", &name, NULL);
-        if (number == attempt) {
-            snprintf(reader.drone, sizeof reader.drone, "%s", drone);
-            snprintf(reader.drone_name, sizeof reader.drone_name, "%s", name);
-        }
-    }
+    find_attempt(json, &reader);
     if (exit_status == HIVE_EXIT_OK && !*reader.drone) {
         exit_status =
             cli_fail(HIVE_EXIT_NOT_FOUND, "%s has no attempt %d, or it is no longer remembered", id, attempt);

@@ -682,6 +682,16 @@ def test_logs_as_json_do_not_split_characters(cluster):
     assert "".join(part["output"] for part in parts) == "x" + "é€😀" * 100_000 + "\n"
 
 
+def test_a_slow_reader_gets_the_output_of_all_attempts(cluster, tmp_path):
+    script = f"echo >> {tmp_path}/n; n=$(wc -l < {tmp_path}/n); echo attempt $n; [ $n = 1 ] && seq 100000; [ $n = 3 ]"
+    command = [HIVE, "run", "--wait", "--name", "job", "--restart", "on-failure", "--", "sh", "-c", script]
+    environment = {**os.environ, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TOKEN": TOKEN}
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as reader:
+        await_(lambda: b"succeeded" in verb(cluster, "tasks", "job").stdout, "it has ended")
+        assert [line for line in reader.stdout if "attempt" in line] == [f"attempt {n}\n" for n in (1, 2, 3)]
+    assert reader.returncode == 0
+
+
 def test_who_follows_the_output_also_gets_the_last_words_before_a_restart(cluster):
     script = "exec 2>/dev/null; trap 'echo end; exit' TERM; echo begin; while :; do sleep 0.02; done"
     identity = verb(cluster, "run", "--", "sh", "-c", script).stdout.decode().strip()
