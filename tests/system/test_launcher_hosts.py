@@ -1,5 +1,6 @@
 """Clusters whose nodes run on other hosts, which the launcher reaches with ssh."""
 
+import contextlib
 import os
 import random
 import re
@@ -83,11 +84,15 @@ def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
     await_nothing_left(hosts)
 
 
-def test_a_lesson_reads_keys_from_queens_on_other_hosts(state, hosts, tmp_path):
-    start(state, hosts)
-    assert hive("put", "a", "1", environment=state.environment).returncode == 0
-    (tmp_path / "mine.lesson").write_text("title T\nawait q2.kv.a is 1\n", encoding="utf-8")
-    state.order("lesson", str(tmp_path / "mine.lesson"), "--auto", "--cluster", "hive-a")
+@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"missing: {missing_for_hosts()}")
+def test_a_lesson_reads_keys_from_queens_on_other_hosts(state, tmp_path):
+    """Beyond loopback, that needs the token."""
+    with contextlib.closing(Network(3)) as network, SshHosts(tmp_path / "hosts", network=network) as hosts:
+        launcher = start(state, hosts)
+        assert hive("put", "a", "1", environment=state.environment).returncode == 0
+        (tmp_path / "mine.lesson").write_text("title T\nawait q2.kv.a is 1\n", encoding="utf-8")
+        state.order("lesson", str(tmp_path / "mine.lesson"), "--auto", "--cluster", "hive-a")
+        assert launcher.end() == 0
 
 
 def test_the_program_can_have_a_relative_path(state, hosts, monkeypatch):
