@@ -225,8 +225,14 @@ int64_t drone_health_lost_ms(struct drone_health *health)
     return health->lost_ms + extra_ms(health);
 }
 
+bool drone_health_is_awaiting(const struct drone_health *health, int64_t now_ms)
+{
+    return health->awaited > 0 && now_ms < health->awaited_until_ms;
+}
+
 void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
 {
+    health->awaited_until_ms = now_ms + health->heartbeat_ms;
     for (size_t i = 0; i < health->count; i++) {
         struct live_drone *drone = health->drones[i];
         end_heartbeat(health, drone); /* it was sent in an earlier term, perhaps */

@@ -107,6 +107,7 @@ struct drone_health {
     size_t count, open_count, allocated;
     /* Drones that have neither answered nor missed the first heartbeat of this leader. */
     size_t awaited;
+    int64_t awaited_until_ms;
     /* No open drone has fewer tasks. */
     uint32_t fewest_tasks;
     /* Incremented when a task that no drone could take may fit now. */
@@ -124,6 +125,10 @@ void drone_health_remove(struct drone_health *health, struct live_drone *drone);
 
 /* This queen has become leader: all drones get the full time to answer. */
 void drone_health_start_leading(struct drone_health *health, int64_t now_ms);
+
+/* True while a new leader waits for the first answers of its drones, for at most `heartbeat_ms`. A choice
+ * among drones would favour those that happen to answer first. */
+bool drone_health_is_awaiting(const struct drone_health *health, int64_t now_ms);
 
 /* The drone at that address, or NULL. */
 struct live_drone *drone_health_find(struct drone_health *health, const char *address);

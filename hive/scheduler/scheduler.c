@@ -267,21 +267,18 @@ static void count_instances(struct scheduler *scheduler, uint64_t service, int c
 static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_item *item,
                                   const struct fsm_task *task, int64_t now_ms, struct live_drone **drone)
 {
+    if (item->is_program && drone_health_is_awaiting(scheduler->health, now_ms)) {
+        move_to(scheduler, item, now_ms + FIRST_PAUSE_MS);
+        return SCHEDULER_NOTHING;
+    }
     struct failures failures = {.count = 0};
     fsm_task_each_event(task, add_failure, &failures);
     bool is_kept_apart = item->service && !item->needs.binpack;
     if (is_kept_apart)
         count_instances(scheduler, item->service, 1);
     *drone = drone_health_pick(scheduler->health, item->is_program ? &item->needs : NULL, &failures, now_ms);
-    bool is_shared = *drone && (*drone)->instances > 0;
     if (is_kept_apart)
         count_instances(scheduler, item->service, -1);
-    if (is_shared &&
-        scheduler->health->awaited) { /* else the first drone to answer would get all instances */
-        *drone = NULL;
-        move_to(scheduler, item, now_ms + LOOK_MS);
-        return SCHEDULER_NOTHING;
-    }
     leave_queue(scheduler, item);
     if (!*drone) {
         item->is_homeless = true;
@@ -331,6 +328,11 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
     bool is_stranded = !is_service && (!item->drone || item->drone->is_suspect);
     if (is_stranded && !(item->drone && item->is_unsent)) {
         move_to(scheduler, item, now_ms + LOOK_MS); /* the drone answers again or is lost */
+        return SCHEDULER_NOTHING;
+    }
+    if (is_service && task->instances >= task->replicas &&
+        drone_health_is_awaiting(scheduler->health, now_ms)) {
+        move_to(scheduler, item, now_ms + LOOK_MS); /* which instance to replace depends on their drones */
         return SCHEDULER_NOTHING;
     }
     if (task->state == FSM_TASK_RUNNING && !item->is_stopping && !item->pause_ms) {

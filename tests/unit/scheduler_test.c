@@ -267,22 +267,28 @@ static void instances_of_a_service_are_kept_apart(void **state)
     assert_ptr_equal(drone_of_next_instance(), drone_at("a"));
 }
 
-static void a_new_leader_waits_for_its_drones_before_it_puts_instances_together(void **state)
+static void a_new_leader_waits_for_its_drones_before_it_chooses_among_them(void **state)
 {
     struct live_drone *drone;
     (void)state;
-    start(3, 0);
-    answers("a", &nothing, 0);
-    tasks[0].state = FSM_TASK_RUNNING;
-    tasks[0].drone = "a";
-    tasks[0].service = tasks[2].service = 9;
-    take(0);
-    take(2);
-    assert_int_equal(scheduler_begin(&scheduler, &tasks[2], 0, &drone), SCHEDULER_NOTHING);
-    misses("b", 1);
-    assert_int_equal(scheduler_begin(&scheduler, &tasks[2], 0, &drone), SCHEDULER_NOTHING);
-    drone_health_remove(&health, drone_at("c"));
-    assert_ptr_equal(drone_of_next_instance(), drone_at("a"));
+    for (int is_late = 0; is_late < 2; is_late++) {
+        start(3, 0);
+        answers("a", &(struct resources){.exec = true}, 0);
+        tasks[0].spec = (struct fsm_bytes){"{}", 2};
+        tasks[1] = (struct fsm_task){
+            .number = 2, .state = FSM_TASK_SERVICE, .replicas = 1, .instances = 1, .outdated = 1};
+        take(0);
+        take(1);
+        misses("b", 1);
+        assert_int_equal(scheduler_begin(&scheduler, &tasks[0], 0, &drone), SCHEDULER_NOTHING);
+        assert_int_equal(scheduler_begin(&scheduler, &tasks[1], 0, &drone), SCHEDULER_NOTHING);
+        if (!is_late)
+            drone_health_remove(&health, drone_at("c"));
+        assert_int_equal(scheduler_begin(&scheduler, &tasks[0], is_late * HEARTBEAT_MS, &drone),
+                         SCHEDULER_ASSIGN);
+        assert_int_equal(scheduler_begin(&scheduler, &tasks[1], is_late * HEARTBEAT_MS, &drone),
+                         SCHEDULER_REPLACE);
+    }
 }
 
 static void a_drone_that_refuses_tasks_gets_none_for_a_while(void **state)
@@ -645,6 +651,7 @@ static void programs_that_no_drone_could_take_come_before_texts(void **state)
     struct live_drone *drone;
     (void)state;
     start(1, 0);
+    misses("a", 1);
     tasks[1].spec = (struct fsm_bytes){"{}", 2};
     for (size_t i = 0; i < 3; i++) {
         take(i);
@@ -806,7 +813,7 @@ int main(void)
         TEST(binpack_fills_a_drone_before_it_begins_another),
         TEST(a_task_goes_where_it_has_failed_least_often),
         TEST(instances_of_a_service_are_kept_apart),
-        TEST(a_new_leader_waits_for_its_drones_before_it_puts_instances_together),
+        TEST(a_new_leader_waits_for_its_drones_before_it_chooses_among_them),
         TEST(an_update_does_not_rely_on_instances_on_suspect_drones),
         TEST(a_drone_that_refuses_tasks_gets_none_for_a_while),
         TEST(a_new_leader_does_not_know_what_drones_offer),
