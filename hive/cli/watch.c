@@ -29,9 +29,8 @@
 #include "hive/process.h"
 #include "hive/terminal.h"
 
-#define SILENCE_MS      10000                 /* queens send a keep-alive every 5 s */
-#define UNREACHED_ID    "4611686018427387904" /* no cluster has it, so a queen answers with too-old */
-#define COMMAND_LOOK_MS 50                    /* for the end of other processes than the first */
+#define SILENCE_MS      10000 /* queens send a keep-alive every 5 s */
+#define COMMAND_LOOK_MS 50    /* for the end of other processes than the first */
 
 struct watch {
     struct cli cli;
@@ -365,14 +364,27 @@ static char *make_url(const struct watch *watch)
     return hive_buffer_take(&url);
 }
 
+/* A cluster that was made anew has the same indexes for other changes, and cannot know that an id is not its
+ * own. */
+static void check_cluster(struct watch *watch)
+{
+    bool is_other = watch->group && watch->seek.group && watch->group != watch->seek.group;
+    if (!is_other || watch->list)
+        return;
+    cJSON *json = cJSON_CreateObject();
+    cJSON_AddNumberToObject(json, "oldest", 0);
+    watch->list = true;
+    process(watch, "too-old", json);
+    cJSON_Delete(json);
+    flush(watch);
+}
+
 /* Follows the queen at `address` until the stream ends. */
 static void follow(struct watch *watch)
 {
-    /* A cluster that was made anew has the same indexes for other changes. */
-    bool is_other = watch->group && watch->seek.group && watch->group != watch->seek.group;
+    check_cluster(watch);
     char *url = make_url(watch);
-    char *id =
-        hive_format("Last-Event-ID: %s", is_other ? UNREACHED_ID : event_stream_last_id(&watch->stream));
+    char *id = hive_format("Last-Event-ID: %s", event_stream_last_id(&watch->stream));
     bool has_place = *event_stream_last_id(&watch->stream) && !watch->list;
     const char *headers[] = {has_place ? id : NULL, NULL};
     struct hive_http_request request = {.method = "GET",
