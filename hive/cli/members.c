@@ -274,13 +274,13 @@ static enum hive_exit identify(const struct members *members, const char *addres
     return exit_status;
 }
 
-/* Refuses a member of another group: it would lose its data, or connect the two groups. */
+/* Refuses a queen with the data of another group. It would refuse the leader, and never catch up. */
 static enum hive_exit check_group(const struct members *members, const struct members_answer *queen)
 {
     struct members_answer *group = hive_malloc(sizeof *group);
     enum hive_exit exit_status = HIVE_EXIT_OK;
     struct hive_error error = {{0}};
-    if (queen->standing != RAFT_STATUS_VOTER && queen->standing != RAFT_STATUS_LEARNER)
+    if (queen->standing == RAFT_STATUS_NONE)
         goto out;
     cJSON *json = get_members(&members->cli, true, &exit_status);
     char *text = json ? hive_json_print_and_delete(json) : NULL;
@@ -292,9 +292,9 @@ static enum hive_exit check_group(const struct members *members, const struct me
                                "no leader: %s has not joined a group: see 'hive status'", group->address);
     else if (text && !members_share_group(group, queen)) /* a removed queen may not know it yet */
         exit_status = cli_fail(HIVE_EXIT_CONFLICT,
-                               "%s is a member of another group. If that group is no longer needed, stop "
+                               "%s %s a member of another group. If its data is no longer needed, stop "
                                "this queen, empty its data directory and start it with --standby",
-                               queen->address);
+                               queen->address, queen->standing == RAFT_STATUS_REMOVED ? "was" : "is");
     free(text);
 out:
     free(group);

@@ -189,9 +189,10 @@ static struct connection *new_connection(struct peers *peers, raft_id peer, cons
 
 static void dial(struct peers *peers, struct peer *peer)
 {
-    char target[96];
+    char target[128];
     struct stream_config config;
-    snprintf(target, sizeof target, "/stream?from=%" PRIu64 "&to=%" PRIu64, peers->config.id, peer->id);
+    snprintf(target, sizeof target, "/stream?from=%" PRIu64 "&to=%" PRIu64 "&group=%016" PRIx64,
+             peers->config.id, peer->id, peers->config.owner->group(peers->config.context));
     peer->connection = new_connection(peers, peer->id, peer->address, &config);
     peer->connection->is_dialled = true;
     config.attempt = peer->attempt;
@@ -565,6 +566,15 @@ static raft_id read_id(const struct hive_request *request, const char *name)
     return id <= RAFT_NUMBER_MAX ? id : 0;
 }
 
+/* Raft compares logs by index and term, which the entries of two clusters have in common, too. */
+static bool is_of_other_group(struct peers *peers, const struct hive_request *request)
+{
+    const char *text = hive_request_query(request, "group");
+    uint64_t group = text ? strtoull(text, NULL, 16) : 0,
+             own = peers->config.owner->group(peers->config.context);
+    return group && own && group != own;
+}
+
 void peers_accept(struct peers *peers, struct hive_request *request)
 {
     raft_id from = read_id(request, "from"), to = read_id(request, "to");
@@ -578,6 +588,11 @@ void peers_accept(struct peers *peers, struct hive_request *request)
         hive_request_reply_problem(request, 409, "another-queen",
                                    "this queen has the id %" PRIu64 ", and not %" PRIu64, peers->config.id,
                                    to);
+        return;
+    }
+    if (is_of_other_group(peers, request)) {
+        hive_request_reply_problem(request, 409, "another-queen",
+                                   "this queen has the log of another cluster");
         return;
     }
     if (peers->config.token && !signature) {

@@ -492,12 +492,19 @@ static void on_leader_ended(void *context, raft_id leader)
         replica_leader_gone(queen->replica, hive_clock_monotonic_ms(), leader);
 }
 
+static uint64_t get_group(void *context)
+{
+    const struct queen *queen = context;
+    return replica_group(queen->replica);
+}
+
 static const struct peers_owner peers_owner = {
     .request = on_request,
     .piece = on_piece,
     .reply = on_reply,
     .unreachable = on_unreachable,
     .leader_ended = on_leader_ended,
+    .group = get_group,
 };
 
 static void on_durable(void *context, uint64_t write)

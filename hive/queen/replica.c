@@ -1317,6 +1317,23 @@ void replica_bootstrap(struct replica *replica, int64_t now_ms, const struct raf
 
 /* ---- create, destroy, stop ---- */
 
+/* The cluster of a log that begins at its first entry, and of which nothing is applied yet; 0: not known. The
+ * first configuration is committed if another one follows it (§4.1). */
+static uint64_t find_group_in_log(const struct raft *raft)
+{
+    struct fsm *scratch = fsm_create();
+    uint64_t group = 0;
+    for (raft_index index = 1; index <= raft_last_index(raft) && !group; index++) {
+        const struct raft_entry *entry = raft_entry_at(raft, index);
+        if (!fsm_log_hash(scratch).group)
+            replica_hash_entry(scratch, entry);
+        else if (entry->type == RAFT_ENTRY_CONFIGURATION)
+            group = fsm_log_hash(scratch).group;
+    }
+    fsm_destroy(scratch);
+    return group;
+}
+
 struct replica *replica_create(const struct replica_config *config, const struct raft_recovered *recovered,
                                struct fsm *fsm, int64_t now_ms)
 {
@@ -1339,6 +1356,8 @@ struct replica *replica_create(const struct replica_config *config, const struct
     }
     replica->raft = raft_create(&config->raft, recovered, now_ms, config->seed);
     replica->raft_deadline_ms = raft_deadline_ms(replica->raft);
+    if (!replica->applied)
+        replica->recovered_group = find_group_in_log(replica->raft);
     return replica;
 }
 
@@ -1395,6 +1414,12 @@ const struct raft *replica_raft(const struct replica *replica)
 struct fsm *replica_machine(const struct replica *replica)
 {
     return replica->fsm;
+}
+
+uint64_t replica_group(const struct replica *replica)
+{
+    uint64_t group = fsm_log_hash(replica->fsm).group;
+    return group ? group : replica->recovered_group;
 }
 
 bool replica_has_caught_up(const struct replica *replica)

@@ -141,8 +141,9 @@ struct replica {
     uint64_t random_state, durable_write;
     /* The last applied entry, of any type. */
     raft_index applied;
-    raft_term applied_term; /* 0: none was applied since the start */
-    bool has_caught_up;     /* see replica_has_caught_up */
+    uint64_t recovered_group; /* see replica_group */
+    raft_term applied_term;   /* 0: none was applied since the start */
+    bool has_caught_up;       /* see replica_has_caught_up */
     /* Since the start, all committed entries that this queen knew of were applied at least once. Until then,
      * a stale read could lack data that the queen had before its restart. */
     bool has_data;
@@ -314,6 +315,9 @@ raft_index replica_applied(const struct replica *replica);
 /* True if the state may lack entries that were committed some time ago: while a queen replays its log or
  * waits for a snapshot, and until a new leader has applied an entry of its own term (§6.4). */
 bool replica_is_behind(const struct replica *replica);
+/* The cluster to which the log belongs, as in struct fsm_log_hash, but also before the log is applied again
+ * after a restart. 0: not known. */
+uint64_t replica_group(const struct replica *replica);
 /* Like raft_has_caught_up, but these entries were also applied. */
 bool replica_has_caught_up(const struct replica *replica);
 /* True if stale reads are possible. */

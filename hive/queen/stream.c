@@ -397,7 +397,7 @@ static const char *judge_answer(const struct stream *stream, const char *head, c
     if (status == 404)
         return "it is of a version without streams: upgrade it";
     if (status == 409)
-        return "another queen answers at this address, with an emptied directory or in a new group";
+        return "another queen answers at this address, with an emptied directory or in another group";
     snprintf(why, 64, "HTTP status %d", status);
     return why;
 }

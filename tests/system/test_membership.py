@@ -119,6 +119,25 @@ def test_adding_does_not_trust_the_list_of_a_queen_that_is_no_member(start_clust
     assert again.returncode == 3 and b"another group" not in again.stderr, again
 
 
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_a_queen_that_was_removed_from_another_cluster_cannot_join_with_its_log(start_cluster, is_restarted):
+    """The two logs have the same indexes and terms, so it would keep the other cluster's entries."""
+    cluster, other = start_cluster(queens=1), start_cluster(queens=2, **CALM)
+    other.put("a", b"other")
+    [stranger] = other.followers()
+    verb_ok(other, "remove", stranger.address)
+    await_(lambda: stranger.health()["standing"] == "removed", "it knows of its removal")
+    if is_restarted:  # nothing of its log is applied then
+        stranger.restart()
+        await_(stranger.is_up, "it is back")
+    refused = verb(cluster, "add", stranger.address)
+    assert refused.returncode == 6 and b"a member of another group" in refused.stderr, refused
+    member = {"id": identity(stranger), "address": stranger.address, "kind": "learner"}
+    assert cluster.request("POST", "/members", member).status == 200
+    await_(lambda: "in another group" in cluster.queens[0].log_text(), "it refuses the leader")
+    assert stranger.health()["leader"] != cluster.queens[0].address
+
+
 def test_the_wait_for_a_new_queen_ends_with_the_timeout(start_cluster):
     cluster = start_cluster(queens=1, queen_options=["--enable-faults"])
     leader = cluster.await_leader()

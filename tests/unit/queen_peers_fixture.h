@@ -114,6 +114,12 @@ static void on_unreachable(void *context, raft_id peer)
     ((struct node *)context)->unreachable++;
 }
 
+static uint64_t get_group(void *context)
+{
+    (void)context;
+    return 0;
+}
+
 static void on_leader_ended(void *context, raft_id leader)
 {
     struct node *node = context;
@@ -127,6 +133,7 @@ static const struct peers_owner owner = {
     .reply = on_reply,
     .unreachable = on_unreachable,
     .leader_ended = on_leader_ended,
+    .group = get_group,
 };
 
 /* ---- nodes ---- */
