@@ -292,6 +292,11 @@ char *container_find_engine(const char *engine, int end, struct hive_error *erro
     for (size_t i = 0; !engine && i < sizeof engines / sizeof *engines; i++)
         if (works(engines[i], end))
             return hive_strdup(engines[i]);
+    /* It is run in the directories of tasks, and not by a shell. */
+    if (engine && *engine != '/' && memchr(engine, '/', strcspn(engine, " "))) {
+        hive_error_set(error, -EINVAL, "--engine must begin with a name in PATH, or with an absolute path");
+        return NULL;
+    }
     if (engine && works(engine, end))
         return hive_strdup(engine);
     if (engine)

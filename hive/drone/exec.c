@@ -57,7 +57,7 @@ struct program {
     struct hive_process supervisor;
     /* Readable when the supervisor has ended. If it was killed: once the container is removed; -1: it is. */
     int end;
-    /* Closed by the supervisor when the program runs; -1: it does, or an earlier drone had the pipe. */
+    /* Readable when the program runs; -1: it does, or an earlier drone had the pipe. */
     int begin;
     /* An earlier drone has started it, and it is not healthy yet: its status is read until it is. */
     bool is_starting;
@@ -302,7 +302,9 @@ static bool is_gone(struct program *program)
         close(program->end);
     program->end = -1;
     char *mark = supervisor_mark(program->supervisor);
-    size_t left = hive_process_signal_marked(mark, SIGKILL);
+    /* Processes of an engine have the mark, too, but may serve other containers. */
+    size_t left =
+        supervisor_has_container(program->directory) ? 0 : hive_process_signal_marked(mark, SIGKILL);
     free(mark);
     /* A process loses the mark if it clears its environment, or overwrites it with a title, as nginx does. */
     char *session = task_directory_read(program->directory, SUPERVISOR_SESSION_FILE);
@@ -314,8 +316,9 @@ static bool is_gone(struct program *program)
 static void take_begin(struct program *program)
 {
     struct task_status status;
-    bool is_announced = program->begin >= 0; /* the status can be older if the disk is full */
-    if (is_announced)
+    /* The status can be older if the disk is full. Without the byte, the supervisor has ended. */
+    bool is_announced = program->begin >= 0 && read(program->begin, &(char){0}, 1) == 1;
+    if (program->begin >= 0)
         close(program->begin);
     program->begin = -1;
     bool is_running =

@@ -74,6 +74,7 @@ struct supervisor {
     struct exec_spec spec;
     char *work; /* the program's directory; NULL: it has another one */
     bool is_container;
+    bool is_removed;       /* its container */
     bool awaits_container; /* the engine may be pulling the image */
     char *group;           /* its control group, or NULL */
     struct task_status status;
@@ -139,6 +140,8 @@ static void announce(struct supervisor *supervisor)
 {
     supervisor->status.is_starting = false;
     task_status_write(supervisor->directory, &supervisor->status);
+    ssize_t written = write(STDOUT_FILENO, "", 1); /* fails if the drone has ended */
+    (void)written;
     int nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
     dup2(nothing, STDOUT_FILENO);
     close(nothing);
@@ -550,6 +553,9 @@ static void copy_output(struct supervisor *supervisor)
 /* The output is copied meanwhile: the engine does not finish while it waits to write some. */
 static void remove_container(struct supervisor *supervisor)
 {
+    if (supervisor->is_removed)
+        return;
+    supervisor->is_removed = true;
     struct pollfd events[] = {{.fd = supervisor_begin_removal(supervisor->directory), .events = POLLIN},
                               {.events = POLLIN}};
     if (events[0].fd < 0)
@@ -628,17 +634,32 @@ static void report_ending(struct supervisor *supervisor)
 /* The program has left processes behind. At `stop_ms`, they are stopped with REASON_ENDED. */
 static void linger(struct supervisor *supervisor, int64_t now_ms)
 {
-    int64_t stop_ms = now_ms + (supervisor->is_container ? 0 : LINGER_MS);
+    int64_t stop_ms = now_ms + LINGER_MS;
     supervisor->is_lingering = true;
     if (stop_ms < supervisor->stop_ms)
         supervisor->stop_ms = stop_ms;
 }
 
-/* Until nothing of the task runs any more. */
+static void kill_task(struct supervisor *supervisor)
+{
+    if (!supervisor->is_container) {
+        hive_process_signal_descendants(0, SIGKILL);
+        cgroup_kill(supervisor->group);
+        return;
+    }
+    remove_container(supervisor);
+    if (supervisor->program)
+        kill(-supervisor->program, SIGKILL);
+}
+
+/* Until nothing of the task runs any more. Of a container, only the engine's client and the checks count: the
+ * engine may start processes that serve other containers, too, such as a name server. */
 static void supervise(struct supervisor *supervisor)
 {
     while (reap(supervisor)) {
         int64_t now_ms = hive_clock_monotonic_ms(), due_ms = supervisor->check_ms;
+        if (supervisor->is_container && !supervisor->program && end_check(supervisor))
+            break;
         if (!supervisor->program && supervisor->reason == REASON_NONE && end_check(supervisor))
             linger(supervisor, now_ms);
         if (now_ms >= supervisor->stop_ms)
@@ -653,11 +674,7 @@ static void supervise(struct supervisor *supervisor)
             check_health(supervisor, now_ms);
         report_ending(supervisor);
         if (now_ms >= supervisor->kill_ms) {
-            if (supervisor->is_container)
-                remove_container(supervisor);
-            supervisor->is_container = false;
-            hive_process_signal_descendants(0, SIGKILL);
-            cgroup_kill(supervisor->group);
+            kill_task(supervisor);
             /* Each look at all processes costs time, and one that waits for a dead disk cannot be killed. */
             supervisor->kill_ms = now_ms + supervisor->kill_pause_ms;
             supervisor->kill_pause_ms *= supervisor->kill_pause_ms < CHECK_MS ? 2 : 1;
@@ -881,9 +898,9 @@ static int run(struct supervisor *supervisor)
         supervise(supervisor);
         cgroup_kill(supervisor->group);
         describe_end(supervisor);
-        /* The client was killed, or has lost its engine, and the container may still run. */
-        if (supervisor->is_container &&
-            (supervisor->status.signal || supervisor->status.exit_code == NO_ENGINE))
+        /* If the client was stopped or killed, or has lost its engine, the container may still be there. */
+        if (supervisor->is_container && (supervisor->reason != REASON_NONE || supervisor->status.signal ||
+                                         supervisor->status.exit_code == NO_ENGINE))
             remove_container(supervisor);
     }
     cgroup_remove(supervisor->group);
@@ -896,6 +913,14 @@ static int run(struct supervisor *supervisor)
     hive_buffer_finish(&supervisor->check_said);
     free(supervisor->check_failure);
     return 0;
+}
+
+bool supervisor_has_container(const char *directory)
+{
+    char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
+    bool exists = access(removal, F_OK) == 0;
+    free(removal);
+    return exists;
 }
 
 bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *directory)
@@ -915,6 +940,7 @@ int supervisor_main(const char *directory)
     if (chdir(directory) < 0) /* see supervisor_runs_elsewhere */
         return EXIT_FAILURE;
     signal(SIGXFSZ, SIG_IGN);
+    signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
     signal(SIGUSR1, SIG_IGN);
     signal(SIGCHLD, SIG_DFL); /* if it were ignored, ended processes would have no status */
@@ -938,9 +964,7 @@ int supervisor_main(const char *directory)
     /* Without a valid specification there is nothing to report to: the directory is gone, or not the
      * drone's. */
     int result = read_spec(directory, "spec", &supervisor.document, &supervisor.spec), started = 0;
-    char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
-    supervisor.is_container = access(removal, F_OK) == 0;
-    free(removal);
+    supervisor.is_container = supervisor_has_container(directory);
     int claimed = result ? result : task_directory_claim(directory);
     if (!claimed)
         started = run(&supervisor);

@@ -7,7 +7,7 @@
  *
  * It ignores the signals that mean something else to a node, since 'killall' sends them to both.
  *
- * Standard output must be a pipe: it is closed once the program runs, or could not be started. */
+ * Standard output must be a pipe: it gets one byte once the program runs, and is closed. */
 #ifndef DRONE_SUPERVISOR_H
 #define DRONE_SUPERVISOR_H
 
@@ -49,6 +49,9 @@ void supervisor_remove_work(const char *work);
 /* Runs the task to its end. Returns the exit status of this process, which has no other threads: above
  * EXIT_FAILURE, it is the errno because of which the program was not started. */
 int supervisor_main(const char *directory);
+
+/* True if the task in this directory is a container. */
+bool supervisor_has_container(const char *directory);
 
 /* True if this supervisor is alive, and its task's directory is known to be another one than `directory`. */
 bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *directory);

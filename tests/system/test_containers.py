@@ -10,6 +10,7 @@ import time
 import pytest
 from cluster import TOKEN, await_, hive
 from containers import BUSYBOX, ENGINE_ARGS, import_image, needs_podman, open_engine
+from processes import is_alive
 
 pytestmark = needs_podman
 
@@ -130,6 +131,57 @@ def test_the_container_of_a_killed_supervisor_is_gone_when_its_task_is_lost(clus
         os.kill(json.load(status)["supervisor"], signal.SIGKILL)
     cluster.await_task(identity, "lost")
     assert containers(engine) == []
+
+
+def test_what_the_engine_starts_for_all_containers_outlives_the_first_one(cluster, engine, tmp_path):
+    """Such as the name server of a network."""
+    wrapper, server = tmp_path / "engine", tmp_path / "server"
+    wrapper.write_text(f"""#!/bin/sh
+case "$*" in *" run "*) setsid sleep 60 >/dev/null 2>&1 & echo $! > {server} ;; esac
+exec "$@"
+""")
+    wrapper.chmod(0o755)
+    cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/other", "--engine", f"{wrapper} {engine}",
+                      f"--engine-args={ENGINE_ARGS}", "--label", "a=b")  # fmt: skip
+    result = verb(cluster, "run", "--wait", "--label", "a=b", "--grace", "0", "--image", "box", "--", "true")
+    assert result.returncode == 0 and is_alive(int(server.read_text()))
+    os.kill(int(server.read_text()), signal.SIGKILL)
+
+
+def test_a_container_that_is_stopped_before_its_start_is_removed(cluster, engine, tmp_path):
+    """If podman gets SIGTERM then, it leaves the container, and exits with 0."""
+    wrapper, created = tmp_path / "engine", tmp_path / "created"
+    wrapper.write_text(f"""#!/bin/bash
+[[ "$*" = *" run "* ]] || exec "$@"
+trap 'exit 0' TERM
+for word; do [ "$word" = run ] && words+=(create) || words+=("$word"); done
+"${{words[@]}}" && touch {created}
+while :; do sleep 0.1; done
+""")
+    wrapper.chmod(0o755)
+    cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/other", "--engine", f"{wrapper} {engine}",
+                      f"--engine-args={ENGINE_ARGS}", "--label", "a=b")  # fmt: skip
+    identity = verb(cluster, "run", "--label", "a=b", "--image", "box", "--", "true").stdout.decode().strip()
+    await_(created.exists, "the container is there")
+    assert verb(cluster, "stop", "--wait", identity).returncode == 0
+    assert containers(engine) == []
+
+
+def test_a_check_that_hangs_does_not_delay_the_end_of_a_container(cluster, tmp_path):
+    script = "trap 'exit 0' TERM; echo ready; while :; do sleep 0.1; done"
+    started = verb(cluster, "run", "--image", "box", "--grace", "1h", "--check", f"touch {tmp_path}/checks; sleep 600", "--",
+                   "sh", "-c", script)  # fmt: skip
+    identity = started.stdout.decode().strip()
+    await_(lambda: (tmp_path / "checks").exists() and verb(cluster, "logs", identity).stdout, "the check hangs")
+    verb(cluster, "stop", identity)
+    cluster.await_task(identity, "stopped")
+
+
+def test_an_engine_with_a_relative_path_is_reported(start_cluster):
+    cluster = start_cluster(queens=1)
+    drone = cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/data", "--engine",
+                              os.path.relpath(shutil.which("true")))  # fmt: skip
+    await_(lambda: "absolute path" in drone.log_text(), "it is refused")
 
 
 def test_a_drone_without_an_engine_reports_it(start_cluster):

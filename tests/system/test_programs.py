@@ -398,6 +398,14 @@ def test_a_program_that_is_not_healthy_yet_moves_only_after_its_drone_has_stoppe
     assert events.read_text().split() == ["start", "end", "start"]
 
 
+def test_a_program_that_never_was_healthy_has_not_run_if_its_supervisor_is_killed(cluster):
+    identity, mark = run(cluster, "--check", "false", "--", "sleep", "600")
+    await_(lambda: alive(mark), "it has begun")
+    status = pathlib.Path(cluster.directory, "data1", "tasks", f"{identity}.1", "status")
+    os.kill(json.loads(status.read_text(encoding="utf-8"))["supervisor"], signal.SIGKILL)
+    assert [event["state"] for event in cluster.await_task(identity, "lost")["events"]] == ["assigned", "lost"]
+
+
 def test_a_drone_can_keep_its_programs_also_one_that_is_not_healthy_yet(start_cluster):
     """The queen's request waited for that, and the drone for its answer."""
     cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
