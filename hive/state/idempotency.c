@@ -15,6 +15,8 @@
 /* Expired results that one command removes at most, so that none takes long. A command adds only one, so the
  * table still shrinks. Expired results never count. */
 #define EXPIRE_AT_ONCE 8
+/* The same while large results keep transactions out: many small ones may have to be removed before them. */
+#define EXPIRE_CROWDED 16384
 
 struct result_row {
     RB_ENTRY(result_row) by_key;
@@ -144,9 +146,15 @@ static int64_t age_ms(const struct fsm *fsm, const struct result_row *row)
     return fsm->time_ms - row->time_ms;
 }
 
+/* True if clients without the token can make no more transactions with a key. */
+static bool are_large(const struct fsm *fsm)
+{
+    return fsm->sessions->bytes > HIVE_SESSIONS_BYTES / 2;
+}
+
 void results_expire(struct fsm *fsm)
 {
-    for (int i = 0; i < EXPIRE_AT_ONCE; i++) {
+    for (int i = 0; i < (are_large(fsm) ? EXPIRE_CROWDED : EXPIRE_AT_ONCE); i++) {
         struct result_row *oldest = TAILQ_FIRST(&fsm->sessions->by_index);
         bool are_many = fsm->sessions->count > HIVE_SESSIONS || fsm->sessions->bytes > HIVE_SESSIONS_BYTES;
         int64_t kept_ms = are_many ? HIVE_SESSION_FLOOR_MS : HIVE_SESSION_MS;
@@ -247,10 +255,10 @@ bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *c
     int64_t now_ms = fsm_time_after(fsm, stamp_ms);
     bool are_many =
         fsm->sessions->count >= most_results(fsm) / 2 && now_ms - oldest->time_ms < HIVE_SESSION_FLOOR_MS;
-    bool are_large = command->type == FSM_TXN && fsm->sessions->bytes > HIVE_SESSIONS_BYTES / 2;
+    bool lacks_room = command->type == FSM_TXN && are_large(fsm);
     /* Only commands let time pass and remove results, so one is accepted after a pause. */
     bool is_idle = now_ms - fsm->time_ms >= HIVE_SESSION_STEP_MS;
-    return (are_many || are_large) && !is_idle && !fsm_has_session(fsm, command->idempotency_key);
+    return (are_many || lacks_room) && !is_idle && !fsm_has_session(fsm, command->idempotency_key);
 }
 
 size_t fsm_session_count(const struct fsm *fsm)

@@ -226,6 +226,14 @@ TEST(results_with_large_values_are_kept_for_a_minute_at_least)
     apply((struct fsm_command){
         .type = FSM_KV_PUT, .time_ms = now_ms, .key = bytes_of("large"), .value = {zeros, HIVE_VALUE_BYTES}});
     free(zeros);
+    for (int i = 0; i < 1000; i++) { /* they are removed before the large ones */
+        char key[16];
+        snprintf(key, sizeof key, "small-%d", i);
+        apply((struct fsm_command){.type = FSM_KV_PUT,
+                                   .time_ms = now_ms,
+                                   .key = bytes_of("small"),
+                                   .idempotency_key = bytes_of(key)});
+    }
     int count = 0;
     while (read_large(count) == FSM_OK)
         count++;
