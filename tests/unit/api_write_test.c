@@ -295,7 +295,7 @@ static void a_key_of_another_write_is_a_mistake(void **state)
 static void the_exceeded_limit_is_named(void **state)
 {
     (void)state;
-    static const char *const caps[WRITES] = {NULL, NULL, "65536 tasks", "10000 drones", "1052672 bytes"};
+    static const char *const caps[WRITES] = {NULL, NULL, "256 MiB", "10000 drones", "1052672 bytes"};
     for (size_t i = 0; i < WRITES; i++) {
         say(FSM_FULL);
         assert_int_equal(ask(writes[i].line, "Idempotency-Key: k", writes[i].body), 429);
