@@ -72,8 +72,9 @@ struct store {
     /* For each segment before the active one, in order; see recovery.h. */
     raft_index *closed;
     size_t closed_count, closed_capacity;
-    /* A removal of a segment has failed. Snapshot thread only. */
-    bool has_failed_to_drop;
+    /* The segment whose removal has failed, and is repeated before any other; 0: none. Snapshot thread
+     * only. */
+    uint64_t undropped;
     /* Snapshots on disk, newest first. */
     struct retained_snapshot *retained[HIVE_SNAPSHOTS + 1];
     size_t retained_count;

@@ -254,21 +254,19 @@ static uint64_t take_first(struct store *store, raft_index first)
 int store_drop_before(struct store *store, raft_index first, struct hive_error *error)
 {
     int result = 0;
-    /* After a failed removal the content of the directory is uncertain, so no more segments are removed. */
-    if (store->has_failed_to_drop)
-        return 0;
-    for (uint64_t sequence; result == 0 && (sequence = take_first(store, first));) {
+    for (uint64_t sequence;
+         result == 0 && (sequence = store->undropped ? store->undropped : take_first(store, first));) {
         char *path = segment_path(store->directory, sequence);
         int tries = 0;
         result = store->disk->remove(store->disk, path);
         /* One by one: a crash must not leave a gap between segments. */
-        if (result == 0)
+        if (result == 0 || result == -ENOENT)
             do
                 result = store->disk->sync_directory(store->disk, store->directory);
             while (must_repeat(store, result, &tries));
         if (result < 0)
             hive_error_set(error, result, "cannot remove %s: %s", path, strerror(-result));
-        store->has_failed_to_drop = result < 0;
+        store->undropped = result < 0 ? sequence : 0;
         free(path);
         disk_pause(store->disk, DROP_PAUSE_MS);
     }

@@ -66,7 +66,7 @@ TEST(segments_before_an_installed_snapshot_are_removed)
     }
 }
 
-TEST(a_failed_removal_leaves_no_gap)
+TEST(a_failed_removal_is_repeated_and_leaves_no_gap)
 {
     struct hive_error error;
     begin_with(60);
@@ -76,11 +76,9 @@ TEST(a_failed_removal_leaves_no_gap)
     sim_disk_fail_after(disk, 3, -EIO); /* the removal of the second segment */
     assert_int_equal(store_drop_before(store, 112, &error), -EIO);
     assert_non_null(strstr(error.message, "cannot remove " DIRECTORY "/segment-"));
-    assert_int_equal(store_drop_before(store, 112, NULL), 0); /* does nothing until the next start */
     assert_int_equal(count_segments(), before - 1);
-    first_entry();
     assert_int_equal(store_drop_before(store, 112, NULL), 0);
-    assert_true(count_segments() < before - 1);
+    assert_true(count_segments() < before - 2);
     first_entry();
 }
 
