@@ -43,10 +43,11 @@ static void on_program_answer(const char *answer, bool is_late, void *context)
                                    "Idempotency-Key, or read the state machine",
                                    append->index);
     else
-        hive_request_reply_problem(append->request, 504, "unknown-result",
-                                   "the entry was applied, but its result is no longer known (entry %" PRIu64
-                                   "): read the state machine",
-                                   append->index);
+        hive_request_reply_problem(
+            append->request, 504, "unknown-result",
+            "the entry was applied, but its result is no longer known, or could not be read (entry %" PRIu64
+            "): read the state machine",
+            append->index);
     free(append);
 }
 

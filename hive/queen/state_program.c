@@ -460,6 +460,36 @@ static void handle_first_line(struct state_program *program, const cJSON *json)
     expire_waiters(program);
 }
 
+/* Removes the oldest message, which the program has answered. The caller owns it. */
+static struct message *take_message(struct state_program *program)
+{
+    struct message *message = STAILQ_FIRST(&program->messages);
+    STAILQ_REMOVE_HEAD(&program->messages, link);
+    program->message_count--;
+    program->message_bytes -= message->bytes;
+    return message;
+}
+
+/* True if the line is meant as the answer to an entry. If it cannot be read, only that answer is lost. The
+ * entry may be the cause, as with a NaN or half a surrogate pair, and would be so again after each
+ * restart. */
+static bool answers_entry(const struct state_program *program, const char *line, size_t bytes)
+{
+    const struct message *message = STAILQ_FIRST(&program->messages);
+    bool is_answer = memmem(line, bytes, "\"result\"", 8) || memmem(line, bytes, "\"error\"", 7);
+    return message && message->type == MESSAGE_ENTRY && is_answer && *line == '{';
+}
+
+static void drop_unreadable_answer(struct state_program *program, const char *reason)
+{
+    struct message *message = take_message(program);
+    hive_log_warning("an answer of the state machine program cannot be read",
+                     LOG_N("index", (int64_t)message->index), LOG_S("reason", reason));
+    program->answered = message->index;
+    expire_waiters(program);
+    free(message);
+}
+
 static void handle_answer(struct state_program *program, const cJSON *json)
 {
     struct message *message = STAILQ_FIRST(&program->messages);
@@ -471,9 +501,7 @@ static void handle_answer(struct state_program *program, const cJSON *json)
         return;
     }
     bool is_error = strncmp(answer, "\"error\"", 7) == 0;
-    STAILQ_REMOVE_HEAD(&program->messages, link);
-    program->message_count--;
-    program->message_bytes -= message->bytes;
+    take_message(program);
     if (message->type == MESSAGE_ENTRY) {
         program->answered = message->index;
         keep_answer(program, message->index, answer);
@@ -498,7 +526,9 @@ static void handle_line(struct state_program *program, const char *line, size_t 
 {
     struct hive_error error;
     cJSON *json = hive_json_parse_object(line, bytes, &error);
-    if (!json)
+    if (!json && answers_entry(program, line, bytes))
+        drop_unreadable_answer(program, error.message);
+    else if (!json)
         reject(program, error.message);
     else if (program->is_ready)
         handle_answer(program, json);

@@ -17,7 +17,10 @@ counters = {}
 def apply(entry):
     words = entry.split()
     if len(words) == 3 and words[0] == "add":
-        counters[words[1]] = counters.get(words[1], 0) + int(words[2])
+        total = counters.get(words[1], 0) + int(words[2])
+        if abs(total) >= 10**15:
+            raise ValueError("a counter can have 15 digits")
+        counters[words[1]] = total
     elif len(words) != 2 or words[0] != "get":
         raise ValueError("use: add NAME N, or get NAME")
     return counters.get(words[1], 0)

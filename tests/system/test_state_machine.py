@@ -165,6 +165,26 @@ def test_a_program_can_answer_with_any_entry(start_counters, tmp_path):
         assert append(cluster, entry).json()["result"] == base64.b64encode(entry).decode()
 
 
+def test_a_result_that_cannot_be_read_fails_only_its_own_request(start_counters, tmp_path):
+    echo = tmp_path / "echo.py"
+    echo.write_text(
+        "import json, sys\n"
+        "print('{\"index\": 0}', flush=True)\n"
+        "for line in sys.stdin:\n"
+        "    print(json.dumps({'result': json.loads(json.loads(line).get('entry', 'null'))}), flush=True)\n"
+    )
+    cluster = start_counters(f"{sys.executable} {echo}", queens=1)
+    assert append(cluster, b"1").json()["result"] == 1
+    for entry in (rb'"\ud83d"', rb'"\u0000"', b"NaN"):
+        answer = cluster.await_leader().call("POST", "/entries", entry)
+        assert answer.status == 504 and b"could not be read" in answer.body
+        assert append(cluster, b"2").json()["result"] == 2
+
+
+def test_the_example_refuses_a_sum_that_it_cannot_report(start_counters):
+    assert "15 digits" in append(start_counters(queens=1), b"add x 9007199254740993").json()["error"]
+
+
 def test_a_queen_whose_program_works_leads(start_cluster):
     options = ["--state-machine", f"test ! -e broken && exec {COUNTER}", "--request-timeout", "1s", *Cluster.calm_timers()]
     cluster = start_cluster(queens=3, queen_options=options)
