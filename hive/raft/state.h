@@ -181,6 +181,8 @@ struct raft {
     /* The timeouts were changed: until then, the leader waits for replies that the old ones allow. */
     int64_t patient_until_ms;
     struct raft_transfer transfer;
+    /* The target of the last transfer that has timed out; 0: none. */
+    raft_id failed_target;
     struct raft_read_request *reads;
     size_t read_count, read_capacity;
 

@@ -16,12 +16,20 @@ static bool can_take_over(const struct raft *raft, const struct raft_peer *peer)
            raft->now_ms - progress->last_ack_ms < raft->config.election_timeout_max_ms;
 }
 
+/* A voter can be up to date and still refuse to lead, so another one is tried after a failure. */
+static bool is_better(const struct raft *raft, const struct raft_peer *peer, const struct raft_peer *other)
+{
+    if (peer->id == raft->failed_target || other->id == raft->failed_target)
+        return other->id == raft->failed_target;
+    return peer->progress.match > other->progress.match;
+}
+
 static struct raft_peer *best_peer(const struct raft *raft)
 {
     struct raft_peer *best = NULL;
     for (size_t i = 0; i < raft->peer_count; i++) {
         struct raft_peer *peer = &raft->peers[i];
-        if (can_take_over(raft, peer) && (!best || peer->progress.match > best->progress.match))
+        if (can_take_over(raft, peer) && (!best || is_better(raft, peer, best)))
             best = peer;
     }
     return best;
@@ -82,6 +90,7 @@ void raft_transfer_tick(struct raft *raft)
     if (!transfer->to)
         return;
     if (raft->now_ms >= transfer->deadline_ms) {
+        raft->failed_target = transfer->to;
         raft_transfer_end(raft, RAFT_NOT_CAUGHT_UP);
         return;
     }

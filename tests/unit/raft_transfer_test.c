@@ -95,6 +95,23 @@ TEST(a_transfer_ends_after_an_election_timeout)
     assert_int_not_equal(propose(1), 0);
 }
 
+TEST(after_a_transfer_has_failed_another_voter_is_chosen)
+{
+    NETWORK(.nodes = 3);
+    start(1);
+    lead();
+    for (raft_id target = 2; target <= 3; target++) {
+        matched(2, last_of(1));
+        matched(3, last_of(1));
+        assert_int_equal(transfer(1, 0), RAFT_OK);
+        assert_true(is_sent(RAFT_TIMEOUT_NOW, target));
+        while (raft_is_transferring(node(1)->raft)) {
+            matched(2, last_of(1));
+            pass(1, RAFT_NETWORK_HEARTBEAT_MS);
+        }
+    }
+}
+
 TEST(a_leader_that_loses_its_quorum_during_a_transfer_reports_that)
 {
     NETWORK(.nodes = 3);
