@@ -24,7 +24,7 @@
 #define REST_POLL_MS  20
 #define UNKILLABLE_MS (25 * REST_POLL_MS)
 #define SUSPEND_MS    50   /* for programs that restore the terminal before they stop */
-#define CALL_MAX_MS   2000 /* of a call that must not delay COMMAND or the end of this program for long */
+#define FIRST_CALL_MS 2000 /* see call_ms */
 
 static int64_t at_most(int64_t ms, int64_t most_ms)
 {
@@ -41,6 +41,9 @@ struct lock {
     int64_t asked_ms;
     /* That request may have been applied. */
     bool is_in_doubt;
+    /* The limit of a call, which must not delay COMMAND or the end of this program for long. It grows if the
+     * cluster takes requests, but is too slow to answer them. */
+    int64_t call_ms;
     uint64_t fence;
     /* The lease lasts at least until then, and goes on while the machine sleeps: see hive_clock_boot_ms. */
     int64_t ends_at_ms;
@@ -88,6 +91,8 @@ static enum hive_exit call_cluster(struct lock *lock, const struct hive_call *ca
     if (exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_CONFLICT ||
         exit_status == HIVE_EXIT_NOT_FOUND)
         hive_target_prefer(&lock->cli.target, answer->from);
+    if (exit_status == HIVE_EXIT_UNKNOWN)
+        lock->call_ms = at_most(2 * lock->call_ms, CLI_TIMEOUT_MS);
     return exit_status;
 }
 
@@ -110,7 +115,7 @@ static enum hive_exit take(struct lock *lock, struct hive_error *error)
         .headers = headers,
         .body = holder,
         .body_bytes = strlen(holder),
-        .timeout_ms = at_most(lock->cli.timeout_ms, CALL_MAX_MS),
+        .timeout_ms = at_most(lock->cli.timeout_ms, lock->call_ms),
         .is_keyed = true,
         .key = lock->request,
     };
@@ -131,7 +136,7 @@ static bool is_taken(struct lock *lock)
 {
     struct hive_answer answer = {0};
     const struct hive_call call = {
-        .method = "GET", .path = lock->path, .timeout_ms = CALL_MAX_MS, .is_idempotent = true};
+        .method = "GET", .path = lock->path, .timeout_ms = lock->call_ms, .is_idempotent = true};
     enum hive_exit exit_status = call_cluster(lock, &call, &answer, NULL);
     hive_answer_finish(&answer);
     return exit_status == HIVE_EXIT_OK;
@@ -148,7 +153,7 @@ static int await_signal(const struct lock *lock, int64_t wait_ms)
     return sigtimedwait(&ends, NULL, &wait);
 }
 
-static void release(const struct lock *lock);
+static bool release(const struct lock *lock);
 
 /* It has been taken, and lasts long enough to begin. An answer can come so late that the lease is over. */
 static bool is_held(const struct lock *lock, enum hive_exit exit_status)
@@ -220,7 +225,7 @@ static bool renew(struct lock *lock)
     int64_t began_ms = hive_clock_boot_ms();
     const struct hive_call call = {.method = "POST",
                                    .path = path,
-                                   .timeout_ms = at_most(lock->ttl_ms / 6, CALL_MAX_MS),
+                                   .timeout_ms = at_most(lock->ttl_ms / 6, lock->call_ms),
                                    .is_idempotent = true,
                                    .is_for_leader = lock->renews_at_leader};
     enum hive_exit exit_status = call_cluster(lock, &call, &answer, NULL);
@@ -233,9 +238,10 @@ static bool renew(struct lock *lock)
     return exit_status != HIVE_EXIT_NOT_FOUND;
 }
 
-/* If this fails, the lease ends by itself. */
-static void release(const struct lock *lock)
+/* Returns false if the key may still be taken. Then the lease ends by itself. */
+static bool release(const struct lock *lock)
 {
+    bool is_released = false;
     char *lease = hive_format("/leases/%" PRIu64, lock->fence), condition[48];
     const char *headers[] = {condition, NULL};
     snprintf(condition, sizeof condition, "If-Match: \"%" PRIu64 "\"", lock->fence);
@@ -243,12 +249,15 @@ static void release(const struct lock *lock)
                                 {.method = "DELETE", .path = lease}};
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
         struct hive_answer answer = {0};
-        calls[i].timeout_ms = at_most(lock->ttl_ms / 2, CALL_MAX_MS);
+        calls[i].timeout_ms = at_most(lock->ttl_ms / 2, lock->call_ms);
         calls[i].is_keyed = true;
-        hive_call(&lock->cli.target, &calls[i], &answer, NULL);
+        enum hive_exit exit_status = hive_call(&lock->cli.target, &calls[i], &answer, NULL);
+        is_released |= exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_NOT_FOUND ||
+                       exit_status == HIVE_EXIT_CONFLICT;
         hive_answer_finish(&answer);
     }
     free(lease);
+    return is_released;
 }
 
 /* ---- the command ---- */
@@ -310,7 +319,7 @@ static int watch_command(struct lock *lock, pid_t child)
     int status = 0;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
     bool is_lost = false, have_all_sigterm = false, was_suspended = false, was_interrupted = false,
-         was_signalled = false;
+         was_signalled = false, was_cancelled = false;
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigaddset(&signals, SIGTTIN);
@@ -336,6 +345,7 @@ static int watch_command(struct lock *lock, pid_t child)
             continue;
         lock->is_terminated |= number == SIGTERM;
         was_interrupted |= number == SIGINT || number == SIGHUP || number == SIGQUIT;
+        was_cancelled |= number == SIGINT || number == SIGQUIT; /* SIGHUP often means "reload" */
         was_signalled = true;
         if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
@@ -345,6 +355,7 @@ static int watch_command(struct lock *lock, pid_t child)
     sigprocmask(SIG_SETMASK, &before, NULL);
     /* A trap may have called exit. After SIGUSR1 and the like, COMMAND can still succeed. */
     was_interrupted |= was_signalled && status != 0;
+    lock->is_terminated |= is_lost && was_cancelled;
     if (is_lost)
         kill_rest(lock, since);
     else if (lock->is_terminated || was_interrupted || WIFSIGNALED(status))
@@ -362,15 +373,16 @@ static int run_command(struct lock *lock, bool *is_lost)
     *is_lost = status < 0;
     if (*is_lost)
         cli_fail(HIVE_EXIT_FAILED, "lost %s: %s was ended", lock->key, argv[0]);
-    else
-        release(lock);
+    else if (!release(lock))
+        cli_fail(HIVE_EXIT_OK, "no queen has confirmed the release of %s, so it may stay taken for --ttl",
+                 lock->key);
     free(argv);
     return *is_lost ? EXIT_LOST : WIFEXITED(status) ? WEXITSTATUS(status) : cli_ended_by(WTERMSIG(status));
 }
 
 static int run(const struct hive_command *command, int argc, char **argv, bool is_election)
 {
-    struct lock lock = {.ttl_ms = 10000};
+    struct lock lock = {.ttl_ms = 10000, .call_ms = FIRST_CALL_MS};
     int exit_status;
     bool is_lost, is_patient;
     if (!cli_begin(&lock.cli, command, argc, argv, &exit_status))

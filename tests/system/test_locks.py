@@ -15,6 +15,7 @@ import time
 
 import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
+from launched import LAUNCHER
 from processes import free_ports, is_alive
 
 
@@ -117,6 +118,26 @@ def test_an_election_is_won_while_the_first_queens_do_not_answer(cluster):
         addresses = ",".join(silent + [node["address"] for node in cluster.ledger()["nodes"]])
         candidate = start(cluster, "elect", "--connect", addresses, "--ttl", "2s", "job", "echo", "elected")
         assert end_of(candidate)[:2] == (0, "elected\n")
+
+
+def test_a_lock_is_taken_in_a_slow_cluster(cluster):
+    cluster.order("slow", "50")
+    assert end_of(start(cluster, "lock", "--ttl", "60s", "--timeout", "25s", "job", "echo", "held"))[:2] == (0, "held\n")
+
+
+def test_a_lock_that_cannot_be_released_is_reported(cluster):
+    status, _, errors = end_of(start(cluster, "lock", "--ttl", "1h", "job", LAUNCHER, "kill", "q1", "q2", "q3"))
+    assert status == 0 and "may stay taken for --ttl" in errors
+
+
+def test_an_interrupted_election_ends_also_if_it_is_lost_meanwhile(cluster):
+    script = "trap 'echo interrupted' INT; echo begun; while :; do sleep 0.05; done"
+    candidate = start(cluster, "elect", "--ttl", "3s", "job", "sh", "-c", script)
+    assert candidate.stdout.readline() == "begun\n"
+    candidate.send_signal(signal.SIGINT)
+    assert candidate.stdout.readline() == "interrupted\n"
+    assert hive("del", "elect/job", environment=cluster.environment).returncode == 0
+    assert end_of(candidate)[:2] == (125, "")
 
 
 def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
