@@ -191,26 +191,32 @@ static bool find_attempt(const cJSON *json, struct reader *reader)
     return has_run || !*reader->drone;
 }
 
-/* Prints the attempts that have begun and ended since the last one that was read, for example while standard
- * output was blocked. Returns false if a part of their output is missing. */
-static bool print_missed_attempts(const struct cli *cli, const struct cli_task *task, const cJSON *json,
-                                  int last)
+/* Prints the rest of the attempt at which `last` is, and those that have begun and ended since, for example
+ * while standard output was blocked. Returns false if a part of their output is missing. */
+static bool print_earlier_attempts(const struct cli *cli, const struct cli_task *task, const cJSON *json,
+                                   const struct reader *last)
 {
     struct cli_task ended = *task;
     int missing = 0;
     bool is_whole = true;
     ended.state[0] = '\0'; /* it is that of the last attempt */
-    for (int attempt = last + 1; attempt < task->attempt; attempt++) {
+    for (int attempt = last->attempt ? last->attempt : 1; attempt < task->attempt; attempt++) {
         struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1};
-        if (!find_attempt(json, &reader))
+        bool is_last = attempt == last->attempt;
+        if (is_last) {
+            reader.from = last->from;
+            memcpy(reader.drone, last->drone, sizeof reader.drone);
+            memcpy(reader.drone_name, last->drone_name, sizeof reader.drone_name);
+        }
+        if (!(is_last && last->has_begun) && !find_attempt(json, &reader))
             continue;
-        if (!*reader.drone_name)
+        if (!*reader.drone_name || (is_last && last->has_failed))
             missing++;
         else if (print_parts(cli, &ended, &reader) < 0 || reader.has_gap)
             is_whole = false;
     }
     if (missing)
-        cli_fail(HIVE_EXIT_FAILED, "the output of %d attempt%s of %s is missing here", missing,
+        cli_fail(HIVE_EXIT_FAILED, "output of %d attempt%s of %s may be missing here", missing,
                  missing == 1 ? "" : "s", task->id);
     return is_whole && !missing;
 }
@@ -220,7 +226,6 @@ static bool print_missed_attempts(const struct cli *cli, const struct cli_task *
 static int print_output(const struct cli *cli, const struct cli_task *task, const cJSON *json,
                         struct reader *reader)
 {
-    int64_t bytes, before = 0;
     if (!task->attempt || !*task->restart)
         return 0;
     if (!*task->drone_name) { /* the drone is not registered */
@@ -233,10 +238,8 @@ static int print_output(const struct cli *cli, const struct cli_task *task, cons
         return -ENOENT;
     }
     if (task->attempt != reader->attempt) {
-        while (reader->has_begun && !reader->has_failed && (bytes = print_part(cli, task, reader)) > 0)
-            before += bytes;
         if (reader->attempt || reader->wants_status) /* else it begins with the last attempt */
-            reader->has_gap |= !print_missed_attempts(cli, task, json, reader->attempt);
+            reader->has_gap |= !print_earlier_attempts(cli, task, json, reader);
         *reader = (struct reader){.attempt = task->attempt,
                                   .has_gap = reader->has_gap,
                                   .is_once = reader->is_once,
@@ -245,8 +248,8 @@ static int print_output(const struct cli *cli, const struct cli_task *task, cons
         memcpy(reader->drone, task->drone, sizeof reader->drone);
         memcpy(reader->drone_name, task->drone_name, sizeof reader->drone_name);
     }
-    bytes = print_parts(cli, task, reader);
-    return bytes < 0 ? (int)bytes : before + bytes > 0;
+    int64_t bytes = print_parts(cli, task, reader);
+    return bytes < 0 ? (int)bytes : bytes > 0;
 }
 
 /* In "hive run -w -- check | grep -q OK", grep ends just before the end of the program is known. */

@@ -700,6 +700,18 @@ def test_a_slow_reader_gets_the_output_of_all_attempts(cluster, tmp_path):
     assert reader.returncode == 0
 
 
+def test_a_slow_reader_fails_if_the_rest_of_an_earlier_attempt_is_gone(cluster, tmp_path):
+    script = f"test -e {tmp_path}/once && exit; touch {tmp_path}/once; seq 400000; false"
+    command = [HIVE, "run", "--wait", "--name", "job", "--restart", "on-failure", "--", "sh", "-c", script]
+    environment = {**os.environ, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TOKEN": TOKEN}
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE) as reader:
+        reader.stdout.read(1)
+        await_(lambda: b"succeeded" in verb(cluster, "tasks", "job").stdout, "it has ended")
+        shutil.rmtree(next(pathlib.Path(cluster.directory, "data1", "tasks").glob("task-*.1")))
+        reader.stdout.read()
+    assert reader.returncode == 125
+
+
 def test_who_follows_the_output_also_gets_the_last_words_before_a_restart(cluster):
     script = "exec 2>/dev/null; trap 'echo end; exit' TERM; echo begin; while :; do sleep 0.02; done"
     identity = verb(cluster, "run", "--", "sh", "-c", script).stdout.decode().strip()
