@@ -129,7 +129,8 @@ static void take_events(struct poller *poller, struct node *node, const struct h
 static bool has_events(const struct node *node)
 {
     return node->has_health && node->failures == 0 &&
-           (node->health.last_event > node->events_taken || node->health.pid != node->events_pid);
+           (node->health.last_event > node->events_taken ||
+            hive_health_process(&node->health) != node->events_process);
 }
 
 static struct node *node_of(const struct model *model, const struct poll *poll)
@@ -289,9 +290,9 @@ static void fetch_events(struct poller *poller, int64_t now_ms)
         if (node->is_polled || node->is_due || node->events_round == poller->rounds || !has_events(node))
             continue;
         node->events_round = poller->rounds; /* if the node has none, the next request has to wait */
-        if (node->health.pid != node->events_pid)
+        if (hive_health_process(&node->health) != node->events_process)
             node->events_taken = 0; /* a new process starts counting at 0 */
-        node->events_pid = node->health.pid;
+        node->events_process = hive_health_process(&node->health);
         poll_node(poller, node, i, now_ms, POLL_EVENTS);
     }
 }

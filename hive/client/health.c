@@ -300,6 +300,13 @@ const char *hive_health_why_no_leader(const struct hive_health *health)
     return strcmp(health->standing, "removed") == 0 ? "was removed from the cluster" : "knows no leader";
 }
 
+#define PID_BITS 22 /* see PID_MAX_LIMIT of Linux */
+
+int64_t hive_health_process(const struct hive_health *health)
+{
+    return (int64_t)((health->started_at << PID_BITS) ^ (uint64_t)health->pid);
+}
+
 int64_t hive_health_age_ms(const struct hive_health *health, int64_t time_ms)
 {
     if (time_ms == 0 || health->now_ms == 0)

@@ -295,10 +295,10 @@ void node_reason(const struct node *node, char *text, size_t bytes)
 static void report_up(struct model *model, const struct node *node, enum condition before)
 {
     struct events *events = &model->events;
-    bool is_another = node->up_pid != 0 && node->up_pid != node->health.pid;
+    bool is_another = node->up_process != 0 && node->up_process != hive_health_process(&node->health);
     if (is_another || before == CONDITION_DOWN || before == CONDITION_STARTING)
         events_add(events, node->since_ms, EVENT_GOOD, is_another ? EVENT_OTHER : EVENT_BACK, node->name,
-                   "%s %s (pid %lld)", node->name, node->up_pid != 0 ? "is up again" : "is up",
+                   "%s %s (pid %lld)", node->name, node->up_process != 0 ? "is up again" : "is up",
                    (long long)node->health.pid);
     else if (before == CONDITION_SILENT || (before == CONDITION_PAUSED && node->action != ACTION_RESUME))
         events_add(events, node->since_ms, EVENT_GOOD, EVENT_BACK, node->name, "%s answers again",
@@ -429,7 +429,7 @@ static void update_condition(struct model *model, struct node *node)
     enum condition before = node->condition;
     node->condition = condition_of(node);
     bool is_up = node->condition == CONDITION_UP;
-    bool is_another = is_up && node->up_pid != node->health.pid;
+    bool is_another = is_up && node->up_process != hive_health_process(&node->health);
     if (node->condition == before && !is_another)
         return;
     node->since_ms = find_since(model, node);
@@ -437,7 +437,7 @@ static void update_condition(struct model *model, struct node *node)
     if (node->role == HIVE_ROLE_QUEEN && !(before == CONDITION_NEW && node->condition == CONDITION_STARTING))
         timeline_take_presence(&model->timeline, node->address, presences[node->condition], node->since_ms);
     if (is_up) {
-        node->up_pid = node->health.pid;
+        node->up_process = hive_health_process(&node->health);
         if (node->action_is_done)
             forget_action(node);
     }
@@ -704,7 +704,7 @@ static void report_lost_drones(struct model *model, const struct hive_health *be
                                const struct hive_health *now)
 {
     if (before->raft_state != HIVE_RAFT_LEADER || now->raft_state != HIVE_RAFT_LEADER ||
-        before->term != now->term || before->pid != now->pid)
+        before->term != now->term || hive_health_process(before) != hive_health_process(now))
         return;
     char who[HIVE_ADDRESS_BYTES];
     long long drones = 0, tasks = 0;

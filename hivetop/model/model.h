@@ -80,8 +80,8 @@ struct node {
     enum condition condition;
     /* Since when it has that condition (unix), as exactly as the launcher or the kernel know it. */
     int64_t since_ms;
-    /* The process that was up last; 0 if none was yet. */
-    int64_t up_pid;
+    /* The process that was up last, as of hive_health_process; 0 if none was yet. */
+    int64_t up_process;
     /* Only used while a cluster state file is applied. */
     bool is_listed;
 
@@ -90,7 +90,7 @@ struct node {
     /* The number of the last event that was taken from this process, and how far our unix time is ahead of
      * the queen's clock for events: see poller_take_offset. */
     uint64_t events_taken;
-    int64_t events_pid, events_offset_us, events_trip_us;
+    int64_t events_process, events_offset_us, events_trip_us;
     /* The poller's round in which they were requested last. */
     int64_t events_round;
 };

@@ -145,7 +145,7 @@ static void put_timeline(struct hive_buffer *out, const struct timeline *timelin
     for (size_t i = 0; i < timeline->count; i++) {
         const struct timeline_row *row = &timeline->rows[i];
         put_bytes(out, row->address, sizeof row->address);
-        put_difference(out, row->pid);
+        put_difference(out, row->process);
         put_list(out, row->roles.items, row->roles.count, sizeof *row->roles.items);
         put_list(out, row->presence.items, row->presence.count, sizeof *row->presence.items);
     }
@@ -173,7 +173,7 @@ static void get_timeline(struct input *in, struct timeline *timeline)
     for (size_t i = 0; i < timeline->count; i++) {
         struct timeline_row *row = &timeline->rows[i];
         get_bytes(in, row->address, sizeof row->address);
-        row->pid = get_difference(in);
+        row->process = get_difference(in);
         get_spans(in, &row->roles);
         get_spans(in, &row->presence);
     }

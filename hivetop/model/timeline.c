@@ -149,7 +149,7 @@ static void take_presence(struct timeline_row *row, const struct hive_health *he
 {
     struct spans *presence = &row->presence;
     const struct span *last = presence->count ? &presence->items[presence->count - 1] : NULL;
-    if (row->pid == health->pid && last) {
+    if (row->process == hive_health_process(health) && last) {
         const struct span *role = spans_at(&row->roles, last->from_ms);
         if (last->state == TIMELINE_SILENT && !(role && role->state == TIMELINE_LEADER))
             spans_cut(presence, last->from_ms);
@@ -164,7 +164,7 @@ static void take_presence(struct timeline_row *row, const struct hive_health *he
     spans_add(presence, start_ms, TIMELINE_FOLLOWER, 0);
     if (row->roles.count) /* it reports its first role only after reading its log */
         spans_add(&row->roles, start_ms, TIMELINE_FOLLOWER, row->roles.items[row->roles.count - 1].term);
-    row->pid = health->pid;
+    row->process = hive_health_process(health);
 }
 
 /* The highest commit index of any queen: it does not grow without a leader. */

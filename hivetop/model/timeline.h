@@ -44,7 +44,7 @@ struct spans {
 
 struct timeline_row {
     char address[HIVE_ADDRESS_BYTES];
-    int64_t pid;
+    int64_t process; /* see hive_health_process */
     /* Reported by the queen, with exact times, also of changes between two polls. */
     struct spans roles;
     /* Observed from here: whether the process answered. TIMELINE_FOLLOWER stands for "answered". */

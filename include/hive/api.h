@@ -248,6 +248,10 @@ const char *hive_health_why_no_leader(const struct hive_health *health);
  * subtract such a time from your own clock, because the clocks of two machines differ. */
 int64_t hive_health_age_ms(const struct hive_health *health, int64_t time_ms);
 
+/* One number for `pid` and `started_at`, which changes with each restart: in a container, the pid does
+ * not. */
+int64_t hive_health_process(const struct hive_health *health);
+
 /* A cluster. */
 struct hive_target {
     /* HOST:PORT of queens, in the order in which they are tried. Owned. */

@@ -20,6 +20,15 @@ TEST(a_refused_connection_means_down)
     assert_int_equal(model->events.count, 2);
 }
 
+TEST(a_restart_is_noticed_although_the_pid_is_the_same)
+{
+    struct model *model = calm_model(scene, 3, 0);
+    struct fixture_queen again = follower;
+    again.started_at = 7000; /* as in a container */
+    fixture_answer_queen(model, 2, 3, 0, &again);
+    assert_int_equal(count_events(model, "q2 is up again"), 1);
+}
+
 /* The next answer of q1 reports a cut link to q2, or none. */
 static void answer_with_link(struct model *model, bool is_cut)
 {

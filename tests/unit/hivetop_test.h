@@ -76,6 +76,7 @@ struct fixture_queen {
     const char *voted_for;
     long pid; /* 0: that of the cluster file */
     struct fixture_transition transitions[8];
+    uint64_t started_at;
 };
 
 static const struct fixture_queen follower = {
@@ -130,6 +131,7 @@ static inline void fixture_answer_queen(struct model *model, int number, int que
         .mode = HIVE_MODE_QUEEN,
         .version = "0.1.0",
         .pid = queen->pid ? queen->pid : 4710 + number,
+        .started_at = queen->started_at,
         .uptime_ms = model->unix_ms - FIXTURE_UNIX_MS + FIXTURE_UP_MS,
         .standing = "voter",
         .tasks = {.pending = 9, .assigned = 3, .running = 2, .succeeded = 4410, .failed = 3},
