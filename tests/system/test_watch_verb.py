@@ -6,7 +6,6 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import time
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -430,25 +429,18 @@ def test_watch_lists_all_keys_if_the_cluster_was_made_anew(start_cluster):
     assert "all current keys follow" in verb.end()[2]
 
 
-def test_watch_notices_a_new_cluster_at_once_on_a_follower(start_cluster):
-    """By itself, a follower takes an unknown id for one of the future for 30 s."""
+def test_watch_reports_a_new_cluster_itself(start_cluster):
+    """A queen would take the id for one of the future at first, and a follower would do so for 30 s."""
     cluster = start_cluster(queens=1)
     queen = cluster.await_leader()
     cluster.put("a", b"old")
-    verb = Verb(cluster, "--key", "a", "--list", "--connect", queen.address)
-    assert verb.line().endswith("a\told\n")
-    verb.process.send_signal(signal.SIGSTOP)
+    verb = Verb(cluster, "--key", "a", "--list", "--json")
+    assert [json.loads(verb.line())["event"] for _ in range(2)] == ["entry", "listed"]
     queen.kill()
     shutil.rmtree(queen.arguments[queen.arguments.index("--data-dir") + 1])
-    new = start_cluster(queens=1)
-    new.put("a", b"new")
-    queen.arguments += ["--join", new.queens[0].address]
     queen.start()
-    await_(lambda: queen.is_up() and queen.call("GET", "/readyz").status == 200, "it has joined")
-    begun = time.monotonic()
-    verb.process.send_signal(signal.SIGCONT)
-    assert verb.line().endswith("entry\ta\tnew\n") and time.monotonic() - begun < 25
-    assert "all current keys follow" in verb.end()[2]
+    assert json.loads(verb.line()) == {"event": "too-old", "oldest": 0}
+    verb.end()
 
 
 @pytest.mark.parametrize("number", [signal.SIGQUIT, signal.SIGUSR1, signal.SIGALRM, signal.SIGRTMIN])
