@@ -25,7 +25,7 @@
 #include "hive/memory.h"
 
 /* Makes a message of a line without its end; `more` further bytes were dropped. The caller frees it. */
-static struct message *message_parse(const char *data, size_t bytes, uint64_t more);
+static struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain);
 
 #define REACH        8   /* reads back this many times max_bytes at most, if lines are very long */
 #define MESSAGE_COST 128 /* memory for a line without its text, with its place in all lists */
@@ -104,7 +104,7 @@ static void set_order(struct message_file *file, size_t from)
 static void append(struct message_file *file, const char *data, size_t bytes, uint64_t more, int64_t read_ms)
 {
     make_room(file, 0, 1);
-    struct message *line = message_parse(data, bytes, more);
+    struct message *line = message_parse(data, bytes, more, file->is_plain);
     file->has_long_line |= more > 0 || bytes > MESSAGE_TEXT_BYTES;
     line->file = file;
     line->serial = file->next_serial++;
@@ -373,7 +373,7 @@ unsigned message_file_read_older(struct message_file *file)
     size_t wanted = file->bytes < MESSAGE_FILE_CHUNK_BYTES ? MESSAGE_FILE_CHUNK_BYTES : file->bytes;
     int64_t start = file->begin - (int64_t)(wanted < room ? wanted : room);
     struct hive_buffer piece = {0};
-    struct message_file earlier = {.fd = -1, .changed_ms = file->changed_ms};
+    struct message_file earlier = {.fd = -1, .is_plain = file->is_plain, .changed_ms = file->changed_ms};
     start = start > 0 ? start : 0;
     size_t bytes = read_piece(file, start, file->begin, &piece);
     const char *end = start > 0 && bytes > 1 ? memchr(piece.data, '\n', bytes - 1) : NULL;
@@ -510,7 +510,7 @@ static void expand_tabs(struct hive_buffer *text)
     *text = expanded;
 }
 
-static struct message *message_parse(const char *data, size_t bytes, uint64_t more)
+static struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain)
 {
     struct message head = {.level = -1};
     struct hive_buffer text = {0};
@@ -520,7 +520,9 @@ static struct message *message_parse(const char *data, size_t bytes, uint64_t mo
         more += bytes - MESSAGE_TEXT_BYTES;
         bytes = MESSAGE_TEXT_BYTES;
     }
-    if (!read_json(data, bytes, &head, &text))
+    if (is_plain)
+        hive_buffer_append(&text, data, bytes);
+    else if (!read_json(data, bytes, &head, &text))
         read_text(data, bytes, &head, &text);
     drop_control(&text);
     expand_tabs(&text);
@@ -677,11 +679,14 @@ size_t message_list_at(const struct message_list *list, int64_t order_ms)
  * references, and repetition counts that multiply. Returns the reason, or NULL. */
 static const char *find_danger(const char *text)
 {
-    int counts = 0;
+    int counts = 0, doublings = 0;
     for (const char *at = text; *at; at++) {
         if (*at == '\\' && at[1]) {
             if (*++at >= '1' && *at <= '9')
                 return "back references are not supported";
+        } else if (*at == '+' && at > text && strchr(")+*?}", at[-1])) { /* x+ is compiled as xx* */
+            if (++doublings > 3)
+                return "too many + after groups or repetitions";
         } else if (*at == '{') {
             size_t digits = strspn(at + 1, "0123456789,");
             if (++counts > 1 || digits > 5)

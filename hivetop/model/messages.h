@@ -43,6 +43,8 @@ struct message_file {
     int place;
     /* Owned. */
     char *path;
+    /* It is the output of a program, whose lines are shown as they are. Set it before the first read. */
+    bool is_plain;
     /* -1: not open. */
     int fd;
     dev_t device;

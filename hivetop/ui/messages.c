@@ -208,6 +208,7 @@ static void choose_files(struct messages *messages, const struct model *model, c
         }
         files[i] = hive_calloc(1, sizeof **files);
         message_file_init(files[i], choices[i].name, choices[i].path, choices[i].place, max_bytes);
+        files[i]->is_plain = messages_is_output(messages);
     }
     for (size_t i = 0; i < messages->file_count; i++) {
         if (!messages->files[i]->is_kept) {

@@ -445,6 +445,20 @@ def test_the_title_of_an_output_reports_a_silent_drone_and_the_end(start_local, 
     terminal.await_text(r"job, stopped \W+ end of output")
 
 
+def test_output_that_looks_like_the_log_of_a_node_is_shown_as_it_is(start_local, open_terminal):
+    cluster = start_local(queens=1, drones=1)
+    line = '{"time":"2020-01-01T00:00:00.000Z","level":"error","event":"pay","ok":false}'
+    assert hive("run", "--wait", "echo", line, environment=cluster.environment).returncode == 0
+    terminal = open_terminal(cluster.environment, columns=120)
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("t")
+    terminal.await_text(r"^>task-\d+ +succeeded")
+    terminal.press("o")
+    terminal.await_text("OUTPUT")
+    terminal.await_text("^ +" + re.escape(line))
+
+
 def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment, columns=120)

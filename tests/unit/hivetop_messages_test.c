@@ -532,6 +532,7 @@ SCREEN_TEST(invalid_and_expensive_expressions_are_refused)
 {
     static const char *const cases[][2] = {{"f~(", "not a complete expression"},
                                            {"f~(a)\\1", "back references"},
+                                           {"f~a++++++", "too many +"},
                                            {"f~(a{99}){99}", "one short {count}"},
                                            {"f~a{327670}", "one short {count}"}};
     log_at("q1", 1000, "info apple");
