@@ -75,19 +75,21 @@ bool export_row_differs(const struct cells *a, const struct cells *b, int row)
 
 /* ---- events ---- */
 
-/* Takes over the events of the model, which has only the last ones, and may have changed them since. */
-static void take_moments(struct animation *animation, const struct model *model)
+/* Takes over the events of the model, which has only the last ones, and may have changed them since. Before
+ * `since_ms`, another cluster was watched. */
+static void take_moments(struct animation *animation, const struct model *model, int64_t since_ms)
 {
     const struct events *events = &model->events;
     int64_t offset_ms = model->unix_ms - model->now_ms + RECORDING_START_MS;
     while (events->count && animation->moment_count &&
-           animation->moments[animation->moment_count - 1].at_ms >= events->items[0].time_ms - offset_ms)
+           animation->moments[animation->moment_count - 1].at_ms >= events->items[0].time_ms - offset_ms &&
+           animation->moments[animation->moment_count - 1].at_ms >= since_ms)
         animation->moment_count--;
     animation->moments = hive_realloc(animation->moments, animation->moment_count + events->count + 1,
                                       sizeof *animation->moments);
     for (size_t i = 0; i < events->count; i++) {
         const struct event *event = &events->items[i];
-        if (event->kind == EVENT_STEP)
+        if (event->kind == EVENT_STEP || event->time_ms - offset_ms < since_ms)
             continue;
         struct moment *moment = &animation->moments[animation->moment_count++];
         *moment =
@@ -99,13 +101,19 @@ static void take_moments(struct animation *animation, const struct model *model)
 static void find_moments(struct animation *animation, struct replay *replay, int64_t from_ms, int64_t end_ms)
 {
     uint64_t last_serial = 0;
+    char cluster[HIVE_NAME_BYTES] = "";
+    int64_t since_ms = INT64_MIN;
     /* A recording can claim to be years long. */
     const int64_t step_ms = end_ms / SCANS_MAX > SCAN_MS ? end_ms / SCANS_MAX : SCAN_MS;
     for (int64_t at_ms = 0; at_ms < end_ms + step_ms; at_ms += step_ms) {
         const struct model *model =
             replay_seek(replay, RECORDING_START_MS + (at_ms < end_ms ? at_ms : end_ms));
-        if (model->events.last_serial != last_serial)
-            take_moments(animation, model);
+        bool is_other = *cluster && strcmp(cluster, model->cluster) != 0;
+        if (is_other)
+            since_ms = at_ms - step_ms + 1;
+        snprintf(cluster, sizeof cluster, "%s", model->cluster);
+        if (is_other || model->events.last_serial != last_serial)
+            take_moments(animation, model, since_ms);
         last_serial = model->events.last_serial;
     }
     size_t kept = 0;

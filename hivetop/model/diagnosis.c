@@ -549,7 +549,7 @@ static bool is_leader_unseen(const struct model *model)
         const struct node *node = model->nodes[i], *leader = model_node(model, node->health.leader);
         if (node->condition == CONDITION_UP && node->failures == 0 && node->health.ready && leader &&
             (leader->condition == CONDITION_DOWN || leader->condition == CONDITION_SILENT) &&
-            model->unix_ms - leader->since_ms > election_ms(model))
+            !node_has_ended(leader) && model->unix_ms - leader->since_ms > election_ms(model))
             return true;
     }
     return false;

@@ -209,7 +209,7 @@ static void remove_at(struct model *model, size_t at)
 const char *const condition_names[] = {"new", "starting", "up", "silent", "paused", "down"};
 
 /* According to the launcher. */
-static bool is_ended(const struct node *node)
+bool node_has_ended(const struct node *node)
 {
     return node->is_supervised && (node->state == HIVE_NODE_STOPPED || node->state == HIVE_NODE_DEAD);
 }
@@ -217,7 +217,7 @@ static bool is_ended(const struct node *node)
 static enum condition condition_of(const struct node *node)
 {
     bool answers = node->has_health && node->failures == 0;
-    if (is_ended(node) || (!answers && node->error_number == MODEL_ENDED))
+    if (node_has_ended(node) || (!answers && node->error_number == MODEL_ENDED))
         return CONDITION_DOWN;
     if (node->is_stopped)
         return CONDITION_PAUSED;
@@ -323,7 +323,7 @@ static void report_condition(struct model *model, const struct node *node, enum 
     node_reason(node, reason, sizeof reason);
     struct events *events = &model->events;
     bool is_dated = before != CONDITION_NEW || node->since_ms < model->unix_ms;
-    bool is_guess = node->error_number == -ECONNREFUSED && !is_ended(node);
+    bool is_guess = node->error_number == -ECONNREFUSED && !node_has_ended(node);
     switch (node->condition) {
     case CONDITION_DOWN: /* the user's own actions have events of their own */
         if (is_dated && node->action != ACTION_KILL && node->action != ACTION_STOP &&
@@ -410,7 +410,7 @@ static void forget_action(struct node *node)
 static int64_t find_since(const struct model *model, const struct node *node)
 {
     bool is_known = node->is_supervised && node->changed_ms && node->changed_ms < model->unix_ms;
-    if (is_known && ((node->condition == CONDITION_DOWN && is_ended(node)) ||
+    if (is_known && ((node->condition == CONDITION_DOWN && node_has_ended(node)) ||
                      (node->condition == CONDITION_PAUSED && node->state == HIVE_NODE_PAUSED)))
         return node->changed_ms;
     bool is_mute = node->condition == CONDITION_PAUSED || node->condition == CONDITION_SILENT;
@@ -798,7 +798,7 @@ void model_take_failure(struct model *model, struct node *node, int error_number
     report(model, &(struct update){
                       .kind = UPDATE_FAILURE, .node = node, .error_number = error_number, .text = failure});
     bool was_guess =
-        node->condition == CONDITION_DOWN && !is_ended(node) && node->error_number != MODEL_ENDED;
+        node->condition == CONDITION_DOWN && !node_has_ended(node) && node->error_number != MODEL_ENDED;
     node->failures++;
     node->error_number = error_number;
     snprintf(node->failure, sizeof node->failure, "%s", failure);
@@ -1033,7 +1033,7 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
         node->process.pid != entry->process.pid || node->process.started_at != entry->process.started_at;
     /* A process can start and end between two readings of the file. */
     bool has_died_again =
-        is_ended(node) && entry->state == HIVE_NODE_DEAD && entry->changed_at_ms != node->changed_ms;
+        node_has_ended(node) && entry->state == HIVE_NODE_DEAD && entry->changed_at_ms != node->changed_ms;
     bool is_started = is_other_process && entry->process.pid > 0 && node->action != ACTION_RESTART;
     if (node->action_is_done && (is_started || has_died_again))
         forget_action(node); /* it concerned an earlier process */
@@ -1044,7 +1044,7 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
             expire_answer(node);
         node->is_stopped = false;
     }
-    bool was_down = node->condition == CONDITION_DOWN && !is_ended(node);
+    bool was_down = node->condition == CONDITION_DOWN && !node_has_ended(node);
     node->is_listed = true;
     snprintf(node->name, sizeof node->name, "%s", entry->name);
     node->role = entry->role;
@@ -1054,7 +1054,7 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
     node->process = entry->process;
     node->exit_status = entry->exit_status;
     node->changed_ms = entry->changed_at_ms;
-    if (was_down && is_ended(node))
+    if (was_down && node_has_ended(node))
         explain_end(model, node);
     update_condition(model, node);
 }

@@ -244,6 +244,9 @@ int64_t model_age_ms(const struct model *model, const struct node *node, int64_t
 /* Commits per second over the last seconds; negative if unknown or old. */
 double model_rate(const struct model *model);
 
+/* True if the launcher reports that its process has ended. */
+bool node_has_ended(const struct node *node);
+
 /* The reason of the node's condition in a few words: "killed by you", "signal 9", "timed out"; empty if
  * all is well. */
 void node_reason(const struct node *node, char *text, size_t bytes);

@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -570,6 +571,8 @@ static FILE *open_file(const char *path, struct hive_error *error)
     int file = hive_file_create(path, O_TRUNC, error);
     if (file < 0)
         hive_error_prefix(error, file, "cannot record");
+    else
+        flock(file, LOCK_SH | LOCK_NB); /* a replay must not replace the file: see replay_add_note */
     return file < 0 ? NULL : fdopen(file, "w");
 }
 

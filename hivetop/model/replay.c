@@ -9,7 +9,9 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -313,6 +315,15 @@ void replay_close(struct replay *replay)
 
 /* ---- notes ---- */
 
+static bool is_being_recorded(const char *path)
+{
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    bool is_locked = file >= 0 && flock(file, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+    if (file >= 0)
+        close(file);
+    return is_locked;
+}
+
 /* The line that was read last is the first one after the moment that is shown, or the end. */
 static int write_note(struct replay *replay, const char *text, struct hive_error *error)
 {
@@ -329,6 +340,8 @@ static int write_note(struct replay *replay, const char *text, struct hive_error
     if (!result && old.size != replay->bytes) /* what is recorded from now on would get lost */
         result =
             hive_error_set(error, -EBUSY, "not written: the file has grown. Is it still being recorded?");
+    if (!result && is_being_recorded(replay->path))
+        result = hive_error_set(error, -EBUSY, "not written: the file is still being recorded");
     if (!result) {
         size_t before = (size_t)shown->line_offset;
         hive_buffer_append(&new, old.data, before);

@@ -261,6 +261,36 @@ def test_a_recording_that_still_grows_gets_no_notes(open_terminal, tmp_path):
     assert not notes_in(recording)
 
 
+def test_a_recording_that_does_not_grow_but_is_still_open_gets_no_notes(start_local, open_terminal, tmp_path):
+    cluster, recording = start_local(queens=1, drones=0), tmp_path / "slow.jsonl"
+    recorder = open_terminal(cluster.environment)
+    recorder.start("--record", str(recording))
+    recorder.await_queens(1)
+    await_(lambda: recording.exists() and '"health"' in recording.read_text(encoding="utf-8"), "it has recorded")
+    pid = recorder.program()
+    os.kill(pid, signal.SIGSTOP)
+    terminal = open_terminal(dict(os.environ), columns=COLUMNS, rows=ROWS)
+    terminal.start("--replay", str(recording))
+    terminal.await_text("REPLAY")
+    write_note(terminal, "lost")
+    terminal.await_text("still being recorded")
+    os.kill(pid, signal.SIGCONT)
+
+
+def test_an_export_keeps_the_events_of_a_cluster_that_was_watched_before_another_one(tmp_path):
+    recording = write_recording(tmp_path / "two.jsonl", text="of the first cluster")
+    lines = [json.loads(line) for line in recording.read_text(encoding="utf-8").splitlines()]
+    later_ms = lines[-1]["time_ms"] + 2000
+    with open(recording, "a", encoding="utf-8") as file:
+        for line in lines[1:]:  # the same again: its first election is as old as that of the first cluster
+            if "health" in line:
+                line["health"]["now_ms"] += later_ms
+            if line["type"] != "event":
+                print(json.dumps({**line, "time_ms": line["time_ms"] + later_ms}).replace('"demo"', '"other"'), file=file)
+    events = [json.loads(line) for line in export(recording, ".cast").read_text(encoding="utf-8").splitlines()[1:]]
+    assert "of the first cluster" in [label for _, kind, label in events if kind == "m"]
+
+
 @pytest.mark.parametrize("arguments, why", [
     (["--export", "x.svg"], "--export needs --replay"),
     (["--replay", "x", "--export", "x.gif"], "ends in .cast, .svg or .html"),

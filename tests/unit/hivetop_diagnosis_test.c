@@ -109,6 +109,10 @@ TEST(a_leader_that_only_hivetop_cannot_reach_is_no_missing_one)
         assert_string_equal(diagnosis.label, i ? "LEADER UNSEEN" : "NO WRITES");
     }
     assert_string_equal(diagnosis.text, "other queens follow it, but it does not answer this machine");
+    fixture_node(model, "q1")->is_supervised = true; /* the others only have a long election timeout */
+    fixture_node(model, "q1")->state = HIVE_NODE_STOPPED;
+    diagnosis_make(model, &summary, &diagnosis);
+    assert_string_equal(diagnosis.label, "NO WRITES");
 }
 
 TEST(queens_that_do_not_answer_may_be_up)
