@@ -83,6 +83,8 @@ struct state_program {
 
     /* It has reported its index, and gets messages; or it is being killed. */
     bool is_ready, is_rejected;
+    /* The line that is being received was too long. */
+    bool skips_line;
     /* It was reported that its first line does not come. */
     bool is_late;
     /* The last entries that were sent and answered. */
@@ -554,12 +556,18 @@ static void on_output(uv_stream_t *stream, ssize_t bytes, const uv_buf_t *buffer
     for (size_t i = new; i < program->line.size; i++) {
         if (program->line.data[i] != '\n')
             continue;
-        if (!program->is_stopping && !program->is_rejected)
+        if (!program->is_stopping && !program->is_rejected && !program->skips_line)
             handle_line(program, program->line.data + start, i - start);
+        program->skips_line = false;
         start = i + 1;
     }
-    hive_buffer_consume(&program->line, start);
-    if (program->line.size > LINE_BYTES && !program->is_rejected)
+    hive_buffer_consume(&program->line, program->skips_line ? program->line.size : start);
+    if (program->line.size <= LINE_BYTES || program->is_rejected)
+        return;
+    program->skips_line = answers_entry(program, program->line.data, program->line.size);
+    if (program->skips_line)
+        drop_unreadable_answer(program, "it is too long");
+    else
         reject(program, "a line is too long");
 }
 
@@ -573,6 +581,7 @@ static void forget_messages(struct state_program *program)
         free(message);
     }
     program->message_count = program->message_bytes = 0;
+    program->skips_line = false;
     hive_buffer_clear(&program->line);
 }
 

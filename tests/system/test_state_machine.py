@@ -171,11 +171,12 @@ def test_a_result_that_cannot_be_read_fails_only_its_own_request(start_counters,
         "import json, sys\n"
         "print('{\"index\": 0}', flush=True)\n"
         "for line in sys.stdin:\n"
-        "    print(json.dumps({'result': json.loads(json.loads(line).get('entry', 'null'))}), flush=True)\n"
+        "    entry = json.loads(line).get('entry', 'null')\n"
+        "    print(json.dumps({'result': 'x' * 20000000 if entry == 'all' else json.loads(entry)}), flush=True)\n"
     )
     cluster = start_counters(f"{sys.executable} {echo}", queens=1)
     assert append(cluster, b"1").json()["result"] == 1
-    for entry in (rb'"\ud83d"', rb'"\u0000"', b"NaN"):
+    for entry in (rb'"\ud83d"', rb'"\u0000"', b"NaN", b"all"):
         answer = cluster.await_leader().call("POST", "/entries", entry)
         assert answer.status == 504 and b"could not be read" in answer.body
         assert append(cluster, b"2").json()["result"] == 2
