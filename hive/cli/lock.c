@@ -42,7 +42,7 @@ struct lock {
     /* That request may have been applied. */
     bool is_in_doubt;
     /* The limit of a call, which must not delay COMMAND or the end of this program for long. It grows if the
-     * cluster takes requests, but is too slow to answer them. */
+     * cluster may only be slow. */
     int64_t call_ms;
     uint64_t fence;
     /* The lease lasts at least until then, and goes on while the machine sleeps: see hive_clock_boot_ms. */
@@ -82,6 +82,11 @@ static void describe_holder(char *text, size_t bytes)
     snprintf(text, bytes, "%s (pid %d)", *host ? host : "unknown", (int)getpid());
 }
 
+static void allow_longer_calls(struct lock *lock)
+{
+    lock->call_ms = at_most(2 * lock->call_ms, CLI_TIMEOUT_MS);
+}
+
 /* Like hive_call. The queen that answers is tried first the next time: the search for it counts against the
  * lease, and takes long if others are down. */
 static enum hive_exit call_cluster(struct lock *lock, const struct hive_call *call,
@@ -92,7 +97,7 @@ static enum hive_exit call_cluster(struct lock *lock, const struct hive_call *ca
         exit_status == HIVE_EXIT_NOT_FOUND)
         hive_target_prefer(&lock->cli.target, answer->from);
     if (exit_status == HIVE_EXIT_UNKNOWN)
-        lock->call_ms = at_most(2 * lock->call_ms, CLI_TIMEOUT_MS);
+        allow_longer_calls(lock);
     return exit_status;
 }
 
@@ -233,6 +238,8 @@ static bool renew(struct lock *lock)
         lock->ends_at_ms = began_ms + lock->ttl_ms;
     else
         lock->renews_at_leader = !lock->renews_at_leader;
+    if (exit_status == HIVE_EXIT_UNAVAILABLE)
+        allow_longer_calls(lock);
     hive_answer_finish(&answer);
     free(path);
     return exit_status != HIVE_EXIT_NOT_FOUND;
