@@ -210,7 +210,7 @@ static bool print_earlier_attempts(const struct cli *cli, const struct cli_task 
         }
         if (!(is_last && last->has_begun) && !find_attempt(json, &reader))
             continue;
-        if (!*reader.drone_name || (is_last && last->has_failed))
+        if (!*reader.drone_name)
             missing++;
         else if (print_parts(cli, &ended, &reader) < 0 || reader.has_gap)
             is_whole = false;

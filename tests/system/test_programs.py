@@ -712,6 +712,25 @@ def test_a_slow_reader_fails_if_the_rest_of_an_earlier_attempt_is_gone(cluster, 
     assert reader.returncode == 125
 
 
+def test_run_reads_the_rest_of_an_attempt_once_its_drone_is_back(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
+    drone = start_drone(cluster)
+    script = f"test -e {tmp_path}/once && exit; touch {tmp_path}/once; echo begin; until [ -e {tmp_path}/go ]; do sleep 0.1; done; echo end; false"
+    command = [HIVE, "run", "--wait", "--name", "job", "--restart", "on-failure", "--", "sh", "-c", script]
+    environment = {**os.environ, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TOKEN": TOKEN}
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as reader:
+        assert reader.stdout.readline() == b"begin\n"
+        drone.kill()
+        assert any(b"cannot read" in line for line in reader.stderr)
+        reader.send_signal(signal.SIGSTOP)
+        (tmp_path / "go").touch()
+        drone.start()
+        await_(lambda: b"succeeded" in verb(cluster, "tasks", "job").stdout, "it has ended")
+        reader.send_signal(signal.SIGCONT)
+        assert reader.stdout.read() == b"end\n"
+    assert reader.returncode == 0
+
+
 def test_who_follows_the_output_also_gets_the_last_words_before_a_restart(cluster):
     script = "exec 2>/dev/null; trap 'echo end; exit' TERM; echo begin; while :; do sleep 0.02; done"
     identity = verb(cluster, "run", "--", "sh", "-c", script).stdout.decode().strip()
