@@ -274,8 +274,32 @@ static enum hive_exit identify(const struct members *members, const char *addres
     return exit_status;
 }
 
+/* The cluster to which the log of a queen belongs; 0: not known. */
+static uint64_t get_log_group(const char *address)
+{
+    struct hive_http_response reply = {0};
+    struct hive_health health = {0};
+    char *url = hive_format("http://%s/healthz?drones=0", address);
+    const struct hive_http_request request = {.method = "GET", .url = url, .timeout_ms = ONE_QUEEN_MS};
+    if (hive_http_call(&request, &reply, NULL) == 0 && reply.status == 200)
+        hive_health_parse(reply.body.data, reply.body.size, &health, NULL);
+    uint64_t group = strtoull(health.log_group, NULL, 16);
+    hive_health_finish(&health);
+    hive_http_response_finish(&reply);
+    free(url);
+    return group;
+}
+
+static bool is_foreign(const struct members_answer *queen, const char *address,
+                       const struct members_answer *member)
+{
+    uint64_t its = get_log_group(address), ours = its ? get_log_group(member->address) : 0;
+    return ours ? its != ours : !members_share_group(member, queen);
+}
+
 /* Refuses a queen with the data of another group. It would refuse the leader, and never catch up. */
-static enum hive_exit check_group(const struct members *members, const struct members_answer *queen)
+static enum hive_exit check_group(const struct members *members, const char *address,
+                                  const struct members_answer *queen)
 {
     struct members_answer *group = hive_malloc(sizeof *group);
     enum hive_exit exit_status = HIVE_EXIT_OK;
@@ -290,7 +314,7 @@ static enum hive_exit check_group(const struct members *members, const struct me
     else if (text && group->configuration.count == 0)
         exit_status = cli_fail(HIVE_EXIT_UNAVAILABLE,
                                "no leader: %s has not joined a group: see 'hive status'", group->address);
-    else if (text && !members_share_group(group, queen)) /* a removed queen may not know it yet */
+    else if (text && is_foreign(queen, address, group))
         exit_status = cli_fail(HIVE_EXIT_CONFLICT,
                                "%s %s a member of another group. If its data is no longer needed, stop "
                                "this queen, empty its data directory and start it with --standby",
@@ -371,7 +395,7 @@ static enum hive_exit add(const struct members *members, const char *address)
     const char *kind = members->learner ? "learner" : "joining";
     enum hive_exit exit_status = identify(members, address, queen);
     if (exit_status == HIVE_EXIT_OK)
-        exit_status = check_group(members, queen);
+        exit_status = check_group(members, address, queen);
     if (exit_status != HIVE_EXIT_OK)
         goto out;
     hive_buffer_format(&body, "{\"id\":\"%" PRIu64 "\",\"address\":", queen->id);

@@ -182,7 +182,7 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
         .has_caught_up = replica_has_caught_up(tracker->replica),
         .applied = replica_applied(tracker->replica),
         .snapshot = replica_snapshot_index(tracker->replica),
-        .group = fsm_log_hash(replica_machine(tracker->replica)).group,
+        .group = replica_group(tracker->replica),
         .digests = *replica_digests(tracker->replica),
         .standing = raft_membership_status(raft),
         .tasks = fsm_task_counts(replica_machine(tracker->replica)),

@@ -138,6 +138,18 @@ def test_a_queen_that_was_removed_from_another_cluster_cannot_join_with_its_log(
     assert stranger.health()["leader"] != cluster.queens[0].address
 
 
+def test_a_removed_queen_is_added_again_although_it_knows_none_of_the_members(start_cluster):
+    cluster = start_cluster(queens=1)
+    first = last = cluster.await_leader()
+    for _ in range(2):
+        successor = new_queen(cluster, "--join", last.address)
+        successor.start()
+        await_(lambda queen=successor: queen.is_up() and queen.health()["standing"] == "voter", "it has joined")
+        verb_ok(cluster, "remove", last.address, via=successor)
+        last = successor
+    verb_ok(cluster, "add", first.address, "--wait", via=last)
+
+
 def test_the_wait_for_a_new_queen_ends_with_the_timeout(start_cluster):
     cluster = start_cluster(queens=1, queen_options=["--enable-faults"])
     leader = cluster.await_leader()
