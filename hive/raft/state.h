@@ -55,6 +55,8 @@ struct raft_peer {
 
     struct raft_progress progress;
     struct raft_catch_up catch_up;
+    /* When the last transfer of the leadership to it has timed out; 0: none has. */
+    int64_t failed_transfer_ms;
     /* The newest reading of its clock; see read_index.c. */
     int64_t echo_ms;
     /* The newest format it can read; 0: not known yet, or the first. */
@@ -181,8 +183,6 @@ struct raft {
     /* The timeouts were changed: until then, the leader waits for replies that the old ones allow. */
     int64_t patient_until_ms;
     struct raft_transfer transfer;
-    /* The target of the last transfer that has timed out; 0: none. */
-    raft_id failed_target;
     struct raft_read_request *reads;
     size_t read_count, read_capacity;
 

@@ -17,10 +17,10 @@ static bool can_take_over(const struct raft *raft, const struct raft_peer *peer)
 }
 
 /* A voter can be up to date and still refuse to lead, so another one is tried after a failure. */
-static bool is_better(const struct raft *raft, const struct raft_peer *peer, const struct raft_peer *other)
+static bool is_better(const struct raft_peer *peer, const struct raft_peer *other)
 {
-    if (peer->id == raft->failed_target || other->id == raft->failed_target)
-        return other->id == raft->failed_target;
+    if (peer->failed_transfer_ms != other->failed_transfer_ms)
+        return peer->failed_transfer_ms < other->failed_transfer_ms;
     return peer->progress.match > other->progress.match;
 }
 
@@ -29,7 +29,7 @@ static struct raft_peer *best_peer(const struct raft *raft)
     struct raft_peer *best = NULL;
     for (size_t i = 0; i < raft->peer_count; i++) {
         struct raft_peer *peer = &raft->peers[i];
-        if (can_take_over(raft, peer) && (!best || is_better(raft, peer, best)))
+        if (can_take_over(raft, peer) && (!best || is_better(peer, best)))
             best = peer;
     }
     return best;
@@ -89,12 +89,13 @@ void raft_transfer_tick(struct raft *raft)
     struct raft_transfer *transfer = &raft->transfer;
     if (!transfer->to)
         return;
+    struct raft_peer *peer = raft_peers_find(raft, transfer->to);
     if (raft->now_ms >= transfer->deadline_ms) {
-        raft->failed_target = transfer->to;
+        if (peer)
+            peer->failed_transfer_ms = raft->now_ms;
         raft_transfer_end(raft, RAFT_NOT_CAUGHT_UP);
         return;
     }
-    const struct raft_peer *peer = raft_peers_find(raft, transfer->to);
     bool is_due = transfer->sent_ms < 0 || raft->now_ms - transfer->sent_ms >= raft->config.heartbeat_ms;
     if (!peer || !is_due || peer->progress.match < raft_log_last(&raft->log))
         return;

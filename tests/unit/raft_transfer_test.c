@@ -97,16 +97,17 @@ TEST(a_transfer_ends_after_an_election_timeout)
 
 TEST(after_a_transfer_has_failed_another_voter_is_chosen)
 {
-    NETWORK(.nodes = 3);
+    NETWORK(.nodes = 4);
     start(1);
     lead();
-    for (raft_id target = 2; target <= 3; target++) {
-        matched(2, last_of(1));
-        matched(3, last_of(1));
+    for (raft_id target = 2; target <= 4; target++) {
+        for (raft_id id = 2; id <= 4; id++)
+            matched(id, last_of(1));
         assert_int_equal(transfer(1, 0), RAFT_OK);
         assert_true(is_sent(RAFT_TIMEOUT_NOW, target));
         while (raft_is_transferring(node(1)->raft)) {
             matched(2, last_of(1));
+            matched(3, last_of(1));
             pass(1, RAFT_NETWORK_HEARTBEAT_MS);
         }
     }
