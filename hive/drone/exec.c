@@ -302,9 +302,7 @@ static bool is_gone(struct program *program)
         close(program->end);
     program->end = -1;
     char *mark = supervisor_mark(program->supervisor);
-    /* Processes of an engine have the mark, too, but may serve other containers. */
-    size_t left =
-        supervisor_has_container(program->directory) ? 0 : hive_process_signal_marked(mark, SIGKILL);
+    size_t left = hive_process_signal_marked(mark, SIGKILL);
     free(mark);
     /* A process loses the mark if it clears its environment, or overwrites it with a title, as nginx does. */
     char *session = task_directory_read(program->directory, SUPERVISOR_SESSION_FILE);

@@ -260,6 +260,7 @@ static void check_health(struct supervisor *supervisor, int64_t now_ms)
         char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(supervisor->spec.check), NULL};
         struct supervisor checker = *supervisor;
         checker.spec.argv = argv;
+        checker.is_container = false;
         enum start_step step = become_program(&checker, output[1]);
         dprintf(output[1], "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
                 strerror(errno));
@@ -447,7 +448,8 @@ static enum start_step become_program(const struct supervisor *supervisor, int o
         setenv(variable->string, variable->valuestring, 1);
     }
     pass_ports(supervisor);
-    putenv(supervisor_mark(supervisor->status.supervisor));
+    if (!supervisor->is_container) /* see supervise */
+        putenv(supervisor_mark(supervisor->status.supervisor));
     if (spec->cwd && chdir(spec->cwd) < 0)
         return STEP_CWD;
     char *directory = getcwd(NULL, 0);
@@ -638,6 +640,14 @@ static void linger(struct supervisor *supervisor, int64_t now_ms)
     supervisor->is_lingering = true;
     if (stop_ms < supervisor->stop_ms)
         supervisor->stop_ms = stop_ms;
+}
+
+/* Such as daemons that the checks of a container have started. */
+static void kill_marked(const struct supervisor *supervisor)
+{
+    char *mark = supervisor_mark(supervisor->status.supervisor);
+    hive_process_signal_marked(mark, SIGKILL);
+    free(mark);
 }
 
 static void kill_task(struct supervisor *supervisor)
@@ -896,6 +906,8 @@ static int run(struct supervisor *supervisor)
     supervisor->start_ms = now_ms + HIVE_CHECK_START_MS;
     if (is_running) {
         supervise(supervisor);
+        if (supervisor->is_container && supervisor->spec.check)
+            kill_marked(supervisor);
         cgroup_kill(supervisor->group);
         describe_end(supervisor);
         /* If the client was stopped or killed, or has lost its engine, the container may still be there. */
@@ -913,14 +925,6 @@ static int run(struct supervisor *supervisor)
     hive_buffer_finish(&supervisor->check_said);
     free(supervisor->check_failure);
     return 0;
-}
-
-bool supervisor_has_container(const char *directory)
-{
-    char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
-    bool exists = access(removal, F_OK) == 0;
-    free(removal);
-    return exists;
 }
 
 bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *directory)
@@ -964,7 +968,9 @@ int supervisor_main(const char *directory)
     /* Without a valid specification there is nothing to report to: the directory is gone, or not the
      * drone's. */
     int result = read_spec(directory, "spec", &supervisor.document, &supervisor.spec), started = 0;
-    supervisor.is_container = supervisor_has_container(directory);
+    char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
+    supervisor.is_container = access(removal, F_OK) == 0;
+    free(removal);
     int claimed = result ? result : task_directory_claim(directory);
     if (!claimed)
         started = run(&supervisor);

@@ -50,9 +50,6 @@ void supervisor_remove_work(const char *work);
  * EXIT_FAILURE, it is the errno because of which the program was not started. */
 int supervisor_main(const char *directory);
 
-/* True if the task in this directory is a container. */
-bool supervisor_has_container(const char *directory);
-
 /* True if this supervisor is alive, and its task's directory is known to be another one than `directory`. */
 bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *directory);
 

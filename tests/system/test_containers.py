@@ -177,6 +177,15 @@ def test_a_check_that_hangs_does_not_delay_the_end_of_a_container(cluster, tmp_p
     cluster.await_task(identity, "stopped")
 
 
+def test_daemons_of_a_check_end_with_the_container(cluster, tmp_path):
+    check = f"setsid sleep 600 >/dev/null 2>&1 & echo $! > {tmp_path}/daemon; sleep 0.2; mv {tmp_path}/daemon {tmp_path}/pid"
+    identity = verb(cluster, "run", "--image", "box", "--grace", "0", "--check", check, "--", "sleep", "600").stdout.decode().strip()
+    cluster.await_task(identity, "running")
+    daemon = int((tmp_path / "pid").read_text())
+    assert verb(cluster, "stop", "--wait", identity).returncode == 0
+    await_(lambda: not is_alive(daemon), "it is killed")
+
+
 def test_an_engine_with_a_relative_path_is_reported(start_cluster):
     cluster = start_cluster(queens=1)
     drone = cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/data", "--engine",
