@@ -39,7 +39,8 @@
 #define CLAIMED_MS 1000
 
 /* How often to check programs whose end or health nothing reports. */
-#define LOOK_MS 200
+#define LOOK_MS     200
+#define OLD_LOOK_MS 1000 /* for those that have stayed up */
 
 /* For what is left of a task whose supervisor was killed: a container engine can hang. */
 #define CLEAN_UP_MS 10000
@@ -61,8 +62,8 @@ struct program {
     int begin;
     /* An earlier drone has started it, and it is not healthy yet: its status is read until it is. */
     bool is_starting;
-    /* Monotonic. For the first HIVE_UPDATE_UP_MS, its status is read to see whether it is ending: until when,
-     * and when next. 0: not now. */
+    /* Monotonic. Its status is read to see whether it is ending, more often during the first
+     * HIVE_UPDATE_UP_MS: until when, and when next. 0: not now. */
     int64_t young_until_ms, look_ms;
     /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
     int64_t clean_up_ms;
@@ -329,7 +330,7 @@ static void take_begin(struct program *program)
     program->is_starting = !is_announced && is_running && status.is_starting;
 }
 
-static void look_at_young(struct program *program)
+static void look_for_ending(struct program *program)
 {
     struct task_status status;
     int64_t now_ms = hive_clock_monotonic_ms();
@@ -338,7 +339,8 @@ static void look_at_young(struct program *program)
     bool is_ending = task_status_read(program->directory, &status, NULL) == 0 && status.is_ending;
     if (is_ending)
         report(program->task, &status);
-    program->look_ms = is_ending || now_ms >= program->young_until_ms ? 0 : now_ms + LOOK_MS / 2;
+    program->look_ms =
+        is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
 
 static void take_end(struct exec *exec, struct program *program)
@@ -392,12 +394,16 @@ static bool watch_once(struct exec *exec)
 {
     struct program *program, *next;
     size_t count = 0;
-    bool must_look = false;
+    int64_t now_ms = hive_clock_monotonic_ms(), pause_ms = -1;
     eventfd_t ignored;
     pthread_mutex_lock(&exec->lock);
     TAILQ_FOREACH(program, &exec->programs, link) {
         count++;
-        must_look |= program->is_starting || program->look_ms || program->clean_up_ms;
+        if (program->is_starting || program->clean_up_ms ||
+            (program->look_ms && now_ms < program->young_until_ms))
+            pause_ms = LOOK_MS;
+        else if (program->look_ms && pause_ms < 0)
+            pause_ms = OLD_LOOK_MS;
     }
     struct pollfd *events = hive_calloc(1 + 2 * count, sizeof *events), *event = events;
     add_event(&event, exec->wake);
@@ -405,11 +411,11 @@ static bool watch_once(struct exec *exec)
         add_event(&event, program->begin);
         add_event(&event, program->end);
     }
-    int64_t left_ms = exec->is_stopping ? exec->stop_ms - hive_clock_monotonic_ms() : -1;
+    int64_t left_ms = exec->is_stopping ? exec->stop_ms - now_ms : -1;
     bool is_over = exec->is_stopping && (exec->keep || !count || left_ms <= 0);
     pthread_mutex_unlock(&exec->lock);
-    if (must_look && (left_ms < 0 || left_ms > LOOK_MS))
-        left_ms = LOOK_MS;
+    if (pause_ms >= 0 && (left_ms < 0 || left_ms > pause_ms))
+        left_ms = pause_ms;
     if (!is_over && poll(events, (nfds_t)(event - events), (int)left_ms) >= 0) {
         if (events[0].revents)
             eventfd_read(exec->wake, &ignored);
@@ -422,7 +428,7 @@ static bool watch_once(struct exec *exec)
                  has_ended = take_event(&happened, program->end);
             if (has_begun || program->is_starting)
                 take_begin(program);
-            look_at_young(program);
+            look_for_ending(program);
             if (has_ended || program->clean_up_ms)
                 take_end(exec, program);
         }
@@ -607,7 +613,8 @@ static void adopt(struct exec *exec, const char *name, int64_t end_ms)
                                 .supervisor = status.supervisor,
                                 .end = pidfd_open(status.supervisor.pid, 0),
                                 .begin = -1,
-                                .is_starting = status.is_starting};
+                                .is_starting = status.is_starting,
+                                .look_ms = status.is_starting ? 0 : hive_clock_monotonic_ms()};
     memcpy(program->id, id, sizeof id);
     add_program(exec, program);
     if (program->end < 0 || !hive_process_is_alive(status.supervisor)) {

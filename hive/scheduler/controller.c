@@ -369,6 +369,14 @@ struct running {
     const struct live_drone *drone;
 };
 
+/* An update depends on whether its new instances are ending, which a heartbeat does not show. */
+static bool is_in_update(const struct fsm *fsm, const struct fsm_task *task)
+{
+    struct fsm_task service;
+    return task->service && fsm_task_get(fsm, task->service, &service) && service.outdated &&
+           task->changed_index == service.changed_index;
+}
+
 static void take_running(const struct queen_answer *answer, void *context)
 {
     const struct running *running = context;
@@ -386,7 +394,8 @@ static void take_running(const struct queen_answer *answer, void *context)
             continue;
         /* Only tasks that the next heartbeat does not have are worth a request of their own. But a drone must
          * not hide the end of tasks that run elsewhere. */
-        if (fsm_task_get(answer->fsm, number, &task) && strcmp(task.drone, address) == 0)
+        if (fsm_task_get(answer->fsm, number, &task) && strcmp(task.drone, address) == 0 &&
+            !is_in_update(answer->fsm, &task))
             scheduler_confirm(&controller->scheduler, number, controller->config.heartbeat_ms,
                               running->drone->heartbeat_due_ms + RETRY_MS);
         if (has_programs && stray_count < REQUESTS_AT_ONCE && is_stray(answer->fsm, address, number, &task))
@@ -571,9 +580,11 @@ static void on_sent(struct hive_http_response *response, void *context)
         record(request, &report);
         return;
     }
-    if (request->is_old && !request->is_stop)
-        scheduler_set_up(&controller->scheduler, request->task,
-                         report.state == FSM_TASK_RUNNING && !report.is_ending);
+    if (request->is_old && !request->is_stop) { /* without an answer, it stays as it was */
+        bool is_up =
+            report.state ? !report.is_ending : scheduler_is_up(&controller->scheduler, request->task);
+        scheduler_set_up(&controller->scheduler, request->task, is_up);
+    }
     bool was_refused = response->status > 0 && !report.state && request->state == FSM_TASK_ASSIGNED;
     if (was_refused &&
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {

@@ -353,7 +353,7 @@ void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up)
     struct scheduler_item *item = find(scheduler, task);
     if (!item || item->state != FSM_TASK_RUNNING)
         return;
-    item->is_up |= is_up;
+    item->is_up = is_up;
     item->was_asked = true;
 }
 

@@ -949,6 +949,23 @@ def test_the_limit_of_the_number_of_tasks_is_named_for_programs_too(start_cluste
     assert b"65536 tasks are unfinished" in refusal
 
 
+def test_an_update_halts_if_a_new_instance_ends_slowly_after_it_was_up(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    start_drone(cluster, "--capacity", "8", "--max-grace", "0")
+    service = verb(cluster, "run", "--wait", "--replicas", "4", "--grace", "1h", "sleep", "600").stdout.decode().strip()
+    script = f"mkdir {tmp_path}/first || exec sleep 600; (trap '' TERM; sleep 600) & until [ -e {tmp_path}/go ]; do sleep 0.1; done; false"
+    assert verb(cluster, "update", service, "--", "sh", "-c", script).returncode == 0
+
+    def new_instances():
+        tasks = cluster.request("GET", "/tasks?unfinished=1").json()["tasks"]
+        return [task for task in tasks if task.get("service") == service and not task.get("superseded")]
+
+    first = await_(lambda: [task["id"] for task in new_instances() if task.get("up")], "the first new one is up")[0]
+    (tmp_path / "go").touch()
+    await_(lambda: not cluster.task(first)["up"], "the leader knows that it is ending")
+    assert cluster.task(first)["state"] == "running" and cluster.task(service)["outdated"]
+
+
 def test_a_drone_refuses_a_copy_of_a_directory_whose_programs_run(cluster, tmp_path):
     """It would take over the programs of the other one, and stop them."""
     identity, mark = run(cluster, "sleep", "600")
