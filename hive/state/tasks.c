@@ -461,18 +461,29 @@ static void stop(struct fsm *fsm, struct task_row *row, int64_t time_ms)
         end_attempt(fsm, row, FSM_TASK_STOPPED, fsm_bytes_of(""), time_ms);
 }
 
-/* Stops instances of a service that has too many: first those that do not run or are moving, and the newest
- * of them. */
+/* How much an instance is needed, from least to most. An outdated one is replaced soon in any case. */
+enum worth { WORTH_DOWN, WORTH_YOUNG, WORTH_OUTDATED, WORTH_UP, WORTHS };
+
+static enum worth worth_of(const struct fsm_task *task, const struct fsm_task *service, int64_t time_ms)
+{
+    if (task->state != FSM_TASK_RUNNING || task->is_moving)
+        return WORTH_DOWN;
+    if (!fsm_task_is_up(task, time_ms))
+        return WORTH_YOUNG;
+    return task->changed_index != service->changed_index ? WORTH_OUTDATED : WORTH_UP;
+}
+
+/* Stops instances of a service that has too many: those that are needed least, and the newest of them. */
 static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_t time_ms)
 {
     struct task_row *row, *before;
 
-    for (int round = 0; round < 2; round++) {
+    for (enum worth worth = WORTH_DOWN; worth < WORTHS; worth++) {
         TAILQ_FOREACH_REVERSE_SAFE(row, &fsm->tasks->unfinished, task_list, link, before) {
             if (service->task.instances <= service->task.replicas)
                 return;
             if (row->task.service == service->task.number &&
-                (round > 0 || row->task.state != FSM_TASK_RUNNING || row->task.is_moving))
+                worth_of(&row->task, &service->task, time_ms) == worth)
                 stop(fsm, row, time_ms);
         }
     }

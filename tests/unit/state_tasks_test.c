@@ -519,6 +519,26 @@ TEST(a_scaled_service_stops_its_newest_instances)
     assert_int_equal(spawn(2).status, FSM_OK);
 }
 
+TEST(a_service_that_is_scaled_during_an_update_keeps_the_new_instances_that_are_up)
+{
+    begin_with_service(2);
+    uint64_t old = spawn(2).task;
+    apply((struct fsm_command){
+        .type = FSM_TASK_CHANGE, .task = 2, .kind = bytes_of("exec"), .spec = bytes_of("{} ")});
+    uint64_t new = spawn(2).task;
+    for (uint64_t task = old; task; task = task == old ? new : 0) {
+        assign(task, "h:1");
+        update(task, "h:1", 1, FSM_TASK_RUNNING);
+    }
+    int64_t later_ms = task_of(new).started_at_ms + HIVE_UPDATE_KNOWN_UP_MS;
+    assert_int_equal(
+        apply((struct fsm_command){.type = FSM_TASK_SCALE, .task = 2, .replicas = 1, .time_ms = later_ms})
+            .status,
+        FSM_OK);
+    assert_true(task_of(old).is_stopping);
+    assert_false(task_of(new).is_stopping);
+}
+
 TEST(a_scaled_service_keeps_the_instances_that_run)
 {
     begin_with_service(3);
