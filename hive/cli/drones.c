@@ -221,7 +221,8 @@ static bool may_have_been_on(const struct cli *cli, const struct cli_task *task,
 }
 
 /* Records the tasks that leave the drone, which is being drained. One that waits for another drone still has
- * the address of this one. If the command is repeated, others have left already, and are not up yet. */
+ * the address of this one. If the command is repeated, others have left already, and are not up yet. A held
+ * task has the address of its drone in the cluster from which it was restored. */
 static enum hive_exit record_moved(const struct drones *drones, const char *address)
 {
     enum hive_exit exit_status;
@@ -229,7 +230,7 @@ static enum hive_exit record_moved(const struct drones *drones, const char *addr
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
     cJSON_ArrayForEach(entry, entries) {
         struct cli_task task;
-        bool is_valid = cli_task_read(entry, &task, NULL) == 0;
+        bool is_valid = cli_task_read(entry, &task, NULL) == 0 && strcmp(task.state, "held") != 0;
         bool is_up = move_of(&task) == MOVE_RUNNING && (task.restart_at_ms || task.is_up);
         if (is_valid && (strcmp(task.drone, address) == 0 ||
                          (task.attempt > 1 && !is_up && may_have_been_on(&drones->cli, &task, address))))

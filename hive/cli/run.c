@@ -364,6 +364,11 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
                  option);
         return NULL;
     }
+    if ((run->image || run->rootfs) && hive_json_has(service, "exec")) {
+        cli_fail(HIVE_EXIT_USAGE, "this service runs no container, so its options cannot be kept: give the "
+                                  "whole description with --file");
+        return NULL;
+    }
     cJSON *json = cJSON_CreateObject();
     bool is_container = run->image || run->rootfs || hive_json_has(service, "container");
     cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");

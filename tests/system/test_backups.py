@@ -250,6 +250,20 @@ def test_a_service_is_released_with_its_instances(start_cluster, tmp_path):
         assert other.request("POST", f"/tasks/{service}/release").json()["released"] == 3
 
 
+def test_held_tasks_do_not_count_as_moved_when_their_former_drone_is_drained(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    drone = cluster.add_drone("--allow", "exec", "--data-dir", str(tmp_path / "drone"), "--register-interval", "200ms")
+    task = hive("run", "--restart", "always", "sleep", "600", environment=environment(cluster)).stdout.decode().strip()
+    cluster.await_task(task, "running")
+    assert save(cluster, tmp_path / "backup").returncode == 0
+    drone.terminate()
+    with restored(tmp_path / "new", tmp_path / "backup") as other:
+        drone.arguments = [other.await_leader().address if word == cluster.queens[0].address else word for word in drone.arguments]
+        drone.start()
+        await_(lambda: drone.address in other.await_leader().health()["drones"], "it has registered")
+        assert hive("drain", "--wait", drone.address, environment=environment(other)).returncode == 0
+
+
 def restored(directory, path):
     """A cluster of one queen that was started from a backup. Later starts omit --restore."""
 

@@ -966,6 +966,17 @@ def test_an_update_halts_if_a_new_instance_ends_slowly_after_it_was_up(start_clu
     assert cluster.task(first)["state"] == "running" and cluster.task(service)["outdated"]
 
 
+def test_an_update_makes_a_container_of_a_program_only_with_a_whole_description(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    service = verb(cluster, "run", "--replicas", "1", "--env", "A=1", "sleep", "600").stdout.decode().strip()
+    refused = verb(cluster, "update", service, "--image", "box")
+    assert refused.returncode == 2 and b"--file" in refused.stderr
+    for description in ({"exec": None, "container": {"image": "box"}}, {"exec": {"argv": ["true"]}, "container": None}):
+        (tmp_path / "old.json").write_text(json.dumps(description))  # as from jq '{exec, container}'
+        assert verb(cluster, "update", service, "--file", str(tmp_path / "old.json")).returncode == 0
+        assert all(bool(cluster.task(service).get(kind)) == bool(value) for kind, value in description.items())
+
+
 def test_a_drone_refuses_a_copy_of_a_directory_whose_programs_run(cluster, tmp_path):
     """It would take over the programs of the other one, and stop them."""
     identity, mark = run(cluster, "sleep", "600")
