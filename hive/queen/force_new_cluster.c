@@ -386,7 +386,7 @@ static int check_may_leave(const struct queen_new_cluster *config, const struct 
         return 0;
     if (has_mark(config->directory))
         return hive_error_set(error, -EEXIST,
-                              "%s was made by --force-new-cluster, and others have joined since: leave out "
+                              "%s was used with --force-new-cluster, and others have joined since: leave out "
                               "that option (or, if the majority is lost again, add --force)",
                               config->directory);
     return check_others(data, error);
@@ -402,6 +402,8 @@ static int continue_alone(const struct queen_new_cluster *config, struct hive_er
     bool is_alone = members->count == 1 && members->members[0].id == data.id;
     if (is_alone && strcmp(members->members[0].address, config->address) == 0) {
         hive_log_info("this queen is already alone in its group: --force-new-cluster changes nothing");
+        if (!has_mark(config->directory)) /* the option may stay while others join */
+            result = write_mark(config->directory, &data, config->directory, error);
     } else {
         if (!is_alone) /* else it has a new address */
             result = check_may_leave(config, &data, error);

@@ -309,6 +309,19 @@ def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
     assert last.call("GET", "/kv/old").status == 404
 
 
+def test_the_option_is_refused_later_also_if_it_had_nothing_to_change(start_cluster):
+    cluster = start_cluster(queens=1)
+    first = cluster.await_leader()
+    first.kill()
+    force(first)
+    second = cluster.add_queen("--join", first.address)
+    await_(lambda: second.is_up() and second.health()["standing"] == "voter", "it has joined")
+    second.kill()
+    first.kill()
+    refused = run(first, *first.arguments, "--force-new-cluster")
+    assert refused.returncode == 1 and b"others have joined since" in refused.stderr
+
+
 def test_a_majority_that_answers_is_not_left_behind(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
