@@ -108,6 +108,7 @@ struct queen {
     struct queen_config config; /* without the lists */
     raft_id id;
     struct raft_configuration founders;
+    struct raft_position saved_loss; /* see save_lost_entry */
     bool is_stopping;
     /* See queen_slow_down; 1: normal. */
     int64_t slowness;
@@ -944,8 +945,19 @@ static void check_space(struct queen *queen, int64_t now_ms)
         hive_log_info("there is room on the disk again");
 }
 
+/* Otherwise, a restart would let this queen vote as if its log were complete. */
+static void save_lost_entry(struct queen *queen)
+{
+    struct raft_position lost = raft_lost_entry(replica_raft(queen->replica));
+    if (lost.index == queen->saved_loss.index && lost.term == queen->saved_loss.term)
+        return;
+    queen_save_lost_entry(queen->config.data_directory, lost);
+    queen->saved_loss = lost;
+}
+
 static void follow_replica(struct queen *queen)
 {
+    save_lost_entry(queen);
     queen->seen_changes = replica_changes(queen->replica);
     trace_progress(queen->trace, replica_raft(queen->replica), replica_applied(queen->replica));
     watch_hub_advance(queen->watch_hub, replica_applied(queen->replica));
@@ -1085,6 +1097,7 @@ int queen_start(const struct queen_config *config, struct queen **started, struc
     }
     const struct raft *raft = replica_raft(recovered.replica);
     queen->id = recovered.id;
+    queen->saved_loss = raft_lost_entry(raft);
     queen->founders = recovered.bootstrap;
     queen->store = recovered.store;
     queen->replica = recovered.replica;

@@ -4,8 +4,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "hive/clock.h"
+#include "hive/file.h"
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/memory.h"
@@ -51,6 +53,37 @@ static uint64_t trailing_entries(const struct queen_config *config)
     return is_small ? (uint64_t)config->snapshot_entries : HIVE_TRAILING_ENTRIES;
 }
 
+/* A file in the data directory with the index and term of raft_lost_entry, while there is one. */
+#define LOST_ENTRY_FILE "lost-entry"
+
+static struct raft_position read_lost_entry(const char *directory)
+{
+    struct raft_position lost = {0};
+    struct hive_buffer text = {0};
+    char *path = hive_format("%s/" LOST_ENTRY_FILE, directory), *end;
+    if (hive_file_read(path, 64, &text, NULL) == 0 && text.size) {
+        lost.index = strtoull(text.data, &end, 10);
+        lost.term = strtoull(end, NULL, 10);
+    }
+    hive_buffer_finish(&text);
+    free(path);
+    return lost;
+}
+
+void queen_save_lost_entry(const char *directory, struct raft_position lost)
+{
+    struct hive_error error;
+    char *path = hive_format("%s/" LOST_ENTRY_FILE, directory);
+    char *text = hive_format("%" PRIu64 " %" PRIu64 "\n", lost.index, lost.term);
+    if (!lost.index)
+        unlink(path);
+    else if (hive_file_write(path, text, strlen(text), 0600, &error))
+        hive_log_error("do not restart this queen while its log lacks entries",
+                       LOG_S("reason", error.message));
+    free(text);
+    free(path);
+}
+
 static struct replica *create_replica(const struct queen_config *config, const struct replica_io *io,
                                       void *context, const struct store_recovery *recovery, struct fsm *fsm)
 {
@@ -84,6 +117,7 @@ static struct replica *create_replica(const struct queen_config *config, const s
         .seed = hive_random(),
     };
     struct raft_recovered recovered = {
+        .lost = read_lost_entry(config->data_directory),
         .term = recovery->term,
         .voted_for = recovery->voted_for,
         .bootstrap = recovery->bootstrap,

@@ -22,6 +22,9 @@ struct recovered {
 int queen_recover(const struct queen_config *config, const struct replica_io *io, void *context,
                   struct recovered *recovered, struct hive_error *error);
 
+/* Keeps the result of raft_lost_entry for the next queen_recover. Blocks, and logs a failure. */
+void queen_save_lost_entry(const char *directory, struct raft_position lost);
+
 /* Loads the newest snapshot. The caller owns the state machine. */
 int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error *error);
 

@@ -260,6 +260,13 @@ bool raft_lacks_acknowledged(const struct raft *raft)
            (raft->acknowledged_term == last && raft->acknowledged_index > raft_log_last(&raft->log));
 }
 
+struct raft_position raft_lost_entry(const struct raft *raft)
+{
+    if (!raft_lacks_acknowledged(raft))
+        return (struct raft_position){0};
+    return (struct raft_position){.index = raft->acknowledged_index, .term = raft->acknowledged_term};
+}
+
 /* §3.6.1: the voter refuses if its own log is more up-to-date: a later last term, or the same one and a
  * longer log. */
 static bool is_up_to_date(const struct raft *raft, const struct raft_request_vote *request)

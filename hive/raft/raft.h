@@ -440,8 +440,16 @@ struct raft_config {
     unsigned clock_drift_percent;
 };
 
+/* An entry of a log; index 0: none. */
+struct raft_position {
+    raft_index index;
+    raft_term term;
+};
+
 /* The state on disk. Entries are copied. */
 struct raft_recovered {
+    /* What raft_lost_entry has returned last. */
+    struct raft_position lost;
     raft_term term;
     raft_id voted_for;
     /* The first members of the cluster; NULL: not known. */
@@ -503,6 +511,8 @@ uint64_t raft_dropped_messages(const struct raft *raft);
 /* True if the log lacks entries that this server has acknowledged to a leader: the disk has gone back to an
  * older state. Such a server does not become a candidate, and does not vote for logs that also lack them. */
 bool raft_lacks_acknowledged(const struct raft *raft);
+/* The last of these entries, or none. The caller should keep it for the next start. */
+struct raft_position raft_lost_entry(const struct raft *raft);
 /* True once this server has led, or has committed all that was committed at its first contact with a leader
  * since its start. It stays true, even if the server falls behind again. */
 bool raft_has_caught_up(const struct raft *raft);

@@ -305,6 +305,10 @@ struct raft *raft_create(const struct raft_config *config, const struct raft_rec
     raft->random = random;
     recover(raft, recovered ? recovered : &(struct raft_recovered){0});
     raft->log_first = raft->log.first;
+    if (recovered) {
+        raft->acknowledged_index = recovered->lost.index;
+        raft->acknowledged_term = recovered->lost.term;
+    }
     /* Before this start it may have acknowledged a round that gives the leader a lease. */
     raft->no_vote_until_ms = config->read_lease ? now_ms + config->election_timeout_min_ms : now_ms;
     raft_restart_election_timer(raft);

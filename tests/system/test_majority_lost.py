@@ -376,6 +376,9 @@ def test_an_older_copy_of_a_directory_is_noticed_by_the_group(start_cluster):
     await_(lambda: "lacks entries" in old.health()["reason"], f"{old} reports the loss")
     # These two could elect a leader without the writes.
     leader.kill()
+    old.restart()
+    await_(old.is_up, f"{old} is back")
+    assert "lacks entries" in old.health()["reason"]
     behind.start()
     await_(lambda: behind.health()["raft_state"] == "CANDIDATE", f"{behind} stands")
     assert {old.health()["raft_state"], behind.health()["raft_state"]} <= {"FOLLOWER", "CANDIDATE"}
