@@ -43,6 +43,12 @@
 /* Pieces of snapshots use contexts from here on, far above those of the Raft core. */
 #define PIECE_CONTEXT ((uint64_t)1 << 62)
 
+/* The cluster of a queen, according to its request for a stream. */
+struct origin {
+    bool is_given;  /* not by version 0.3.0 */
+    uint64_t group; /* 0: its log had no configuration yet */
+};
+
 /* A stream, and the peer at its other end. */
 struct connection {
     LIST_ENTRY(connection) link;
@@ -52,6 +58,7 @@ struct connection {
     bool is_dialled, was_open;
     /* Of a stream that the peer has opened: the key that has signed its request. */
     char key[HIVE_TOKEN_BYTES];
+    struct origin origin;
     /* Unanswered requests that refer to this struct. It is kept for them after the stream has closed. */
     unsigned call_count;
     bool is_closed;
@@ -125,6 +132,18 @@ static struct peer *find_peer(const struct peers *peers, raft_id id)
             break;
     }
     return peer;
+}
+
+/* Raft compares logs by index and term, which the entries of two clusters have in common, too. This is
+ * checked for each request: a new queen may be listed by two clusters, and belongs to the one whose log it
+ * gets first. */
+static bool is_of_other_group(const struct peers *peers, raft_id id, struct origin origin)
+{
+    const struct peer *peer = find_peer(peers, id);
+    if (!origin.is_given || (peer && peer->is_member))
+        return false;
+    uint64_t own = peers->config.owner->group(peers->config.context);
+    return own && own != origin.group;
 }
 
 /* ---- connections ---- */
@@ -412,6 +431,8 @@ static bool on_received(void *context, const void *bytes, size_t size)
         return take_reply(peers, connection, message);
     if (connection->is_dialled)
         return false; /* a request must come on the sender's own connection */
+    if (is_of_other_group(peers, connection->peer, connection->origin))
+        return false; /* if it did not know its cluster when it connected, it does so the next time */
     if (connection->peer == peers->leader)
         peers->may_leader_have_ended = false;
     if (message->raft.type == RAFT_INSTALL_SNAPSHOT)
@@ -504,6 +525,7 @@ struct visitor {
     /* NULL after peers_close. */
     struct peers *peers;
     raft_id peer;
+    struct origin origin;
     char address[HIVE_ADDRESS_BYTES];
     char signature[HIVE_DIGEST_BYTES], key[HIVE_TOKEN_BYTES];
 };
@@ -545,6 +567,7 @@ static void on_upgraded(struct hive_upgrade *upgrade, int socket, const void *ea
         if (old)
             close_connection(old); /* the peer no longer uses it */
         connection = new_connection(peers, visitor->peer, visitor->address, &config);
+        connection->origin = visitor->origin;
         memcpy(connection->key, visitor->key, sizeof connection->key);
         if (config.token)
             config.token = connection->key;
@@ -566,13 +589,10 @@ static raft_id read_id(const struct hive_request *request, const char *name)
     return id <= RAFT_NUMBER_MAX ? id : 0;
 }
 
-/* Raft compares logs by index and term, which the entries of two clusters have in common, too. */
-static bool is_of_other_group(struct peers *peers, const struct hive_request *request)
+static struct origin read_origin(const struct hive_request *request)
 {
     const char *text = hive_request_query(request, "group");
-    uint64_t group = text ? strtoull(text, NULL, 16) : 0,
-             own = peers->config.owner->group(peers->config.context);
-    return group && own && group != own;
+    return (struct origin){.is_given = text, .group = text ? strtoull(text, NULL, 16) : 0};
 }
 
 void peers_accept(struct peers *peers, struct hive_request *request)
@@ -590,7 +610,7 @@ void peers_accept(struct peers *peers, struct hive_request *request)
                                    to);
         return;
     }
-    if (is_of_other_group(peers, request)) {
+    if (is_of_other_group(peers, from, read_origin(request))) {
         hive_request_reply_problem(request, 409, "another-queen",
                                    "this queen has the log of another cluster");
         return;
@@ -604,6 +624,7 @@ void peers_accept(struct peers *peers, struct hive_request *request)
     visitor->peers = peers;
     LIST_INSERT_HEAD(&peers->visitors, visitor, link);
     visitor->peer = from;
+    visitor->origin = read_origin(request);
     snprintf(visitor->address, sizeof visitor->address, "%s", address ? address : "");
     snprintf(visitor->signature, sizeof visitor->signature, "%s", signature ? signature : "");
     snprintf(visitor->key, sizeof visitor->key, "%s", signature ? hive_request_key(request) : "");

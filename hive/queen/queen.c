@@ -496,7 +496,7 @@ static void on_leader_ended(void *context, raft_id leader)
 static uint64_t get_group(void *context)
 {
     const struct queen *queen = context;
-    return replica_group(queen->replica);
+    return replica_likely_group(queen->replica);
 }
 
 static const struct peers_owner peers_owner = {

@@ -1317,17 +1317,19 @@ void replica_bootstrap(struct replica *replica, int64_t now_ms, const struct raf
 
 /* ---- create, destroy, stop ---- */
 
-/* The cluster of a log that begins at its first entry, and of which nothing is applied yet; 0: not known. The
- * first configuration is committed if another one follows it (§4.1). */
-static uint64_t find_group_in_log(const struct raft *raft)
+/* The cluster according to the first configuration in the log, which is not applied yet; 0: there is none. It
+ * is committed if another one follows it (§4.1). */
+static uint64_t find_group_in_log(const struct raft *raft, bool must_be_committed)
 {
     struct fsm *scratch = fsm_create();
     uint64_t group = 0;
-    for (raft_index index = 1; index <= raft_last_index(raft) && !group; index++) {
+    for (raft_index index = 1; raft_first_index(raft) == 1 && index <= raft_last_index(raft) && !group;
+         index++) {
         const struct raft_entry *entry = raft_entry_at(raft, index);
-        if (!fsm_log_hash(scratch).group)
+        bool has_first = fsm_log_hash(scratch).group;
+        if (!has_first)
             replica_hash_entry(scratch, entry);
-        else if (entry->type == RAFT_ENTRY_CONFIGURATION)
+        if (entry->type == RAFT_ENTRY_CONFIGURATION && (has_first || !must_be_committed))
             group = fsm_log_hash(scratch).group;
     }
     fsm_destroy(scratch);
@@ -1357,7 +1359,7 @@ struct replica *replica_create(const struct replica_config *config, const struct
     replica->raft = raft_create(&config->raft, recovered, now_ms, config->seed);
     replica->raft_deadline_ms = raft_deadline_ms(replica->raft);
     if (!replica->applied)
-        replica->recovered_group = find_group_in_log(replica->raft);
+        replica->recovered_group = find_group_in_log(replica->raft, true);
     return replica;
 }
 
@@ -1420,6 +1422,12 @@ uint64_t replica_group(const struct replica *replica)
 {
     uint64_t group = fsm_log_hash(replica->fsm).group;
     return group ? group : replica->recovered_group;
+}
+
+uint64_t replica_likely_group(const struct replica *replica)
+{
+    uint64_t group = replica_group(replica);
+    return group ? group : find_group_in_log(replica->raft, false);
 }
 
 bool replica_has_caught_up(const struct replica *replica)

@@ -318,6 +318,8 @@ bool replica_is_behind(const struct replica *replica);
 /* The cluster to which the log belongs, as in struct fsm_log_hash, but also before the log is applied again
  * after a restart. 0: not known. */
 uint64_t replica_group(const struct replica *replica);
+/* The same, also if the first configuration in the log may still be replaced. */
+uint64_t replica_likely_group(const struct replica *replica);
 /* Like raft_has_caught_up, but these entries were also applied. */
 bool replica_has_caught_up(const struct replica *replica);
 /* True if stale reads are possible. */

@@ -138,6 +138,27 @@ def test_a_queen_that_was_removed_from_another_cluster_cannot_join_with_its_log(
     assert stranger.health()["leader"] != cluster.queens[0].address
 
 
+def test_a_new_queen_that_two_clusters_add_at_once_follows_only_one(start_cluster):
+    """Both leaders are connected before it has the first entry of either."""
+    clusters = [start_cluster(queens=1, **CALM) for _ in range(2)]
+    leaders = [cluster.await_leader() for cluster in clusters]
+    new = new_queen(clusters[0], "--standby")
+    new.start()
+    await_(new.is_up, "it is up")
+    member = {"id": identity(new), "address": new.address, "kind": "learner"}
+    for number, cluster in enumerate(clusters):
+        cluster.put("owner", b"%d" % number)
+    new.pause()  # it accepts both connections in one turn then
+    for cluster in clusters:
+        assert cluster.request("POST", "/members", member).status == 200
+    new.resume()
+    refused = await_(lambda: [leader for leader in leaders if "in another group" in leader.log_text()], "one is refused")
+    [winner] = [cluster for cluster in clusters if cluster.queens[0] not in refused]
+    winner.put("later", b"1")
+    winner.await_caught_up(new)
+    assert new.health()["log"]["group"] == winner.queens[0].health()["log"]["group"]
+
+
 def test_a_removed_queen_is_added_again_although_it_knows_none_of_the_members(start_cluster):
     cluster = start_cluster(queens=1)
     first = last = cluster.await_leader()
