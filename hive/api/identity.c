@@ -249,9 +249,14 @@ static int find_authority(const struct identity *identity, const struct node_con
     int64_t end_ms = hive_clock_monotonic_ms() + JOIN_MS;
     int result = -ENOENT;
     while (result && result != -EACCES && hive_clock_monotonic_ms() < end_ms) {
-        for (size_t i = 0; i < queens->count && result && result != -EACCES; i++)
-            result = fetch_authority(identity, queens->items[i], error);
-        if (result && result != -EACCES)
+        struct hive_error foreign = {{0}};
+        result = -ENOENT;
+        for (size_t i = 0; i < queens->count && result; i++)
+            if ((result = fetch_authority(identity, queens->items[i], error)) == -EACCES)
+                foreign = *error;
+        if (result && *foreign.message)
+            result = hive_error_set(error, -EACCES, "%s", foreign.message);
+        else if (result)
             usleep(PAUSE_MS * 1000);
     }
     return result;
@@ -278,7 +283,9 @@ static char *compose_request(const struct identity *identity, const struct node_
     if (result)
         return NULL;
     own_host(config, host);
-    hive_drone_name(config->address, name);
+    char random[HIVE_NAME_BYTES];
+    hive_random_hex(random, 32); /* with --port 0, there is no address yet */
+    hive_drone_name(*config->address ? config->address : random, name);
     cJSON *json = cJSON_CreateObject();
     cJSON_AddStringToObject(json, "request", request.data);
     cJSON_AddStringToObject(json, "host", host);
@@ -655,6 +662,9 @@ int identity_start(struct identity *identity, struct node *node, struct hive_err
 void identity_stop(struct identity *identity)
 {
     identity->is_stopping = true;
-    if (identity->timer.data) /* else the node has not started */
+    const struct node *node = identity->timer.data; /* NULL: it has not started */
+    if (node && node->queen)
+        save_members(identity, node);
+    if (node)
         uv_close((uv_handle_t *)&identity->timer, NULL);
 }

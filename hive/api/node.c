@@ -214,29 +214,35 @@ static int start_queen(struct node *node, struct hive_error *error)
     return code || !config->state_machine ? code : start_state_program(node, error);
 }
 
+/* Replaces a token of the cluster by the drone's key. One that is a key already stays. */
+static void derive_drone_key(char secret[HIVE_TOKEN_BYTES], const char *name)
+{
+    char token[HIVE_TOKEN_BYTES], owner[HIVE_NAME_BYTES];
+    if (hive_drone_key_name(secret, owner))
+        return;
+    memcpy(token, secret, sizeof token);
+    hive_drone_key(token, name, secret);
+    explicit_bzero(token, sizeof token);
+}
+
 /* A drone needs only its own key: derives it from the token, and erases the token. Programs of tasks could
  * read it in the environment of the drone, also if the drone got its key in another way. */
 static int take_drone_key(const struct node_config *config, const char *name, struct hive_error *error)
 {
-    char token[HIVE_TOKEN_BYTES], owner[HIVE_NAME_BYTES], *environment = getenv("HIVE_TOKEN");
+    char owner[HIVE_NAME_BYTES], *environment = getenv("HIVE_TOKEN");
     if (environment)
         explicit_bzero(environment, strlen(environment));
     if (!config->token)
         return 0;
-    if (hive_drone_key_name(config->token, owner))
-        return strcmp(owner, name) == 0 ? 0
-                                        : hive_error_set(error, -EINVAL,
-                                                         "the token is the key of the drone %s, but this "
-                                                         "drone's name is %s: use that name, or join "
-                                                         "again with an empty --data-dir and a token",
-                                                         owner, name);
-    memcpy(token, config->token, sizeof token);
-    hive_drone_key(token, name, config->token);
-    if (config->second_token) {
-        memcpy(token, config->second_token, sizeof token);
-        hive_drone_key(token, name, config->second_token);
-    }
-    explicit_bzero(token, sizeof token);
+    if (hive_drone_key_name(config->token, owner) && strcmp(owner, name) != 0)
+        return hive_error_set(
+            error, -EINVAL,
+            "the token is the key of the drone %s, but this drone's name is %s: use that name, or join "
+            "again with an empty --data-dir and a token",
+            owner, name);
+    derive_drone_key(config->token, name);
+    if (config->second_token)
+        derive_drone_key(config->second_token, name);
     return 0;
 }
 

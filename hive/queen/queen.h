@@ -47,6 +47,7 @@ struct queen_config {
     const struct hive_strings *join;
     /* Wait until an administrator adds this queen. */
     bool standby;
+    /* Must outlive the queen. */
     const char *data_directory;
     /* The cluster's token, or NULL. Must outlive the queen. */
     const char *token;

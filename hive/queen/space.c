@@ -76,7 +76,9 @@ bool space_is_needed(const struct fsm *fsm, struct fsm_bytes encoded)
     if (fsm_command_decode(encoded.data, encoded.size, &command, NULL))
         return false;
     switch (command.type) {
-    case FSM_KV_PUT:
+    case FSM_KV_PUT: /* a token to join is needed for a queen with a larger disk */
+        return command.key.size != strlen(FSM_JOIN_TOKENS_KEY) ||
+               memcmp(command.key.data, FSM_JOIN_TOKENS_KEY, command.key.size) != 0;
     case FSM_KV_PUT_LEASED:
     case FSM_ENTRY:
     case FSM_TASK_SUBMIT:

@@ -130,6 +130,19 @@ def test_the_first_machine_finds_the_cluster_without_its_queen(machines):
 
 
 @needs_hosts
+def test_drones_without_a_fixed_port_join_although_their_list_begins_with_another_cluster(machines, tmp_path):
+    first, second, third = machines
+    for machine in (first, second):
+        machine.start("--queen", "--listen", f"{machine.host.ip}:8080")
+    as_drone = commands(first)[1]
+    commands(second)
+    as_drone.insert(as_drone.index("--queen-host") + 1, f"{second.host.ip}:8080")
+    for number in range(2):
+        third.start(*as_drone, "--port", "0", "--data-dir", str(tmp_path / f"drone{number}"))
+    await_(lambda: first.hive("wait", "--drones", "2", "--timeout", "1s").returncode == 0, "both have registered")
+
+
+@needs_hosts
 def test_a_token_to_join_may_stay_in_the_environment(machines):
     """It is for nodes. Clients that took it for the cluster's own token would be refused."""
     first, second, _ = machines
