@@ -208,6 +208,7 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
     const struct node *selected = ui_selected(ui, model, NULL);
     if (selected) /* stays selected when other nodes come first */
         memcpy(ui->selected, selected->address, sizeof ui->selected);
+    ui_unmark_removed(ui, model);
     ui->is_wide = columns >= UI_WIDE_COLUMNS;
     struct panels_content content = {
         .queens = (int)model->queen_count,

@@ -223,6 +223,8 @@ void task_list_begin(struct task_list *list, bool of_all, uint64_t *after)
                     : list->count    ? list->items[list->count - 1]->number + 1
                                      : 0;
     list->pass++;
+    if (of_all && list->count < TASK_LIST_MOST * 3 / 4) /* there is room again for those that were dropped */
+        list->is_cut = false;
     list->from = !of_all ? from : list->is_cut && list->count ? list->items[0]->number : 0;
     *after = list->from > 0 ? list->from - 1 : 0;
 }

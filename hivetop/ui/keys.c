@@ -101,10 +101,12 @@ static unsigned open_why(struct ui *ui, const struct model *model)
 {
     const struct event *list[EVENT_CAPACITY];
     size_t count = ui_events(ui, model, list), at = ui_selected_event(ui, list, count);
-    if (at < count && list[at]->has_causes)
+    if (at < count && list[at]->has_causes) {
         ui->mode = UI_WHY;
-    else
+        ui->event_serial = list[at]->serial; /* also if newer ones follow */
+    } else {
         ui_set_status(ui, model, EVENT_INFO, "what led to this event is not known");
+    }
     return REACTION_NONE;
 }
 

@@ -338,6 +338,13 @@ void ui_mark(struct ui *ui, const struct node *node)
         snprintf(ui->marked[at < UI_MARKS ? at : UI_MARKS - 1], sizeof ui->marked[0], "%s", node->address);
 }
 
+void ui_unmark_removed(struct ui *ui, const struct model *model)
+{
+    for (int at = UI_MARKS; at-- > 0 && !ui->shown_ms;)
+        if (ui->marked[at][0] && !model_node(model, ui->marked[at]))
+            unmark(ui, at);
+}
+
 /* Queens that only lack a leader are passed over if the second line names a cause. */
 static bool is_problem(const struct model *model, const struct summary *summary,
                        const struct diagnosis *diagnosis, const struct node *node)

@@ -290,6 +290,8 @@ void ui_select(struct ui *ui, const struct node *node);
 /* Marks the node, or removes its mark. A third mark replaces the oldest. */
 void ui_mark(struct ui *ui, const struct node *node);
 bool ui_is_marked(const struct ui *ui, const struct node *node);
+/* Removes the marks of nodes that have left the cluster, unless the past is shown. */
+void ui_unmark_removed(struct ui *ui, const struct model *model);
 
 /* ---- panels ---- */
 

@@ -559,6 +559,17 @@ TEST(tab_goes_through_the_panels)
     assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
 }
 
+TEST(the_mark_of_a_node_goes_with_the_node)
+{
+    struct hive_cluster_file_node nodes[5];
+    struct hive_cluster_file file = fixture_cluster_file(nodes, 5, 0);
+    ui_mark(&scene->ui, fixture_node(&scene->model, "d1"));
+    ui_mark(&scene->ui, fixture_node(&scene->model, "q2"));
+    model_take_cluster_file(&scene->model, &file);
+    assert_shows_at(scene, 80, 24, "+q2");
+    assert_string_equal(scene->ui.marked[1], "");
+}
+
 /* Otherwise, K would ask about the node that was selected before. */
 TEST(escape_leads_from_the_events_back_to_the_nodes)
 {

@@ -175,9 +175,11 @@ TEST(enter_shows_what_led_to_an_event)
         check_cells(&cells, 80, 1 + i / 2);
         cells_finish(&cells);
     }
+    scene->ui.mode = UI_WHY;
+    events_add(&scene->model.events, FIXTURE_UNIX_MS, EVENT_INFO, EVENT_OTHER, NULL, "something else");
+    assert_shows(scene, "why? q2 became leader of term 4");
     press(scene, " ");
     assert_int_equal(scene->ui.mode, UI_TABLES);
-    events_add(&scene->model.events, FIXTURE_UNIX_MS, EVENT_INFO, EVENT_OTHER, NULL, "something else");
     press(scene, "g\r");
     assert_int_equal(scene->ui.mode, UI_TABLES);
 }

@@ -104,6 +104,15 @@ TEST(invalid_pages_are_refused_and_invalid_tasks_skipped)
     task_list_finish(&list);
 }
 
+TEST(dropped_tasks_are_listed_again_once_there_is_room)
+{
+    struct task task = {.number = 500}, *items[] = {&task};
+    struct task_list list = {.items = items, .count = 1, .is_cut = true};
+    uint64_t after;
+    task_list_begin(&list, true, &after);
+    assert_int_equal(after, 0);
+}
+
 TEST(long_texts_are_cut_between_characters)
 {
     struct hive_buffer json = {0};
