@@ -105,10 +105,15 @@ static void fill(struct watch *watch)
  * one. */
 static void check_id(struct watch *watch, int64_t now_ms)
 {
-    raft_term term;
+    struct queen_status status;
     uint64_t index = watch_hub_index(watch->hub);
-    int64_t wait_ms = queen_is_leader(watch->queen, &term) ? LEADER_AHEAD_MS : AHEAD_MS;
-    if (!watch->feed.is_listing && watch->feed.after > index && now_ms - watch->begun_ms >= wait_ms)
+    if (watch->feed.is_listing || watch->feed.after <= index)
+        return;
+    queen_status(watch->queen, &status);
+    int64_t wait_ms = status.role == RAFT_LEADER ? LEADER_AHEAD_MS : AHEAD_MS;
+    /* A leader that was deposed notices that within two election timeouts, and its followers within
+     * another. */
+    if (now_ms - watch->begun_ms >= wait_ms && now_ms - watch->begun_ms >= 3 * status.election_timeout_ms)
         watch_feed_reject_id(&watch->feed, index);
 }
 

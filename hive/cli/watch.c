@@ -275,8 +275,6 @@ static bool is_line(const char *name)
 /* Prints the event, or runs the command for it. */
 static void process(struct watch *watch, const char *name, cJSON *json)
 {
-    if (!is_wanted(watch, json))
-        return;
     if (!strcmp(name, "too-old"))
         cli_fail(
             HIVE_EXIT_OK,
@@ -304,7 +302,10 @@ static bool take_event(const struct event_stream_event *event, void *context)
     }
     keep_place(watch, event->name, is_line(event->name));
     hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
-    cJSON_AddItemToObject(watch->events, event->name, json);
+    if (is_wanted(watch, json))
+        cJSON_AddItemToObject(watch->events, event->name, json);
+    else
+        cJSON_Delete(json);
     /* Only the last change of a transaction has an id, and none within a listing. */
     if (is_change(event->name) && !watch->list && strtoll(event->id, NULL, 10) < index)
         return true;

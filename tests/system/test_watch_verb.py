@@ -276,6 +276,13 @@ def test_a_program_that_ends_within_a_transaction_gets_the_rest_later(shared, tm
     assert log.read_text().split() == ["part/1", "part/1", "part/2", "part/3", "part/4"]
 
 
+def test_changes_of_other_keys_do_not_lower_the_index_after_which_to_continue(shared):
+    changes = [{"op": "put", "key": key, "value": "1"} for key in ("single", "single.sum")]
+    index = shared.request("POST", "/txn", {"success": changes}).json()["index"]
+    command = ["watch", "--key", "single", "--after", str(index - 1), "-n", "1", "--", "sh", "-c", "echo $HIVE_AFTER"]
+    assert hive(*command, environment=environment(shared)).stdout == b"%d\n" % index
+
+
 class ListingQueen(BaseHTTPRequestHandler):
     """A key that is already listed changes before the listing is complete."""
 
