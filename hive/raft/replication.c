@@ -355,9 +355,6 @@ void raft_replication_on_append(struct raft *raft, const struct raft_message *me
     /* A new leader's commit index is too low until it has committed an entry of its own term (§8). */
     raft->has_caught_up |=
         raft->commit >= raft->first_leader_commit && raft_log_matches(&raft->log, raft->commit, raft->term);
-    /* The log has all that this leader relies on. */
-    if (append->entry_count == 0 && append->prev_log_index > 0)
-        raft->acknowledged_index = raft->acknowledged_term = 0;
     raft_staleness_on_append(raft, append);
     struct raft_message *reply = raft_reply_out(raft, RAFT_APPEND_ENTRIES_REPLY, message);
     reply->append_entries_reply = (struct raft_append_entries_reply){

@@ -145,8 +145,8 @@ struct raft {
     raft_index awaited_commit;
     int64_t awaited_ms;
     uint64_t dropped_messages;
-    /* The last entry that this server has acknowledged, according to a leader, if the log lacks it; index 0:
-     * the log lacks none. */
+    /* The last entry that this server has acknowledged, according to a leader, if the log lacked it then;
+     * index 0: it never did. See raft_lacks_acknowledged. */
     raft_index acknowledged_index;
     raft_term acknowledged_term;
     /* The first commit index above 0 that a leader has sent since the start: see raft_has_caught_up. */

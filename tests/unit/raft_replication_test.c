@@ -528,6 +528,25 @@ TEST(a_check_for_lost_entries_is_no_sign_of_a_lost_log)
     assert_false(raft_lacks_acknowledged(node(1)->raft));
 }
 
+/* A new leader knows of no match at first, so its heartbeats claim little. */
+TEST(a_lost_log_is_remembered_until_it_is_repaired)
+{
+    NETWORK(.nodes = 3);
+    start_with(1, "1 1", 1);
+    struct raft_message heartbeat = {.type = RAFT_APPEND_ENTRIES,
+                                     .from = 2,
+                                     .term = 1,
+                                     .append_entries = {.prev_log_index = 5, .prev_log_term = 1}};
+    receive(heartbeat);
+    assert_int_equal(raft_lost_entry(node(1)->raft).index, 5);
+    heartbeat.term = 2;
+    heartbeat.append_entries.prev_log_index = 2;
+    receive(heartbeat);
+    assert_int_equal(raft_lost_entry(node(1)->raft).index, 5);
+    append(2, 2, 2, 1, "1 1 1", 0);
+    assert_false(raft_lacks_acknowledged(node(1)->raft));
+}
+
 TEST(a_follower_that_lost_unsynced_entries_gets_them_again)
 {
     begin_cluster(3, 0);
