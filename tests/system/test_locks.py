@@ -125,6 +125,17 @@ def test_a_lock_is_taken_in_a_slow_cluster(cluster):
     assert end_of(start(cluster, "lock", "--ttl", "60s", "--timeout", "25s", "job", "echo", "held"))[:2] == (0, "held\n")
 
 
+def test_a_lock_is_renewed_after_the_cluster_has_become_slow(cluster, tmp_path):
+    """A write takes more than the first two seconds that a renewal gets."""
+    script = f"{LAUNCHER} slow 60 >/dev/null; echo $HIVE_FENCE; until [ -e {tmp_path}/go ]; do sleep 0.1; done"
+    holder = start(cluster, "lock", "--ttl", "42s", "job", "sh", "-c", script)
+    assert holder.stdout.readline()
+    with pytest.raises(subprocess.TimeoutExpired):
+        holder.wait(33)  # without a renewal, it gives up after two thirds of --ttl
+    (tmp_path / "go").touch()
+    assert end_of(holder)[0] == 0
+
+
 def test_a_lock_that_cannot_be_released_is_reported(cluster):
     status, _, errors = end_of(start(cluster, "lock", "--ttl", "1h", "job", LAUNCHER, "kill", "q1", "q2", "q3"))
     assert status == 0 and "may stay taken for --ttl" in errors

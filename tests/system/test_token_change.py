@@ -1,6 +1,7 @@
 """The token of a cluster is changed without an interruption: two can be valid at once."""
 
-from cluster import TOKEN, call
+from cluster import TOKEN, await_, call
+from signature import drone_key, sign
 
 OLD, NEW = TOKEN, "fedcba98" * 4
 
@@ -31,3 +32,21 @@ def test_the_token_is_changed_while_the_cluster_works(start_cluster, tmp_path):
             for token in (OLD, NEW):
                 is_valid = token in (first, second)
                 assert call(queen.address, "GET", "/kv/a", token=token).status == (200 if is_valid else 401)
+
+
+def test_a_drone_with_a_key_and_a_second_token_accepts_only_its_own_keys(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    for name, secret in (("key", drone_key(OLD, "d1")), ("second", NEW)):
+        (tmp_path / name).write_text(secret + "\n")
+        (tmp_path / name).chmod(0o600)
+    drone = cluster.add_drone("--name", "d1", "--allow", "exec", "--data-dir", str(tmp_path / "data"),
+                              "--token-file", str(tmp_path / "key"), "--second-token-file", str(tmp_path / "second"))  # fmt: skip
+    await_(drone.is_up, "it is up")
+    path = "/tasks/task-1/output?attempt=1&from=0"
+
+    def get(name, time):
+        signed = {"Authorization": sign(drone_key(NEW, name), time, "GET", drone.address, path)}
+        return call(drone.address, "GET", path, headers=signed)
+
+    time = get("d1", "0" * 16 + " " + "0" * 16).headers["hive-time"]
+    assert (get("d1", time).status, get("d2", time).status) == (404, 401)

@@ -143,6 +143,16 @@ def test_an_id_of_an_earlier_cluster_is_too_old(start_cluster):
         assert index_of(cluster.put("new/b", b"2")) == watch.next("put").index
 
 
+def test_a_leader_that_is_cut_off_does_not_reject_the_id_of_its_successor(start_cluster):
+    cluster = start_cluster(queens=2, queen_options=["--election-timeout", "6s-7s"])
+    index = index_of(cluster.put("a", b"old"))
+    leader = cluster.await_leader()
+    cluster.followers()[0].pause()
+    with Watch(leader, index + 2) as watch:
+        await_(lambda: leader.health()["raft_state"] != "LEADER", "it has stepped down")
+        assert watch.is_quiet()
+
+
 def test_a_watch_may_begin_with_a_listing(shared):
     for i in range(30):
         shared.put(f"list/{i:02}", b"%d" % i)

@@ -318,6 +318,9 @@ static void with_a_full_disk_only_deletes_are_accepted_and_a_snapshot_is_taken(v
     assert_int_equal(test.begins, 1);
     put_and_expect(&test, 1, 10, QUEEN_DISK_FULL);
     propose_and_expect(&test, &del, QUEEN_DONE);
+    const struct fsm_command tokens = {.type = FSM_KV_PUT,
+                                       .key = {FSM_JOIN_TOKENS_KEY, sizeof FSM_JOIN_TOKENS_KEY - 1}};
+    propose_and_expect(&test, &tokens, QUEEN_DONE); /* for a queen with a larger disk */
     replica_set_disk(test.replica, test.now_ms, -1, false);
     put_and_expect(&test, 1, 10, QUEEN_DONE);
     test_destroy(&test);
