@@ -222,6 +222,10 @@ static unsigned turn(struct ui *ui, const struct model *model, uint32_t tag, int
     }
     if (ui->mode != UI_TABLES)
         return REACTION_NONE;
+    if (TAG_KIND_OF(tag) == TAG_DETAILS) {
+        ui->details_first += rows; /* render() keeps it in range */
+        return REACTION_NONE;
+    }
     enum ui_panel focus = ui->panel;
     if (TAG_KIND_OF(tag) == TAG_EVENT)
         ui->panel = UI_PANEL_EVENTS; /* only for this turn */

@@ -702,7 +702,9 @@ static bool has_newest_task(const struct ui *ui)
 
 unsigned ui_find_key(struct ui *ui, const struct model *model, int key)
 {
-    if (key == KEYS_ENTER) {
+    if (key == KEYS_F1 + 2) { /* as in htop */
+        jump(ui, model, 1, 1);
+    } else if (key == KEYS_ENTER) {
         ui->mode = UI_TABLES;
         if (ui->find[0] && ui->is_nothing_found)
             ui_set_status(ui, model, EVENT_WARNING, "\"%s\" was not found%s", ui->find,
@@ -714,6 +716,8 @@ unsigned ui_find_key(struct ui *ui, const struct model *model, int key)
     } else if (key == KEYS_EDITED) {
         return_to_start(ui);
         ui->is_nothing_found = ui->find[0] && !find_first(ui, model);
+        if (ui->panel == UI_PANEL_EVENTS && ui->room[UI_PANEL_EVENTS] < 0) /* the details cover the match */
+            ui->has_details = false;
         ui->is_in_tasks = ui->is_nothing_found && has_newest_task(ui);
     }
     return REACTION_NONE;

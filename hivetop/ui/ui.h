@@ -362,15 +362,16 @@ bool ui_matches_node(const struct ui *ui, const struct model *model, const struc
 
 enum tag_kind {
     TAG_NONE,
-    TAG_NODE,   /* value: the node's index in the model */
-    TAG_TITLE,  /* the title of a column; value: enum sort_column */
-    TAG_EVENT,  /* value: its index among those shown, from 1; 0: elsewhere in their panel */
-    TAG_KEY,    /* a key in the last line; value: its code */
-    TAG_ANSWER, /* of a dialog; value: 1 for yes */
-    TAG_CHOICE, /* a line of a menu; value: its index */
-    TAG_TASK,   /* a task; value: its index among those shown, which the unfinished ones follow */
-    TAG_LINE,   /* a message; value: its index among those shown */
-    TAG_TIME,   /* a cell of the timeline; value: how many seconds before the last one */
+    TAG_NODE,    /* value: the node's index in the model */
+    TAG_TITLE,   /* the title of a column; value: enum sort_column */
+    TAG_EVENT,   /* value: its index among those shown, from 1; 0: elsewhere in their panel */
+    TAG_KEY,     /* a key in the last line; value: its code */
+    TAG_ANSWER,  /* of a dialog; value: 1 for yes */
+    TAG_CHOICE,  /* a line of a menu; value: its index */
+    TAG_TASK,    /* a task; value: its index among those shown, which the unfinished ones follow */
+    TAG_LINE,    /* a message; value: its index among those shown */
+    TAG_DETAILS, /* the details of a node */
+    TAG_TIME,    /* a cell of the timeline; value: how many seconds before the last one */
 };
 
 #define TAG(kind, value)  ((uint32_t)(kind) << 24 | ((uint32_t)(value)&0xffffff))

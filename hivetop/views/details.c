@@ -271,6 +271,8 @@ void view_details(const struct view *view, struct cells *cells, struct area area
     const struct node *node = view->selected;
     if (area.rows < 1)
         return;
+    for (int row = area.row; row < area.row + area.rows; row++)
+        cells_tag(cells, area.column, row, area.columns, TAG(TAG_DETAILS, 0));
     char title[2 * HIVE_ADDRESS_BYTES + 16], tail[48] = "";
     struct page page = {.cells = cells,
                         .area = {area.column, area.row + 1, area.columns, area.rows - 1},

@@ -129,6 +129,9 @@ static void draw_nothing(const struct view *view, const struct messages *message
             "standard error; if they are services, 'journalctl -u hive-queen' shows that.");
     else if (messages->list.unfiltered > 0)
         snprintf(text, sizeof text, "searching ...");
+    else if (messages->list.all_count > 0 && messages->filter.problem)
+        snprintf(text, sizeof text, "The filter is invalid: %s. f changes it, Esc clears it.",
+                 messages->filter.problem);
     else if (messages->list.all_count > 0 && messages->is_past)
         snprintf(text, sizeof text, "No line matches up to the moment that is shown.");
     else if (messages->list.all_count > 0 && !messages->filter.source[0])

@@ -117,7 +117,7 @@ void view_ring(const struct view *view, struct cells *cells, struct area area)
     view_heading(cells, area, &heading);
     cells_put(cells, area.column + 1, area.row + area.rows - 1, area.columns - 1, STYLE_DIM,
               view->model->slow ? LEGEND
-              : view->ui->no_actions || view->ui->is_readonly
+              : view->ui->no_actions || view->ui->is_readonly || !is_known(view)
                   ? "They are too fast to be seen"
                   : "They are too fast to be seen: press W for slow motion");
     /* Between the heading and the legend. */

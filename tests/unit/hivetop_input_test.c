@@ -486,6 +486,34 @@ TEST(details_that_are_cut_off_can_be_scrolled)
     assert_int_equal(scene->ui.details_first, 0);
 }
 
+TEST(the_wheel_scrolls_the_details_under_the_pointer)
+{
+    struct cells cells;
+    press(scene, "\r");
+    render(&scene->model, &scene->ui, 80, 16, false, &cells);
+    input_mouse(&scene->ui, &scene->model, cells_at(&cells, 5, 14)->tag, 1);
+    cells_finish(&cells);
+    assert_true(scene->ui.details_first > 0);
+    expect_selected(scene, "", "q1");
+}
+
+TEST(a_search_uncovers_the_event_that_it_finds)
+{
+    events_add(&scene->model.events, FIXTURE_UNIX_MS, EVENT_INFO, EVENT_OTHER, NULL,
+               "a needle in the events");
+    press(scene, "\r");
+    assert_shows_at(scene, 80, 24, "DETAILS q1");
+    press(scene, "/needle\r");
+    assert_shows_at(scene, 80, 24, "a needle in the events");
+}
+
+TEST(f3_goes_to_the_next_match_while_a_search_is_typed)
+{
+    expect_selected(scene, "/127.0.0.1", "q1");
+    press_key(scene, KEYS_F1 + 2);
+    expect_selected(scene, "\r", "q2");
+}
+
 TEST(tab_skips_the_events_while_the_details_cover_them)
 {
     press(scene, "\r");
