@@ -28,7 +28,8 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Appends one entry, the words with spaces between them, and prints the answer of the state machine "
          "once the entry is applied. Without a program of your own ('hive --queen --state-machine'), an "
-         "entry is a statement for the key-value store: PUT KEY VALUE, GET KEY or DELETE KEY.",
+         "entry is a statement for the key-value store: PUT KEY VALUE, GET KEY or DELETE KEY. If the state "
+         "machine answers with an error, also for a missing key, the exit status is 1.",
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive append PUT pizzatoppings pepperoni cheddar\n    Set a key; 'hive get pizzatoppings' "
                  "reads it\n"},
