@@ -49,10 +49,9 @@ const struct api_document api_documents[] = {
               "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
               "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
               "drones? {DroneSummary}"},
-    {"DroneHealth",
-     .fields = NODE
-     "queen text|null, capacity int, allow Allowed, warnings [Warning], running int, done int, failed int, "
-     "tasks [RunningTask]"},
+    {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
+                                   "[Warning], running int, done int, failed int, "
+                                   "tasks [RunningTask]"},
     {"LogHealth", .fields = "first int, last int, commit int, applied int, snapshot int, last_term int, "
                             "group? text, digests [Digest]"},
     {"Digest", .fields = "index int, term int, hash text"},
@@ -403,6 +402,7 @@ const struct api_parameter api_parameters[] = {
     {"name", "query", "text", "Only tasks with this name"},
     {"state", "query", "text", "Only tasks in this state"},
     {"attempt", "query", "int", "Asks a drone about this attempt of the task"},
+    {"cluster", "query", "text", "Asks a drone only about the task of this cluster"},
     {"from", "query", "int",
      "The first entry, or byte of the output. Of a stream: the id of the queen that asks"},
     {"to", "query", "int", "The last entry. Of a stream: the id of the queen that is asked"},
@@ -501,7 +501,7 @@ const struct api_operation api_operations[] = {
      .problems = "409 " WRITE_PROBLEMS},
     {OPERATION(list_tasks), .parameters = "unfinished name state " PAGE, .answer = "TaskPage",
      .problems = READ_PROBLEMS},
-    {OPERATION(get_task), .parameters = "attempt " READ, .answer = "TaskDetails|Outcome",
+    {OPERATION(get_task), .parameters = "attempt cluster " READ, .answer = "TaskDetails|Outcome",
      .problems = "404 " READ_PROBLEMS},
     {OPERATION(get_output), .parameters = "attempt from", .answer = "Output", .problems = "404"},
     {OPERATION(update_task), .parameters = WRITE, .body = "NewProgram", .answer = "TaskChanged",

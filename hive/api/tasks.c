@@ -895,13 +895,14 @@ static bool read_attempt(struct hive_request *request, uint32_t *attempt)
 void handle_get_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    const char *id = hive_request_segment(request, 0, NULL);
+    const char *id = hive_request_segment(request, 0, NULL),
+               *cluster = hive_request_query(request, "cluster");
     uint32_t attempt;
     if (!node->drone)
         read_tasks(request, node, on_get);
     else if (read_attempt(request, &attempt))
-        drone_find_task(node->drone, id, attempt, hive_request_has_token(request), reply_outcome,
-                        new_pending(request, id));
+        drone_find_task(node->drone, cluster ? cluster : "", id, attempt, hive_request_has_token(request),
+                        reply_outcome, new_pending(request, id));
 }
 
 void handle_stop_task(struct hive_request *request, void *context)

@@ -153,6 +153,7 @@ static const struct hive_json_field mode_fields[][16] = {
     },
     [HIVE_MODE_DRONE] = {
         {"queen",    HIVE_JSON_TEXT,   HEALTH(queen)},
+        {"cluster",  HIVE_JSON_TEXT,   HEALTH(cluster)},
         {"capacity", HIVE_JSON_INT,    HEALTH(capacity)},
         {"allow",    HIVE_JSON_OBJECT, WHOLE, .fields = allow_fields},
         {"warnings", HIVE_JSON_LIST,   LIST(warnings, warning_count), .fields = warning_fields},

@@ -45,6 +45,13 @@ static void give_up_programs(void *context)
             "to others");
 }
 
+static void on_joined(void *context, const char *cluster)
+{
+    struct drone *drone = context;
+    if (drone->exec)
+        task_runner_stop_other_clusters(drone->task_runner, cluster);
+}
+
 struct drone *drone_create(const struct drone_config *config)
 {
     struct drone *drone = hive_calloc(1, sizeof *drone);
@@ -72,6 +79,7 @@ struct drone *drone_create(const struct drone_config *config)
         .register_ms = config->register_ms,
         .faults = config->faults,
         .refused = give_up_programs,
+        .joined = on_joined,
         .context = drone,
     });
     return drone;
@@ -195,6 +203,12 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
         hive_json_append_string(json, queen, strlen(queen));
     else
         hive_buffer_append_text(json, "null");
+    char cluster[HIVE_CLUSTER_ID_BYTES];
+    registration_cluster(drone->registration, cluster);
+    if (*cluster) {
+        hive_buffer_append_text(json, ",\"cluster\":");
+        hive_json_append_string(json, cluster, strlen(cluster));
+    }
     hive_buffer_format(json, ",\"capacity\":%d,\"allow\":{\"exec\":%s", drone->capacity,
                        drone->hollow || (drone->exec && drone->allow_exec && can_begin) ? "true" : "false");
     if (drone->hollow)
@@ -260,10 +274,10 @@ void drone_stop_task(struct drone *drone, const struct task_order *order, task_r
         task_runner_stop_task(drone->task_runner, order, reply, context);
 }
 
-void drone_find_task(struct drone *drone, const char *id, uint32_t attempt, bool is_queen, task_reply *reply,
-                     void *context)
+void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
+                     bool is_queen, task_reply *reply, void *context)
 {
-    task_runner_find(drone->task_runner, id, attempt, is_queen, reply, context);
+    task_runner_find(drone->task_runner, cluster, id, attempt, is_queen, reply, context);
 }
 
 enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32_t attempt)

@@ -88,8 +88,8 @@ void drone_do_task(struct drone *drone, struct task_order *order, task_reply *re
 void drone_stop_task(struct drone *drone, const struct task_order *order, task_reply *reply, void *context);
 
 /* See task_runner_find. */
-void drone_find_task(struct drone *drone, const char *id, uint32_t attempt, bool is_queen, task_reply *reply,
-                     void *context);
+void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
+                     bool is_queen, task_reply *reply, void *context);
 
 /* See task_runner_state. */
 enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32_t attempt);

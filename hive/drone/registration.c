@@ -37,8 +37,6 @@
  * leader for this time. */
 #define OTHER_CLUSTER_MS 5000
 
-#define CLUSTER_BYTES 20 /* 16 hexadecimal digits */
-
 /* A thread that registers one or more drones. */
 struct registrar {
     pthread_t thread;
@@ -56,6 +54,7 @@ struct registration {
     int64_t register_ms;
     struct faults *faults; /* or NULL */
     void (*refused)(void *context);
+    void (*joined)(void *context, const char *cluster);
     void *context;
     struct registrar *registrar; /* NULL: not started */
 
@@ -83,14 +82,14 @@ struct registration {
     pthread_mutex_t lock;
     char queen[HIVE_ADDRESS_BYTES];
     char failure[HIVE_ERROR_BYTES];
-    char cluster[CLUSTER_BYTES];
+    char cluster[HIVE_CLUSTER_ID_BYTES];
     uint64_t term;
 };
 
 /* The answer to a registration. */
 struct registered {
     char queen[HIVE_ADDRESS_BYTES];
-    char cluster[CLUSTER_BYTES]; /* empty: an older version, which sends neither */
+    char cluster[HIVE_CLUSTER_ID_BYTES]; /* empty: an older version, which sends neither */
     uint64_t term;
     int64_t renew_ms; /* not earlier, since there are many drones; 0: at any time */
     int64_t lost_ms;  /* 0: an older version */
@@ -130,6 +129,7 @@ struct registration *registration_create(const struct registration_config *confi
     registration->lost_ms = HIVE_TASK_ORPHAN_MS;
     registration->faults = config->faults;
     registration->refused = config->refused;
+    registration->joined = config->joined;
     registration->context = config->context;
     pthread_mutex_init(&registration->lock, NULL);
     return registration;
@@ -177,6 +177,15 @@ static void set_leadership(struct registration *registration, const struct regis
     if (!is_same || registered->term > registration->term)
         registration->term = registered->term;
     memcpy(registration->cluster, registered->cluster, sizeof registration->cluster);
+    pthread_mutex_unlock(&registration->lock);
+    if (!is_same && registration->joined)
+        registration->joined(registration->context, registered->cluster);
+}
+
+void registration_cluster(struct registration *registration, char cluster[HIVE_CLUSTER_ID_BYTES])
+{
+    pthread_mutex_lock(&registration->lock);
+    memcpy(cluster, registration->cluster, HIVE_CLUSTER_ID_BYTES);
     pthread_mutex_unlock(&registration->lock);
 }
 

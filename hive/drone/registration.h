@@ -29,6 +29,8 @@ struct registration_config {
     /* Called once all queens that answer have refused the drone for so long that its tasks may have been
      * given to others. By the thread that registers it. */
     void (*refused)(void *context);
+    /* Called by the same thread after the first registration with a cluster. May be NULL. */
+    void (*joined)(void *context, const char *cluster);
     void *context;
 };
 
@@ -55,6 +57,8 @@ void registration_failure(struct registration *registration, char failure[HIVE_E
  * newer leader, or the drone belongs to another cluster; -EAGAIN: the drone does not know, as it was never
  * registered. */
 int registration_check_order(struct registration *registration, const char *cluster, uint64_t term);
+/* Copies the cluster with which the drone has registered last; empty: none. */
+void registration_cluster(struct registration *registration, char cluster[HIVE_CLUSTER_ID_BYTES]);
 /* False also if one of the two is not known. */
 bool registration_is_other_cluster(struct registration *registration, const char *cluster);
 

@@ -328,6 +328,21 @@ static bool has_earlier(struct task_runner *task_runner, const char *id, uint32_
     return has_one;
 }
 
+static bool is_of_other_cluster(const struct task *task, const char *cluster)
+{
+    return *task->cluster && *cluster && strcmp(task->cluster, cluster) != 0;
+}
+
+void task_runner_stop_other_clusters(struct task_runner *task_runner, const char *cluster)
+{
+    struct task *task;
+    pthread_mutex_lock(&task_runner->lock);
+    TAILQ_FOREACH(task, &task_runner->begun, link)
+        if (task->driver->stop && is_of_other_cluster(task, cluster))
+            stop_running(task, "it belongs to another cluster");
+    pthread_mutex_unlock(&task_runner->lock);
+}
+
 /* A new cluster counts its tasks from the beginning, so this drone can know the same id and attempt from an
  * earlier one. Forgets what has ended, and stops the rest: then it returns false, and the order has to wait.
  * Call with the lock held. */
@@ -337,7 +352,7 @@ static bool forget_other_clusters(struct task_runner *task_runner, const struct 
     bool have_ended = true;
     for (; task && strcmp(task->id, order->id) == 0; task = next) {
         next = RB_NEXT(task_tree, &task_runner->by_id, task);
-        if (!*task->cluster || !*order->cluster || strcmp(task->cluster, order->cluster) == 0)
+        if (!is_of_other_cluster(task, order->cluster))
             continue;
         if (fsm_task_is_finished(task->state)) {
             TAILQ_REMOVE(&task_runner->finished, task, link);
@@ -547,14 +562,14 @@ void task_refuse(struct task *task, const char *reason)
 
 /* ---- questions about one task ---- */
 
-void task_runner_find(struct task_runner *task_runner, const char *id, uint32_t attempt, bool is_queen,
-                      task_reply *reply, void *context)
+void task_runner_find(struct task_runner *task_runner, const char *cluster, const char *id, uint32_t attempt,
+                      bool is_queen, task_reply *reply, void *context)
 {
     pthread_mutex_lock(&task_runner->lock);
     struct task *task = find_from(task_runner, id, attempt);
     struct task_answer answer = {.code = -ENOENT};
     char *detail = NULL;
-    if (task && task->attempt == attempt) {
+    if (task && task->attempt == attempt && !is_of_other_cluster(task, cluster)) {
         task->news_ms = is_queen ? 0 : task->news_ms;
         detail = hive_strdup(task->detail);
         answer = (struct task_answer){.state = task->state,
@@ -625,7 +640,7 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
     pthread_mutex_unlock(&task_runner->lock);
     reply_all(&waiters,
               &(struct task_answer){.state = FSM_TASK_STOPPED, .detail = "", .exit_code = FSM_NO_EXIT_CODE});
-    task_runner_find(task_runner, id, attempt, true, reply, context);
+    task_runner_find(task_runner, "", id, attempt, true, reply, context);
 }
 
 static void list_json(const struct task_list *list, bool *is_first, struct hive_buffer *json)

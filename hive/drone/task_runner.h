@@ -102,10 +102,13 @@ typedef void task_reply(const struct task_answer *answer, void *context);
 void task_runner_submit(struct task_runner *task_runner, struct task_order *order, task_reply *reply,
                         void *context);
 
-/* Calls `reply` at once with the state of this attempt; -ENOENT: it is not known. If a queen has asked, it
- * has the result from then on. */
-void task_runner_find(struct task_runner *task_runner, const char *id, uint32_t attempt, bool is_queen,
-                      task_reply *reply, void *context);
+/* Stops the programs that other clusters than this one have ordered. */
+void task_runner_stop_other_clusters(struct task_runner *task_runner, const char *cluster);
+
+/* Calls `reply` at once with the state of this attempt; -ENOENT: it is not known, or is not of `cluster`
+ * (empty: any). If a queen has asked, it has the result from then on. */
+void task_runner_find(struct task_runner *task_runner, const char *cluster, const char *id, uint32_t attempt,
+                      bool is_queen, task_reply *reply, void *context);
 
 /* The state of this attempt for others than queens; 0: it is not known. */
 enum fsm_task_state task_runner_state(struct task_runner *task_runner, const char *id, uint32_t attempt);

@@ -449,6 +449,15 @@ static void warn_of_lost_order(struct live_drone *drone, const struct hive_healt
                      LOG_S("advice", "if it stays healthy, check that large packets reach it (MTU)"));
 }
 
+/* It belongs to another cluster now. A drone that is coming here from one registers for a while before it
+ * accepts this one. */
+static bool has_moved(struct controller *controller, const struct live_drone *drone,
+                      const struct hive_health *health, int64_t now_ms)
+{
+    return *health->cluster && strtoull(health->cluster, NULL, 16) != controller->cluster &&
+           now_ms - drone->renewed_ms >= drone_health_lost_ms(&controller->drone_health);
+}
+
 static void on_heartbeat(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
@@ -459,6 +468,8 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
                     hive_health_parse(response->body.data, response->body.size, &health, NULL) == 0 &&
                     health.mode == HIVE_MODE_DRONE;
     int64_t now_ms = hive_clock_monotonic_ms();
+    if (drone && has_moved(controller, drone, &health, now_ms))
+        is_alive = false;
     bool has_news = false;
     if (drone && is_alive && *health.address && strcmp(health.address, drone->address) != 0) {
         /* It was restarted with another address, and has registered that, too. */
@@ -650,7 +661,7 @@ static void append_program(struct pending_request *request, const struct fsm_tas
 static void send_task(struct pending_request *request, const struct fsm_task *task,
                       const struct live_drone *drone)
 {
-    char id[HIVE_ID_BYTES], path[HIVE_ID_BYTES + 32];
+    char id[HIVE_ID_BYTES], path[HIVE_ID_BYTES + 64];
     struct hive_buffer body = {0};
     fsm_task_id(task->number, id);
     request->is_stop = (task->is_stopping || task->is_moving) && request->is_program;
@@ -659,7 +670,8 @@ static void send_task(struct pending_request *request, const struct fsm_task *ta
         return;
     }
     if (request->is_program && task->state == FSM_TASK_RUNNING) {
-        snprintf(path, sizeof path, "/tasks/%s?attempt=%" PRIu32, id, task->attempt);
+        snprintf(path, sizeof path, "/tasks/%s?attempt=%" PRIu32 "&cluster=%016" PRIx64, id, task->attempt,
+                 request->controller->cluster);
         send_request(request, drone->name, "GET", path, NULL, on_sent);
         return;
     }

@@ -145,7 +145,7 @@ struct live_drone *drone_health_register(struct drone_health *health, const stru
         leave_list(health, drone);
         drone->is_leaving = drone->has_renewed = false;
         drone->missed = 0;
-        drone->last_seen_ms = now_ms;
+        drone->last_seen_ms = drone->renewed_ms = now_ms;
         set_heartbeat(health, drone, now_ms);
         free(drone->name);
         drone->name = hive_strdup(registered->name);
@@ -243,7 +243,7 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         drone->is_suspect = drone->is_awaited = true;
         health->awaited++;
         drone->missed = 0;
-        drone->last_seen_ms = now_ms;
+        drone->last_seen_ms = drone->renewed_ms = now_ms;
         set_heartbeat(health, drone, now_ms);
     }
     health->open_count = 0;
@@ -300,6 +300,7 @@ void drone_health_missed(struct drone_health *health, struct live_drone *drone, 
 
 void drone_health_renewed(struct drone_health *health, struct live_drone *drone, int64_t now_ms)
 {
+    drone->renewed_ms = now_ms;
     if (drone->missed == 0 || drone->has_renewed)
         return;
     leave_list(health, drone);

@@ -56,6 +56,7 @@ struct live_drone {
     char *warnings;
     /* Monotonic; at first the time of its registration, or when this queen became leader. */
     int64_t last_seen_ms;
+    int64_t renewed_ms; /* the same for its last registration */
     int64_t heartbeat_due_ms;
     /* Until then it gets no tasks, because it has rejected some although it is healthy. */
     int64_t avoid_until_ms;

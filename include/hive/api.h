@@ -164,6 +164,8 @@ struct hive_health {
     int64_t memory_mb;
     /* "NAME=VALUE,NAME=VALUE…" */
     char labels[HIVE_LABELS_BYTES];
+    /* With which it has registered last, as `log_group` of the queens; empty: not known. */
+    char cluster[HIVE_CLUSTER_ID_BYTES];
     int running;
     /* Their ids. */
     char (*running_tasks)[HIVE_ID_BYTES];

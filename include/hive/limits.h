@@ -89,6 +89,7 @@
 #define HIVE_TASK_KIND_BYTES  16
 #define HIVE_TASK_EVENTS      12    /* remembered changes of one task */
 #define HIVE_TASK_PORTS_BYTES 256   /* names and numbers of the ports of one program */
+#define HIVE_CLUSTER_ID_BYTES 20    /* the identity of a cluster: 16 hexadecimal digits */
 #define HIVE_REPLICAS         4096  /* instances of one service */
 #define HIVE_LIST_ENTRIES     1000  /* entries of one page of a listing */
 #define HIVE_DRONES           10000 /* drones of one cluster */

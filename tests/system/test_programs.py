@@ -474,6 +474,43 @@ def test_a_new_cluster_never_gets_results_of_an_old_one(cluster):
         assert [task["id"] for task in cluster.request("GET", "/tasks").json()["tasks"]] == ["task-5"]
 
 
+def move_drone(drone, old, new):
+    if drone.is_running():
+        drone.kill()
+    drone.arguments = [new.queens[0].address if word == old.queens[0].address else word for word in drone.arguments]
+    drone.start()
+    await_(lambda: drone.address in new.await_leader().health()["drones"], "it has registered")
+
+
+def test_a_cluster_does_not_get_the_result_of_another_one_from_a_drone_that_was_there_meanwhile(start_cluster):
+    home, other = (start_cluster(queens=1, queen_options=["--drone-lost", "10m"]) for _ in range(2))
+    drone = start_drone(home)
+    home.await_drones()
+    identity, mark = run(home, "sleep", "600")
+    await_program(home, identity, mark)
+    home.queens[0].kill()
+    move_drone(drone, home, other)
+    assert run_to_end(other) == identity
+    drone.kill()
+    home.queens[0].start()
+    move_drone(drone, other, home)
+    await_(lambda: home.task(identity)["state"] != "running", "its end is known")
+    assert home.task(identity)["state"] == "lost"
+
+
+def test_a_drone_that_moves_to_another_cluster_stops_its_programs_and_leaves_the_first_one(cluster, start_cluster):
+    other = start_cluster(queens=1)
+    identity, mark = run(cluster, "sleep", "600")
+    await_program(cluster, identity, mark)
+    while other.submit("a text, which no drone has to stop") != identity:
+        assert len(other.request("GET", "/tasks").json()["tasks"]) < 5
+    cluster.queens[0].kill()
+    move_drone(cluster.drones[0], cluster, other)
+    await_(lambda: not alive(mark), "the program is stopped")
+    cluster.queens[0].start()
+    await_(lambda: not cluster.await_leader().health()["drones"], "the first cluster has given it up")
+
+
 def test_a_drone_that_gets_another_address_is_there_once_and_restarts_its_programs(cluster):
     drone = start_drone(cluster, "--name", "worker", "--label", "a=b")
     cluster.await_drones()

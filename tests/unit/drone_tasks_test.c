@@ -317,7 +317,7 @@ static struct reply ask(const char *id, uint32_t attempt, bool stop)
                               &(struct task_order){.id = id, .attempt = attempt, .cluster = cluster},
                               take_reply, &reply);
     else
-        task_runner_find(task_runner, id, attempt, false, take_reply, &reply);
+        task_runner_find(task_runner, "", id, attempt, false, take_reply, &reply);
     assert_int_equal(reply.count, 1);
     return reply;
 }
@@ -333,7 +333,7 @@ static void only_a_queen_takes_a_result(void **state)
     assert_true(task_runner_has_news(task_runner));
     assert_int_equal(ask("task-1", 1, false).state, FSM_TASK_SUCCEEDED);
     assert_true(task_runner_has_news(task_runner));
-    task_runner_find(task_runner, "task-1", 1, true, take_reply, &reply);
+    task_runner_find(task_runner, "", "task-1", 1, true, take_reply, &reply);
     assert_false(task_runner_has_news(task_runner));
 }
 
