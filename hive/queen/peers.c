@@ -114,6 +114,8 @@ struct peers {
     /* Above 0 as long as a stream uses the loop, also after its connection has closed. */
     unsigned stream_count;
     raft_id leader;
+    /* The cluster that has sent the last piece of a snapshot. The file is kept before the log shows that. */
+    uint64_t snapshot_group;
     /* The leader has closed its connection. This queen tries to reconnect until
      * that succeeds or is refused. */
     bool may_leader_have_ended;
@@ -140,9 +142,13 @@ static struct peer *find_peer(const struct peers *peers, raft_id id)
 static bool is_of_other_group(const struct peers *peers, raft_id id, struct origin origin)
 {
     const struct peer *peer = find_peer(peers, id);
-    if (!origin.is_given || (peer && peer->is_member))
+    bool is_member = peer && peer->is_member;
+    if (!origin.is_given || (is_member && !origin.group))
         return false;
-    uint64_t own = peers->config.owner->group(peers->config.context);
+    /* A member may replace a first configuration that is not committed. */
+    uint64_t own = peers->config.owner->group(peers->config.context, is_member);
+    if (!own && !is_member)
+        own = peers->snapshot_group;
     return own && own != origin.group;
 }
 
@@ -211,7 +217,7 @@ static void dial(struct peers *peers, struct peer *peer)
     char target[128];
     struct stream_config config;
     snprintf(target, sizeof target, "/stream?from=%" PRIu64 "&to=%" PRIu64 "&group=%016" PRIx64,
-             peers->config.id, peer->id, peers->config.owner->group(peers->config.context));
+             peers->config.id, peer->id, peers->config.owner->group(peers->config.context, false));
     peer->connection = new_connection(peers, peer->id, peer->address, &config);
     peer->connection->is_dialled = true;
     config.attempt = peer->attempt;
@@ -435,12 +441,13 @@ static bool on_received(void *context, const void *bytes, size_t size)
         return false; /* if it did not know its cluster when it connected, it does so the next time */
     if (connection->peer == peers->leader)
         peers->may_leader_have_ended = false;
-    if (message->raft.type == RAFT_INSTALL_SNAPSHOT)
-        peers->config.owner->piece(peers->config.context, &message->piece, on_piece_taken,
-                                   new_call(connection, message->raft.context));
-    else
-        peers->config.owner->request(peers->config.context, &message->raft, on_replied,
-                                     new_call(connection, message->raft.context));
+    void *call = new_call(connection, message->raft.context);
+    if (message->raft.type == RAFT_INSTALL_SNAPSHOT) {
+        peers->snapshot_group = connection->origin.group;
+        peers->config.owner->piece(peers->config.context, &message->piece, on_piece_taken, call);
+    } else {
+        peers->config.owner->request(peers->config.context, &message->raft, on_replied, call);
+    }
     return true;
 }
 

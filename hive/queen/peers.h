@@ -37,8 +37,8 @@ struct peers_owner {
     /* Messages to the peer were lost, or it has rejected them. */
     void (*unreachable)(void *context, raft_id peer);
     void (*leader_ended)(void *context, raft_id leader);
-    /* Returns replica_likely_group. Unlike the others, it may be called at any time. */
-    uint64_t (*group)(void *context);
+    /* Returns replica_group or replica_likely_group. Unlike the others, it may be called at any time. */
+    uint64_t (*group)(void *context, bool must_be_certain);
 };
 
 struct peers_config {

@@ -493,10 +493,10 @@ static void on_leader_ended(void *context, raft_id leader)
         replica_leader_gone(queen->replica, hive_clock_monotonic_ms(), leader);
 }
 
-static uint64_t get_group(void *context)
+static uint64_t get_group(void *context, bool must_be_certain)
 {
     const struct queen *queen = context;
-    return replica_likely_group(queen->replica);
+    return must_be_certain ? replica_group(queen->replica) : replica_likely_group(queen->replica);
 }
 
 static const struct peers_owner peers_owner = {

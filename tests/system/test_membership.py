@@ -159,6 +159,23 @@ def test_a_new_queen_that_two_clusters_add_at_once_follows_only_one(start_cluste
     assert new.health()["log"]["group"] == winner.queens[0].health()["log"]["group"]
 
 
+def test_a_member_that_follows_another_cluster_is_refused_as_the_leader(start_cluster):
+    """Each of two clusters lists both new queens, and has got one of them."""
+    ours, other = (start_cluster(queens=1, **CALM) for _ in range(2))
+    new = {cluster: new_queen(cluster, "--standby") for cluster in (ours, other)}
+    for cluster, queen in new.items():
+        queen.start()
+        await_(queen.is_up, "it is up")
+        verb_ok(cluster, "add", queen.address, "--wait", via=cluster.queens[0])
+    for cluster, queen in ((ours, new[other]), (other, new[ours])):
+        member = {"id": identity(queen), "address": queen.address, "kind": "learner"}
+        assert cluster.request("POST", "/members", member).status == 200
+    ours.await_caught_up(new[ours])
+    verb_ok(other, "transfer", new[other].address, via=other.queens[0])
+    await_(lambda: "in another group" in new[other].log_text(), "it is refused")
+    assert new[ours].health()["leader"] == ours.queens[0].address
+
+
 def test_a_removed_queen_is_added_again_although_it_knows_none_of_the_members(start_cluster):
     cluster = start_cluster(queens=1)
     first = last = cluster.await_leader()

@@ -114,9 +114,9 @@ static void on_unreachable(void *context, raft_id peer)
     ((struct node *)context)->unreachable++;
 }
 
-static uint64_t get_group(void *context)
+static uint64_t get_group(void *context, bool must_be_certain)
 {
-    (void)context;
+    (void)context, (void)must_be_certain;
     return 0;
 }
 
