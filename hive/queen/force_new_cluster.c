@@ -400,12 +400,13 @@ static int continue_alone(const struct queen_new_cluster *config, struct hive_er
         return result;
     const struct raft_configuration *members = &data.end.configuration;
     bool is_alone = members->count == 1 && members->members[0].id == data.id;
-    if (is_alone && strcmp(members->members[0].address, config->address) == 0) {
+    bool can_lead = !queen_read_lost_entry(config->directory).index;
+    if (is_alone && can_lead && strcmp(members->members[0].address, config->address) == 0) {
         hive_log_info("this queen is already alone in its group: --force-new-cluster changes nothing");
         if (!has_mark(config->directory)) /* the option may stay while others join */
             result = write_mark(config->directory, &data, config->directory, error);
     } else {
-        if (!is_alone) /* else it has a new address */
+        if (!is_alone) /* else it has a new address, or is an old copy */
             result = check_may_leave(config, &data, error);
         if (!result)
             result = replace(config, &data, error);

@@ -56,7 +56,7 @@ static uint64_t trailing_entries(const struct queen_config *config)
 /* A file in the data directory with the index and term of raft_lost_entry, while there is one. */
 #define LOST_ENTRY_FILE "lost-entry"
 
-static struct raft_position read_lost_entry(const char *directory)
+struct raft_position queen_read_lost_entry(const char *directory)
 {
     struct raft_position lost = {0};
     struct hive_buffer text = {0};
@@ -117,7 +117,7 @@ static struct replica *create_replica(const struct queen_config *config, const s
         .seed = hive_random(),
     };
     struct raft_recovered recovered = {
-        .lost = read_lost_entry(config->data_directory),
+        .lost = queen_read_lost_entry(config->data_directory),
         .term = recovery->term,
         .voted_for = recovery->voted_for,
         .bootstrap = recovery->bootstrap,

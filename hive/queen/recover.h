@@ -24,6 +24,7 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
 
 /* Keeps the result of raft_lost_entry for the next queen_recover. Blocks, and logs a failure. */
 void queen_save_lost_entry(const char *directory, struct raft_position lost);
+struct raft_position queen_read_lost_entry(const char *directory);
 
 /* Loads the newest snapshot. The caller owns the state machine. */
 int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error *error);

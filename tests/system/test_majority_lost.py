@@ -322,6 +322,17 @@ def test_the_option_is_refused_later_also_if_it_had_nothing_to_change(start_clus
     assert refused.returncode == 1 and b"others have joined since" in refused.stderr
 
 
+def test_an_old_copy_that_knows_of_its_loss_can_continue_alone(start_cluster):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    cluster.put("a", b"1")
+    queen.kill()
+    with open(os.path.join(directory_of(queen), "lost-entry"), "w", encoding="ascii") as file:
+        file.write("100 5\n")
+    force(queen)
+    assert cluster.get("a") == b"1"
+
+
 def test_a_majority_that_answers_is_not_left_behind(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
