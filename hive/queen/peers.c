@@ -114,8 +114,10 @@ struct peers {
     /* Above 0 as long as a stream uses the loop, also after its connection has closed. */
     unsigned stream_count;
     raft_id leader;
-    /* The cluster that has sent the last piece of a snapshot. The file is kept before the log shows that. */
+    /* The cluster that has sent the last piece of a snapshot. The file is kept before the log shows that, so
+     * other clusters are refused until it must have been loaded (monotonic). */
     uint64_t snapshot_group;
+    int64_t snapshot_due_ms;
     /* The leader has closed its connection. This queen tries to reconnect until
      * that succeeds or is refused. */
     bool may_leader_have_ended;
@@ -136,6 +138,12 @@ static struct peer *find_peer(const struct peers *peers, raft_id id)
     return peer;
 }
 
+/* How long the receiver of this snapshot may take to load it. */
+static int64_t load_ms_of(const struct snapshot_piece *piece)
+{
+    return LAST_TIMEOUT_MS + (int64_t)(piece->file_bytes / LOAD_BYTES_PER_MS);
+}
+
 /* Raft compares logs by index and term, which the entries of two clusters have in common, too. This is
  * checked for each request: a new queen may be listed by two clusters, and belongs to the one whose log it
  * gets first. */
@@ -147,7 +155,7 @@ static bool is_of_other_group(const struct peers *peers, raft_id id, struct orig
         return false;
     /* A member may replace a first configuration that is not committed. */
     uint64_t own = peers->config.owner->group(peers->config.context, is_member);
-    if (!own && !is_member)
+    if (!own && !is_member && hive_clock_monotonic_ms() < peers->snapshot_due_ms)
         own = peers->snapshot_group;
     return own && own != origin.group;
 }
@@ -444,6 +452,7 @@ static bool on_received(void *context, const void *bytes, size_t size)
     void *call = new_call(connection, message->raft.context);
     if (message->raft.type == RAFT_INSTALL_SNAPSHOT) {
         peers->snapshot_group = connection->origin.group;
+        peers->snapshot_due_ms = hive_clock_monotonic_ms() + load_ms_of(&message->piece);
         peers->config.owner->piece(peers->config.context, &message->piece, on_piece_taken, call);
     } else {
         peers->config.owner->request(peers->config.context, &message->raft, on_replied, call);
@@ -681,7 +690,7 @@ static void on_part_read(const struct snapshot_part *part, void *context)
         .bytes = part->bytes,
     };
     bool may_be_last = piece.bytes == 0 || piece.offset + piece.bytes >= piece.file_bytes;
-    int64_t load_ms = LAST_TIMEOUT_MS + (int64_t)(piece.file_bytes / LOAD_BYTES_PER_MS);
+    int64_t load_ms = load_ms_of(&piece);
     sending->file_bytes = part->file_bytes;
     sending->answer_due_ms = hive_clock_monotonic_ms() + (may_be_last ? load_ms : PIECE_TIMEOUT_MS);
     wire_encode_piece(&piece, PIECE_CONTEXT + ++sending->serial, &peers->message);
