@@ -1,9 +1,13 @@
-/* A queen: one member of the Raft group, with the replicated state machine, on one event loop.  HTTP handlers
- * ──► queen_propose, queen_read, … ──┐                ┌──► log (disk_thread.h) other queens  ──► streams
- * (peers.h) ─────────────┼──► replica.h ──┼──► streams timers        ───────────────────────────────────┘
- * └──► callbacks with answers, watch.h  All requests of one turn of the loop are handled together: one write
- * to the log, and one message to each peer. Slow work (disk, snapshots) runs on other threads.  All functions
- * and callbacks run on the thread of the loop. Callbacks must not block. */
+/* A queen: one member of the Raft group, with the replicated state machine, on one event loop.
+ *
+ *     HTTP handlers ──► queen_propose, queen_read, … ──┐                ┌──► log (disk_thread.h)
+ *     other queens  ──► streams (peers.h) ─────────────┼──► replica.h ──┼──► streams
+ *     timers        ───────────────────────────────────┘                └──► callbacks with answers, watch.h
+ *
+ * All requests of one turn of the loop are handled together: one write to the log, and one message to each
+ * peer. Slow work (disk, snapshots) runs on other threads.
+ *
+ * All functions and callbacks run on the thread of the loop. Callbacks must not block. */
 #ifndef QUEEN_QUEEN_H
 #define QUEEN_QUEEN_H
 
