@@ -109,6 +109,7 @@ struct queen {
     raft_id id;
     struct raft_configuration founders;
     struct raft_position saved_loss; /* see save_lost_entry */
+    int64_t loss_retry_ms;           /* monotonic; 0: it has never failed */
     bool is_stopping;
     /* See queen_slow_down; 1: normal. */
     int64_t slowness;
@@ -945,14 +946,26 @@ static void check_space(struct queen *queen, int64_t now_ms)
         hive_log_info("there is room on the disk again");
 }
 
+#define LOSS_RETRY_MS 1000
+
 /* Otherwise, a restart would let this queen vote as if its log were complete. */
 static void save_lost_entry(struct queen *queen)
 {
     struct raft_position lost = raft_lost_entry(replica_raft(queen->replica));
     if (lost.index == queen->saved_loss.index && lost.term == queen->saved_loss.term)
         return;
-    queen_save_lost_entry(queen->config.data_directory, lost);
-    queen->saved_loss = lost;
+    struct hive_error error;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    if (now_ms < queen->loss_retry_ms)
+        return;
+    if (queen_save_lost_entry(queen->config.data_directory, lost, &error) == 0) {
+        queen->saved_loss = lost;
+        return;
+    }
+    if (!queen->loss_retry_ms)
+        hive_log_error("do not restart this queen while its log lacks entries",
+                       LOG_S("reason", error.message));
+    queen->loss_retry_ms = now_ms + LOSS_RETRY_MS;
 }
 
 static void follow_replica(struct queen *queen)

@@ -70,18 +70,18 @@ struct raft_position queen_read_lost_entry(const char *directory)
     return lost;
 }
 
-void queen_save_lost_entry(const char *directory, struct raft_position lost)
+int queen_save_lost_entry(const char *directory, struct raft_position lost, struct hive_error *error)
 {
-    struct hive_error error;
+    int result = 0;
     char *path = hive_format("%s/" LOST_ENTRY_FILE, directory);
     char *text = hive_format("%" PRIu64 " %" PRIu64 "\n", lost.index, lost.term);
     if (!lost.index)
         unlink(path);
-    else if (hive_file_write(path, text, strlen(text), 0600, &error))
-        hive_log_error("do not restart this queen while its log lacks entries",
-                       LOG_S("reason", error.message));
+    else
+        result = hive_file_write(path, text, strlen(text), 0600, error);
     free(text);
     free(path);
+    return result;
 }
 
 static struct replica *create_replica(const struct queen_config *config, const struct replica_io *io,

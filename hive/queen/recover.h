@@ -22,8 +22,8 @@ struct recovered {
 int queen_recover(const struct queen_config *config, const struct replica_io *io, void *context,
                   struct recovered *recovered, struct hive_error *error);
 
-/* Keeps the result of raft_lost_entry for the next queen_recover. Blocks, and logs a failure. */
-void queen_save_lost_entry(const char *directory, struct raft_position lost);
+/* Keeps the result of raft_lost_entry for the next queen_recover. Blocks. 0 or a negative errno. */
+int queen_save_lost_entry(const char *directory, struct raft_position lost, struct hive_error *error);
 struct raft_position queen_read_lost_entry(const char *directory);
 
 /* Loads the newest snapshot. The caller owns the state machine. */

@@ -383,8 +383,13 @@ def test_an_older_copy_of_a_directory_is_noticed_by_the_group(start_cluster):
     old.kill()
     shutil.rmtree(directory_of(old))
     os.rename(directory_of(old) + ".copy", directory_of(old))
+    record = os.path.join(directory_of(old), "lost-entry")
+    os.mkdir(record)  # so that it cannot be written at first
     old.start()
     await_(lambda: "lacks entries" in old.health()["reason"], f"{old} reports the loss")
+    await_(lambda: "do not restart" in old.log_text(), "it cannot record that")
+    os.rmdir(record)
+    await_(lambda: os.path.exists(record), "it has tried again")
     # These two could elect a leader without the writes.
     leader.kill()
     old.restart()
