@@ -322,8 +322,9 @@ void hosts_close(struct hosts *hosts)
     "(enter && for k in run/keeper-*; do p=$(cat \"$k\"); rm -f \"$k\"; "                                    \
     "while grep -qs \"${k##*/}\" \"/proc/$p/cmdline\"; do sleep 0.1; done; done) 2>/dev/null; "              \
     "mkdir -p \"$d\" && enter && rm -rf run && mkdir -p run/bin && "                                         \
-    "dd bs=%d count=%" PRId64 " iflag=fullblock of=run/programs 2>/dev/null && "                             \
-    "tar -xf run/programs -C %s && rm run/programs && exec run/bin/launcher " REMOTE_KEEPER " %s %s %d'"
+    "{ dd bs=%d count=%" PRId64 " iflag=fullblock of=run/programs 2>/dev/null && "                           \
+    "tar -xf run/programs -C %s && rm run/programs || { rm -rf run; exit 1; }; } && "                        \
+    "exec run/bin/launcher " REMOTE_KEEPER " %s %s %d'"
 
 #define AGENT_SCRIPT "exec sh -c '" STATE ENTER "enter && exec run/bin/launcher " REMOTE_AGENT " %s'"
 

@@ -240,6 +240,14 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give fi
 OTHER_USER = 54321
 
 
+def test_programs_whose_transfer_breaks_off_are_removed(state, hosts, tmp_path):
+    cut, ssh = tmp_path / "ssh", f'ssh -F {hosts.configuration} "$@"'
+    cut.write_text(f'#!/bin/sh\ncase "$*" in *" -G "*|"-G "*) exec {ssh};; esac\nhead -c 100000 | {ssh}\n', encoding="utf-8")
+    cut.chmod(0o755)
+    assert state.start("--hosts", "h1", "--ssh", str(cut)).await_end() == 1
+    await_nothing_left(hosts, "h1")
+
+
 def make_directory(path, mode=0o755, owner=-1):
     path.mkdir()
     path.chmod(mode)
