@@ -439,6 +439,7 @@ const struct api_status api_statuses[] = {
 const struct api_header api_headers[] = {
     {"ETag", "text", "The index of the key's last change, in quotes: for If-Match", "key"},
     {"ETag", "text", "The index of the key's last change, in quotes", "412"},
+    {"ETag", "text", "The index at which the list was read, in quotes", "values"},
     {"Idempotency-Replayed", "flag", "This is the answer to an earlier request with this Idempotency-Key",
      "Idempotency-Key"},
     {"Hive-Data-Age-Ms", "text",

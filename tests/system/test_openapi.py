@@ -17,12 +17,13 @@ with open(os.path.join(BUILD, "share", "hive", "openapi.json"), encoding="utf-8"
     DESCRIPTION = json.load(file)
 SCHEMAS = DESCRIPTION["components"]["schemas"]
 
-# Fields that this test does not cause: tasks in containers need an engine, entries are dropped by chance, and
-# an event has a `node` only in the launcher's own file.
-UNSEEN = {("TaskDetails", "container"), ("Event", "node"), ("Event", "from"), ("Event", "to")}
+# Fields that this test does not cause: tasks in containers need an engine, entries are dropped by chance, an
+# event has a `node` only in the launcher's own file, and only a program's drone and leader see that it is `ending`.
+UNSEEN = {("TaskDetails", "container"), ("Event", "node"), ("Event", "from"), ("Event", "to"), ("Outcome", "ending")}
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.
 USUAL_HEADERS = {"allow", "cache-control", "connection", "content-disposition", "content-length", "content-type", "date",
+                 "cross-origin-resource-policy", "x-frame-options",
                  "hive-time", "transfer-encoding", "upgrade", "www-authenticate", "x-accel-buffering"}  # fmt: skip
 
 
