@@ -282,6 +282,8 @@ void handle_healthz(struct hive_request *request, void *context)
         hive_buffer_append_text(&json, ",\"faults\":");
         faults_append(node->faults, &json);
     }
+    if (node->queen && faults_slowness(node->faults) > 1)
+        hive_buffer_format(&json, ",\"slow\":%d", faults_slowness(node->faults));
     if (node->queen && with_drones) {
         reply_with_drones(request, node, &json, now_ms);
         return;

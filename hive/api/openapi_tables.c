@@ -44,11 +44,11 @@ const struct api_document api_documents[] = {
     {"Progress", .names = progress},
     {"Readiness", .fields = "status NodeStatus, leader text|null, reason text|null"},
     {"QueenHealth",
-     .fields =
-         NODE "raft_state RaftState, term int, standing Standing, reason text|null, leader text|null, "
-              "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
-              "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
-              "drones? {DroneSummary}"},
+     .fields = NODE
+     "slow? int, raft_state RaftState, term int, standing Standing, reason text|null, leader text|null, "
+     "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
+     "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
+     "drones? {DroneSummary}"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, done int, failed int, "
                                    "tasks [RunningTask]"},

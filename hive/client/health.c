@@ -125,6 +125,7 @@ static const struct hive_json_field node_fields[] = {
     {"started_at", HIVE_JSON_NUMBER, HEALTH(started_at)},
     {"uptime_ms",  HIVE_JSON_NUMBER, HEALTH(uptime_ms)},
     {"now_ms",     HIVE_JSON_NUMBER, HEALTH(now_ms)},
+    {"slow",       HIVE_JSON_NUMBER, HEALTH(slow)},
     {"faults",     HIVE_JSON_LIST,   LIST(faults, fault_count), .fields = fault_fields,
                                      .present = offsetof(struct hive_health, can_fault)},
     {0},

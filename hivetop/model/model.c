@@ -741,6 +741,17 @@ static void take_earlier_pauses(struct model *model, const struct node *node)
     }
 }
 
+/* Without a cluster state file, the factor is that of the slowest queen that answers. */
+static void take_slow_motion(struct model *model)
+{
+    model->slow = 0;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (!node->failures && node->health.slow > model->slow && node->health.slow <= HIVE_SLOWEST)
+            model->slow = (int)node->health.slow;
+    }
+}
+
 void model_take_health(struct model *model, struct node *node, struct hive_health *health,
                        int64_t round_trip_us)
 {
@@ -777,6 +788,8 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
         timeline_take_health(&model->timeline, node->address, &node->health, node->clock_ms, model->unix_ms);
     if (node->role == HIVE_ROLE_QUEEN && is_first)
         take_earlier_pauses(model, node);
+    if (node->role == HIVE_ROLE_QUEEN && !model->cluster[0])
+        take_slow_motion(model);
     update_condition(model, node);
     check(model, node);
     check_links(model, node, is_first);

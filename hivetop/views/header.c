@@ -107,9 +107,10 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
     struct part parts[PARTS] = {{.rank = 3, .style = STYLE_TITLE}, {.rank = 0, .style = STYLE_TITLE},
                                 {.rank = 0, .style = STYLE_TITLE}, {.rank = 2, .style = STYLE_TITLE},
                                 {.rank = 4, .style = STYLE_TITLE}, {.rank = 1, .style = STYLE_TITLE}};
-    WRITE(parts[0], " %s", view->model->cluster[0] ? view->model->cluster : "hivetop");
+    const char *name = view->model->cluster[0] ? view->model->cluster : "hivetop";
+    WRITE(parts[0], " %s", name);
     if (view->model->slow) { /* it explains why everything takes long, so it stays on narrow screens */
-        WRITE(parts[0], " %.12s SLOW x%d", view->model->cluster, view->model->slow);
+        WRITE(parts[0], " %.12s SLOW x%d", name, view->model->slow);
         parts[0].rank = 1;
     }
     WRITE(parts[1], "queens %d/%d", summary->queens_up, summary->queens);

@@ -103,6 +103,8 @@ struct hive_health {
     bool can_fault;
     struct hive_fault *faults;
     size_t fault_count;
+    /* The factor of slow motion; 0: normal speed. */
+    int64_t slow;
     enum hive_mode mode;
     /* Of a queen, a decimal number; of a drone, its name. */
     char id[HIVE_NAME_BYTES];

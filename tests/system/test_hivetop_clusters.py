@@ -147,6 +147,17 @@ def test_a_queen_that_ends_with_an_error_shows_the_reason(start_local, open_term
 # ---- clusters without a launcher ----
 
 
+def test_slow_motion_is_no_fault_if_the_queens_are_given_by_address(start_local, open_terminal):
+    cluster = start_local(queens=3, drones=0)
+    terminal = open_terminal(cluster.environment)
+    terminal.start("--connect", cluster.nodes()["q1"]["address"])
+    terminal.await_queens(3)
+    cluster.launcher("slow", "5")
+    terminal.await_text(r"SLOW x5.*\n WELL")
+    cluster.launcher("slow", "1")
+    terminal.await_text(r"^ hivetop +queens.*\n WELL")
+
+
 def test_one_address_shows_the_whole_cluster_without_actions(start_cluster, open_terminal):
     cluster = start_cluster(queens=3, drones=1)
     cluster.await_leader()

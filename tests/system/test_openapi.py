@@ -329,7 +329,7 @@ def members(api, cluster, leader):
 
 def faults(api, queen):
     rule = {"to": "127.0.0.1:1", "cut": False, "delay_ms": 1, "jitter_ms": 1, "loss_percent": 0.5}
-    api.call(queen, "PUT", "/faults", {"rules": [rule], "slow": 1, "tie": False})
+    api.call(queen, "PUT", "/faults", {"rules": [rule], "slow": 2, "tie": False})
     api.call(queen, "GET", "/faults")
     api.call(queen, "GET", "/healthz?drones=0")
     api.call(queen, "PUT", "/faults", {"rules": []})
