@@ -857,12 +857,13 @@ static const char *dashes_hint(const struct parser *parser)
                : "";
 }
 
-/* Whether a verb of the program has this option: "hive --json status" is a frequent mistake. */
-static bool is_of_verbs(const struct hive_command *command, const char *name)
+/* Whether a verb of the program has an option with this name or, if `name` is NULL, with this letter: "hive
+ * --json status" is a frequent mistake. */
+static bool is_of_verbs(const struct hive_command *command, const char *name, char letter)
 {
     for (const struct hive_command *verb = command->verbs; verb && verb->name; verb++) {
         for (const struct hive_option *option = verb->options; option && option->name; option++) {
-            if (strcmp(option->name, name) == 0)
+            if (name ? strcmp(option->name, name) == 0 : option->letter == letter)
                 return true;
         }
     }
@@ -895,7 +896,7 @@ static const struct hive_option *find_long(const struct parser *parser, const ch
         return found;
     if (count > 1)
         hive_error_set(parser->error, -EINVAL, "'--%s' could be any of %s", name, matches);
-    else if (is_of_verbs(parser->command, name))
+    else if (is_of_verbs(parser->command, name, 0))
         hive_error_set(parser->error, -EINVAL,
                        "--%s is only for some verbs, and comes after them: '%s VERB --%s'", name,
                        parser->command->name, name);
@@ -992,6 +993,10 @@ static int parse_letters(struct parser *parser, const char *word)
         size_t i = 0;
         while ((option = option_at(parser->command, i))->name && option->letter != *at)
             i++;
+        if (!option->name && !word[2] && is_of_verbs(parser->command, NULL, *at))
+            return hive_error_set(parser->error, -EINVAL,
+                                  "%s is only for some verbs, and comes after them: '%s VERB %s'", word,
+                                  parser->command->name, word);
         if (!option->name && !word[2])
             return hive_error_set(parser->error, -EINVAL, "unknown option '%s'%s", word, dashes_hint(parser));
         if (!option->name)

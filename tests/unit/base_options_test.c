@@ -211,8 +211,10 @@ static void lists_arguments_and_texts_are_collected(void **state)
 static void errors_name_the_option_and_the_remedy(void **state)
 {
     (void)state;
-    static const struct hive_option near_options[] = {
-        {.name = "pout", .help = ""}, {.name = "port", .help = ""}, {.name = "prim", .help = ""}, {0}};
+    static const struct hive_option near_options[] = {{.name = "pout", .help = ""},
+                                                      {.name = "port", .letter = 'p', .help = ""},
+                                                      {.name = "prim", .help = ""},
+                                                      {0}};
     static const struct hive_command near = {.name = "near", .synopsis = "", .options = near_options};
     static const struct hive_command sailing[] = {{.name = "sail", .synopsis = "", .options = near_options},
                                                   {0}};
@@ -222,6 +224,7 @@ static void errors_name_the_option_and_the_remedy(void **state)
         const char *line, *message;
     } cases[] = {
         {&ship, "--port sail", "--port is only for some verbs, and comes after them: 'ship VERB --port'"},
+        {&ship, "-p sail", "-p is only for some verbs, and comes after them: 'ship VERB -p'"},
         {&plain, "--qu", "'--qu' could be any of --queen, --quiet"},
         {&plain, "--he", "--help"},
         {&plain, "--prot 80", "unknown option '--prot': did you mean '--port'?"},
