@@ -15,6 +15,7 @@
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/file.h"
+#include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
@@ -771,6 +772,18 @@ void cli_add_bytes(cJSON *object, const char *name, const void *data, size_t byt
 }
 
 /* ---- lists ---- */
+
+void cli_get_health(const char *address, int64_t timeout_ms, struct hive_health *health)
+{
+    struct hive_http_response reply;
+    *health = (struct hive_health){0};
+    char *url = hive_format("http://%s/healthz?drones=0", address);
+    struct hive_http_request request = {.method = "GET", .url = url, .timeout_ms = timeout_ms};
+    if (hive_http_call(&request, &reply, NULL) == 0)
+        hive_health_parse(reply.body.data ? reply.body.data : "", reply.body.size, health, NULL);
+    hive_http_response_finish(&reply);
+    free(url);
+}
 
 enum hive_exit cli_each_page(const struct cli *cli, const char *first, cli_take_page *take, void *context)
 {

@@ -124,6 +124,10 @@ cJSON *cli_call_json(const struct cli *cli, struct hive_call call, int *http_sta
                      enum hive_exit *exit_status);
 cJSON *cli_get_json(const struct cli *cli, const char *path, enum hive_exit *exit_status);
 
+/* Requests the health of one node, without its drones. Without an answer, everything in it is 0. The caller
+ * finishes `health`. */
+void cli_get_health(const char *address, int64_t timeout_ms, struct hive_health *health);
+
 /* Gets the pages of a list, and passes each to `take`, which may change it and does not delete it, until one
  * returns an error. `first` is the path of the first page, with a query ("/tasks?limit=9"). */
 typedef enum hive_exit cli_take_page(cJSON *page, void *context);

@@ -277,16 +277,10 @@ static enum hive_exit identify(const struct members *members, const char *addres
 /* The cluster to which the log of a queen belongs; 0: not known. */
 static uint64_t get_log_group(const char *address)
 {
-    struct hive_http_response reply = {0};
-    struct hive_health health = {0};
-    char *url = hive_format("http://%s/healthz?drones=0", address);
-    const struct hive_http_request request = {.method = "GET", .url = url, .timeout_ms = ONE_QUEEN_MS};
-    if (hive_http_call(&request, &reply, NULL) == 0 && reply.status == 200)
-        hive_health_parse(reply.body.data, reply.body.size, &health, NULL);
+    struct hive_health health;
+    cli_get_health(address, ONE_QUEEN_MS, &health);
     uint64_t group = strtoull(health.log_group, NULL, 16);
     hive_health_finish(&health);
-    hive_http_response_finish(&reply);
-    free(url);
     return group;
 }
 

@@ -219,19 +219,6 @@ static void end_download(struct hive_http_response *response, void *context)
         snapshot->is_refused = true;
 }
 
-/* Requests the queen's health. Without an answer, everything in it is 0. */
-static void get_health(const char *address, struct hive_health *health)
-{
-    struct hive_http_response reply;
-    *health = (struct hive_health){0};
-    char *url = hive_format("http://%s/healthz?drones=0", address);
-    struct hive_http_request request = {.method = "GET", .url = url, .timeout_ms = HEALTH_MS};
-    if (hive_http_call(&request, &reply, NULL) == 0)
-        hive_health_parse(reply.body.data ? reply.body.data : "", reply.body.size, health, NULL);
-    hive_http_response_finish(&reply);
-    free(url);
-}
-
 /* Downloads the snapshot from the queen at `address`. */
 static void download(struct snapshot *snapshot, const char *address)
 {
@@ -243,7 +230,7 @@ static void download(struct snapshot *snapshot, const char *address)
                                         .idle_timeout_ms = SILENCE_MS,
                                         .piece = write_chunk};
     struct hive_health health;
-    get_health(address, &health); /* first, since later entries are not missing */
+    cli_get_health(address, HEALTH_MS, &health); /* first, since later entries are not missing */
     snapshot->log_last = snapshot->stale ? (uint64_t)health.log_last : 0;
     snapshot->has_leader = health.leader[0] != '\0';
     bool has_needed = (uint64_t)health.log_applied >= snapshot->needed;
@@ -287,7 +274,7 @@ static enum hive_exit receive(struct snapshot *snapshot)
             /* It has confirmed before that it is up to date, so this covers everything that was
              * acknowledged until then. */
             struct hive_health health;
-            get_health(address, &health);
+            cli_get_health(address, HEALTH_MS, &health);
             snapshot->needed = (uint64_t)health.log_commit;
             wanted = CLI_WANTED_ANY;
             hive_health_finish(&health);
