@@ -21,6 +21,9 @@ bool answer_redirect(struct hive_request *request, const struct queen_answer *an
 /* Lets the leader answer the request, unless the client wants a redirect (?forward=0). */
 void forward_to_leader(struct hive_request *request, const char *leader);
 
+/* How long to wait for the leader: `usual_ms`, and in slow motion the time that the messages travel. */
+int64_t forward_timeout_ms(const struct node *node, int64_t usual_ms);
+
 /* Redirects the client to the leader that this queen knows now, or answers that there is none. */
 void redirect_to_leader(struct hive_request *request);
 

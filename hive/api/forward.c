@@ -8,6 +8,7 @@
 
 #include "api/answer.h"
 #include "api/node.h"
+#include "faults/faults.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "hive/server.h"
@@ -24,6 +25,23 @@ static bool is_read(const struct hive_request *request)
 {
     const char *method = hive_request_method(request);
     return !strcmp(method, "GET") || !strcmp(method, "HEAD");
+}
+
+int64_t forward_timeout_ms(const struct node *node, int64_t usual_ms)
+{
+    /* To the leader, to the others, and both ways back. */
+    return usual_ms + 4 * HIVE_SLOW_MESSAGE_MS * (int64_t)(faults_slowness(node->faults) - 1);
+}
+
+/* Encodes the bytes that libcurl would otherwise encode after the request is signed. */
+static void append_target(struct hive_buffer *url, const char *text, size_t bytes)
+{
+    for (size_t i = 0; i < bytes; i++) {
+        if ((unsigned char)text[i] < 0x80)
+            hive_buffer_append(url, text + i, 1);
+        else
+            hive_buffer_format(url, "%%%02X", (unsigned char)text[i]);
+    }
 }
 
 /* During an upgrade, the leader may still run version 0.3.0, which has no signatures. Then it rejects the
@@ -56,12 +74,20 @@ static void take_answer(struct hive_http_response *response, void *context)
                                    response->failure);
         return;
     }
+    if (!response->status && !is_read(request)) {
+        hive_request_reply_problem(
+            request, 504, "unknown-outcome",
+            "the leader has not answered (%s): this may or may not be applied, now or later. Repeat a write "
+            "only with the same Idempotency-Key; without one, read the current state first",
+            response->failure);
+        return;
+    }
     if (response->status == 307)
         answer.outcome = QUEEN_NOT_LEADER;
-    else if (!response->status && response->error_number == -ENOBUFS && is_read(request))
+    else if (!response->status && response->error_number == -ENOBUFS)
         answer.outcome = QUEEN_BUSY;
     else if (!response->status)
-        answer.outcome = is_read(request) ? QUEEN_UNCONFIRMED : QUEEN_UNKNOWN;
+        answer.outcome = QUEEN_UNCONFIRMED;
     if (answer_unless_done(request, &answer))
         return;
     if (*response->etag)
@@ -90,8 +116,12 @@ void forward_to_leader(struct hive_request *request, const char *leader)
     }
     /* Of two parameters with the same name, the first one counts. */
     const char *query = strchrnul(target, '?');
-    char *url = hive_format("http://%s%.*s?forward=0%s%s", leader, (int)(query - target), target,
-                            *query ? "&" : "", *query ? query + 1 : "");
+    struct hive_buffer url = {0};
+    hive_buffer_format(&url, "http://%s", leader);
+    append_target(&url, target, (size_t)(query - target));
+    hive_buffer_format(&url, "?forward=0%s", *query ? "&" : "");
+    if (*query)
+        append_target(&url, query + 1, strlen(query + 1));
     char *headers[HIVE_SIGNED_HEADERS + 1] = {0};
     for (size_t i = 0, count = 0; i < HIVE_SIGNED_HEADERS; i++) {
         const char *value = hive_request_header(request, hive_signed_headers[i]);
@@ -102,17 +132,19 @@ void forward_to_leader(struct hive_request *request, const char *leader)
      * valid. */
     struct hive_http_request forwarded = {
         .method = is_read(request) ? "GET" : hive_request_method(request),
-        .url = url,
+        .url = url.data,
         .token = hive_request_key(request),
         .content_type = hive_request_header(request, "Content-Type"),
         .headers = (const char *const *)headers,
-        .timeout_ms = is_read(request) ? READ_MS : node->config->request_timeout_ms + SPARE_MS,
-        .idle_timeout_ms = is_read(request) ? READ_IDLE_MS : 0,
+        .timeout_ms = is_read(request)
+                          ? READ_MS
+                          : node->config->request_timeout_ms + forward_timeout_ms(node, SPARE_MS),
+        .idle_timeout_ms = is_read(request) ? forward_timeout_ms(node, READ_IDLE_MS) : 0,
     };
     const char *body = hive_request_body(request, &forwarded.body_bytes);
     forwarded.body = forwarded.body_bytes ? body : NULL;
     hive_http_client_start(node->client, &forwarded, take_answer, request);
     for (size_t i = 0; headers[i]; i++)
         free(headers[i]);
-    free(url);
+    hive_buffer_finish(&url);
 }

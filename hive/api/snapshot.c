@@ -120,8 +120,10 @@ static void ask_leader(struct hive_request *request, const char *leader)
 {
     const struct node *node = hive_request_context(request);
     char *url = hive_format("http://%s/snapshot?forward=0", leader);
-    struct hive_http_request question = {
-        .method = "HEAD", .url = url, .token = hive_request_key(request), .timeout_ms = CONFIRM_MS};
+    struct hive_http_request question = {.method = "HEAD",
+                                         .url = url,
+                                         .token = hive_request_key(request),
+                                         .timeout_ms = forward_timeout_ms(node, CONFIRM_MS)};
     hive_http_client_start(node->client, &question, on_confirmed, request);
     free(url);
 }

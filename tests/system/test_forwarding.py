@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import socket
 
 from cluster import SLOWNESS, TOKEN, call
 
@@ -28,6 +29,26 @@ def test_clients_that_know_one_follower_can_do_everything(shared):
     task = same(shared, "POST", "/submit_task", {"text": "hello"}).json()["id"]
     assert same(shared, "GET", f"/tasks/{task}").json()["text"] == "hello"
     assert same(shared, "DELETE", "/members/77").status == 404
+
+
+def test_bytes_that_the_client_has_not_encoded_reach_the_leader(shared):
+    shared.await_leader()
+    host, port = shared.followers()[0].address.split(":")
+    with socket.create_connection((host, int(port))) as connection:
+        connection.sendall(f"PUT /kv/é HTTP/1.1\r\nHost: {host}\r\nAuthorization: Bearer {TOKEN}\r\n"
+                           "Content-Length: 1\r\n\r\nx".encode())  # fmt: skip
+        assert connection.recv(4096).startswith(b"HTTP/1.1 201")
+    assert same(shared, "GET", "/kv/%C3%A9").body == b"x"
+
+
+def test_followers_wait_longer_for_the_leader_in_slow_motion(start_cluster):
+    cluster = start_cluster(queens=2, queen_options=["--enable-faults"])
+    leader = cluster.await_leader()
+    cluster.put("a", b"x")
+    for queen, other in ((cluster.followers()[0], leader), (leader, cluster.followers()[0])):
+        assert queen.call("PUT", "/faults", {"rules": [{"to": other.address, "delay_ms": 700}], "slow": 50}).status == 200
+    assert same(cluster, "GET", "/kv/a").body == b"x"
+    assert same(cluster, "HEAD", "/snapshot").status == 200
 
 
 def test_conditions_and_idempotency_keys_are_forwarded(shared):
