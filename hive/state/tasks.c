@@ -650,7 +650,7 @@ void tasks_hold(struct fsm *fsm)
             continue;
         if (row->task.is_stopping) {
             end_attempt(fsm, row, FSM_TASK_STOPPED, fsm_bytes_of("it was stopping when the backup was made"),
-                        fsm->time_ms);
+                        fsm->stamp_ms);
             continue;
         }
         if (row->task.state == FSM_TASK_RUNNING)

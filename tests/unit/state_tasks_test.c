@@ -659,10 +659,11 @@ TEST(a_restored_cluster_does_not_revive_tasks_that_were_being_stopped)
                                .state = FSM_TASK_RUNNING,
                                .ports = bytes_of("http=80")});
     assert_string_equal(task_of(kept).ports, "http=80");
+    apply((struct fsm_command){.type = FSM_KV_PUT, .key = bytes_of("a"), .time_ms = 1800000000000});
     fsm_begin_at(fsm, 1000, FSM_FORMAT);
     assert_string_equal(task_of(kept).ports, "");
     assert_int_equal(task_of(surplus).state, FSM_TASK_STOPPED);
-    assert_true(task_of(surplus).finished_at_ms >= task_of(surplus).assigned_at_ms);
+    assert_int_equal(task_of(surplus).finished_at_ms, 1800000000000);
     assert_int_equal(task_of(kept).state, FSM_TASK_HELD);
     assert_instances(1);
 }
