@@ -194,7 +194,7 @@ struct hosts {
 };
 
 /* The archive is made from a directory of links to the files. Packed programs (make static) need the files
- * in lib/, too. */
+ * in lib/hive/, too. */
 static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
 {
     char path[PATH_MAX], absolute[PATH_MAX];
@@ -204,16 +204,18 @@ static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
     char *directory = hive_cluster_file_path(hosts->cluster_file, "programs");
     bool is_packed = hive_process_is_packed(path);
     char *bin = hive_format("%.*s", (int)(strrchr(launcher, '/') - launcher), launcher);
-    char *lib = hive_format("%s/../lib", bin);
+    char *lib = hive_format("%s/../lib/hive", bin);
     const char *const links[][2] = {{is_packed ? bin : absolute, is_packed ? "bin" : "hive"},
-                                    {is_packed ? lib : launcher, is_packed ? "lib" : "launcher"}};
+                                    {is_packed ? lib : launcher, is_packed ? "lib/hive" : "launcher"}};
     struct words tar = {0};
     words_copy(&tar, "/usr/bin/env", "tar", "-b128", "-chf", hosts->archive, "-C", directory, ".");
     struct hive_buffer output = {0};
     struct stat archive;
     hosts->folder = is_packed ? "run" : "run/bin";
     hive_file_remove_tree(directory, NULL);
-    int result = hive_file_make_directories(directory, 0700, error);
+    char *deepest = hive_format("%s%s", directory, is_packed ? "/lib" : "");
+    int result = hive_file_make_directories(deepest, 0700, error);
+    free(deepest);
     for (size_t i = 0; i < 2 && !result; i++) {
         char *link = hive_format("%s/%s", directory, links[i][1]);
         if (symlink(links[i][0], link) < 0)

@@ -66,9 +66,12 @@ bool hive_process_is_packed(char *path)
     char *deleted = strstr(path, " (deleted)"), *name = strrchr(path, '/');
     if (deleted)
         *deleted = '\0'; /* replaced by another version */
-    if (!name || name - path < 4 || memcmp(name - 4, "/lib", 4) != 0)
+    static const char folder[] = "/lib/hive";
+    const ptrdiff_t length = sizeof folder - 1;
+    if (!name || name - path < length || memcmp(name - length, folder, (size_t)length) != 0)
         return false;
-    memcpy(name - 3, "bin", 3);
+    memcpy(name - length, "/bin", 4);
+    memmove(name - length + 4, name, strlen(name) + 1);
     return access(path, X_OK) == 0;
 }
 

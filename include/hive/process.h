@@ -35,7 +35,7 @@ enum hive_hangup {
 };
 enum hive_hangup hive_process_hangup(void);
 
-/* True if this program is one of `make static`: then /proc/self/exe is the loader in lib/, and `path`
+/* True if this program is one of `make static`: then /proc/self/exe is the loader in lib/hive/, and `path`
  * (PATH_MAX bytes) becomes the file in bin/ that starts the program. */
 bool hive_process_is_packed(char *path);
 

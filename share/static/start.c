@@ -1,5 +1,5 @@
-/* Starts the program of the same name in lib/, with the loader and the libraries there. Linked statically, so
- * it needs nothing of the machine. See share/static/pack. */
+/* Starts the program of the same name in lib/hive/, with the loader and the libraries there. Linked
+ * statically, so it needs nothing of the machine. See share/static/pack. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PLACES ":/etc/terminfo:/lib/terminfo:/usr/share/terminfo" /* after those in lib/ */
+#define PLACES ":/etc/terminfo:/lib/terminfo:/usr/share/terminfo" /* after those in lib/hive/ */
 
 static char *join(const char *root, const char *folder, const char *name, const char *suffix)
 {
@@ -28,20 +28,20 @@ int main(int argc, char **argv)
     }
     *name++ = '\0';
     name[-5] = '\0';
-    char *loader = join(root, "/lib/", name, "");
-    char *head[] = {loader,    "--library-path", join(root, "/lib", "", ""),
-                    "--argv0", argv[0],          join(root, "/lib/", name, ".program")};
+    char *loader = join(root, "/lib/hive/", name, "");
+    char *head[] = {loader,    "--library-path", join(root, "/lib/hive", "", ""),
+                    "--argv0", argv[0],          join(root, "/lib/hive/", name, ".program")};
     char **arguments = calloc((size_t)argc + sizeof head / sizeof *head, sizeof *arguments);
     if (!arguments)
         abort();
     memcpy(arguments, head, sizeof head);
     memcpy(arguments + sizeof head / sizeof *head, argv + 1,
            (size_t)argc * sizeof *argv); /* and the last NULL */
-    setenv("TERMINFO_DIRS", join(root, "/lib/terminfo", PLACES, ""), 0);
+    setenv("TERMINFO_DIRS", join(root, "/lib/hive/terminfo", PLACES, ""), 0);
     const char *path = getenv("PATH");
     setenv("PATH", join(path ? path : "/usr/bin:/bin", ":", root, "/bin"), 1); /* for the packed tmux */
     if (access("/usr/lib/locale", F_OK))
-        setenv("LOCPATH", join(root, "/lib/locale", "", ""), 0); /* C.UTF-8 alone */
+        setenv("LOCPATH", join(root, "/lib/hive/locale", "", ""), 0); /* C.UTF-8 alone */
     execv(loader, arguments);
     fprintf(stderr, "%s: cannot run %s: %s\n", argv[0], loader, strerror(errno));
     return 1;

@@ -27,6 +27,7 @@ def packed(tmp_path_factory):
         pytest.skip("file systems cannot be mounted here")
     archive = pack_programs(tmp_path_factory.mktemp("build")) + ".tar.gz"
     subprocess.run(["tar", "-xzf", archive], cwd=root, check=True)
+    assert os.listdir(root / "hive" / "lib") == ["hive"], "in /usr/local, its libraries must not replace the system's"
 
     def command(program, *arguments):
         script = f'cd {root} && {MOUNT} && HOME=/tmp LC_ALL=C.UTF-8 XDG_STATE_HOME=/tmp exec "$0" . "$@"'
