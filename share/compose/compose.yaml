@@ -13,6 +13,7 @@ services:
     volumes: ["first:/data"]
     # For curl, with 'Authorization: Bearer TOKEN'. `hive` only works inside the containers: see docs/operations.md.
     ports: ["127.0.0.1:8080:8080"]
+    stop_grace_period: 30s # it waits up to 15 s for the workers to leave
   worker:
     image: hive
     command: queen

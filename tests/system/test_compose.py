@@ -54,6 +54,22 @@ def test_a_group_grows_and_shrinks_with_its_containers(engine):
     assert answer.body == b"4"
 
 
+def test_the_first_queen_continues_after_all_were_stopped_at_once(engine):
+    """As with `down`, which then removes the workers' data."""
+    first, *workers = [f"127.0.0.1:{free_port()}" for _ in range(5)]
+    names = [f"down-{number}" for number in range(5)]
+    start(engine, names[0], first)
+    run(first, "put", "kept", "yes")
+    for name, worker in zip(names[1:], workers, strict=True):
+        start(engine, name, worker, "--env", f"HIVE_JOIN={first}")
+    await_(lambda: voters(first) == {first, *workers}, "all vote")
+    for verb in (["kill", "--signal", "TERM"], ["wait"]):
+        subprocess.run([*engine.split(), *verb, *names], check=True, capture_output=True)
+    subprocess.run([*engine.split(), "start", names[0]], check=True, capture_output=True)
+    assert run(first, "get", "kept") == b"yes"
+    assert voters(first) == {first}
+
+
 def test_all_containers_continue_after_a_power_failure(engine):
     first, *workers = [f"127.0.0.1:{free_port()}" for _ in range(3)]
     names = ["again", "again-2", "again-3"]
