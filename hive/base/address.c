@@ -23,6 +23,14 @@ static bool is_ipv6(char host[HIVE_ADDRESS_BYTES])
            inet_ntop(AF_INET6, &address, host, HIVE_ADDRESS_BYTES);
 }
 
+/* The same for "127.1" and other old forms. */
+static void normalize_ipv4(char host[HIVE_ADDRESS_BYTES])
+{
+    struct in_addr address;
+    if (inet_aton(host, &address))
+        inet_ntop(AF_INET, &address, host, HIVE_ADDRESS_BYTES);
+}
+
 static bool parse_port(const char *text, uint16_t *port)
 {
     size_t digits = strspn(text, "0123456789");
@@ -55,6 +63,7 @@ int hive_address_parse(const char *text, struct hive_address *address, struct hi
         return hive_error_set(error, -EINVAL, "'%s' needs brackets around its host: write " FORM, text);
     if (has_brackets ? !is_ipv6(parsed.host) : !is_host_name(parsed.host))
         return hive_error_set(error, -EINVAL, "'%s' has no valid host: write " FORM, text);
+    normalize_ipv4(parsed.host);
     if (!parse_port(colon + 1, &parsed.port))
         return hive_error_set(error, -EINVAL,
                               "'%.300s' has no valid port (a number up to 65535): write " FORM, text);
