@@ -392,6 +392,16 @@ static int check_may_leave(const struct queen_new_cluster *config, const struct 
     return check_others(data, error);
 }
 
+/* After a crash between the two steps of exchange(), the old data still has the name of the new. */
+static void finish_exchange(const char *directory)
+{
+    char *made = hive_format("%s.new", directory), *old = hive_format("%s.old", directory);
+    if (access(old, F_OK) < 0 && !has_mark(made))
+        rename(made, old);
+    free(old);
+    free(made);
+}
+
 static int continue_alone(const struct queen_new_cluster *config, struct hive_error *error)
 {
     struct queen_data data;
@@ -405,6 +415,8 @@ static int continue_alone(const struct queen_new_cluster *config, struct hive_er
         hive_log_info("this queen is already alone in its group: --force-new-cluster changes nothing");
         if (!has_mark(config->directory)) /* the option may stay while others join */
             result = write_mark(config->directory, &data, config->directory, error);
+        else
+            finish_exchange(config->directory);
     } else {
         if (!is_alone) /* else it has a new address, or is an old copy */
             result = check_may_leave(config, &data, error);

@@ -291,6 +291,16 @@ def test_what_a_killed_attempt_has_left_is_removed(survivor):
     assert has_all(last) and glob.glob(directory_of(last) + ".new*") == [users_own]
 
 
+def test_the_old_directory_gets_its_name_after_a_crash_between_the_renames(survivor):
+    _, last = survivor
+    last.kill()
+    force(last)
+    last.kill()
+    os.rename(directory_of(last) + ".old", directory_of(last) + ".new")
+    force(last)
+    assert has_all(last) and os.path.isdir(directory_of(last) + ".old") and not os.path.exists(directory_of(last) + ".new")
+
+
 def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
     cluster = start_cluster(queens=3)
     cluster.await_leader()
