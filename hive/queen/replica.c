@@ -517,6 +517,10 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
     struct fsm_bytes command = {proposal->command, proposal->bytes};
     if (is_leader && replica->is_disk_full && space_is_needed(replica->fsm, command))
         return QUEEN_DISK_FULL;
+    /* The free space is measured after a write, so one write must not take all of it. */
+    bool is_burst = replica->free_bytes >= 0 && bytes > (uint64_t)replica->free_bytes / 4;
+    if (is_leader && is_burst && space_is_needed(replica->fsm, command))
+        return QUEEN_BUSY;
     /* It may fit once the pending ones are applied, or be the repetition of one of them. */
     uint64_t store_bytes = replica->config.store_bytes;
     if (!is_leader || !space_is_exceeded(replica->fsm, store_bytes, command, bytes))

@@ -327,6 +327,21 @@ static void with_a_full_disk_only_deletes_are_accepted_and_a_snapshot_is_taken(v
 }
 
 /* The queen reports the failure until a snapshot succeeds. */
+static void a_burst_of_writes_cannot_fill_the_disk_before_its_space_is_known_again(void **state)
+{
+    (void)state;
+    struct test_replica test = {0};
+    test_start_leader(&test, 1);
+    replica_set_disk(test.replica, test.now_ms, 1000000, false);
+    test.answer_count = 0;
+    test_put(&test, 1, 4, 100000);
+    test_settle(&test);
+    assert_int_equal(test_answer(&test, 1)->outcome, QUEEN_DONE);
+    assert_int_equal(test_answer(&test, 4)->outcome, QUEEN_BUSY);
+    put_and_expect(&test, 4, 100000, QUEEN_DONE);
+    test_destroy(&test);
+}
+
 static void a_failed_snapshot_is_repeated_once_there_is_room(void **state)
 {
     (void)state;
@@ -812,6 +827,7 @@ int main(void)
         cmocka_unit_test(pending_transactions_do_not_share_the_space_of_one_deleted_key),
         cmocka_unit_test(short_keys_fill_a_store),
         cmocka_unit_test(with_a_full_disk_only_deletes_are_accepted_and_a_snapshot_is_taken),
+        cmocka_unit_test(a_burst_of_writes_cannot_fill_the_disk_before_its_space_is_known_again),
         cmocka_unit_test(a_failed_snapshot_is_repeated_once_there_is_room),
         cmocka_unit_test(a_snapshot_that_does_not_fit_is_repeated_only_after_its_delay),
         cmocka_unit_test(with_little_disk_space_snapshots_are_taken_earlier),
