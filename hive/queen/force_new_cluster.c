@@ -151,6 +151,7 @@ int queen_data_save(const struct queen_data *data, const char *path, struct hive
     struct store_config config = {.directory = directory};
     struct store_recovery found;
     struct store *store = NULL;
+    bool is_new = access(directory, F_OK) < 0;
     int result = store_open(&config, &store, &found, error);
     if (!result) {
         store_recovery_finish(&found);
@@ -162,7 +163,7 @@ int queen_data_save(const struct queen_data *data, const char *path, struct hive
         result = hive_error_set(error, code, "cannot write %s: %s", path, strerror(-code));
     if (!result)
         result = hive_file_sync_parent(path, error);
-    if (store)
+    if (is_new)
         hive_file_remove_tree(directory, NULL);
     free(file);
     free(directory);

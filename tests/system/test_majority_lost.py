@@ -291,6 +291,14 @@ def test_what_a_killed_attempt_has_left_is_removed(survivor):
     assert has_all(last) and glob.glob(directory_of(last) + ".new*") == [users_own]
 
 
+def test_a_backup_that_does_not_fit_leaves_nothing(survivor, mount_disk, tmp_path):
+    _, last = survivor
+    last.kill()
+    small = mount_disk(tmp_path / "small", "size=600k")
+    saved = hive("snapshot", "save", str(small / "backup"), "--data-dir", directory_of(last))
+    assert saved.returncode == 1 and b"No space left" in saved.stderr and not os.listdir(small)
+
+
 def test_the_old_directory_gets_its_name_after_a_crash_between_the_renames(survivor):
     _, last = survivor
     last.kill()
