@@ -390,6 +390,11 @@ static int choose(struct choice *choice, const struct directory_listing *listing
             good[1] = snapshot->term;
             return 0;
         }
+        if (result == -EIO && count > 0)
+            return hive_error_set(error, result,
+                                  "%s. If only this file is unreadable, move it away: the older snapshot and "
+                                  "the log may be enough",
+                                  wrong.message);
         if (result != -EBADMSG) {
             if (error)
                 *error = wrong;
