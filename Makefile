@@ -84,7 +84,7 @@ BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
 .PHONY: all programs libraries units benches help run test test-asan test-tsan check sim mutants bench lint format docs install \
-        install-target install-programs install-library static dist deb uninstall deps test-deps clean
+        install-path install-target install-programs install-library static dist deb uninstall deps test-deps clean
 .DELETE_ON_ERROR:
 .SECONDARY:
 
@@ -268,8 +268,12 @@ $(BUILD)/share/hive/openapi.json: $(BIN)/hive
 
 install: install-programs install-library ## Install all of it under PREFIX (default /usr/local; DESTDIR is honoured)
 
-install-target:
-	@mkdir -p $(DESTDIR)$(PREFIX)/bin 2>/dev/null && test -w $(DESTDIR)$(PREFIX)/bin || { echo "You may not write to $(DESTDIR)$(PREFIX):" \
+# The commands below take every word for a file.
+install-path:
+	@$(if $(word 2,$(DESTDIR)$(PREFIX)x),$(error PREFIX and DESTDIR cannot contain blanks),true)
+
+install-target: install-path
+	@(umask 022; mkdir -p $(DESTDIR)$(PREFIX)/bin) 2>/dev/null && test -w $(DESTDIR)$(PREFIX)/bin || { echo "You may not write to $(DESTDIR)$(PREFIX):" \
 	  "run 'sudo make install', or 'make install PREFIX=\$$HOME/.local'" >&2; exit 1; }
 
 install-programs: install-target programs docs
@@ -287,6 +291,7 @@ install-library: install-target libraries
 	install -m 644 $(EMBED).a $(EMBED).so.$(EMBED_ABI) $(DESTDIR)$(PREFIX)/lib
 	@ln -sf libhive.so.$(EMBED_ABI) $(DESTDIR)$(PREFIX)/lib/libhive.so
 	@sed 's|^prefix=.*|prefix=$(PREFIX)|' $(BUILD)/embed/hive.pc > $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
+	@chmod 644 $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
 	@install -m 644 $(filter-out %/banned.h,$(wildcard include/hive/*.h)) $(DESTDIR)$(PREFIX)/include/hive
 
 static: all ## Pack the programs with all their libraries, for machines that lack these: build/static/hive.tar.gz
@@ -308,7 +313,7 @@ deb: all ## Make a package for Debian and Ubuntu: build/deb/hive_VERSION_ARCHITE
 	  " -- $$(sed -n 's/^Maintainer: //p' share/debian/control)  $$(date -R)" > $(BUILD)/deb/hive/debian/changelog
 	cd $(BUILD)/deb/hive && SOURCES="$(CURDIR)" dpkg-buildpackage --build=binary --no-sign --no-check-builddeps
 
-uninstall: ## Remove what install put there
+uninstall: install-path ## Remove what install put there
 	@for p in hive hivetop launcher; do rm -f $(DESTDIR)$(PREFIX)/bin/$$p $(DESTDIR)$(PREFIX)/share/man/man1/$$p.1 \
 	  $(DESTDIR)$(PREFIX)/share/bash-completion/completions/$$p $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_$$p \
 	  $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/$$p.fish; done

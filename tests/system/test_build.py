@@ -100,3 +100,20 @@ def test_uninstall_removes_what_was_installed_and_nothing_else(tmp_path):
     own.touch()
     make("uninstall", f"PREFIX={tmp_path}")
     assert [path for path in tmp_path.rglob("*") if not path.is_dir()] == [own]
+
+
+def test_what_is_installed_can_be_read_by_all_users(tmp_path):
+    before = os.umask(0o077)
+    try:
+        make("install", f"PREFIX={tmp_path}/new")
+    finally:
+        os.umask(before)
+    assert [path for path in tmp_path.rglob("*") if not path.stat().st_mode & 0o004] == []
+
+
+@pytest.mark.parametrize("target", ["install", "uninstall"])
+def test_a_prefix_with_a_blank_is_refused(tmp_path, target):
+    (tmp_path / "my").touch()
+    with pytest.raises(AssertionError, match="cannot contain blanks"):
+        make(target, f"PREFIX={tmp_path}/my {tmp_path}/programs")
+    assert os.listdir(tmp_path) == ["my"]
