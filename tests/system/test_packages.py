@@ -48,7 +48,8 @@ def test_lintian_accepts_the_package():
     make("deb", DEB_BUILD_OPTIONS="noautodbgsym")
     (package,) = glob.glob(os.path.join(BUILD, "deb", "hive_*.deb"))
     files = output_of("dpkg-deb", "--contents", package)
-    for name in ("bin/hive", "man1/launcher.1.gz", "hive-queen.service", "etc/hive/hive.conf", "sysusers.d/hive.conf"):
+    for name in ("bin/hive", "man1/launcher.1.gz", "hive-queen.service", "etc/hive/hive.conf", "sysusers.d/hive.conf",
+                 "zsh/vendor-completions/_hive"):  # fmt: skip
         assert name in files
     (changes,) = glob.glob(os.path.join(BUILD, "deb", "*.changes"))
     command = ["lintian", "--allow-root", "--fail-on", "error,warning", changes]
