@@ -10,7 +10,7 @@ import subprocess
 
 import pytest
 from certificates import SLOW_KEY, Authority, make_costly, make_long
-from cluster import BUILD, PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
+from cluster import BUILD, PATIENCE_S, ROOT, SLOWNESS, TOKEN, await_, call, hive
 from hosts import Network, missing_for_hosts
 from wrong_clock import wrong_clock
 
@@ -45,6 +45,7 @@ def test_a_cluster_with_certificates_of_its_own(authority, start_cluster):
     queen = cluster.live_queens()[0]
     curl = subprocess.run(["curl", "-sS", "--cacert", authority.path, f"https://{queen.address}/healthz"], capture_output=True, check=True)
     assert b'"status":"READY"' in curl.stdout
+    subprocess.run([os.path.join(ROOT, "share/examples/health-check.sh"), queen.address], env=environment, check=True)
 
 
 def test_the_authority_is_replaced_while_the_cluster_works(authority, start_cluster, tmp_path):
