@@ -81,6 +81,7 @@ static void add_raft(struct hive_buffer *text, const struct node *node, const st
         {"hive_queen_is_ready",            "gauge",   "1 if this queen can serve requests.", node_queen_is_ready(status)},
         {"hive_raft_term",                 "gauge",   "Current term.", (double)status->term},
         {"hive_raft_is_leader",            "gauge",   "1 on the leader, else 0.", status->role == RAFT_LEADER},
+        {"hive_raft_is_voter",             "gauge",   "1 if this queen has a vote, else 0.", status->standing == RAFT_STATUS_VOTER},
         {"hive_raft_has_leader",           "gauge",   "1 if this queen knows a leader.", *status->leader != '\0'},
         {"hive_raft_voters",               "gauge",   "Queens with a vote, up or not.", (double)raft_configuration_voters(&members)},
         {"hive_raft_leader_changes_total", "counter", "New leaders that this queen has seen.", (double)queen_leader_changes(node->queen)},

@@ -12,8 +12,8 @@ groups:
           summary: No queen knows a leader, so nothing can be written.
       - alert: HiveNoMajorityToSpare
         expr: >-
-          sum by (job) (hive_queen_is_ready) < max by (job) (hive_raft_voters)
-          and sum by (job) (hive_queen_is_ready) <= floor(max by (job) (hive_raft_voters) / 2) + 1
+          sum by (job) (hive_queen_is_ready * hive_raft_is_voter) < max by (job) (hive_raft_voters)
+          and sum by (job) (hive_queen_is_ready * hive_raft_is_voter) <= floor(max by (job) (hive_raft_voters) / 2) + 1
         for: 2m
         labels: {severity: critical}
         annotations:

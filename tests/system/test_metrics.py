@@ -41,6 +41,7 @@ def test_metrics_follow_the_cluster(start_cluster):
     assert after["hive_disk_sync_seconds_count", None] > before["hive_disk_sync_seconds_count", None]
     assert after["hive_disk_sync_seconds_bucket", 'le="+Inf"'] == after["hive_disk_sync_seconds_count", None]
     assert sorted(metrics(queen)["hive_raft_is_leader", None] for queen in cluster.queens) == [0, 0, 1]
+    assert after["hive_raft_is_voter", None] == 1
     assert metrics(cluster.drones[0])["hive_drone_is_ready", None] in (0, 1)
     leader.kill()
     cluster.await_leader(other_than=leader)
@@ -73,6 +74,9 @@ HEALTHY = {
     'hive_queen_is_ready{job="hive",instance="a"}': "1x120",
     'hive_queen_is_ready{job="hive",instance="b"}': "1x120",
     'hive_queen_is_ready{job="hive",instance="c"}': "1x60 0x4 1x56",
+    'hive_queen_is_ready{job="hive",instance="learner"}': "1x120",
+    'hive_raft_is_voter{job="hive",instance="learner"}': "0x120",
+    **{f'hive_raft_is_voter{{job="hive",instance="{name}"}}': "1x120" for name in "abc"},
     'hive_disk_sync_seconds_bucket{job="hive",instance="a",le="0.01"}': "0+100x120",
     'hive_disk_sync_seconds_bucket{job="hive",instance="a",le="0.5"}': "0+100x120",
     'hive_disk_sync_seconds_bucket{job="hive",instance="a",le="+Inf"}': "0+100x120",
