@@ -374,14 +374,15 @@ static const struct hive_command verbs[] = {
     {.name = "chaos",
      .summary = "Inject random faults under load, and check that no promise was broken",
      .synopsis = "",
-     .description = "Kills, pauses, stops, wipes and disconnects nodes, makes links slow and lossy, and "
-                    "transfers leadership. Each fault ends after a while, and at most a minority of the "
-                    "queens is down at a time. Meanwhile clients write and read, and record every response. "
-                    "At the end all faults are removed and every key is read once more. Then the checks run: "
-                    "is the history linearizable, are all acknowledged writes there, are the logs equal? "
-                    "Ctrl-C ends the run early; the checks still run.\n\nExit status 0: all checks passed. "
-                    "7: one failed. 1: the cluster did not recover. 8: the checks could not decide, for "
-                    "example because no fault was injected. 130: none failed after Ctrl-C.",
+     .description =
+         "Kills, pauses, stops, wipes and disconnects nodes, makes links slow and lossy, and "
+         "transfers leadership. Each fault ends after a while, and at most a minority of the "
+         "queens is down at a time. Meanwhile clients write and read, and record every response. "
+         "At the end all faults are removed and every key is read once more. Then the checks run: "
+         "is the history linearizable, are all acknowledged writes there, are the logs equal? "
+         "Ctrl-C ends the run early; the checks still run.\n\nExit status 0: all checks passed. "
+         "7: one failed. 1: a queen crashed, or the cluster did not recover. 8: the checks "
+         "could not decide, for example because no fault was injected. 130: none failed after Ctrl-C.",
      .options = chaos_options,
      .examples =
          "launcher chaos --for 60s --every 3s\n    Inject faults for one minute\nlauncher chaos --kinds "

@@ -81,6 +81,9 @@ struct chaos {
     struct observer *observer;
     struct chaos_clients *clients;
     int64_t began_ms; /* monotonic */
+    /* The time of the last death of a queen that was reported, or of the beginning; monotonic. */
+    int64_t death_us;
+    struct hive_buffer crashes; /* a line for each */
 };
 
 /* The signal that has ended the run early; or 0. */
@@ -181,15 +184,40 @@ static int make_plan(struct chaos *chaos)
 
 /* ---- the run ---- */
 
+/* Queens that died without a fault are restarted at the end, which would hide that. One that exits is no
+ * crash: another program may have taken its port while it was down. */
+static void report_deaths(struct chaos *chaos)
+{
+    struct hive_cluster_file file = {0};
+    hive_cluster_file_load(chaos->cluster_file.name, &file, NULL);
+    for (size_t i = 0; i < file.event_count; i++) {
+        const struct hive_event *event = &file.events[i];
+        bool is_queen = false;
+        for (size_t queen = 0; queen < chaos->settings.queens; queen++)
+            is_queen |= strcmp(event->node, chaos->names[queen]) == 0;
+        if (event->kind != HIVE_EVENT_DIED || event->time_us <= chaos->death_us || !is_queen)
+            continue;
+        chaos->death_us = event->time_us;
+        char *text = hive_format("%s died by itself: %s", event->node, event->reason);
+        report_progress(chaos, text);
+        if (strstr(event->reason, "SIG"))
+            hive_buffer_format(&chaos->crashes, "%s\n", text);
+        free(text);
+    }
+    hive_cluster_file_finish(&file);
+}
+
 /* Returns early after a signal, and when the cluster has ended. */
-static void sleep_until(const struct chaos *chaos, int64_t until_ms)
+static void sleep_until(struct chaos *chaos, int64_t until_ms)
 {
     int64_t left_ms;
     struct pollfd reader = {.fd = STDOUT_FILENO}; /* an event: there is none any more, as in `chaos | head` */
     while (!interrupted_by && hive_cluster_file_is_running(&chaos->cluster_file) &&
-           (left_ms = until_ms - hive_clock_monotonic_ms()) > 0)
+           (left_ms = until_ms - hive_clock_monotonic_ms()) > 0) {
         if (poll(&reader, 1, (int)(left_ms < POLL_MS ? left_ms : POLL_MS)) > 0)
             interrupted_by = SIGPIPE;
+        report_deaths(chaos);
+    }
 }
 
 static void inject_faults(struct chaos *chaos, struct chaos_report *report)
@@ -292,10 +320,13 @@ static int run(struct chaos *chaos)
             report.cluster);
     fflush(chaos->out);
     chaos->began_ms = hive_clock_monotonic_ms();
+    chaos->death_us = chaos->began_ms * 1000;
     chaos->observer = observer_create(&chaos->cluster_file);
     chaos->clients = chaos_clients_start(&chaos->target, report.seed, chaos->settings.for_ms);
     inject_faults(chaos, &report);
     recover(chaos, &report, &trouble);
+    report_deaths(chaos);
+    report.crashes = chaos->crashes.data;
     observer_sum_up(chaos->observer, chaos->began_ms, chaos->began_ms + report.ran_ms, &report.observation);
     report.history = chaos_clients_history(chaos->clients);
     report.keys = (int)chaos_clients_keys(chaos->clients);
@@ -331,6 +362,7 @@ int chaos_run(const struct hive_command *command, int argc, char **argv)
     if (!status)
         status = run(&chaos);
     chaos_plan_finish(&chaos.plan);
+    hive_buffer_finish(&chaos.crashes);
     free(chaos.names);
     hive_target_finish(&chaos.target);
     hive_cluster_file_finish(&chaos.cluster_file);

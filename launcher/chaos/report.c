@@ -160,6 +160,8 @@ void chaos_report_check(struct chaos_report *report)
     free(by_key);
     if (difference->size)
         hive_buffer_format(&report->findings, "%s\n", difference->data);
+    if (report->crashes)
+        hive_buffer_append_text(&report->findings, report->crashes);
     if (!report->has_recovered)
         hive_buffer_format(&report->findings, "the cluster did not recover: %s\n", report->trouble);
     report->is_untested = !report->findings.size && (!count_faults(report) || !report->acknowledged);
@@ -169,10 +171,10 @@ void chaos_report_check(struct chaos_report *report)
                                     ? "no fault was injected: try a longer --for, or a shorter --every\n"
                                     : "no write was acknowledged, so there was nothing to check\n");
     bool is_broken = report->keys_wrong || report->lost || difference->size;
-    report->status = is_broken                ? HIVE_EXIT_BROKEN
-                     : !report->has_recovered ? HIVE_EXIT_FAILED
-                     : report->findings.size  ? HIVE_EXIT_INCOMPLETE
-                                              : HIVE_EXIT_OK;
+    report->status = is_broken                                   ? HIVE_EXIT_BROKEN
+                     : !report->has_recovered || report->crashes ? HIVE_EXIT_FAILED
+                     : report->findings.size                     ? HIVE_EXIT_INCOMPLETE
+                                                                 : HIVE_EXIT_OK;
     report->is_ok = report->status == HIVE_EXIT_OK;
 }
 
@@ -204,8 +206,9 @@ void chaos_report_describe(const struct chaos_report *report, struct hive_buffer
     hive_buffer_format(text, "\n%s\n",
                        report->is_ok                            ? "all checks passed"
                        : report->status == HIVE_EXIT_INCOMPLETE ? "the checks could not decide"
-                       : report->status == HIVE_EXIT_FAILED     ? "THE CLUSTER DID NOT RECOVER"
-                                                                : "A CHECK FAILED");
+                       : report->status == HIVE_EXIT_BROKEN     ? "A CHECK FAILED"
+                       : report->has_recovered                  ? "A QUEEN CRASHED"
+                                                                : "THE CLUSTER DID NOT RECOVER");
     describe_faults(report, text);
     hive_buffer_format(text, "\n  elections   %d, terms %" PRIu64 " to %" PRIu64 "\n", seen->elections,
                        seen->first_term, seen->last_term);

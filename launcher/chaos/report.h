@@ -31,6 +31,8 @@ struct chaos_report {
     bool has_recovered;
     int64_t recovered_ms;
     const char *trouble;
+    /* A line for each queen that a signal has ended without a fault; or NULL. */
+    const char *crashes;
 
     /* ---- the result ---- */
 

@@ -140,3 +140,14 @@ def test_errors_and_a_launcher_that_dies(state):
     launcher.process.wait()
     finish(chaos, status=1, seconds=40)
     assert re.search("the cluster did not recover: the launcher of hive-a .* has ended", chaos.text)
+
+
+def test_a_queen_that_crashes_fails_the_run(state):
+    start(state)
+    chaos = state.start("chaos", "--for", "1h", "--every", "500ms", "--kinds", "delay")
+    chaos.await_text(r"\d\.\ds  delay")
+    os.kill(state.pids()[1], signal.SIGABRT)
+    chaos.await_text("q2 died by itself")
+    chaos.signal(signal.SIGINT)
+    finish(chaos, status=1)
+    assert re.search(r"A QUEEN CRASHED\n(.*\n)*q2 died by itself: .*SIGABRT", chaos.text), chaos.text
