@@ -240,6 +240,7 @@ static void inject_faults(struct chaos *chaos, struct chaos_report *report)
         report->skipped += !injector_start(injector, &chaos->plan.faults[i]);
     }
     sleep_until(chaos, chaos->began_ms + chaos->settings.for_ms);
+    report->was_unavailable = !chaos_clients_acknowledged(chaos->clients);
     injector_stop(injector);
     for (int kind = 0; kind < CHAOS_KINDS; kind++)
         report->faults[kind] = injector_count(injector, (enum chaos_kind)kind);
@@ -280,7 +281,10 @@ static void recover(struct chaos *chaos, struct chaos_report *report, struct hiv
         hive_buffer_clear(trouble);
         hive_buffer_append_text(trouble, error.message);
     } else if (has_agreed && !has_read_all) {
-        hive_buffer_format(trouble, "not all keys could be read within %d s", RECOVERY_MS / 1000);
+        hive_buffer_format(
+            trouble,
+            "the last write was refused, as by a full store, or not all keys could be read within %d s",
+            RECOVERY_MS / 1000);
     }
     report->trouble = trouble->data;
 }

@@ -24,6 +24,7 @@
 #define KEYS_MS    20000 /* then new ones, because long histories take too long to check */
 #define OP_MS      3000
 #define ATTEMPT_MS 1000
+#define RETRY_MS   50
 #define HOUR_MS    3600000
 
 struct client {
@@ -241,13 +242,13 @@ void chaos_clients_stop(struct chaos_clients *all)
 }
 
 /* Repeats the operation until it is answered. */
-
 static bool retry_until(struct client *client, const struct hive_history_op *wanted, int64_t until_ms)
 {
     while (hive_clock_monotonic_ms() < until_ms) {
         struct hive_history_op op = *wanted, answer;
         if (carry_out(client, &op, true, &answer) == HIVE_HISTORY_DONE)
             return true;
+        poll(NULL, 0, RETRY_MS);
     }
     return false;
 }

@@ -164,12 +164,13 @@ void chaos_report_check(struct chaos_report *report)
         hive_buffer_append_text(&report->findings, report->crashes);
     if (!report->has_recovered)
         hive_buffer_format(&report->findings, "the cluster did not recover: %s\n", report->trouble);
-    report->is_untested = !report->findings.size && (!count_faults(report) || !report->acknowledged);
+    bool has_writes = report->acknowledged && !report->was_unavailable;
+    report->is_untested = !report->findings.size && (!count_faults(report) || !has_writes);
     if (report->is_untested)
-        hive_buffer_append_text(&report->findings,
-                                report->acknowledged
-                                    ? "no fault was injected: try a longer --for, or a shorter --every\n"
-                                    : "no write was acknowledged, so there was nothing to check\n");
+        hive_buffer_append_text(
+            &report->findings,
+            has_writes ? "no fault was injected: try a longer --for, or a shorter --every\n"
+                       : "no write was acknowledged during the faults, so there was nothing to check\n");
     bool is_broken = report->keys_wrong || report->lost || difference->size;
     report->status = is_broken                                   ? HIVE_EXIT_BROKEN
                      : !report->has_recovered || report->crashes ? HIVE_EXIT_FAILED

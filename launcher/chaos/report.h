@@ -23,6 +23,8 @@ struct chaos_report {
     char (*names)[HIVE_NAME_BYTES]; /* of the queens */
     /* Faults that were injected, by kind, and those that were not possible at their time. */
     int faults[CHAOS_KINDS], skipped;
+    /* No write was acknowledged before the faults ended. */
+    bool was_unavailable;
     struct observation observation; /* owned */
     /* The last read of each key was made after the faults had ended. */
     const struct hive_history *history;

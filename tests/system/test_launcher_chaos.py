@@ -151,3 +151,13 @@ def test_a_queen_that_crashes_fails_the_run(state):
     chaos.signal(signal.SIGINT)
     finish(chaos, status=1)
     assert re.search(r"A QUEEN CRASHED\n(.*\n)*q2 died by itself: .*SIGABRT", chaos.text), chaos.text
+
+
+def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
+    start(state)
+    state.order("kill", "q1", "q2")
+    chaos = state.start("chaos", "--for", "2s", "--every", "500ms", "--kinds", "delay", "--seed", "1")
+    chaos.await_text("all faults removed")
+    state.order("restart", "q1")
+    finish(chaos, status=8)
+    assert "no write was acknowledged" in chaos.text
