@@ -169,7 +169,11 @@ static int make_plan(struct chaos *chaos)
     if (chaos_plan_spare(settings) <= settings->queens - up)
         kinds &= FREE_KINDS;
     if (settings->queens < 2)
-        kinds &= ~FREE_KINDS;
+        kinds &= ~(FREE_KINDS | LINK_KINDS);
+    if (!kinds && settings->queens < 2 && options->is_harsh) {
+        hive_error_set(&error, -EINVAL, "these faults need a second queen: run 'launcher add queen'");
+        return hive_options_fail(HIVE_EXIT_USAGE, &error);
+    }
     if (!kinds) {
         hive_error_set(&error, -EINVAL,
                        "%zu of %zu queens are up: no such fault would leave a majority. Start those that are "

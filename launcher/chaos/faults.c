@@ -29,9 +29,11 @@ struct injection {
 struct injector {
     struct injector_config config;
     atomic_bool is_stopping;
-    pthread_mutex_t lock;   /* for the rest */
-    pthread_cond_t has_run; /* a thread has ended */
-    size_t running;         /* threads */
+    pthread_mutex_t cuts_lock;          /* held while links are cut or healed */
+    int cuts[HIVE_QUEENS][HIVE_QUEENS]; /* the faults that cut each direction */
+    pthread_mutex_t lock;               /* for the rest */
+    pthread_cond_t has_run;             /* a thread has ended */
+    size_t running;                     /* threads */
     uint64_t away;
     bool is_one_wiped;
     int by_kind[CHAOS_KINDS], failed;
@@ -42,6 +44,7 @@ struct injector *injector_create(const struct injector_config *config)
     struct injector *injector = hive_calloc(1, sizeof *injector);
     injector->config = *config;
     injector->away = config->down;
+    pthread_mutex_init(&injector->cuts_lock, NULL);
     pthread_mutex_init(&injector->lock, NULL);
     pthread_cond_init(&injector->has_run, NULL);
     return injector;
@@ -86,19 +89,42 @@ static bool send_for_link(const struct injector *injector, struct control_reques
     return control_send(injector->config.cluster_file, request, NULL, error) == HIVE_EXIT_OK;
 }
 
-/* Cuts or heals the links between the victims and the others. */
+/* Whether the cut stops messages in this direction. */
+static bool is_cut_by(const struct chaos_fault *fault, size_t from, size_t to)
+{
+    bool is_from = fault->victims >> from & 1, is_to = fault->victims >> to & 1;
+    return is_from != is_to && (fault->way == CHAOS_BOTH_WAYS || is_to == (fault->way == CHAOS_INWARD));
+}
+
+/* Adds `change` to the number of cuts on each link of this one. */
+static void count_cut(struct injector *injector, const struct chaos_fault *fault, int change)
+{
+    pthread_mutex_lock(&injector->cuts_lock);
+    for (size_t from = 0; from < injector->config.queens; from++)
+        for (size_t to = 0; to < injector->config.queens; to++)
+            injector->cuts[from][to] += fault->kind == CHAOS_CUT && is_cut_by(fault, from, to) ? change : 0;
+    pthread_mutex_unlock(&injector->cuts_lock);
+}
+
+/* Cuts the links between the victims and the others, or heals those that no other cut has. */
 static bool cut(struct injector *injector, const struct chaos_fault *fault, enum control_verb verb,
                 struct hive_error *error)
 {
     char(*names)[HIVE_NAME_BYTES] = injector->config.names;
-    struct control_request request = {
-        .verb = verb, .is_one_way = fault->way != CHAOS_BOTH_WAYS, .change = {.kind = LINK_CUT}};
-    bool is_done = true, is_inward = fault->way == CHAOS_INWARD;
-    for (size_t victim = 0; victim < injector->config.queens; victim++)
-        for (size_t other = 0; other < injector->config.queens; other++)
-            if (fault->victims >> victim & 1 && !(fault->victims >> other & 1))
-                is_done &= send_for_link(injector, &request, names[is_inward ? other : victim],
-                                         names[is_inward ? victim : other], error);
+    struct control_request request = {.verb = verb, .change = {.kind = LINK_CUT}};
+    bool is_done = true, is_healing = verb == CONTROL_HEAL;
+    pthread_mutex_lock(&injector->cuts_lock);
+    for (size_t victim = 0; victim < injector->config.queens; victim++) {
+        for (size_t other = 0; other < injector->config.queens && fault->victims >> victim & 1; other++) {
+            bool out = is_cut_by(fault, victim, other) && !(is_healing && injector->cuts[victim][other]),
+                 in = is_cut_by(fault, other, victim) && !(is_healing && injector->cuts[other][victim]);
+            request.is_one_way = out != in;
+            if (out || in)
+                is_done &= send_for_link(injector, &request, names[out ? victim : other],
+                                         names[out ? other : victim], error);
+        }
+    }
+    pthread_mutex_unlock(&injector->cuts_lock);
     return is_done;
 }
 
@@ -216,12 +242,14 @@ static void *run(void *context)
     struct hive_error error = {0};
     report(injector, "", fault, NULL);
     observer_lose(injector->config.observer, lost);
+    count_cut(injector, fault, 1);
     bool is_injected = inject(injector, fault, &error);
     if (!is_injected)
         report(injector, "failed: ", fault, error.message);
     while (!atomic_load(&injector->is_stopping) && hive_clock_monotonic_ms() < until_ms &&
            fault->kind != CHAOS_WIPE)
         poll(NULL, 0, POLL_MS);
+    count_cut(injector, fault, -1);
     /* This can fail, for example because another program has taken the port of a queen that is down. */
     bool is_undone = undo(injector, fault, &error);
     while (!is_undone && !atomic_load(&injector->is_stopping)) {
@@ -307,5 +335,6 @@ void injector_destroy(struct injector *injector)
 {
     pthread_cond_destroy(&injector->has_run);
     pthread_mutex_destroy(&injector->lock);
+    pthread_mutex_destroy(&injector->cuts_lock);
     free(injector);
 }

@@ -161,3 +161,8 @@ def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
     state.order("restart", "q1")
     finish(chaos, status=8)
     assert "no write was acknowledged" in chaos.text
+
+
+def test_a_single_queen_has_no_links_to_cut(state):
+    state.cluster(1, 0)
+    state.order("chaos", "--harsh", "--kinds", "cut", "--for", "2s", "--every", "500ms", status=2)
