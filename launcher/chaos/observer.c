@@ -215,7 +215,7 @@ struct query {
 static void take_hash(struct observer *observer, size_t queen, const struct hive_digest *digest)
 {
     struct known_hash *known = &observer->hashes[digest->index % HASHES];
-    if (known->digest.index != digest->index || known->digest.term != digest->term) {
+    if (known->digest.index != digest->index) {
         if (digest->index > known->digest.index)
             *known = (struct known_hash){.digest = *digest, .queen = queen};
         return;

@@ -217,11 +217,12 @@ void chaos_report_describe(const struct chaos_report *report, struct hive_buffer
         text, "  leaderless  %d time%s: p50 %" PRId64 " ms, longest %" PRId64 " ms, total %.1f of %.1f s\n",
         seen->leaderless.count, seen->leaderless.count == 1 ? "" : "s", seen->leaderless.p50_ms,
         seen->leaderless.max_ms, (double)seen->leaderless.total_ms / 1000, (double)report->ran_ms / 1000);
-    hive_buffer_format(text,
-                       "  writes      %d acknowledged, %d unknown, %d refused, %d without effect; %d "
-                       "lost\n  longest gap %.1f s without an acknowledged write\n",
-                       report->acknowledged, report->unknown, report->refused, report->without_effect,
-                       report->lost, (double)report->longest_gap_ms / 1000);
+    hive_buffer_format(text, "  writes      %d acknowledged, %d unknown, %d refused, %d without effect",
+                       report->acknowledged, report->unknown, report->refused, report->without_effect);
+    if (report->lost || !report->keys_wrong) /* later writes can hide a loss from the last read */
+        hive_buffer_format(text, "; %d lost", report->lost);
+    hive_buffer_format(text, "\n  longest gap %.1f s without an acknowledged write\n",
+                       (double)report->longest_gap_ms / 1000);
     hive_buffer_format(text, "  reads       %d, and %d without an answer\n", report->reads,
                        report->reads_failed);
     hive_buffer_format(text, "  history     %s (%d keys)\n",
