@@ -205,8 +205,7 @@ static void answer_update_failing(struct hive_request *request, uint64_t instanc
     hive_request_reply_problem(
         request, 409, "update-failing",
         "cannot scale down while the new instance %s does not stay up or pass its check, as a healthy one "
-        "would be "
-        "replaced next: wait for it, or first use 'hive update' with a program that works",
+        "would be replaced next: wait for it, or first use 'hive update' with a program that works",
         id);
 }
 

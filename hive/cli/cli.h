@@ -76,7 +76,7 @@ struct cli {
 #define CLI_JSON_OPTION                                                                                      \
     {                                                                                                        \
         .name = "json", .letter = 'j', .type = HIVE_OPTION_FLAG, .offset = offsetof(struct cli, json),       \
-        .help = "Print one JSON object instead of text", .group = "Cluster"                                  \
+        .help = "Print JSON instead of text", .group = "Cluster"                                             \
     }
 
 #define CLI_QUIET_OPTION                                                                                     \

@@ -723,7 +723,8 @@ const struct hive_option cli_node_options[] = {
      .help = "Let everybody who has the cluster's token run programs on this drone, as its user, or "
              "containers (see 'hive run')"},
     {OPTION("engine", STRING, engine, "COMMAND"), .group = DRONES,
-     .help = "The container engine, with its global options (default: podman or docker, whichever works)"},
+     .help = "The container engine, as a name or an absolute path, with its global options (default: podman "
+             "or docker, whichever works)"},
     {OPTION("engine-args", STRING, engine_args, "ARGS"), .group = DRONES,
      .help =
          "More options for 'run' of the container engine: --engine-args='--security-opt no-new-privileges'"},
