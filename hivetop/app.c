@@ -246,6 +246,8 @@ int app_turn(struct app *app)
     flush_record(app, now_ms);
     app->ui.no_actions = source_no_actions(&app->source, &app->model);
     int wait_ms = poller_wait_ms(&app->poller, now_ms);
+    if (app->recorder && wait_ms > FLUSH_MS && recorder_has_lines(app->recorder))
+        wait_ms = FLUSH_MS;
     return turn_screens(app, wait_ms);
 }
 
@@ -466,7 +468,8 @@ static void add_note(struct app *app)
 {
     struct hive_error error;
     struct ui *ui = &app->ui;
-    if (playback_add_note(&app->playback, &app->model, ui, ui->note_ms, ui->input, &error))
+    if (playback_add_note(&app->playback, &app->model, ui, ui->note_ms, ui->input, &error) ||
+        (app->recorder && (recorder_flush(app->recorder, &error) || recorder_check(app->recorder, &error))))
         ui_set_status(ui, &app->model, EVENT_BAD, "%s", error.message);
     else
         ui_set_status(ui, &app->model, EVENT_INFO, "%s",

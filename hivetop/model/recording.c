@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -548,32 +549,37 @@ void recording_set_time(struct recording_reader *reader, int64_t at_ms)
 
 /* ---- recording to a file ---- */
 
+/* How long to wait for the reader of a pipe, while recording and at the end; and what is kept for it. */
+#define PIPE_WAIT_MS  10
+#define LAST_WAIT_MS  5000
+#define BACKLOG_BYTES ((size_t)64 * 1024 * 1024)
+
 /* A full disk ends the recording, not the dashboard. The file can be played whatever ended it, without its
  * last half line. */
 struct recorder {
-    /* NULL: the recording has ended. */
-    FILE *file;
+    int file;
+    /* Why the recording has ended; 0: it has not. */
+    int error_number;
     char *path;
     struct recording_writer writer;
 };
 
 /* Readable by the user alone, since a recording has all answers of the cluster. Devices and pipes are
  * allowed, except disks. What is in a file is kept: it may be the recording of a crash. */
-static FILE *open_file(const char *path, struct hive_error *error)
+static int open_file(const char *path, struct hive_error *error)
 {
     struct stat status;
     bool exists = stat(path, &status) == 0;
     if (exists && (S_ISBLK(status.st_mode) || (S_ISREG(status.st_mode) && status.st_size > 0))) {
         int code = S_ISREG(status.st_mode) ? EEXIST : EINVAL;
-        hive_error_set(error, -code, "cannot record to %s: %s", path, strerror(code));
-        return NULL;
+        return hive_error_set(error, -code, "cannot record to %s: %s", path, strerror(code));
     }
     int file = hive_file_create(path, O_TRUNC, error);
     if (file < 0)
-        hive_error_prefix(error, file, "cannot record");
-    else
-        flock(file, LOCK_SH | LOCK_NB); /* a replay must not replace the file: see replay_add_note */
-    return file < 0 ? NULL : fdopen(file, "w");
+        return hive_error_prefix(error, file, "cannot record");
+    flock(file, LOCK_SH | LOCK_NB);   /* a replay must not replace the file: see replay_add_note */
+    fcntl(file, F_SETFL, O_NONBLOCK); /* the reader of a pipe must not stop the dashboard */
+    return file;
 }
 
 static void write_header(struct recording_writer *writer, const struct model *model)
@@ -694,8 +700,8 @@ void recording_start_file(struct recording_writer *writer, const struct model *m
 struct recorder *recorder_open(const char *path, const struct model *model, struct hive_error *error)
 {
     signal(SIGXFSZ, SIG_IGN); /* so that write fails at the limit, as on a full disk */
-    FILE *file = open_file(path, error);
-    if (!file)
+    int file = open_file(path, error);
+    if (file < 0)
         return NULL;
     struct recorder *recorder = hive_calloc(1, sizeof *recorder);
     recorder->file = file;
@@ -711,49 +717,76 @@ struct recorder *recorder_open(const char *path, const struct model *model, stru
 void recorder_take(void *context, const struct model *model, const struct update *update)
 {
     struct recorder *recorder = context;
-    if (recorder->file)
+    if (!recorder->error_number)
         recording_write(&recorder->writer, model, update);
 }
 
 void recorder_restart(struct recorder *recorder, const struct model *model)
 {
-    if (recorder->file)
+    if (!recorder->error_number)
         write_nodes(&recorder->writer, model);
 }
 
-static int fail(struct recorder *recorder, int error_number, struct hive_error *error)
+bool recorder_has_lines(const struct recorder *recorder)
 {
-    if (recorder->file)
-        fclose(recorder->file);
-    recorder->file = NULL;
+    return recorder->writer.lines.size > 0;
+}
+
+int recorder_check(const struct recorder *recorder, struct hive_error *error)
+{
+    int code = recorder->error_number;
+    return code ? hive_error_set(error, -code, "recording stopped: %s (%s)", strerror(code), recorder->path)
+                : 0;
+}
+
+static void fail(struct recorder *recorder, int error_number)
+{
+    close(recorder->file);
+    recorder->error_number = error_number;
     hive_buffer_finish(&recorder->writer.lines);
-    return hive_error_set(error, -error_number, "recording stopped: %s (%s)", strerror(error_number),
-                          recorder->path);
+}
+
+/* Writes lines until a pipe has taken nothing for `wait_ms`. */
+static void write_lines(struct recorder *recorder, int wait_ms)
+{
+    struct hive_buffer *lines = &recorder->writer.lines;
+    struct pollfd room = {.fd = recorder->file, .events = POLLOUT};
+    size_t done = 0;
+    while (done < lines->size) {
+        ssize_t bytes = write(recorder->file, lines->data + done, lines->size - done);
+        if (bytes < 0 && errno != EAGAIN && errno != EINTR) {
+            fail(recorder, errno);
+            return;
+        }
+        if (bytes > 0)
+            done += (size_t)bytes;
+        else if (poll(&room, 1, wait_ms) == 0)
+            break;
+    }
+    hive_buffer_consume(lines, done);
 }
 
 int recorder_flush(struct recorder *recorder, struct hive_error *error)
 {
-    struct hive_buffer *lines = &recorder->writer.lines;
-    if (!recorder->file || lines->size == 0)
+    if (!recorder_has_lines(recorder))
         return 0;
-    errno = EIO;
-    if (fwrite(lines->data, 1, lines->size, recorder->file) != lines->size || fflush(recorder->file))
-        return fail(recorder, errno, error);
-    hive_buffer_clear(lines);
-    return 0;
+    write_lines(recorder, PIPE_WAIT_MS);
+    if (recorder->writer.lines.size > BACKLOG_BYTES)
+        fail(recorder, ENOBUFS);
+    return recorder_check(recorder, error);
 }
 
 int recorder_close(struct recorder *recorder, struct hive_error *error)
 {
     if (!recorder)
         return 0;
-    int result = recorder_flush(recorder, error);
-    if (recorder->file) {
-        FILE *file = recorder->file;
-        recorder->file = NULL;
-        if (fclose(file))
-            result = fail(recorder, errno, error);
-    }
+    if (recorder_has_lines(recorder))
+        write_lines(recorder, LAST_WAIT_MS);
+    if (recorder_has_lines(recorder))
+        fail(recorder, ETIMEDOUT);
+    if (!recorder->error_number && close(recorder->file))
+        recorder->error_number = errno;
+    int result = recorder_check(recorder, error);
     hive_buffer_finish(&recorder->writer.lines);
     free(recorder->path);
     free(recorder);

@@ -78,7 +78,13 @@ void recorder_restart(struct recorder *recorder, const struct model *model);
 /* Writes what has gathered. 0, or a negative errno and a message, once: then the recording has ended. */
 int recorder_flush(struct recorder *recorder, struct hive_error *error);
 
-/* `recorder` may be NULL. Returns the same as recorder_flush. */
+/* Something has gathered, or a pipe has not taken all of it yet. */
+bool recorder_has_lines(const struct recorder *recorder);
+
+/* 0, or the error that has ended the recording. */
+int recorder_check(const struct recorder *recorder, struct hive_error *error);
+
+/* `recorder` may be NULL. Writes the rest, and returns the same as recorder_check. */
 int recorder_close(struct recorder *recorder, struct hive_error *error);
 
 #endif

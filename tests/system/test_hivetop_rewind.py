@@ -1,5 +1,6 @@
 """Playback in hivetop: the last hour, recordings, recordings of the simulator, and saved settings."""
 
+import fcntl
 import json
 import os
 import re
@@ -167,6 +168,22 @@ def test_a_recording_is_good_however_it_ends(start_local, open_terminal, tmp_pat
     assert result.returncode == 0 and b"queens 3/3" in result.stdout and b"REPLAY" in result.stdout
 
 
+def test_a_pipe_that_is_not_read_does_not_stop_the_dashboard(start_local, open_terminal, tmp_path):
+    cluster, pipe = start_local(queens=3, drones=0), tmp_path / "pipe"
+    os.mkfifo(pipe)
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        fcntl.fcntl(reader, fcntl.F_SETPIPE_SZ, 4096)
+        terminal = open_terminal(cluster.environment)
+        terminal.start("--record", str(pipe), "-d", "0.1")
+        terminal.await_queens(3)
+        cluster.launcher("kill", "leader")
+        terminal.await_text("queens 2/3")
+        terminal.press("q")
+        os.set_blocking(reader.fileno(), True)
+        (tmp_path / "read.jsonl").write_bytes(reader.read())
+    assert b"queens 2/3" in run_hivetop("--replay", str(tmp_path / "read.jsonl"), "--once").stdout
+
+
 def test_a_disk_that_is_full_ends_the_recording_not_the_dashboard(start_local, open_terminal, tmp_path):
     cluster = start_local(queens=3, drones=0)
     terminal = open_terminal(cluster.environment)
@@ -176,6 +193,7 @@ def test_a_disk_that_is_full_ends_the_recording_not_the_dashboard(start_local, o
     terminal.await_text("LIVE")
     terminal.press("q")
     terminal.await_prompt()
+    terminal.await_text("^hivetop: recording stopped")
     result = run_hivetop("--replay", str(tmp_path / "full.jsonl"), "--once")
     assert result.returncode == 0 and b"queens 3/3" in result.stdout
     result = cluster.hivetop("--once", "--record", "/dev/full")
