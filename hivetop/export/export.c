@@ -7,6 +7,7 @@
 #include <langinfo.h>
 #include <locale.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "hive/file.h"
@@ -76,8 +77,10 @@ bool export_row_differs(const struct cells *a, const struct cells *b, int row)
 /* ---- events ---- */
 
 /* Takes over the events of the model, which has only the last ones, and may have changed them since. Before
- * `since_ms`, another cluster was watched. */
-static void take_moments(struct animation *animation, const struct model *model, int64_t since_ms)
+ * `since_ms`, another cluster was watched, or the clock was another: that of the events up to
+ * `since_serial`. */
+static void take_moments(struct animation *animation, const struct model *model, int64_t since_ms,
+                         uint64_t since_serial)
 {
     const struct events *events = &model->events;
     int64_t offset_ms = model->unix_ms - model->now_ms + RECORDING_START_MS;
@@ -89,7 +92,8 @@ static void take_moments(struct animation *animation, const struct model *model,
                                       sizeof *animation->moments);
     for (size_t i = 0; i < events->count; i++) {
         const struct event *event = &events->items[i];
-        if (event->kind == EVENT_STEP || event->time_ms - offset_ms < since_ms)
+        if (event->kind == EVENT_STEP || event->serial <= since_serial ||
+            event->time_ms - offset_ms < since_ms)
             continue;
         struct moment *moment = &animation->moments[animation->moment_count++];
         *moment =
@@ -100,20 +104,26 @@ static void take_moments(struct animation *animation, const struct model *model,
 
 static void find_moments(struct animation *animation, struct replay *replay, int64_t from_ms, int64_t end_ms)
 {
-    uint64_t last_serial = 0;
+    uint64_t last_serial = 0, since_serial = 0;
     char cluster[HIVE_NAME_BYTES] = "";
-    int64_t since_ms = INT64_MIN;
+    int64_t since_ms = INT64_MIN, offset_ms = 0;
     /* A recording can claim to be years long. */
     const int64_t step_ms = end_ms / SCANS_MAX > SCAN_MS ? end_ms / SCANS_MAX : SCAN_MS;
     for (int64_t at_ms = 0; at_ms < end_ms + step_ms; at_ms += step_ms) {
         const struct model *model =
             replay_seek(replay, RECORDING_START_MS + (at_ms < end_ms ? at_ms : end_ms));
         bool is_other = *cluster && strcmp(cluster, model->cluster) != 0;
-        if (is_other)
+        bool has_jumped = at_ms > 0 && llabs(model->unix_ms - model->now_ms - offset_ms) > SCAN_MS;
+        offset_ms = model->unix_ms - model->now_ms;
+        if (is_other || has_jumped)
             since_ms = at_ms - step_ms + 1;
+        if (is_other || model->events.last_serial < last_serial) /* the model has begun anew */
+            since_serial = 0;
+        else if (has_jumped)
+            since_serial = last_serial;
         snprintf(cluster, sizeof cluster, "%s", model->cluster);
         if (is_other || model->events.last_serial != last_serial)
-            take_moments(animation, model, since_ms);
+            take_moments(animation, model, since_ms, since_serial);
         last_serial = model->events.last_serial;
     }
     size_t kept = 0;

@@ -291,6 +291,17 @@ def test_an_export_keeps_the_events_of_a_cluster_that_was_watched_before_another
     assert "of the first cluster" in [label for _, kind, label in events if kind == "m"]
 
 
+@pytest.mark.parametrize("jump_ms", [600000, -600000])
+def test_an_export_keeps_the_events_from_before_a_jump_of_the_clock(tmp_path, jump_ms):
+    recording = write_recording(tmp_path / "jump.jsonl", text="before")
+    with open(recording, "r+", encoding="utf-8") as file:
+        now_ms = json.loads(file.readlines()[0])["start_unix_ms"] + 20000
+        print(json.dumps({"type": "clock", "time_ms": 20000, "unix_ms": now_ms + jump_ms}), file=file)
+        print(json.dumps({"type": "event", "time_ms": 25000, "level": "warning", "text": "after"}), file=file)
+    events = [json.loads(line) for line in export(recording, ".cast").read_text(encoding="utf-8").splitlines()[1:]]
+    assert [label for _, kind, label in events if kind == "m" and label in ("before", "after")] == ["before", "after"]
+
+
 @pytest.mark.parametrize("arguments, why", [
     (["--export", "x.svg"], "--export needs --replay"),
     (["--replay", "x", "--export", "x.gif"], "ends in .cast, .svg or .html"),
