@@ -33,7 +33,7 @@ static void append_row(struct hive_buffer *text, const struct cells *cells, int 
         const struct cell *cell = cells_at(cells, column, row);
         if (cell->style != style)
             append_look(text, (enum style)(style = cell->style));
-        export_append_rune(text, cell->rune);
+        export_append_cell(text, cell);
     }
 }
 

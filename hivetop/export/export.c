@@ -50,7 +50,7 @@ int export_check_path(const char *path, struct hive_error *error)
                                 "--export takes a file that ends in .cast, .svg or .html, not \"%s\"", path);
 }
 
-void export_append_rune(struct hive_buffer *out, wchar_t rune)
+static void append_rune(struct hive_buffer *out, wchar_t rune)
 {
     unsigned code = (unsigned)rune;
     char bytes[4];
@@ -64,11 +64,19 @@ void export_append_rune(struct hive_buffer *out, wchar_t rune)
     hive_buffer_append(out, bytes, count);
 }
 
+void export_append_cell(struct hive_buffer *out, const struct cell *cell)
+{
+    wchar_t runes[1 + CELL_ACCENTS];
+    for (int i = 0, count = cell_runes(cell, runes); i < count; i++)
+        append_rune(out, runes[i]);
+}
+
 bool export_row_differs(const struct cells *a, const struct cells *b, int row)
 {
     for (int column = 0; column < b->columns; column++) {
         const struct cell *old = cells_at(a, column, row), *new = cells_at(b, column, row);
-        if (!old || old->rune != new->rune || old->style != new->style)
+        if (!old || old->rune != new->rune || old->style != new->style ||
+            memcmp(old->accents, new->accents, sizeof old->accents) != 0)
             return true;
     }
     return false;

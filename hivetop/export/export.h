@@ -96,8 +96,8 @@ void picture_draw(struct animation *animation, bool is_animated);
 /* Appends text for XML and HTML. */
 void picture_append_text(struct hive_buffer *out, const char *text);
 
-/* Appends a character in UTF-8; nothing for the right half of a wide one. */
-void export_append_rune(struct hive_buffer *out, wchar_t rune);
+/* Appends the characters of a cell in UTF-8; nothing for the right half of a wide one. */
+void export_append_cell(struct hive_buffer *out, const struct cell *cell);
 
 /* Row `row` differs between two frames. */
 bool export_row_differs(const struct cells *a, const struct cells *b, int row);

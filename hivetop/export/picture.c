@@ -83,7 +83,7 @@ static void take_texts(struct animation *animation, const struct cells *cells, i
         }
         struct hive_buffer text = {0};
         for (int i = piece.column; i < after; i++)
-            export_append_rune(&text, cells_at(cells, i, row)->rune);
+            export_append_cell(&text, cells_at(cells, i, row));
         piece.columns = after - piece.column;
         piece.text = hive_buffer_take(&text);
         take_piece(animation, &piece);

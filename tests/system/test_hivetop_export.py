@@ -147,6 +147,14 @@ def length_s(recording, *arguments):
     return json.loads(export(recording, ".cast", *arguments).read_text(encoding="utf-8").splitlines()[-1])[0]
 
 
+@pytest.mark.parametrize("kind", [".cast", ".svg"])
+def test_combining_characters_are_exported(tmp_path, kind):
+    text = "cafe\u0301"
+    lines = export(write_recording(tmp_path / "accent.jsonl", text=text), kind).read_text(encoding="utf-8").splitlines()
+    frames = [json.loads(line)[2] for line in lines[1:] if json.loads(line)[1] == "o"] if kind == ".cast" else lines
+    assert any(text in frame and (kind == ".cast" or "textLength" in frame) for frame in frames)
+
+
 def test_times_without_events_are_short(tmp_path):
     short = length_s(write_recording(tmp_path / "short.jsonl"))
     hour = write_recording(tmp_path / "long.jsonl", length_ms=3600000)
