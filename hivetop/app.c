@@ -544,6 +544,12 @@ static void wait_for_anything(struct live *live, int timeout_ms)
         live->is_over = true; /* the terminal is gone */
 }
 
+/* Damaged lines are skipped, and reported at the end. */
+static int check_damage(const struct replay *replay, struct hive_error *error)
+{
+    return replay_damage(replay) ? hive_error_set(error, -EINVAL, "%s", replay_damage(replay)) : 0;
+}
+
 int app_run_live(struct app *app, const struct app_options *options, struct hive_error *error)
 {
     struct live live = {.app = app, .is_urgent = true};
@@ -588,6 +594,8 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
     if (live.save_at_ms)
         save_config(&live);
     cells_finish(&live.shown);
+    if (app->playback.replay && check_damage(app->playback.replay, error))
+        return HIVE_EXIT_FAILED;
     return options->ends_cluster && !app->ui.is_cluster_ended ? APP_EXIT_LEFT : HIVE_EXIT_OK;
 }
 
@@ -709,10 +717,9 @@ static int print_replay(struct app *app, const struct app_options *options, stru
         if (at_ms >= end_ms)
             break;
     }
-    if (!replay_damage(playback->replay))
-        return is_broken(app, error) ? HIVE_EXIT_BROKEN : HIVE_EXIT_OK;
-    hive_error_set(error, -EINVAL, "%s", replay_damage(playback->replay));
-    return HIVE_EXIT_FAILED;
+    if (check_damage(playback->replay, error))
+        return HIVE_EXIT_FAILED;
+    return is_broken(app, error) ? HIVE_EXIT_BROKEN : HIVE_EXIT_OK;
 }
 
 int app_run_export(struct app *app, const struct app_options *options, struct hive_error *error)
@@ -726,10 +733,7 @@ int app_run_export(struct app *app, const struct app_options *options, struct hi
                                    .speed = options->speed_factor};
     if (export_recording(&app->playback, &app->ui, &given, error))
         return HIVE_EXIT_FAILED;
-    const char *damage = replay_damage(app->playback.replay);
-    if (damage)
-        hive_error_set(error, -EINVAL, "%s", damage);
-    return damage ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+    return check_damage(app->playback.replay, error) ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
 }
 
 int app_run_print(struct app *app, const struct app_options *options, struct hive_error *error)

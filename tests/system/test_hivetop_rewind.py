@@ -250,13 +250,18 @@ def test_single_frames_of_a_recording_are_printed(film):
     assert not last_event.search(run_hivetop("--replay", str(film), "--once", "--at", "12.5s").stdout)
 
 
-def test_a_damaged_recording_is_reported_with_its_line(film, tmp_path):
+def test_a_damaged_recording_is_reported_with_its_line(film, tmp_path, open_terminal):
     lines = film.read_text().splitlines(keepends=True)
     damaged = tmp_path / "damaged.jsonl"
     damaged.write_text("".join(lines[:99]) + lines[99][:20] + "\n" + "".join(lines[100:]))
     result = run_hivetop("--replay", str(damaged), "--once")
     assert result.returncode == 1
     assert b"line 100 is damaged" in result.stderr and b"damaged.jsonl" in result.stderr and b"all is well" in result.stdout
+    terminal = open_terminal(dict(os.environ), columns=200)
+    terminal.start("--replay", str(damaged), "--at", "1h")
+    terminal.await_text("all is well")
+    terminal.press("q")
+    terminal.await_text("line 100 is damaged")
 
     damaged.write_text(film.read_text().replace('"raft_state":"', '"raft_state":"\\u001b]0;', 1))
     result = run_hivetop("--replay", str(damaged), "--once")
