@@ -72,7 +72,7 @@ static void show_position(const struct playback *playback, struct ui *ui)
     format_position(playback->at_ms - RECORDING_START_MS, length_ms < 600000, at);
     format_position(length_ms, length_ms < 600000, end);
     if (playback->speed != 1)
-        snprintf(speed, sizeof speed, playback->speed < 1 ? " /%.0f" : " x%.0f",
+        snprintf(speed, sizeof speed, playback->speed < 1 ? " /%.3g" : " x%.3g",
                  playback->speed < 1 ? 1 / playback->speed : playback->speed);
     snprintf(ui->replay, sizeof ui->replay, "%s %s/%s%s",
              playback->is_running || ui->is_print_out ? "REPLAY" : "FROZEN", at, end, speed);
