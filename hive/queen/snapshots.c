@@ -66,6 +66,7 @@ struct peer_file {
     raft_id peer;
     struct store_snapshot_reader *reader;
     int64_t used_ms;
+    bool was_read_to_end;
 };
 
 /* The leader's request that is answered when the snapshot is loaded. */
@@ -537,7 +538,9 @@ static struct peer_file *find_peer_file(struct snapshots *snapshots, raft_id pee
 static void run_read(struct snapshots *snapshots, struct job *job)
 {
     struct peer_file *file = find_peer_file(snapshots, job->peer);
-    if (file->reader && store_snapshot_meta(file->reader)->index < job->index)
+    /* If the peer begins again after the last piece, it may have found damage: opening checks the file. */
+    bool is_repeated = file->was_read_to_end && job->offset == 0 && job->size == 0;
+    if (file->reader && (is_repeated || store_snapshot_meta(file->reader)->index < job->index))
         close_peer_file(file);
     file->peer = job->peer;
     file->used_ms = hive_clock_monotonic_ms();
@@ -558,6 +561,7 @@ static void run_read(struct snapshots *snapshots, struct job *job)
     job->snapshot =
         (struct raft_snapshot *)hive_memdup(store_snapshot_meta(file->reader), sizeof *job->snapshot);
     job->size = store_snapshot_file_bytes(file->reader);
+    file->was_read_to_end |= job->offset + job->data.size == job->size;
 }
 
 /* The newest snapshot replaces the log before it, and the next regular one may be hours away. So

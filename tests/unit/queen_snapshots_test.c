@@ -225,6 +225,18 @@ static void a_peer_gets_the_same_file_to_its_end_unless_that_is_too_old(void **s
     hive_buffer_finish(&file.data);
 }
 
+static void a_file_that_is_sent_a_second_time_is_checked_again(void **state)
+{
+    (void)state;
+    struct file file = make_file(10, small);
+    char path[128];
+    snprintf(path, sizeof path, "%s/snapshot-%020d-%020d", source.disk.directory, 10, 3);
+    assert_int_equal(truncate(path, (off_t)file.bytes - 1), 0);
+    assert_int_equal(read_part(&file, 10, 10, 0, 0), 0);
+    assert_int_equal(source.lost, 1);
+    hive_buffer_finish(&file.data);
+}
+
 static void a_damaged_snapshot_is_reported_as_lost(void **state)
 {
     struct file file = make_file(10, small);
@@ -360,6 +372,7 @@ int main(void)
         TEST(an_aborted_dump_leaves_no_file),
         TEST(a_failure_is_reported_until_it_is_over),
         TEST(a_peer_gets_the_same_file_to_its_end_unless_that_is_too_old),
+        TEST(a_file_that_is_sent_a_second_time_is_checked_again),
         TEST(a_damaged_snapshot_is_reported_as_lost),
         TEST(a_snapshot_arrives_in_pieces_across_a_restart),
         TEST(pieces_of_a_deposed_leader_do_not_disturb_those_of_the_new_one),
