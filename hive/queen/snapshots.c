@@ -484,6 +484,7 @@ static void finish_load(struct snapshots *snapshots, struct job *job)
     }
     struct waiting_leader waiting = snapshots->waiting;
     snapshots->waiting = (struct waiting_leader){0};
+    snapshots->dump_failure[0] = '\0'; /* without new entries, no further attempt would end it */
     hive_log_info("snapshot received", LOG_N("index", snapshots->incoming.snapshot.index),
                   LOG_N("bytes", snapshots->incoming.file_bytes));
     snapshots->owner->received(snapshots->context, &waiting.last, &snapshots->incoming.snapshot, job->fsm,

@@ -174,6 +174,20 @@ static void an_aborted_dump_leaves_no_file(void **state)
     assert_int_equal(newest(&source), 60);
 }
 
+static void a_received_snapshot_ends_the_failure_to_write_one(void **state)
+{
+    (void)state;
+    struct file file = make_file(10, small);
+    char obstacle[96];
+    snprintf(obstacle, sizeof obstacle, "%s/snapshot.tmp", target.disk.directory);
+    assert_int_equal(mkdir(obstacle, 0700), 0);
+    assert_true(write_dump(&target, 5, small) < 0);
+    assert_int_equal(rmdir(obstacle), 0);
+    expect_received(&file, 9, 10);
+    assert_string_equal(snapshots_problem(target.snapshots), "");
+    hive_buffer_finish(&file.data);
+}
+
 static void a_failure_is_reported_until_it_is_over(void **state)
 {
     struct file file;
@@ -370,6 +384,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_dump_becomes_the_newest_snapshot),
         TEST(an_aborted_dump_leaves_no_file),
+        TEST(a_received_snapshot_ends_the_failure_to_write_one),
         TEST(a_failure_is_reported_until_it_is_over),
         TEST(a_peer_gets_the_same_file_to_its_end_unless_that_is_too_old),
         TEST(a_file_that_is_sent_a_second_time_is_checked_again),
