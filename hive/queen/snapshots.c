@@ -100,6 +100,7 @@ struct snapshots {
     /* All following fields belong to the running job. If there is none, they belong to the loop's thread. */
     /* Of this queen's snapshot. NULL: there is none, or it has failed. */
     struct store_snapshot_writer *writer;
+    raft_index writer_index;
     struct {
         struct store_incoming *file;
         raft_index index;
@@ -181,6 +182,7 @@ static void add_job(struct snapshots *snapshots, struct job *job)
 
 static void run_begin(struct snapshots *snapshots, struct job *job)
 {
+    snapshots->writer_index = job->snapshot->index;
     job->code = store_snapshot_begin(snapshots->store, job->snapshot, &snapshots->writer, &job->error);
     if (job->code)
         snapshots->writer = NULL;
@@ -197,11 +199,19 @@ static void run_append(struct snapshots *snapshots, struct job *job)
     snapshots->writer = NULL;
 }
 
+static void suspend_file(struct snapshots *snapshots);
+
 static void run_commit(struct snapshots *snapshots, struct job *job)
 {
-    if (snapshots->writer)
-        job->code = store_snapshot_commit(snapshots->writer, &job->error);
+    if (!snapshots->writer)
+        return;
+    job->code = store_snapshot_commit(snapshots->writer, &job->error);
     snapshots->writer = NULL;
+    /* The queen has caught up without the snapshot that it was receiving. */
+    if (!job->code && snapshots->incoming.index && snapshots->incoming.index <= snapshots->writer_index) {
+        suspend_file(snapshots);
+        store_incoming_remove(snapshots->store);
+    }
 }
 
 static void run_give_up(struct snapshots *snapshots, struct job *job)

@@ -592,6 +592,11 @@ void store_incoming_suspend(struct store_incoming *incoming)
         incoming_finish(incoming, false);
 }
 
+void store_incoming_remove(struct store *store)
+{
+    remove_others(store, "", NULL);
+}
+
 /* ---- checking a file ---- */
 
 int store_snapshot_verify(const char *path, struct raft_snapshot *snapshot, struct hive_error *error)

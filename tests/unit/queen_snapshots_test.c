@@ -294,6 +294,18 @@ static void a_snapshot_arrives_in_pieces_across_a_restart(void **state)
     fsm_destroy(large);
 }
 
+static void a_newer_snapshot_removes_the_rest_of_an_abandoned_transfer(void **state)
+{
+    (void)state;
+    struct file file = make_file(10, small);
+    assert_int_equal(send_and_wait(&file, 9, 0, 100), 100);
+    assert_int_equal(write_dump(&target, 5, small), 0);
+    assert_int_equal(send_and_wait(&file, 9, 0, 0), 100);
+    assert_int_equal(write_dump(&target, 11, small), 0);
+    assert_int_equal(send_and_wait(&file, 9, 0, 0), 0);
+    hive_buffer_finish(&file.data);
+}
+
 static void pieces_of_a_deposed_leader_do_not_disturb_those_of_the_new_one(void **state)
 {
     struct file older = make_file(10, small), newer = make_file(20, small);
@@ -390,6 +402,7 @@ int main(void)
         TEST(a_file_that_is_sent_a_second_time_is_checked_again),
         TEST(a_damaged_snapshot_is_reported_as_lost),
         TEST(a_snapshot_arrives_in_pieces_across_a_restart),
+        TEST(a_newer_snapshot_removes_the_rest_of_an_abandoned_transfer),
         TEST(pieces_of_a_deposed_leader_do_not_disturb_those_of_the_new_one),
         TEST(the_newest_snapshot_is_loaded_even_if_an_older_one_arrives_last),
         TEST(pieces_beyond_the_limit_are_refused_and_the_others_are_answered),
