@@ -549,6 +549,7 @@ int store_incoming_append(struct store_incoming *incoming, const void *data, siz
     int result = careful_write(incoming->store, throttled_file, &part, 1, error);
     /* The kernel may treat pages that it could not write as written, so this file is not continued. */
     if (result < 0) {
+        retained_add(incoming->store, 0, 0); /* if the disk is full, an older one makes room */
         throttled_file->disk->remove(throttled_file->disk, throttled_file->path);
         incoming->store->is_incoming_own = false;
     }
