@@ -291,6 +291,17 @@ def test_a_node_that_joins_can_be_stopped(tmp_path):
             assert queen.wait(JOIN_S / 2) == -signal.SIGTERM
         finally:
             queen.kill()
+    first_process = ["unshare", "--pid", "--kill-child"]  # as in a container
+    if subprocess.run([*first_process, "true"], capture_output=True, check=False).returncode:
+        return
+    with subprocess.Popen([*first_process, *command], stderr=subprocess.PIPE) as parent:
+        try:
+            while b"joining" not in parent.stderr.readline():
+                assert parent.poll() is None
+            subprocess.run(["pkill", "-TERM", "--parent", str(parent.pid)], check=True)
+            assert parent.wait(JOIN_S / 2) == 128 + signal.SIGTERM
+        finally:
+            parent.kill()
 
 
 @needs_hosts
