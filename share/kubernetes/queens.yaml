@@ -54,6 +54,8 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # Otherwise a tainted control plane counts as a machine without queens, and no other gets a second one.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app.kubernetes.io/name: hive, app.kubernetes.io/component: queen}
       # With the cluster's certificate authority, each queen makes its own certificate. The stored token is
@@ -77,7 +79,7 @@ spec:
             - --queen
             - --listen=0.0.0.0:8080
             - --advertise=$(POD).hive-queens:8080
-            # The first members. Further ones join them, so this stays as it is.
+            # The first members. Once they have formed the cluster, replace --queen-list by --join.
             - --queen-list=hive-queen-0.hive-queens:8080
             - --queen-list=hive-queen-1.hive-queens:8080
             - --queen-list=hive-queen-2.hive-queens:8080

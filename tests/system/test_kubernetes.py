@@ -154,6 +154,13 @@ def test_the_pods_form_a_cluster_that_can_grow(kubectl, tmp_path):
         (secrets / "hive-drone" / "token").write_text(json.loads(run(queens[0], "token", "--json"))["drone"])
         await_ready(start("hive-drone-x", "hive-drone", network.hosts[4]))
         assert run(queens[0], "run", "-w", "--", "echo", "hello") == "hello\n"
+        [container] = templates["hive-queen"]["spec"]["containers"]
+        for arguments in (container["args"], *(queen.arguments for queen in queens)):  # as the document says
+            arguments[:] = [word.replace("--queen-list=", "--join=") for word in arguments]
+        for queen in queens:
+            queen.terminate()
+            queen.start()
+            await_ready(queen)
         await_ready(start("hive-queen-3", "hive-queen", network.hosts[3]))
         await_(lambda: run(queens[0], "members").count("voter") == 4, "another replica has joined")
         queens[1].kill()
