@@ -51,6 +51,7 @@ def test_lintian_accepts_the_package():
     for name in ("bin/hive", "man1/launcher.1.gz", "hive-queen.service", "etc/hive/hive.conf", "sysusers.d/hive.conf",
                  "zsh/vendor-completions/_hive"):  # fmt: skip
         assert name in files
+    assert "deb-systemd-invoke" not in output_of("dpkg-deb", "--info", package, "postinst"), "it starts no node"
     (changes,) = glob.glob(os.path.join(BUILD, "deb", "*.changes"))
     command = ["lintian", "--allow-root", "--fail-on", "error,warning", changes]
     lintian = subprocess.run(command, capture_output=True, text=True, check=False)
