@@ -188,23 +188,24 @@ static int make_plan(struct chaos *chaos)
 
 /* ---- the run ---- */
 
-/* Queens that died without a fault are restarted at the end, which would hide that. One that exits is no
- * crash: another program may have taken its port while it was down. */
-static void report_deaths(struct chaos *chaos)
+/* Queens that died without a fault are restarted at the end, which would hide that. An exit of one of
+ * the queens `starting` (a bit for each) is no crash: another program may have taken its port. */
+static void report_deaths(struct chaos *chaos, uint64_t starting)
 {
     struct hive_cluster_file file = {0};
     hive_cluster_file_load(chaos->cluster_file.name, &file, NULL);
     for (size_t i = 0; i < file.event_count; i++) {
         const struct hive_event *event = &file.events[i];
-        bool is_queen = false;
-        for (size_t queen = 0; queen < chaos->settings.queens; queen++)
-            is_queen |= strcmp(event->node, chaos->names[queen]) == 0;
-        if (event->kind != HIVE_EVENT_DIED || event->time_us <= chaos->death_us || !is_queen)
+        size_t queen = 0;
+        while (queen < chaos->settings.queens && strcmp(event->node, chaos->names[queen]) != 0)
+            queen++;
+        if (event->kind != HIVE_EVENT_DIED || event->time_us <= chaos->death_us ||
+            queen == chaos->settings.queens)
             continue;
         chaos->death_us = event->time_us;
         char *text = hive_format("%s died by itself: %s", event->node, event->reason);
         report_progress(chaos, text);
-        if (strstr(event->reason, "SIG"))
+        if (strstr(event->reason, "SIG") || !(starting >> queen & 1))
             hive_buffer_format(&chaos->crashes, "%s\n", text);
         free(text);
     }
@@ -220,7 +221,7 @@ static void sleep_until(struct chaos *chaos, int64_t until_ms)
            (left_ms = until_ms - hive_clock_monotonic_ms()) > 0) {
         if (poll(&reader, 1, (int)(left_ms < POLL_MS ? left_ms : POLL_MS)) > 0)
             interrupted_by = SIGPIPE;
-        report_deaths(chaos);
+        report_deaths(chaos, observer_away(chaos->observer));
     }
 }
 
@@ -333,7 +334,7 @@ static int run(struct chaos *chaos)
     chaos->clients = chaos_clients_start(&chaos->target, report.seed, chaos->settings.for_ms);
     inject_faults(chaos, &report);
     recover(chaos, &report, &trouble);
-    report_deaths(chaos);
+    report_deaths(chaos, UINT64_MAX);
     report.crashes = chaos->crashes.data;
     observer_sum_up(chaos->observer, chaos->began_ms, chaos->began_ms + report.ran_ms, &report.observation);
     report.history = chaos_clients_history(chaos->clients);

@@ -33,7 +33,7 @@ struct chaos_report {
     bool has_recovered;
     int64_t recovered_ms;
     const char *trouble;
-    /* A line for each queen that a signal has ended without a fault; or NULL. */
+    /* A line for each queen that has died without a fault; or NULL. */
     const char *crashes;
 
     /* ---- the result ---- */

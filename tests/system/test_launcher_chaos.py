@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import resource
 import shutil
 import signal
 
@@ -142,15 +143,19 @@ def test_errors_and_a_launcher_that_dies(state):
     assert re.search("the cluster did not recover: the launcher of hive-a .* has ended", chaos.text)
 
 
-def test_a_queen_that_crashes_fails_the_run(state):
+@pytest.mark.parametrize("how", ["SIGABRT", "exit status 1"])
+def test_a_queen_that_crashes_fails_the_run(state, how):
     start(state)
     chaos = state.start("chaos", "--for", "1h", "--every", "500ms", "--kinds", "delay")
     chaos.await_text(r"\d\.\ds  delay")
-    os.kill(state.pids()[1], signal.SIGABRT)
+    if how == "SIGABRT":
+        os.kill(state.pids()[1], signal.SIGABRT)
+    else:
+        resource.prlimit(state.pids()[1], resource.RLIMIT_FSIZE, (1000, 1000))  # it cannot write its log
     chaos.await_text("q2 died by itself")
     chaos.signal(signal.SIGINT)
     finish(chaos, status=1)
-    assert re.search(r"A QUEEN CRASHED\n(.*\n)*q2 died by itself: .*SIGABRT", chaos.text), chaos.text
+    assert re.search(rf"A QUEEN CRASHED\n(.*\n)*q2 died by itself: {how}", chaos.text), chaos.text
 
 
 def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
