@@ -186,42 +186,57 @@ struct hosts {
      * host unpacks it. */
     char *archive;
     int64_t blocks;
-    const char *folder;
     /* Empty: nothing is encrypted. */
     struct hive_buffer authority, authority_key;
     bool is_ending;
     int64_t end_ms; /* monotonic */
 };
 
-/* The archive is made from a directory of links to the files. Packed programs (make static) need the files
- * in lib/hive/, too. */
+/* The libraries of a packed program (make static); NULL if it is none. The caller frees the path. */
+static char *libraries_of(const char *program)
+{
+    char *lib = hive_format("%.*s/../lib/hive", (int)(strrchr(program, '/') - program), program);
+    char *packed = hive_format("%s/hive.program", lib);
+    bool is_packed = access(packed, F_OK) == 0;
+    free(packed);
+    if (is_packed)
+        return lib;
+    free(lib);
+    return NULL;
+}
+
+static int add_link(const char *directory, const char *folder, const char *name, const char *target,
+                    struct hive_error *error)
+{
+    char *parent = hive_format("%s/%s", directory, folder), *link = hive_format("%s/%s", parent, name);
+    int result = hive_file_make_directories(parent, 0700, error);
+    if (!result && symlink(target, link) < 0)
+        result = hive_error_set(error, -errno, "cannot make %s: %s", link, strerror(errno));
+    free(link);
+    free(parent);
+    return result;
+}
+
+/* The archive is made from a directory of links to the files. */
 static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
 {
-    char path[PATH_MAX], absolute[PATH_MAX];
+    char absolute[PATH_MAX];
     if (!realpath(hive, absolute)) /* a relative link would start at its own directory */
         return hive_error_set(error, -errno, "cannot read %s: %s", hive, strerror(errno));
-    char *launcher = spawn_path_beside("launcher");
+    char *launcher = spawn_path_beside("launcher"), *lib = libraries_of(absolute);
     char *directory = hive_cluster_file_path(hosts->cluster_file, "programs");
-    bool is_packed = hive_process_is_packed(path);
-    char *bin = hive_format("%.*s", (int)(strrchr(launcher, '/') - launcher), launcher);
-    char *lib = hive_format("%s/../lib/hive", bin);
-    const char *const links[][2] = {{is_packed ? bin : absolute, is_packed ? "bin" : "hive"},
-                                    {is_packed ? lib : launcher, is_packed ? "lib/hive" : "launcher"}};
     struct words tar = {0};
     words_copy(&tar, "/usr/bin/env", "tar", "-b128", "-chf", hosts->archive, "-C", directory, ".");
     struct hive_buffer output = {0};
     struct stat archive;
-    hosts->folder = is_packed ? "run" : "run/bin";
+    if (!lib && strchr(launcher, '/'))
+        lib = libraries_of(launcher);
     hive_file_remove_tree(directory, NULL);
-    char *deepest = hive_format("%s%s", directory, is_packed ? "/lib" : "");
-    int result = hive_file_make_directories(deepest, 0700, error);
-    free(deepest);
-    for (size_t i = 0; i < 2 && !result; i++) {
-        char *link = hive_format("%s/%s", directory, links[i][1]);
-        if (symlink(links[i][0], link) < 0)
-            result = hive_error_set(error, -errno, "cannot make %s: %s", link, strerror(errno));
-        free(link);
-    }
+    int result = add_link(directory, "bin", "hive", absolute, error);
+    if (!result)
+        result = add_link(directory, "bin", "launcher", launcher, error);
+    if (!result && lib)
+        result = add_link(directory, "lib", "hive", lib, error);
     if (!result)
         result = run(tar.items, &output, error);
     if (!result && stat(hosts->archive, &archive) < 0)
@@ -233,7 +248,6 @@ static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
     words_free(tar.items);
     free(directory);
     free(launcher);
-    free(bin);
     free(lib);
     return result;
 }
@@ -323,9 +337,9 @@ void hosts_close(struct hosts *hosts)
     "exec sh -c '" STATE ENTER "umask 077; "                                                                 \
     "(enter && for k in run/keeper-*; do p=$(cat \"$k\"); rm -f \"$k\"; "                                    \
     "while grep -qs \"${k##*/}\" \"/proc/$p/cmdline\"; do sleep 0.1; done; done) 2>/dev/null; "              \
-    "mkdir -p \"$d\" && enter && rm -rf run && mkdir -p run/bin && "                                         \
+    "mkdir -p \"$d\" && enter && rm -rf run && mkdir run && "                                                \
     "{ dd bs=%d count=%" PRId64 " iflag=fullblock of=run/programs 2>/dev/null && "                           \
-    "tar -xf run/programs -C %s && rm run/programs || { rm -rf run; exit 1; }; } && "                        \
+    "tar -xf run/programs -C run && rm run/programs || { rm -rf run; exit 1; }; } && "                       \
     "exec run/bin/launcher " REMOTE_KEEPER " %s %s %d'"
 
 #define AGENT_SCRIPT "exec sh -c '" STATE ENTER "enter && exec run/bin/launcher " REMOTE_AGENT " %s'"
@@ -388,7 +402,7 @@ static int connect_to_host(struct hosts *hosts, struct connection *connection, s
     snprintf(connection->keeper, sizeof connection->keeper, "run/keeper-%" PRId64, hive_clock_monotonic_us());
     connection->log_offset = stat(connection->log_path, &log) == 0 ? log.st_size : 0;
     add_session(&command, hosts, connection, true,
-                hive_format(KEEPER_SCRIPT, connection->directory, BLOCK_BYTES, hosts->blocks, hosts->folder,
+                hive_format(KEEPER_SCRIPT, connection->directory, BLOCK_BYTES, hosts->blocks,
                             connection->keeper, hosts->cluster_file->keep ? "keep" : "end", SILENCE_MS));
     int result = spawn_start(&(struct spawn){.argv = command.items,
                                              .log_path = connection->log_path,

@@ -11,9 +11,11 @@ import subprocess
 
 import pytest
 from cluster import HIVE, PATIENCE_S, await_, call, hive
+from containers import pack_programs
 from hosts import Network, missing_for_hosts
 from launched import LAUNCHER, READY
 from ssh_hosts import SshHosts, missing_for_ssh
+from test_build import VARIANT
 
 pytestmark = [
     pytest.mark.skipif(bool(missing_for_ssh()), reason=f"missing: {missing_for_ssh()}"),
@@ -336,3 +338,17 @@ def test_hosts_can_be_named_in_a_file_with_their_addresses(state, hosts, tmp_pat
     addresses = [node["address"] for node in state.ledger()["nodes"]]
     assert addresses == [f"{other}:8080", f"{other}:5001", f"{hosts.ips[1]}:5001"]
     assert launcher.end() == 0
+
+
+@pytest.mark.skipif(bool(VARIANT), reason="only normal builds are packed")
+@pytest.mark.parametrize("is_launcher_packed", [True, False])
+def test_packed_programs_are_sent_without_their_neighbours(state, hosts, tmp_path, is_launcher_packed):
+    """They may have been copied to /usr/local."""
+    (tmp_path / "build").mkdir()
+    programs = os.path.join(pack_programs(tmp_path / "build"), "bin")
+    os.symlink("/nowhere", os.path.join(programs, "other"))
+    started = state.run(*options(hosts), "--insecure", "--detach", "--hive", f"{programs}/hive",
+                        program=f"{programs}/launcher" if is_launcher_packed else LAUNCHER)  # fmt: skip
+    assert started.returncode == 0, started
+    assert not [file for file in hosts.files() if file.endswith("/other")]
+    state.order("stop")
