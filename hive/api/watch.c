@@ -294,7 +294,8 @@ static void ask_leader(struct hive_request *request, const char *leader)
     struct hive_http_request question = {.method = "GET",
                                          .url = url,
                                          .token = hive_request_key(request),
-                                         .timeout_ms = node->config->request_timeout_ms};
+                                         .timeout_ms =
+                                             forward_timeout_ms(node, node->config->request_timeout_ms)};
     hive_http_client_start(node->client, &question, on_leaders_index, request);
     free(url);
 }
