@@ -429,7 +429,8 @@ def test_leadership_is_transferred_to_the_chosen_queen(start_cluster):
     leader = cluster.await_leader()
     term = leader.health()["term"]
     target = cluster.followers()[0]
-    assert f"{target.address} is the leader now" in verb_ok(cluster, "transfer", target.address, via=leader)
+    by_name = target.address.replace("127.0.0.1", "localhost")
+    assert f"{target.address} is the leader now" in verb_ok(cluster, "transfer", by_name, via=leader)
     assert cluster.await_leader() is target
     for via in (target, leader):
         assert f"{target.address} is the leader now" in verb_ok(cluster, "transfer", target.address, via=via)
