@@ -336,6 +336,9 @@ static int watch_command(struct lock *lock, pid_t child)
     while (sent != SIGKILL && (was_suspended || !cli_has_program_ended(child, &status))) {
         if (!is_lost && hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms * 2 / 3)
             is_lost = !renew(lock);
+        if (!is_lost && !was_suspended && hive_clock_boot_ms() < lock->ends_at_ms &&
+            cli_has_program_ended(child, &status))
+            break; /* it has ended in time, while a renewal got no answer */
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;
         int due = !is_lost ? 0 : hive_clock_boot_ms() < lock->ends_at_ms - margin_ms ? SIGTERM : SIGKILL;
         if (due != sent)

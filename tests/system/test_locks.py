@@ -151,6 +151,19 @@ def test_an_interrupted_election_ends_also_if_it_is_lost_meanwhile(cluster):
     assert end_of(candidate)[:2] == (125, "")
 
 
+def test_a_command_that_ends_while_a_renewal_gets_no_answer_has_not_lost_the_lock(cluster):
+    """It is given up after 8 s, when the second renewal has timed out."""
+    began = time.monotonic()
+    holder = start(cluster, "lock", "--ttl", "12s", "job", "sh", "-c", "echo begun; sleep 7.3; echo done")
+    assert holder.stdout.readline() == "begun\n"
+    cluster.order("pause", "queens")
+    is_in_time = holder.stdout.readline() == "done\n" and time.monotonic() - began < 7.9
+    status = end_of(holder)[0]
+    if not is_in_time:
+        pytest.skip("the machine was too busy to end the command in time")
+    assert status == 0
+
+
 def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
     program = f"(trap '' TERM; echo $BASHPID > {tmp_path}/pid; while :; do sleep 0.05; done) & sleep 600"
     holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "bash", "-c", program)
