@@ -20,7 +20,8 @@
 #include "store/disk.h"
 #include "store/store.h"
 
-/* A queen writes its whole state before it sends the first byte. After that, --timeout applies. */
+/* A queen writes its whole state before it sends the first byte. It gets this long if it answers other
+ * requests; otherwise, and after that byte, --timeout applies. */
 #define SILENCE_MS       (10 * 60 * 1000)
 #define PAUSE_MS         250
 #define HEALTH_MS        1000
@@ -241,12 +242,19 @@ static void download(struct snapshot *snapshot, const char *address)
         return;
     }
     struct hive_http_client *client = hive_http_client_create();
+    int64_t alive_ms = hive_clock_monotonic_ms();
     snapshot->is_ended = false;
     hive_http_client_start(client, &request, end_download, snapshot);
     while (!snapshot->is_ended && !snapshot->signals.revents) {
         hive_http_client_wait(client, &snapshot->signals, 1, PAUSE_MS);
-        int64_t silent_ms = hive_clock_monotonic_ms() - snapshot->received_ms;
-        if (!snapshot->is_ended && snapshot->bytes && silent_ms >= snapshot->cli.timeout_ms) {
+        if (!snapshot->is_ended && !snapshot->bytes && hive_clock_monotonic_ms() - alive_ms >= HEALTH_MS) {
+            cli_get_health(address, HEALTH_MS, &health); /* it may still be writing the snapshot */
+            alive_ms = health.id[0] ? hive_clock_monotonic_ms() : alive_ms;
+            hive_health_finish(&health);
+            hive_http_client_wait(client, NULL, 0, 0);
+        }
+        int64_t silent_ms = hive_clock_monotonic_ms() - (snapshot->bytes ? snapshot->received_ms : alive_ms);
+        if (!snapshot->is_ended && silent_ms >= snapshot->cli.timeout_ms) {
             snprintf(snapshot->seek.reason, sizeof snapshot->seek.reason, "%.200s has stopped sending",
                      address);
             snapshot->is_ended = true;

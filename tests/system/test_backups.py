@@ -119,6 +119,22 @@ def test_a_backup_gives_up_if_its_queen_stops_sending(start_cluster):
     assert saving.returncode == 1 and b"has stopped sending" in errors
 
 
+def test_a_backup_gives_up_if_its_queen_freezes_before_the_first_byte(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    unfinished = os.path.join(queen.arguments[queen.arguments.index("--data-dir") + 1], "snapshot.tmp")
+    cluster.fill((f"large/{i}", os.urandom(1 << 20)) for i in range(50))
+    command = [HIVE, "snapshot", "save", f"--timeout={SLOWNESS}s", str(tmp_path / "backup")]
+    with subprocess.Popen(command, env=environment(cluster), stderr=subprocess.PIPE) as saving:
+        try:
+            while not os.path.exists(unfinished) and saving.poll() is None:
+                pass
+            queen.pause()
+            assert saving.wait(PATIENCE_S) in (0, 3)  # 0: it was too fast to be paused
+        finally:
+            saving.kill()
+
+
 def test_a_backup_needs_the_token_and_a_queen(shared):
     leader = shared.await_leader()
     assert call(leader.address, "GET", "/snapshot", token=None).status == 401
