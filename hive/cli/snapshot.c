@@ -36,7 +36,8 @@ struct snapshot {
     bool force, stale;
     struct cli_seek seek;
     const char *data_directory; /* of a stopped queen; NULL: the cluster */
-    uint64_t log_last;     /* with `stale`: the last entry in the log of the queen that sends the backup */
+    uint64_t log_last,
+        log_applied;       /* with `stale`: the last entry in the log of the queen that sends the backup */
     bool has_leader;       /* with `stale`: that queen knows a leader */
     const char *path;      /* NULL: standard output */
     char *target;          /* owned: the file that `path` refers to, which may be a link */
@@ -78,15 +79,15 @@ const struct hive_option cli_snapshot_options[] = {
 /* ---- the contents of a backup ---- */
 
 /* The number of log entries after the backup. Only a stale backup can lack any. */
-static uint64_t missing_entries(const struct snapshot *snapshot, const struct raft_snapshot *content)
+static uint64_t missing_entries(const struct snapshot *snapshot, raft_index index)
 {
-    return snapshot->log_last > content->index ? snapshot->log_last - content->index : 0;
+    return snapshot->log_last > index ? snapshot->log_last - index : 0;
 }
 
 /* Warns if acknowledged writes may be missing: without a leader, a queen has not applied all of its log. */
-static enum hive_exit check_complete(const struct snapshot *snapshot, const struct raft_snapshot *content)
+static enum hive_exit check_complete(const struct snapshot *snapshot, raft_index index)
 {
-    uint64_t missing = missing_entries(snapshot, content);
+    uint64_t missing = missing_entries(snapshot, index);
     if (missing == 0)
         return HIVE_EXIT_OK;
     if (snapshot->has_leader) {
@@ -98,7 +99,7 @@ static enum hive_exit check_complete(const struct snapshot *snapshot, const stru
                     ", but the log of the queen has %" PRIu64
                     " more, which no leader has confirmed; acknowledged writes may be among them. To save "
                     "them all, stop the queen and use --data-dir (see docs/majority-lost.md)",
-                    content->index, missing);
+                    index, missing);
 }
 
 static enum hive_exit print_file(const struct snapshot *snapshot, const char *path, const char *done,
@@ -123,7 +124,7 @@ static enum hive_exit print_file(const struct snapshot *snapshot, const char *pa
     cJSON_AddNumberToObject(json, "term", (double)content->term);
     cJSON_AddNumberToObject(json, "bytes", (double)status.st_size);
     if (snapshot->stale)
-        cJSON_AddNumberToObject(json, "missing_entries", (double)missing_entries(snapshot, content));
+        cJSON_AddNumberToObject(json, "missing_entries", (double)missing_entries(snapshot, content->index));
     members = cJSON_AddArrayToObject(json, "members");
     for (size_t i = 0; i < configuration->count; i++) {
         const struct raft_member *member = &configuration->members[i];
@@ -233,6 +234,7 @@ static void download(struct snapshot *snapshot, const char *address)
     struct hive_health health;
     cli_get_health(address, HEALTH_MS, &health); /* first, since later entries are not missing */
     snapshot->log_last = snapshot->stale ? (uint64_t)health.log_last : 0;
+    snapshot->log_applied = (uint64_t)health.log_applied;
     snapshot->has_leader = health.leader[0] != '\0';
     bool has_needed = (uint64_t)health.log_applied >= snapshot->needed;
     hive_health_finish(&health);
@@ -355,10 +357,10 @@ static enum hive_exit keep(struct snapshot *snapshot)
     else
         is_replaced = true;
     if (is_replaced) {
-        bool is_complete = snapshot->has_leader || missing_entries(snapshot, content) == 0;
+        bool is_complete = snapshot->has_leader || missing_entries(snapshot, content->index) == 0;
         print_file(snapshot, snapshot->path, is_complete ? "saved" : "saved an incomplete backup:", content);
         fflush(stdout);
-        exit_status = check_complete(snapshot, content);
+        exit_status = check_complete(snapshot, content->index);
     }
     if (is_replaced)
         close_old(old);
@@ -415,6 +417,8 @@ static int save(struct snapshot *snapshot, const char *path)
         cli_end_at_signals();
         snapshot->file = STDOUT_FILENO;
         exit_status = receive(snapshot);
+        if (exit_status == HIVE_EXIT_OK && !snapshot->has_leader)
+            exit_status = check_complete(snapshot, snapshot->log_applied);
     }
     free(snapshot->temporary);
     free(snapshot->target);

@@ -134,6 +134,8 @@ def test_a_stale_backup_reports_what_it_lacks(start_cluster, tmp_path):
     assert saved.returncode == 8 and path.exists()
     assert f"{log['last'] - log['applied']} more" in saved.stderr.decode()
     assert not saved.stdout.startswith(b"saved " + str(path).encode())
+    piped = run(leader, "snapshot", "save", "--stale", "-")
+    assert (piped.returncode, piped.stdout, piped.stderr) == (8, path.read_bytes(), saved.stderr)
 
     # If the queen is stopped, everything can be saved.
     leader.kill()
