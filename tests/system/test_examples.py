@@ -69,7 +69,8 @@ def test_programs_run_one_at_a_time_or_once(scripts, tmp_path):
 def test_a_service_is_reloaded_at_each_change(shared, scripts, tmp_path):
     config, log = tmp_path / "web.conf", tmp_path / "log"
     shared.put("web/config", b"one\n")
-    script = scripts.start("reload-on-change.sh", "web/config", config, "sh", "-c", f"cat {config} >> {log}; echo reloaded >> {log}")
+    (tmp_path / "link").symlink_to(config)
+    script = scripts.start("reload-on-change.sh", "web/config", tmp_path / "link", "sh", "-c", f"cat {config} >> {log}; echo reloaded >> {log}")
     lines = ["one", "reloaded"]
     await_(lambda: log.exists() and log.read_text().splitlines() == lines, "the first value is there")
     config.chmod(0o440)
