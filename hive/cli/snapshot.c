@@ -36,8 +36,8 @@ struct snapshot {
     bool force, stale;
     struct cli_seek seek;
     const char *data_directory; /* of a stopped queen; NULL: the cluster */
-    uint64_t log_last,
-        log_applied;       /* with `stale`: the last entry in the log of the queen that sends the backup */
+    uint64_t log_last;     /* with `stale`: the last entry in the log of the queen that sends the backup */
+    uint64_t log_applied;  /* the last one that it has applied */
     bool has_leader;       /* with `stale`: that queen knows a leader */
     const char *path;      /* NULL: standard output */
     char *target;          /* owned: the file that `path` refers to, which may be a link */
