@@ -45,6 +45,9 @@ static int read_env(const cJSON *json, struct exec_spec *spec, struct hive_error
     return 0;
 }
 
+/* Names take up to half of HIVE_TASK_PORTS_BYTES, and each "=65535" must fit into the other half. */
+#define PORTS_MAX 20
+
 /* An array of words of letters, digits and the `extra` characters, which together have at most `most`
  * bytes. */
 static int read_words(const cJSON *json, const char *name, const char *extra, size_t most,
@@ -62,10 +65,10 @@ static int read_words(const cJSON *json, const char *name, const char *extra, si
                (*at && strchr(extra, *at)))
             at++;
         if (!cJSON_IsString(word) || !*word->valuestring || *at || bytes >= most)
-            return hive_error_set(
-                error, -EINVAL,
-                "\"%s\" must have texts of letters, digits and %s, with %zu bytes in all at most", name,
-                extra, most);
+            return hive_error_set(error, -EINVAL,
+                                  "\"%s\" must have texts of letters, digits and %s, with at most %zu bytes "
+                                  "in all, counting one more for each",
+                                  name, extra, most - 1);
     }
     return 0;
 }
@@ -121,6 +124,8 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
         read_words(json, "ports", "_", HIVE_TASK_PORTS_BYTES / 2, &spec->ports, error) == -EINVAL ||
         read_needs(json, spec, error))
         return -EINVAL;
+    if (cJSON_GetArraySize(spec->ports) > PORTS_MAX)
+        return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
     if (spec->cwd && spec->cwd[0] != '/')
         return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");
     if (spec->user && (!*spec->user || *spec->user == '-'))

@@ -54,6 +54,7 @@ EXEC = [
     ({"argv": ["a"], "cpus": -1}, "cpus"),
     ({"argv": ["a"], "ports": ["a b"]}, "ports"),
     ({"argv": ["a"], "ports": [""]}, "ports"),
+    ({"argv": ["a"], "ports": [f"p{number}" for number in range(21)]}, "ports"),
     ({"argv": ["a"], "ports": [80]}, "ports"),
     ({"argv": ["a"], "labels": ["ssd"]}, "labels"),
     ({"argv": ["a"], "placement": "random"}, "placement"),
