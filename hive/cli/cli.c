@@ -316,7 +316,8 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Prints one line for each change of a key that starts with PREFIX: index, 'put' or 'delete', key "
          "and value, separated by tabs. Control characters are escaped, but backslashes are not: scripts "
-         "that need exact values use --json, or COMMAND. The command ends after Ctrl-C, or if "
+         "that need exact values use --json, or COMMAND. The command ends after Ctrl-C, if the reader of its "
+         "output ends, or if "
          "no queen answers for 10 s (--timeout), so a service should start it again. To continue later "
          "without a gap, pass the index of the last line to --after; if it was interrupted while it printed "
          "lines with the same index, which are the changes of a transaction, pass one less. If it was "
