@@ -122,6 +122,13 @@ void forward_to_leader(struct hive_request *request, const char *leader)
     hive_buffer_format(&url, "?forward=0%s", *query ? "&" : "");
     if (*query)
         append_target(&url, query + 1, strlen(query + 1));
+    if (hive_request_target_is_too_long(strchr(url.data + strlen("http://"), '/'))) {
+        hive_request_reply_problem(
+            request, 414, "uri-too-long",
+            "the path and query are too long to be forwarded: shorten them, or send this to the leader");
+        hive_buffer_finish(&url);
+        return;
+    }
     char *headers[HIVE_SIGNED_HEADERS + 1] = {0};
     for (size_t i = 0, count = 0; i < HIVE_SIGNED_HEADERS; i++) {
         const char *value = hive_request_header(request, hive_signed_headers[i]);

@@ -106,7 +106,7 @@ void *request_create(void *context, const char *target, struct MHD_Connection *h
         request->target_error.message[0] = '\0';
     if (connection->phase != CONNECTION_HEAD) /* the first request must follow soon after the connection */
         connection_enter(connection, CONNECTION_HEAD);
-    if (target && strchr(target, '?') && request_head_is_too_long(target))
+    if (target && strchr(target, '?') && hive_request_target_is_too_long(target))
         refuse_target(request);
     return request;
 }

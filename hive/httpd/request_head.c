@@ -284,7 +284,7 @@ static bool check_site(struct hive_request *request, const struct head *head)
     return true;
 }
 
-bool request_head_is_too_long(const char *target)
+bool hive_request_target_is_too_long(const char *target)
 {
     size_t parameters = 0;
     for (const char *at = strchr(target, '?'); at; at = strchr(at + 1, '&'))
@@ -297,7 +297,7 @@ bool request_head_check(struct hive_request *request, const char *version)
     struct MHD_Connection *handle = request->connection->handle;
     size_t head_bytes = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
     struct head head = {.next = request->server->compares_positions ? version + strlen(version) + 2 : NULL};
-    if (request_head_is_too_long(request->target.sent))
+    if (hive_request_target_is_too_long(request->target.sent))
         return refuse(request, MHD_HTTP_URI_TOO_LONG, "uri-too-long", REQUEST_HEAD_TOO_LONG,
                       HIVE_TARGET_BYTES, HIVE_PARAMETERS);
     if (head_bytes > HIVE_HEADER_BYTES)

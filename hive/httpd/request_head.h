@@ -7,9 +7,7 @@
 struct hive_request;
 struct hive_server;
 
-/* True if the path and query have too many bytes or parameters. */
-bool request_head_is_too_long(const char *target);
-/* With HIVE_TARGET_BYTES and HIVE_PARAMETERS. */
+/* The message for hive_request_target_is_too_long, with HIVE_TARGET_BYTES and HIVE_PARAMETERS. */
 #define REQUEST_HEAD_TOO_LONG "the path and query are too long: the limit is %d bytes and %d parameters"
 
 /* Returns false if the request was rejected, and answered. Its connection must be closed, because it is

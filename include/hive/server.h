@@ -126,6 +126,8 @@ const char *hive_request_method(const struct hive_request *request);
 const char *hive_request_path(const struct hive_request *request);
 /* As sent, with the query. */
 const char *hive_request_target(const struct hive_request *request);
+/* True if a server refuses this path and query, because of its bytes or the number of its parameters. */
+bool hive_request_target_is_too_long(const char *target);
 /* The part of the path that a wildcard of the route matched, decoded. They are numbered from 0. Only the rest
  * of a path ("/kv/...") can contain NUL bytes. `bytes` may be NULL. */
 const char *hive_request_segment(const struct hive_request *request, int wildcard, size_t *bytes);

@@ -93,6 +93,12 @@ def test_a_request_is_forwarded_once_at_most(shared):
         assert answer.headers["location"] == f"http://{leader.address}/kv/a?{query}"
 
 
+def test_a_query_that_forwarding_would_make_too_long_is_refused(shared):
+    path = "/kv/long?" + "&".join(64 * "a")
+    assert shared.await_leader().call("PUT", path, b"").status == 201
+    assert same(shared, "PUT", path, b"").problem == same(shared, "GET", path).problem == "uri-too-long"
+
+
 def test_a_client_can_ask_for_forwarding(shared):
     """The parameter is a number, and a generated client may always send it."""
     shared.await_leader()
