@@ -318,6 +318,19 @@ static void suspend(uint64_t since, int number)
     sigprocmask(SIG_BLOCK, &stop, NULL);
 }
 
+/* The signals that have arrived while COMMAND ran. */
+struct signalled {
+    bool is_any, is_interrupted, is_cancelled;
+};
+
+static void note_signal(struct lock *lock, struct signalled *signalled, int number)
+{
+    lock->is_terminated |= number == SIGTERM;
+    signalled->is_interrupted |= number == SIGINT || number == SIGHUP || number == SIGQUIT;
+    signalled->is_cancelled |= number == SIGINT || number == SIGQUIT; /* SIGHUP often means "reload" */
+    signalled->is_any |= number != SIGCHLD;
+}
+
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
 static int watch_command(struct lock *lock, pid_t child)
 {
@@ -325,8 +338,8 @@ static int watch_command(struct lock *lock, pid_t child)
     uint64_t since = hive_process_of(child).started_at; /* the caller's shell may have left older children */
     int status = 0;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
-    bool is_lost = false, have_all_sigterm = false, was_suspended = false, was_interrupted = false,
-         was_signalled = false, was_cancelled = false;
+    bool is_lost = false, have_all_sigterm = false, was_suspended = false;
+    struct signalled signalled = {0};
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigaddset(&signals, SIGTTIN);
@@ -353,19 +366,19 @@ static int watch_command(struct lock *lock, pid_t child)
             suspend(since, number);
         if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
-        lock->is_terminated |= number == SIGTERM;
-        was_interrupted |= number == SIGINT || number == SIGHUP || number == SIGQUIT;
-        was_cancelled |= number == SIGINT || number == SIGQUIT; /* SIGHUP often means "reload" */
-        was_signalled = true;
+        note_signal(lock, &signalled, number);
         if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
         else
             kill(child, number);
     }
+    /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
+    for (int number; (number = sigtimedwait(&lock->signals, NULL, &(struct timespec){0})) > 0;)
+        note_signal(lock, &signalled, number);
     sigprocmask(SIG_SETMASK, &before, NULL);
     /* A trap may have called exit. After SIGUSR1 and the like, COMMAND can still succeed. */
-    was_interrupted |= was_signalled && status != 0;
-    lock->is_terminated |= is_lost && was_cancelled;
+    bool was_interrupted = signalled.is_interrupted || (signalled.is_any && status != 0);
+    lock->is_terminated |= is_lost && signalled.is_cancelled;
     if (is_lost)
         kill_rest(lock, since);
     else if (lock->is_terminated || was_interrupted || WIFSIGNALED(status))

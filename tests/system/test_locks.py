@@ -164,6 +164,22 @@ def test_a_command_that_ends_while_a_renewal_gets_no_answer_has_not_lost_the_loc
     assert status == 0
 
 
+def test_a_signal_during_a_renewal_ends_all_processes_of_the_command(cluster):
+    script = "trap 'exit 1' TERM; (trap '' TERM; exec sleep 600) >/dev/null 2>&1 & echo $$ $!; wait"
+    holder = start(cluster, "lock", "--ttl", "6s", "job", "sh", "-c", script)
+    shell, worker = map(int, holder.stdout.readline().split())
+    cluster.order("pause", "queens")
+    time.sleep(2.3)  # renewals begin after a third of the time, and get no answer
+    for pid in (holder.pid, shell):
+        os.kill(pid, signal.SIGTERM)
+    cluster.order("resume", "queens")
+    end_of(holder)
+    is_left = is_alive(worker)
+    if is_left:
+        os.kill(worker, signal.SIGKILL)
+    assert not is_left
+
+
 def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
     program = f"(trap '' TERM; echo $BASHPID > {tmp_path}/pid; while :; do sleep 0.05; done) & sleep 600"
     holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "bash", "-c", program)
