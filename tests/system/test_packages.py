@@ -52,6 +52,7 @@ def test_lintian_accepts_the_package():
                  "zsh/vendor-completions/_hive"):  # fmt: skip
         assert name in files
     assert "deb-systemd-invoke" not in output_of("dpkg-deb", "--info", package, "postinst"), "it starts no node"
+    assert "stop hive-drone.service hive-queen.service" in output_of("dpkg-deb", "--info", package, "prerm")
     (changes,) = glob.glob(os.path.join(BUILD, "deb", "*.changes"))
     command = ["lintian", "--allow-root", "--fail-on", "error,warning", changes]
     lintian = subprocess.run(command, capture_output=True, text=True, check=False)
