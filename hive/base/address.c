@@ -82,6 +82,8 @@ const char *hive_address_normalize(const char *text, char normal[HIVE_ADDRESS_BY
     struct hive_address address = {0};
     if (!text || hive_address_parse(text, &address, NULL))
         return text;
+    if (strcasecmp(address.host, "localhost") == 0)
+        snprintf(address.host, sizeof address.host, "127.0.0.1");
     hive_address_format(&address, normal);
     return normal;
 }

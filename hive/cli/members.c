@@ -426,18 +426,6 @@ static const struct {
     {"transfer", 0, 1, transfer},
 };
 
-/* An address as its node writes it, which replaces "localhost"; or the id. */
-static const char *normalize(const char *text, char normal[HIVE_ADDRESS_BYTES])
-{
-    struct hive_address address;
-    if (hive_address_parse(text, &address, NULL))
-        return text;
-    if (strcasecmp(address.host, "localhost") == 0)
-        snprintf(address.host, sizeof address.host, "127.0.0.1");
-    hive_address_format(&address, normal);
-    return normal;
-}
-
 static enum hive_exit run(const struct members *members)
 {
     const struct hive_strings *arguments = &members->cli.arguments;
@@ -458,7 +446,7 @@ static enum hive_exit run(const struct members *members)
                             : actions[i].arguments_min ? "the id or address of one member"
                                                        : "the id or address of one member, or nothing");
         char address[HIVE_ADDRESS_BYTES];
-        return actions[i].run(members, count ? normalize(arguments->items[1], address) : NULL);
+        return actions[i].run(members, hive_address_normalize(count ? arguments->items[1] : NULL, address));
     }
     return cli_fail(HIVE_EXIT_USAGE,
                     "unknown action '%s': use add, promote, remove or transfer, or none to list the members",

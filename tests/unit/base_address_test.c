@@ -43,6 +43,7 @@ static void an_address_has_one_text(void **state)
     assert_int_equal(hive_address_parse("[2001:DB8:0:0::05]:080", &address, NULL), 0);
     hive_address_format(&address, text);
     assert_string_equal(text, "[2001:db8::5]:80");
+    assert_string_equal(hive_address_normalize("localhost:80", text), "127.0.0.1:80");
     assert_string_equal(hive_address_normalize("127.1:80", text), "127.0.0.1:80");
     assert_string_equal(hive_address_normalize("127.0.0.01:80", text), "127.0.0.1:80");
 }
