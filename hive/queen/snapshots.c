@@ -207,10 +207,10 @@ static void run_commit(struct snapshots *snapshots, struct job *job)
         return;
     job->code = store_snapshot_commit(snapshots->writer, &job->error);
     snapshots->writer = NULL;
-    /* The queen has caught up without the snapshot that it was receiving. */
-    if (!job->code && snapshots->incoming.index && snapshots->incoming.index <= snapshots->writer_index) {
+    /* The queen may have caught up without a snapshot that it was receiving. */
+    if (!job->code && snapshots->incoming.index <= snapshots->writer_index) {
         suspend_file(snapshots);
-        store_incoming_remove(snapshots->store);
+        store_incoming_remove(snapshots->store, snapshots->writer_index);
     }
 }
 

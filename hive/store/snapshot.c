@@ -447,8 +447,9 @@ struct store_incoming {
     struct throttled_file throttled_file;
 };
 
-/* Removes incomplete files of other snapshots: their leader has a newer one, or is no longer leader. */
-static int remove_others(struct store *store, const char *own, struct hive_error *error)
+/* Removes incomplete files of other snapshots up to the index `last`: their leader has a newer one, or is no
+ * longer leader. */
+static int remove_others(struct store *store, const char *own, raft_index last, struct hive_error *error)
 {
     struct directory_listing listing;
     size_t count;
@@ -457,7 +458,7 @@ static int remove_others(struct store *store, const char *own, struct hive_error
     for (; count; count--, file++) {
         struct throttled_file other;
         char *path = hive_format("%s/%s", store->directory, file->name);
-        if (strcmp(path, own) == 0) {
+        if (strcmp(path, own) == 0 || file->numbers[0] > last) {
             free(path);
         } else {
             throttled_open(store->disk, path, O_RDWR, &other, NULL);
@@ -519,7 +520,7 @@ int store_incoming_begin(struct store *store, raft_index index, raft_term term, 
     if (index == 0)
         return hive_error_set(error, -EINVAL, "a snapshot must cover at least one entry");
     char *path = hive_format("%s/" DIRECTORY_INCOMING_NAME, store->directory, index, term, file_bytes);
-    int result = remove_others(store, path, error);
+    int result = remove_others(store, path, UINT64_MAX, error);
     if (result < 0) {
         free(path);
         return result;
@@ -593,9 +594,9 @@ void store_incoming_suspend(struct store_incoming *incoming)
         incoming_finish(incoming, false);
 }
 
-void store_incoming_remove(struct store *store)
+void store_incoming_remove(struct store *store, raft_index index)
 {
-    remove_others(store, "", NULL);
+    remove_others(store, "", index, NULL);
 }
 
 /* ---- checking a file ---- */

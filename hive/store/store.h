@@ -176,7 +176,9 @@ int store_incoming_append(struct store_incoming *incoming, const void *data, siz
 int store_incoming_commit(struct store_incoming *incoming, struct raft_snapshot *snapshot,
                           struct hive_error *error);
 void store_incoming_suspend(struct store_incoming *incoming); /* keeps the bytes; NULL is allowed */
-void store_incoming_remove(struct store *store);              /* removes the bytes of a suspended transfer */
+
+/* Removes the bytes of suspended transfers, if their snapshots end at `index` or earlier. */
+void store_incoming_remove(struct store *store, raft_index index);
 
 /* ---- backups ---- */
 

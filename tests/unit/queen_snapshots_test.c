@@ -304,6 +304,13 @@ static void a_newer_snapshot_removes_the_rest_of_an_abandoned_transfer(void **st
     assert_int_equal(write_dump(&target, 11, small), 0);
     assert_int_equal(send_and_wait(&file, 9, 0, 0), 0);
     hive_buffer_finish(&file.data);
+
+    file = make_file(20, small);
+    assert_int_equal(send_and_wait(&file, 9, 0, 100), 100);
+    restart_side(&target);
+    assert_int_equal(write_dump(&target, 21, small), 0);
+    assert_int_equal(send_and_wait(&file, 9, 0, 0), 0);
+    hive_buffer_finish(&file.data);
 }
 
 static void pieces_of_a_deposed_leader_do_not_disturb_those_of_the_new_one(void **state)
