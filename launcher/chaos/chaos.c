@@ -29,8 +29,9 @@
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
 #define FOR_DEFAULT    60000
 #define EVERY_DEFAULT  3000
-#define RECOVERY_MS    60000 /* for all queens to come back after the last fault */
-#define ANSWER_MS      1000  /* for the queens to answer the observer */
+#define RECOVERY_MS    60000   /* for all queens to come back after the last fault */
+#define ANSWER_MS      1000    /* for the queens to answer the observer */
+#define START_US       5000000 /* for a queen to open its port */
 #define POLL_MS        50
 #define RETRY_MS       500
 #define TEXT_COLUMNS   40
@@ -81,8 +82,9 @@ struct chaos {
     struct observer *observer;
     struct chaos_clients *clients;
     int64_t began_ms; /* monotonic */
-    /* The time of the last death of a queen that was reported, or of the beginning; monotonic. */
-    int64_t death_us;
+    /* The launcher's last event that was read, and when it has started each queen during the run. */
+    uint64_t last_event;
+    int64_t started_us[HIVE_QUEENS];
     struct hive_buffer crashes; /* a line for each */
 };
 
@@ -188,9 +190,9 @@ static int make_plan(struct chaos *chaos)
 
 /* ---- the run ---- */
 
-/* Queens that died without a fault are restarted at the end, which would hide that. An exit of one of
- * the queens `starting` (a bit for each) is no crash: another program may have taken its port. */
-static void report_deaths(struct chaos *chaos, uint64_t starting)
+/* Queens that died without a fault are restarted at the end, which would hide that. An exit right after a
+ * start is no crash: another program may have taken the port. */
+static void report_deaths(struct chaos *chaos)
 {
     struct hive_cluster_file file = {0};
     hive_cluster_file_load(chaos->cluster_file.name, &file, NULL);
@@ -199,13 +201,16 @@ static void report_deaths(struct chaos *chaos, uint64_t starting)
         size_t queen = 0;
         while (queen < chaos->settings.queens && strcmp(event->node, chaos->names[queen]) != 0)
             queen++;
-        if (event->kind != HIVE_EVENT_DIED || event->time_us <= chaos->death_us ||
-            queen == chaos->settings.queens)
+        if (event->number <= chaos->last_event || queen == chaos->settings.queens)
             continue;
-        chaos->death_us = event->time_us;
+        chaos->last_event = event->number;
+        if (event->kind == HIVE_EVENT_RUN)
+            chaos->started_us[queen] = event->time_us;
+        if (event->kind != HIVE_EVENT_DIED)
+            continue;
         char *text = hive_format("%s died by itself: %s", event->node, event->reason);
         report_progress(chaos, text);
-        if (strstr(event->reason, "SIG") || !(starting >> queen & 1))
+        if (strstr(event->reason, "SIG") || event->time_us - chaos->started_us[queen] > START_US)
             hive_buffer_format(&chaos->crashes, "%s\n", text);
         free(text);
     }
@@ -221,7 +226,7 @@ static void sleep_until(struct chaos *chaos, int64_t until_ms)
            (left_ms = until_ms - hive_clock_monotonic_ms()) > 0) {
         if (poll(&reader, 1, (int)(left_ms < POLL_MS ? left_ms : POLL_MS)) > 0)
             interrupted_by = SIGPIPE;
-        report_deaths(chaos, observer_away(chaos->observer));
+        report_deaths(chaos);
     }
 }
 
@@ -329,12 +334,13 @@ static int run(struct chaos *chaos)
             report.cluster);
     fflush(chaos->out);
     chaos->began_ms = hive_clock_monotonic_ms();
-    chaos->death_us = chaos->began_ms * 1000;
+    if (chaos->cluster_file.event_count)
+        chaos->last_event = chaos->cluster_file.events[chaos->cluster_file.event_count - 1].number;
     chaos->observer = observer_create(&chaos->cluster_file);
     chaos->clients = chaos_clients_start(&chaos->target, report.seed, chaos->settings.for_ms);
     inject_faults(chaos, &report);
     recover(chaos, &report, &trouble);
-    report_deaths(chaos, UINT64_MAX);
+    report_deaths(chaos);
     report.crashes = chaos->crashes.data;
     observer_sum_up(chaos->observer, chaos->began_ms, chaos->began_ms + report.ran_ms, &report.observation);
     report.history = chaos_clients_history(chaos->clients);

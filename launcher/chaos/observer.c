@@ -363,14 +363,6 @@ void observer_return(struct observer *observer, uint64_t queens)
     pthread_mutex_unlock(&observer->lock);
 }
 
-uint64_t observer_away(struct observer *observer)
-{
-    pthread_mutex_lock(&observer->lock);
-    uint64_t away = observer->leadership.away;
-    pthread_mutex_unlock(&observer->lock);
-    return away;
-}
-
 bool observer_has_vote(struct observer *observer, size_t queen, int64_t since_ms)
 {
     pthread_mutex_lock(&observer->lock);

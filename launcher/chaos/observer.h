@@ -76,7 +76,6 @@ int observer_leader(struct observer *observer);
 /* A fault takes these queens away, or returns them; a bit for each. */
 void observer_lose(struct observer *observer, uint64_t queens);
 void observer_return(struct observer *observer, uint64_t queens);
-uint64_t observer_away(struct observer *observer);
 
 /* The queen has answered a poll that began after `since_ms`, and is a voter. */
 bool observer_has_vote(struct observer *observer, size_t queen, int64_t since_ms);

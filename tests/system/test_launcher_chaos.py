@@ -171,3 +171,16 @@ def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
 def test_a_single_queen_has_no_links_to_cut(state):
     state.cluster(1, 0)
     state.order("chaos", "--harsh", "--kinds", "cut", "--for", "2s", "--every", "500ms", status=2)
+
+
+def test_a_queen_that_exits_while_it_is_cut_off_fails_the_run(state):
+    start(state)
+    chaos = state.start("chaos", "--for", "1h", "--every", "5s", "--kinds", "cut", "--seed", "3")
+    chaos.await_text(r"\ds  cut q\d")
+    name = re.search(r"\ds  cut (q\d)", chaos.text)[1]
+    data = state.path("hive-a", "data", name)
+    os.rename(data, f"{data}.away")
+    chaos.await_text(f"{name} died by itself")
+    os.rename(f"{data}.away", data)
+    chaos.signal(signal.SIGINT)
+    finish(chaos, status=1)
