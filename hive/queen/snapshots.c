@@ -607,8 +607,8 @@ static void finish_read(struct snapshots *snapshots, struct job *job)
                                       .file_bytes = job->size,
                                       .data = job->data.data,
                                       .bytes = job->data.size};
-        if (!uv_is_active(
-                (uv_handle_t *)&snapshots->idle)) /* reads for one peer must not delay it for others */
+        /* Reads for one peer must not delay the timer for the others. */
+        if (!uv_is_active((uv_handle_t *)&snapshots->idle))
             uv_timer_start(&snapshots->idle, close_idle, IDLE_MS / 4, IDLE_MS / 4);
     }
     job->part_done(&part, job->context);

@@ -127,15 +127,14 @@ static void insert(struct store *store, raft_index index, raft_term term)
     store->retained[at] = retained;
 }
 
-void retained_add(struct store *store, raft_index index, raft_term term)
+/* Removes the snapshots beyond HIVE_SNAPSHOTS or, if the disk is nearly full, all but the newest. */
+static void remove_surplus(struct store *store)
 {
     struct retained_snapshot *surplus[HIVE_SNAPSHOTS + 1];
     /* Older ones help only if the newest is damaged, and then all of the log since then is needed, too. */
     bool is_nearly_full;
     store_free_bytes(store, &is_nearly_full);
     pthread_mutex_lock(&store->mutex);
-    if (index)
-        insert(store, index, term);
     bool needs_room = is_nearly_full && store->retained_count && !store->retained[0]->is_bad;
     size_t count = take_surplus(store, needs_room ? 1 : HIVE_SNAPSHOTS, surplus);
     pthread_mutex_unlock(&store->mutex);
@@ -151,6 +150,14 @@ void retained_add(struct store *store, raft_index index, raft_term term)
             store->disk->close(store->disk, file);
         release(store->disk, old);
     }
+}
+
+void retained_add(struct store *store, raft_index index, raft_term term)
+{
+    pthread_mutex_lock(&store->mutex);
+    insert(store, index, term);
+    pthread_mutex_unlock(&store->mutex);
+    remove_surplus(store);
 }
 
 static bool retained_has(struct store *store, raft_index index, raft_term term)
@@ -300,7 +307,7 @@ int store_snapshot_append(struct store_snapshot_writer *writer, const void *data
 static void finish(struct store_snapshot_writer *writer, bool remove)
 {
     if (remove) /* if the disk is full, an older one makes room for the next attempt */
-        retained_add(writer->store, 0, 0);
+        remove_surplus(writer->store);
     throttled_finish(&writer->throttled_file, remove);
     writer->store->has_writer = false;
     free(writer->chunk);
@@ -550,7 +557,7 @@ int store_incoming_append(struct store_incoming *incoming, const void *data, siz
     int result = careful_write(incoming->store, throttled_file, &part, 1, error);
     /* The kernel may treat pages that it could not write as written, so this file is not continued. */
     if (result < 0) {
-        retained_add(incoming->store, 0, 0); /* if the disk is full, an older one makes room */
+        remove_surplus(incoming->store); /* if the disk is full, an older one makes room */
         throttled_file->disk->remove(throttled_file->disk, throttled_file->path);
         incoming->store->is_incoming_own = false;
     }

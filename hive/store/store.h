@@ -193,7 +193,7 @@ int store_restore(const char *directory, const char *path, const char *address, 
 
 /* ---- retained snapshots: used by wal.c ---- */
 
-/* Adds one that recovery found (index 0: none), and removes superfluous ones like store_snapshot_commit. */
+/* Adds one that recovery found, and removes superfluous ones like store_snapshot_commit. */
 void retained_add(struct store *store, raft_index index, raft_term term);
 
 /* The index of the oldest one: the log after it must stay. 0: none. The caller has the mutex. */
