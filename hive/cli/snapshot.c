@@ -237,9 +237,11 @@ static void download(struct snapshot *snapshot, const char *address)
     snapshot->log_applied = (uint64_t)health.log_applied;
     snapshot->has_leader = health.leader[0] != '\0';
     bool has_needed = (uint64_t)health.log_applied >= snapshot->needed;
+    bool is_unknown = snapshot->stale && !health.id[0];
     hive_health_finish(&health);
-    if (!has_needed) {
-        snprintf(snapshot->seek.reason, sizeof snapshot->seek.reason, "%.200s has not caught up", address);
+    if (!has_needed || is_unknown) {
+        snprintf(snapshot->seek.reason, sizeof snapshot->seek.reason, "%.200s %s", address,
+                 is_unknown ? "does not report the end of its log" : "has not caught up");
         free(url);
         return;
     }

@@ -13,6 +13,7 @@ import pytest
 from bad_disk import bad_disk
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, decode_entry, free_port, hive
 from watcher import Watch
+from strangers import Stranger, serve
 
 
 IN_MODIFY = 2
@@ -533,3 +534,22 @@ def test_a_pipe_cannot_be_restored(tmp_path):
     queen = ("--queen", "--port", str(free_port()), "--data-dir", str(tmp_path / "new"))
     result = hive(*queen, "--restore", str(tmp_path / "pipe"))
     assert result.returncode == 1 and b"write the backup to a file first" in result.stderr
+
+
+def test_a_stale_backup_is_not_saved_if_what_it_lacks_is_unknown(start_cluster, tmp_path):
+    queen = start_cluster(queens=1).await_leader()
+    backup = call(queen.address, "GET", "/snapshot", token=TOKEN).body
+
+    class Queen(Stranger):
+        def do_GET(self):
+            is_late = self.path == "/healthz?drones=0"
+            body = backup if self.path.startswith("/snapshot") else call(queen.address, "GET", self.path).body
+            self.send_response(503 if is_late else 200)
+            self.send_header("Content-Length", str(0 if is_late else len(body)))
+            self.end_headers()
+            self.wfile.write(b"" if is_late else body)
+
+    with serve(Queen) as address:
+        plain = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
+        saved = hive("snapshot", "save", "--stale", "--timeout=1s", f"--connect={address}", str(tmp_path / "b"), environment=plain)
+    assert b"no backup" in saved.stderr and not (tmp_path / "b").exists()
