@@ -23,11 +23,11 @@ static bool is_ipv6(char host[HIVE_ADDRESS_BYTES])
            inet_ntop(AF_INET6, &address, host, HIVE_ADDRESS_BYTES);
 }
 
-/* The same for "127.1" and other old forms. */
+/* The same for "127.1" and other old forms. A word such as "12:30" stays as it is. */
 static void normalize_ipv4(char host[HIVE_ADDRESS_BYTES])
 {
     struct in_addr address;
-    if (inet_aton(host, &address))
+    if (strchr(host, '.') && inet_aton(host, &address))
         inet_ntop(AF_INET, &address, host, HIVE_ADDRESS_BYTES);
 }
 
