@@ -592,9 +592,26 @@ static void run_close_idle(struct snapshots *snapshots, struct job *job)
             close_peer_file(&snapshots->peer_files[i]);
 }
 
+static void close_idle(uv_timer_t *timer);
+
+/* Sets the timer for the file that was used least recently. */
+static void await_idle(struct snapshots *snapshots, struct job *job)
+{
+    int64_t used_ms = INT64_MAX;
+    if (job->is_refused || snapshots->is_closing)
+        return;
+    for (size_t i = 0; i < HIVE_QUEENS; i++)
+        if (snapshots->peer_files[i].reader && snapshots->peer_files[i].used_ms < used_ms)
+            used_ms = snapshots->peer_files[i].used_ms;
+    if (used_ms == INT64_MAX)
+        return;
+    int64_t left_ms = IDLE_MS - (hive_clock_monotonic_ms() - used_ms);
+    uv_timer_start(&snapshots->idle, close_idle, left_ms > 0 ? (uint64_t)left_ms + 1 : 0, 0);
+}
+
 static void close_idle(uv_timer_t *timer)
 {
-    add_job(timer->data, new_job(run_close_idle, NULL));
+    add_job(timer->data, new_job(run_close_idle, await_idle));
 }
 
 static void finish_read(struct snapshots *snapshots, struct job *job)
@@ -607,9 +624,7 @@ static void finish_read(struct snapshots *snapshots, struct job *job)
                                       .file_bytes = job->size,
                                       .data = job->data.data,
                                       .bytes = job->data.size};
-        /* Reads for one peer must not delay the timer for the others. */
-        if (!uv_is_active((uv_handle_t *)&snapshots->idle))
-            uv_timer_start(&snapshots->idle, close_idle, IDLE_MS / 4, IDLE_MS / 4);
+        await_idle(snapshots, job);
     }
     job->part_done(&part, job->context);
 }
