@@ -443,9 +443,12 @@ def test_watch_reports_a_new_cluster_itself(start_cluster):
     cluster.put("a", b"old")
     verb = Verb(cluster, "--key", "a", "--list", "--json")
     assert [json.loads(verb.line())["event"] for _ in range(2)] == ["entry", "listed"]
+    verb.process.send_signal(signal.SIGSTOP)  # until the new cluster has an identity
     queen.kill()
     shutil.rmtree(queen.arguments[queen.arguments.index("--data-dir") + 1])
     queen.start()
+    cluster.await_leader()
+    verb.process.send_signal(signal.SIGCONT)
     assert json.loads(verb.line()) == {"event": "too-old", "oldest": 0}
     verb.end()
 
