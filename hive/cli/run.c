@@ -375,6 +375,12 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
     cJSON *argv = cJSON_AddArrayToObject(exec, "argv"), *env = cJSON_AddObjectToObject(exec, "env");
     const cJSON *old = cJSON_GetObjectItemCaseSensitive(service, exec->string);
     const char *wrong = NULL;
+    for (size_t i = 0; i < run->ports.count; i++) {
+        char *variable = hive_format("PORT_%s", run->ports.items[i]);
+        if (is_set(&run->env, variable))
+            wrong = "--port NAME chooses the value of PORT_NAME, so --env cannot set it, too";
+        free(variable);
+    }
     add_used_ports(run, first, cJSON_GetObjectItemCaseSensitive(old, "env"));
     for (size_t i = first; i < run->cli.arguments.count; i++) {
         cJSON_AddItemToArray(argv, cJSON_CreateString(run->cli.arguments.items[i]));

@@ -921,6 +921,7 @@ def instances_of(cluster, service):
 
 
 def test_a_port_that_the_arguments_use_needs_no_option(cluster):
+    assert verb(cluster, "run", "--port", "own", "--env", "PORT_own=x", "--", "true").returncode == 2
     result = verb(cluster, "run", "--wait", "--env", "PORT_own=x", "--", "echo", "$PORT_http", "at:$PORT_http", "$PORT_own")
     port, *rest = result.stdout.decode().split()
     assert port.isdigit() and rest == [f"at:{port}", "$PORT_own"]
