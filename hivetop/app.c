@@ -567,7 +567,8 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
     if (app->offers_clusters)
         offer_clusters(app);
     while (!live.is_over) {
-        screen_take_interrupt_key(input_wants_interrupt_key(&app->ui));
+        /* As a signal, Ctrl-C would lose settings that are not saved yet. */
+        screen_take_interrupt_key(input_wants_interrupt_key(&app->ui) || live.save_at_ms);
         int wait_ms = app_turn(app);
         if (playback_turn(&app->playback, &app->ui, app->model.now_ms, &wait_ms)) {
             live.is_urgent = true;

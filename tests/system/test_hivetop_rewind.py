@@ -292,6 +292,17 @@ def test_command_lines_that_contradict_themselves():
         assert result.returncode == 2 and why in result.stderr, arguments
 
 
+def test_a_setting_is_saved_if_ctrl_c_follows_at_once(open_terminal, tmp_path):
+    terminal = open_terminal()
+    terminal.start("--connect", "127.0.0.1:1")
+    terminal.await_text("LIVE 500ms")
+    terminal.press(">")
+    terminal.await_text("sorted by state")
+    terminal.press("C-c")
+    terminal.await_prompt()
+    assert (tmp_path / "config" / "hive" / "hivetop.conf").read_text() == "sort = state\n"
+
+
 def test_settings_are_saved(open_terminal, tmp_path):
     config = tmp_path / "config" / "hive" / "hivetop.conf"
     terminal = open_terminal()
