@@ -557,6 +557,20 @@ static void go_first(struct messages *messages)
     messages->is_at_top = messages->is_going_first = true;
 }
 
+/* Scrolls sideways until the first match in the line is visible. */
+static void shift_to_match(struct messages *messages, const struct message *line)
+{
+    size_t start = 0, end = 0;
+    if (messages->is_wrapped)
+        return;
+    if (!messages->find.is_inverted)
+        pattern_find(&messages->find, line->text, 0, &start, &end);
+    int all = cells_width(line->text), width = messages_layout_make(messages, messages->columns).width;
+    int first = all - cells_width(line->text + start), last = all - cells_width(line->text + end);
+    if (first < messages->shift || last >= messages->shift + width)
+        messages->shift = last < width ? 0 : first / SHIFT_COLUMNS * SHIFT_COLUMNS;
+}
+
 /* Scrolls the line to the middle of the screen, as far as possible. */
 static void go_to(struct messages *messages, const struct message *line)
 {
@@ -604,6 +618,7 @@ static bool find_line(struct messages *messages, int direction, bool is_next)
         struct message *line = messages->list.shown[at];
         if (pattern_matches(&messages->find, line->text)) {
             go_to(messages, line);
+            shift_to_match(messages, line);
             return true;
         }
         if (direction > 0 ? at == begin : at + 1 == end)

@@ -581,6 +581,19 @@ SCREEN_TEST(a_search_also_finds_newer_lines)
     shows(scene, "line 77.");
 }
 
+SCREEN_TEST(a_search_scrolls_sideways_to_its_match)
+{
+    char text[300];
+    snprintf(text, sizeof text, "info %0200d needle.", 0);
+    log_at("q1", 1000, "info short.");
+    log_at("q1", 2000, text);
+    turn(scene);
+    type(scene, "/needle\r");
+    shows(scene, "needle.");
+    type(scene, "/short\r");
+    shows(scene, "short.");
+}
+
 SCREEN_TEST(a_match_is_shown_wherever_it_is)
 {
     log_lines(1, 100);
