@@ -60,7 +60,9 @@ static int run(char **argv, struct hive_buffer *output, struct hive_error *error
     }
     close(ends[0]);
     if (!result && (waitpid(process.pid, &status, 0) < 0 || status))
-        result = hive_error_set(error, -EIO, "%s has failed", argv[strcmp(argv[0], "/usr/bin/env") ? 0 : 1]);
+        result = hive_error_set(error, -EIO, "%s %s", argv[strcmp(argv[0], "/usr/bin/env") ? 0 : 1],
+                                WEXITSTATUS(status) == 127 ? "is not installed, and --hosts needs it"
+                                                           : "has failed");
     return result;
 }
 

@@ -352,3 +352,8 @@ def test_packed_programs_are_sent_without_their_neighbours(state, hosts, tmp_pat
     assert started.returncode == 0, started
     assert not [file for file in hosts.files() if file.endswith("/other")]
     state.order("stop")
+
+
+def test_a_missing_ssh_is_named(state):
+    refused = state.run("--hosts", "a", "--ssh", "no-such-ssh")
+    assert refused.returncode and "no-such-ssh is not installed" in refused.stderr
