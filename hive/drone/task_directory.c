@@ -212,7 +212,7 @@ int task_output_write(struct task_output *output, const void *data, size_t bytes
     return result;
 }
 
-/* Visits the files of the output, in any order. */
+/* Visits the files of the output, in any order. The program may have put others there, in its "..". */
 static int each_output(const char *directory, void (*visit)(uint64_t start, uint64_t bytes, void *context),
                        void *context)
 {
@@ -221,10 +221,12 @@ static int each_output(const char *directory, void (*visit)(uint64_t start, uint
         return -errno;
     for (struct dirent *entry; (entry = readdir(files));) {
         struct stat status;
-        if (strncmp(entry->d_name, OUTPUT_PREFIX, sizeof OUTPUT_PREFIX - 1) == 0 &&
-            fstatat(dirfd(files), entry->d_name, &status, 0) == 0)
-            visit(strtoull(entry->d_name + sizeof OUTPUT_PREFIX - 1, NULL, 10), (uint64_t)status.st_size,
-                  context);
+        char name[sizeof OUTPUT_PREFIX + 20];
+        uint64_t start = strtoull(entry->d_name + strcspn(entry->d_name, "0123456789"), NULL, 10);
+        snprintf(name, sizeof name, OUTPUT_PREFIX "%" PRIu64, start);
+        if (strcmp(entry->d_name, name) == 0 &&
+            fstatat(dirfd(files), name, &status, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(status.st_mode))
+            visit(start, (uint64_t)status.st_size, context);
     }
     closedir(files);
     return 0;

@@ -2463,3 +2463,9 @@ def test_timeout_also_holds_if_the_queens_hang_just_before_it(cluster, name, sta
     hang.join()
     cluster.queens[0].resume()
     assert took < 5 * SLOWNESS and result.returncode == status, result
+
+
+@pytest.mark.parametrize("script", ["seq 9 > ../output-build.log", "mkdir ../output-0", "ln -s /etc/passwd ../output-00"])
+def test_a_file_that_a_program_puts_beside_its_output_is_not_taken_for_it(cluster, script):
+    result = verb(cluster, "run", "--wait", "--", "sh", "-c", script)
+    assert (result.returncode, result.stdout) == (0, b"")
