@@ -130,7 +130,7 @@ static bool has_too_many_remains(const struct exec *exec)
     struct statvfs disk;
     return exec->ended_count > HIVE_TASK_OUTPUTS || exec->ended_bytes > HIVE_TASK_OUTPUTS_BYTES ||
            (statvfs(exec->directory, &disk) == 0 &&
-            (exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize ||
+            ((disk.f_blocks > 0 && exec->ended_bytes > (uint64_t)disk.f_bavail * disk.f_frsize) ||
              (disk.f_files > 0 && exec->ended_count * REMAINS_INODES > disk.f_favail)));
 }
 

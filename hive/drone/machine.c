@@ -38,7 +38,7 @@ static void check_disk(const struct machine *machine, struct hive_error *problem
     unsigned long long free_mb = (unsigned long long)disk.f_bavail * disk.f_frsize >> 20;
     if (disk.f_flag & ST_RDONLY)
         hive_error_set(problem, -EROFS, "the disk is read-only");
-    else if (free_mb < SPARE_MB)
+    else if (disk.f_blocks > 0 && free_mb < SPARE_MB) /* ramfs reports no size */
         hive_error_set(problem, -ENOSPC, "%llu MB are free on the disk, and %d MB are needed", free_mb,
                        SPARE_MB);
     else if (disk.f_files > 0 && disk.f_favail < SPARE_FILES)

@@ -222,7 +222,7 @@ int64_t store_free_bytes(const struct store *store, bool *is_nearly_full)
 {
     struct statvfs space;
     *is_nearly_full = false;
-    if (statvfs(store->directory, &space))
+    if (statvfs(store->directory, &space) || space.f_blocks == 0) /* ramfs reports no size */
         return -1;
     int64_t free_bytes = (int64_t)space.f_bavail * (int64_t)space.f_frsize;
     *is_nearly_full = free_bytes < HIVE_DISK_RESERVE_BYTES && space.f_bavail < space.f_blocks / 8;

@@ -2469,3 +2469,18 @@ def test_timeout_also_holds_if_the_queens_hang_just_before_it(cluster, name, sta
 def test_a_file_that_a_program_puts_beside_its_output_is_not_taken_for_it(cluster, script):
     result = verb(cluster, "run", "--wait", "--", "sh", "-c", script)
     assert (result.returncode, result.stdout) == (0, b"")
+
+
+def test_a_drone_and_a_queen_work_on_a_file_system_that_reports_no_size(start_cluster, tmp_path):
+    ram = tmp_path / "ram"
+    ram.mkdir()
+    if subprocess.run(["mount", "-t", "ramfs", "none", ram], capture_output=True, check=False).returncode:
+        pytest.skip("cannot mount a disk here")
+    try:
+        cluster = start_cluster(queens=1, queen_options=["--data-dir", str(ram / "queen")])
+        drone = cluster.add_drone("--allow", "exec", "--data-dir", str(ram / "drone"))
+        cluster.await_drones()
+        assert verb(cluster, "run", "--wait", "--", "echo", "a").stdout == b"a\n"
+        assert not drone.health().get("warnings") and not cluster.queens[0].health()["warnings"]
+    finally:
+        subprocess.run(["umount", "--lazy", ram], check=True)
