@@ -48,6 +48,17 @@ static int read_env(const cJSON *json, struct exec_spec *spec, struct hive_error
 /* Names take up to half of HIVE_TASK_PORTS_BYTES, and each "=65535" must fit into the other half. */
 #define PORTS_MAX 20
 
+static bool has_duplicate(const cJSON *words)
+{
+    const cJSON *word;
+    cJSON_ArrayForEach(word, words) {
+        for (const cJSON *later = word->next; later; later = later->next)
+            if (strcmp(word->valuestring, later->valuestring) == 0)
+                return true;
+    }
+    return false;
+}
+
 /* An array of words of letters, digits and the `extra` characters, which together have at most `most`
  * bytes. */
 static int read_words(const cJSON *json, const char *name, const char *extra, size_t most,
@@ -126,6 +137,8 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
         return -EINVAL;
     if (cJSON_GetArraySize(spec->ports) > PORTS_MAX)
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
+    if (has_duplicate(spec->ports))
+        return hive_error_set(error, -EINVAL, "\"ports\" cannot have a name twice");
     if (spec->cwd && spec->cwd[0] != '/')
         return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");
     if (spec->user && (!*spec->user || *spec->user == '-'))

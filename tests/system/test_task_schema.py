@@ -55,6 +55,7 @@ EXEC = [
     ({"argv": ["a"], "ports": ["a b"]}, "ports"),
     ({"argv": ["a"], "ports": [""]}, "ports"),
     ({"argv": ["a"], "ports": [f"p{number}" for number in range(21)]}, "ports"),
+    ({"argv": ["a"], "ports": ["a", "b", "a"]}, "ports"),
     ({"argv": ["a"], "ports": [80]}, "ports"),
     ({"argv": ["a"], "labels": ["ssd"]}, "labels"),
     ({"argv": ["a"], "placement": "random"}, "placement"),
