@@ -320,6 +320,21 @@ static bool reserve_port(int port)
     return false;
 }
 
+static bool is_taken(int family, int type, uint16_t port)
+{
+    struct sockaddr_in ipv4 = {.sin_family = AF_INET, .sin_port = htons(port)};
+    struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+    int probe = socket(family, type | SOCK_CLOEXEC, 0);
+    if (probe < 0)
+        return false;
+    setsockopt(probe, IPPROTO_IPV6, IPV6_V6ONLY, &(int){1}, sizeof(int));
+    int result = family == AF_INET ? bind(probe, (struct sockaddr *)&ipv4, sizeof ipv4)
+                                   : bind(probe, (struct sockaddr *)&ipv6, sizeof ipv6);
+    bool is_in_use = result < 0 && errno == EADDRINUSE;
+    close(probe);
+    return is_in_use;
+}
+
 /* A port that is free, or a negative errno. `*bound` is a socket that has it, or -1. Anybody can take the
  * names of reservations, so after some attempts, it does without one. */
 static int choose_port(int *bound)
@@ -331,8 +346,11 @@ static int choose_port(int *bound)
         if (bind(*bound, (struct sockaddr *)&address, bytes) < 0 ||
             getsockname(*bound, (struct sockaddr *)&address, &bytes) < 0)
             return -errno;
-        if (reserve_port(ntohs(address.sin_port)) || attempt == PORT_ATTEMPTS)
-            return ntohs(address.sin_port);
+        uint16_t port = ntohs(address.sin_port);
+        bool is_free = !is_taken(AF_INET, SOCK_DGRAM, port) && !is_taken(AF_INET6, SOCK_DGRAM, port) &&
+                       !is_taken(AF_INET6, SOCK_STREAM, port);
+        if ((is_free && reserve_port(port)) || attempt == PORT_ATTEMPTS)
+            return port;
         close(*bound);
     }
 }

@@ -11,6 +11,7 @@ import os
 import pathlib
 import pwd
 import re
+import resource
 import shutil
 import signal
 import socket
@@ -2484,3 +2485,24 @@ def test_a_drone_and_a_queen_work_on_a_file_system_that_reports_no_size(start_cl
         assert not drone.health().get("warnings") and not cluster.queens[0].health()["warnings"]
     finally:
         subprocess.run(["umount", "--lazy", ram], check=True)
+
+
+def test_a_port_is_free_for_udp_too(cluster):
+    """A tenth of the ports is taken, so 100 without a look at UDP would all be free in one of 30,000 runs."""
+    with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
+        first, last = map(int, file.read().split())
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if hard < (last - first) // 10 + 1000:
+        pytest.skip("needs more descriptors")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    with contextlib.ExitStack() as stack:
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+        taken = set()
+        for port in range(first | 1, last, 10):  # the kernel prefers odd ones
+            with contextlib.suppress(OSError):
+                stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.2", port))
+                taken.add(port)
+        for _ in range(5):
+            result = verb(cluster, "run", "--wait", "--", "echo", *(f"$PORT_p{number}" for number in range(20)))
+            chosen = set(map(int, result.stdout.split()))
+            assert len(chosen) == 20 and not taken & chosen, result.stderr
