@@ -176,8 +176,7 @@ int spawn_start(const struct spawn *spawn, struct hive_process *process, struct 
         } else {
             waitpid(pid, NULL, 0);
             hive_error_set(error, result, "cannot run %s: %s%s", spawn->argv[0], strerror(-result),
-                           hive_process_lacks_interpreter(spawn->argv[0], -result) ? HIVE_NO_INTERPRETER
-                                                                                   : "");
+                           result == -ENOENT && access(spawn->argv[0], F_OK) == 0 ? HIVE_NO_INTERPRETER : "");
         }
     }
     if (failure >= 0)

@@ -152,9 +152,28 @@ static bool read_stat(pid_t pid, struct process_row *row)
     return at && (threads > 1 || !strchr("ZXx", row->state));
 }
 
-bool hive_process_lacks_interpreter(const char *program, int code)
+static bool is_in_path(const char *name)
 {
-    return code == ENOENT && strchr(program, '/') && access(program, F_OK) == 0;
+    bool is_found = false;
+    for (const char *at = getenv("PATH"); at && !is_found;
+         at = strchr(at, ':') ? strchr(at, ':') + 1 : NULL) {
+        int bytes = (int)strcspn(at, ":");
+        char *path = hive_format("%.*s%s%s", bytes, at, bytes ? "/" : "", name);
+        is_found = access(path, F_OK) == 0;
+        free(path);
+    }
+    return is_found;
+}
+
+int hive_process_exec(char **argv, bool *lacks_interpreter)
+{
+    execvp(argv[0], argv);
+    int code = errno;
+    bool has_path = strchr(argv[0], '/'),
+         exists = has_path ? access(argv[0], F_OK) == 0 : is_in_path(argv[0]);
+    *lacks_interpreter = code == ENOENT && exists;
+    /* One directory of $PATH may only have been closed to this user. */
+    return code == EACCES && !has_path && !exists ? ENOENT : code;
 }
 
 struct hive_process hive_process_of(pid_t pid)

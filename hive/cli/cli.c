@@ -653,11 +653,10 @@ pid_t cli_start_program(char **argv, int input)
         dup2(input, STDIN_FILENO);
         close(input);
     }
-    if (getppid() == parent)
-        execvp(argv[0], argv);
-    int code = errno;
+    bool lacks_interpreter = false;
+    int code = getppid() == parent ? hive_process_exec(argv, &lacks_interpreter) : ESRCH;
     fprintf(stderr, "hive: cannot run %s: %s%s\n", argv[0], strerror(code),
-            hive_process_lacks_interpreter(argv[0], code) ? HIVE_NO_INTERPRETER : "");
+            lacks_interpreter ? HIVE_NO_INTERPRETER : "");
     _exit(code == ENOENT ? CLI_MISSING : CLI_CANNOT_RUN);
 }
 

@@ -474,10 +474,8 @@ static enum start_step become_program(const struct supervisor *supervisor, int o
     if (directory && !cJSON_GetObjectItemCaseSensitive(spec->env, "PWD"))
         setenv("PWD", directory, 1); /* else it is the drone's, which misleads make */
     free(directory);
-    execvp(spec->argv[0], spec->argv);
-    int code = errno;
-    bool lacks_interpreter = hive_process_lacks_interpreter(spec->argv[0], code);
-    errno = code;
+    bool lacks_interpreter;
+    errno = hive_process_exec(spec->argv, &lacks_interpreter);
     return lacks_interpreter ? STEP_INTERPRETER : STEP_RUN;
 }
 

@@ -47,9 +47,9 @@ void hive_process_raise_descriptor_limit(void);
  * announce it, so call it before any thread starts. */
 int hive_process_take_listener(struct hive_error *error);
 
-/* True if `execvp` has failed with this errno although the program exists: what is missing is its
+/* Like `execvp`, but returns the errno. `*lacks_interpreter`: the program exists, and what is missing is its
  * interpreter. Then the message of strerror misleads, and this text should follow it. */
-bool hive_process_lacks_interpreter(const char *program, int code);
+int hive_process_exec(char **argv, bool *lacks_interpreter);
 #define HIVE_NO_INTERPRETER                                                                                  \
     " (the file exists, but the interpreter that it names does not; "                                        \
     "perhaps its lines end with CR LF, as on Windows)"

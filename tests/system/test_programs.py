@@ -2506,3 +2506,11 @@ def test_a_port_is_free_for_udp_too(cluster):
             result = verb(cluster, "run", "--wait", "--", "echo", *(f"$PORT_p{number}" for number in range(20)))
             chosen = set(map(int, result.stdout.split()))
             assert len(chosen) == 20 and not taken & chosen, result.stderr
+
+
+def test_the_reason_for_a_program_that_is_looked_for_in_the_path_is_right(cluster, tmp_path):
+    (tmp_path / "script").write_text("#!/no/such/shell\n")
+    (tmp_path / "script").chmod(0o755)
+    assert b"interpreter" in verb(cluster, "run", "--wait", "--env", f"PATH={tmp_path}", "--", "script").stderr
+    if os.geteuid() == 0:  # nobody may not look into this directory
+        assert verb(cluster, "run", "--wait", "--user", "nobody", "--env", f"PATH={tmp_path}", "--", "none").returncode == 127
