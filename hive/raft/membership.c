@@ -173,9 +173,13 @@ static void promote_joining(struct raft *raft)
 static void raise_format(struct raft *raft)
 {
     unsigned format = raft->config.format;
-    for (size_t i = 0; i < raft->peer_count; i++)
-        if (raft->peers[i].format < format)
-            format = raft->peers[i].format;
+    for (size_t i = 0; i < raft->peer_count; i++) {
+        const struct raft_peer *peer = &raft->peers[i];
+        if (raft->now_ms - peer->progress.last_ack_ms > raft->config.election_timeout_max_ms)
+            return; /* it may run an older version again, which does not reply */
+        if (peer->format < format)
+            format = peer->format;
+    }
     if (format <= raft_configuration(raft)->format || may_change(raft) != RAFT_OK)
         return;
     struct raft_configuration configuration = *raft_configuration(raft);

@@ -705,6 +705,19 @@ TEST(a_format_is_used_once_all_members_can_read_it)
         assert_int_equal(members_of(id)->format, 2);
 }
 
+TEST(a_silent_member_may_have_gone_back_to_an_older_format)
+{
+    begin_with_formats((const unsigned[]){2, 2, 2, 2, 1}, 5, 5);
+    isolate(2);
+    beat(1, 30);
+    upgrade(5, 2);
+    beat(1, 5);
+    assert_int_equal(members_of(1)->format, 1);
+    reconnect(2);
+    beat(1, 30);
+    assert_int_equal(members_of(1)->format, 2);
+}
+
 TEST(learners_must_be_able_to_read_the_format_too)
 {
     begin_with_formats((const unsigned[]){0, 0, 0}, 3, 2);
