@@ -461,6 +461,7 @@ enum {
     SAME_TERM = 8,
     TERM_BEFORE = 16,
     ONLY_LAST = 32,
+    WITHOUT_LEADER = 64, /* the node of the effect has followed no leader in between */
 };
 
 /* clang-format off */
@@ -476,7 +477,7 @@ static const struct rule {
     {HIVE_EVENT_REFUSED,    HIVE_EVENT_CANDIDATE,  BY_PEER | SAME_TERM},
     {HIVE_EVENT_REFUSED,    HIVE_EVENT_VOTED,      SAME_NODE | SAME_TERM},
     {HIVE_EVENT_WOULD_VOTE, HIVE_EVENT_PRE_VOTE,   BY_PEER | SAME_TERM},
-    {HIVE_EVENT_CANDIDATE,  HIVE_EVENT_PRE_VOTE,   SAME_NODE | SAME_TERM | ONLY_LAST},
+    {HIVE_EVENT_CANDIDATE,  HIVE_EVENT_PRE_VOTE,   SAME_NODE | SAME_TERM | ONLY_LAST | WITHOUT_LEADER},
     {HIVE_EVENT_PRE_VOTE,   HIVE_EVENT_NOBODY_WON, TERM_BEFORE},
     {HIVE_EVENT_NOBODY_WON, HIVE_EVENT_CANDIDATE,  SAME_TERM},
     {HIVE_EVENT_NOBODY_WON, HIVE_EVENT_GOT_VOTE,   SAME_TERM},
@@ -552,6 +553,13 @@ static bool has_lost_majority(const struct hive_event *event)
     return event->kind == HIVE_EVENT_FOLLOWER && strstr(event->reason, "majority");
 }
 
+/* A new one, or after a pre-vote the same one again. */
+static bool has_found_leader(const struct hive_event *event)
+{
+    return event->kind == HIVE_EVENT_FOLLOWS ||
+           (event->kind == HIVE_EVENT_FOLLOWER && strstr(event->reason, "following"));
+}
+
 static bool needs_loss(const struct hive_event *event)
 {
     return ((event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE) && event->peer[0]) ||
@@ -566,8 +574,7 @@ static const struct hive_event *begin_of_search(const struct hive_story *story,
         event--;
         if (strcmp(event->node, effect->node) != 0)
             continue;
-        if (event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_FOLLOWS ||
-            event->kind == HIVE_EVENT_STARTED)
+        if (event->kind == HIVE_EVENT_LEADER || has_found_leader(event) || event->kind == HIVE_EVENT_STARTED)
             return NULL;
         if ((event->kind == HIVE_EVENT_PRE_VOTE && event->peer[0]) || needs_loss(event))
             return event;
@@ -594,6 +601,9 @@ static void mark_causes(const struct hive_story *story, const struct hive_event 
             continue;
         for (const struct hive_event *event = effect; event > story->items;) {
             event--;
+            if (rules[i].relation & WITHOUT_LEADER && has_found_leader(event) &&
+                strcmp(event->node, effect->node) == 0)
+                break;
             if (!is_cause(&rules[i], event, effect))
                 continue;
             marks[event - story->items] = true;

@@ -240,6 +240,17 @@ TEST(a_leader_that_was_removed_hands_over)
                                   "the leadership is handed over by a removed or wiped queen\n");
 }
 
+TEST(a_pre_vote_after_which_the_queen_followed_again_is_no_cause)
+{
+    ADD(.time_us = 1, .kind = HIVE_EVENT_PRE_VOTE, .node = "q2", .peer = "q1", .term = 8, .voters = 3);
+    ADD(.time_us = 2, .kind = HIVE_EVENT_HEALED);
+    ADD(.time_us = 3, .kind = HIVE_EVENT_FOLLOWER, .node = "q2", .term = 7,
+        .reason = "following the leader of this term");
+    ADD(.time_us = 5, .kind = HIVE_EVENT_CANDIDATE, .node = "q2", .term = 8, .reason = "leadership transfer");
+    const struct hive_event *chain[HIVE_STORY_EVENTS];
+    assert_int_equal(hive_story_why(&story, &story.items[3], chain, HIVE_STORY_EVENTS), 1);
+}
+
 TEST(a_leader_does_not_lose_its_majority_because_it_was_elected)
 {
     ADD(.time_us = 5, .kind = HIVE_EVENT_CANDIDATE, .node = "q1", .term = 1);
