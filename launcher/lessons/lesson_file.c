@@ -2,6 +2,7 @@
  * is searched first, then the folders beside the program (installed or built). */
 #include "lessons/lesson_file.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stddef.h>
@@ -232,6 +233,39 @@ static int check_questions(const struct lesson *lesson, struct hive_error *error
     return 0;
 }
 
+/* True if a step before `end` sets the variable. */
+static bool is_set_before(const struct lesson *lesson, size_t end, const char *name, size_t bytes)
+{
+    for (size_t i = 0; i < end; i++) {
+        const struct lesson_step *step = &lesson->steps[i];
+        const char *set = step->word == LESSON_LET    ? step->words.items[0]
+                          : step->word == LESSON_HIVE ? "status"
+                          : step->word == LESSON_PUT  ? "answer"
+                                                      : "";
+        if (strlen(set) == bytes && memcmp(set, name, bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* An unknown variable is empty, so a condition with a mistyped one could pass without checking anything. */
+static int check_variables(const struct lesson *lesson, struct hive_error *error)
+{
+    for (size_t i = 0; i < lesson->count; i++) {
+        const struct lesson_step *step = &lesson->steps[i];
+        for (size_t word = 0; word < step->words.count; word++) {
+            for (const char *at = step->words.items[word]; (at = strchr(at, '$'));) {
+                size_t bytes = 0;
+                for (at++; isalnum((unsigned char)at[bytes]) || at[bytes] == '_';)
+                    bytes++;
+                if (bytes && !is_set_before(lesson, i, at, bytes))
+                    return fail(lesson, step->line, error, "no earlier line sets $%.*s", (int)bytes, at);
+            }
+        }
+    }
+    return 0;
+}
+
 int lesson_parse(const char *path, const char *text, struct lesson *lesson, struct hive_error *error)
 {
     *lesson = (struct lesson){.path = hive_strdup(path), .queens = 3, .place = INT64_MAX};
@@ -251,6 +285,8 @@ int lesson_parse(const char *path, const char *text, struct lesson *lesson, stru
         result = hive_error_set(error, -EINVAL, "%s: a lesson needs a title and at least one step", path);
     if (!result)
         result = check_questions(lesson, error);
+    if (!result)
+        result = check_variables(lesson, error);
     if (!result && !lesson->about)
         lesson->about = hive_strdup("");
     if (result)
