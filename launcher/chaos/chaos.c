@@ -174,14 +174,14 @@ static int make_plan(struct chaos *chaos)
         kinds &= ~(FREE_KINDS | LINK_KINDS);
     if (!kinds && settings->queens < 2 && options->is_harsh) {
         hive_error_set(&error, -EINVAL, "these faults need a second queen: run 'launcher add queen'");
-        return hive_options_fail(HIVE_EXIT_USAGE, &error);
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     }
     if (!kinds) {
         hive_error_set(&error, -EINVAL,
                        "%zu of %zu queens are up: no such fault would leave a majority. Start those that are "
                        "down, add others with 'launcher add queen', or use --harsh to inject them anyway",
                        up, settings->queens);
-        return hive_options_fail(HIVE_EXIT_USAGE, &error);
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     }
     settings->kinds = kinds;
     chaos_plan_make(&chaos->plan, settings);

@@ -398,11 +398,16 @@ static int check_size(const struct lesson *lesson, const struct lesson_cluster *
     if (queens == lesson->queens && drones >= lesson->drones)
         return 0;
     return hive_error_set(
-        error, -EINVAL,
+        error, -ERANGE,
         "this lesson needs exactly %lld queens and at least %lld drones, but cluster %s has %lld and %lld: "
         "without --cluster, it starts one that fits",
         (long long)lesson->queens, (long long)lesson->drones, cluster->name, (long long)queens,
         (long long)drones);
+}
+
+static int fail_to_start(int result, const struct hive_error *error)
+{
+    return hive_options_fail(result == -ERANGE ? HIVE_EXIT_CONFLICT : HIVE_EXIT_UNAVAILABLE, error);
 }
 
 /* Such steps cannot be undone: a queen that was removed has lost its data. */
@@ -458,7 +463,7 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
     if (!result)
         result = check_size(lesson, &cluster, &error);
     if (result) {
-        status = hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
+        status = fail_to_start(result, &error);
         if (options->has_top && !options->is_auto && isatty(STDIN_FILENO)) {
             fputs("[Enter: end it] ",
                   stderr); /* the window of tmux, and the message, may end with the lesson */
@@ -493,10 +498,11 @@ static int start_in_tmux(const struct lesson *lesson, const struct options *opti
 {
     struct hive_error error = {0};
     struct lesson_cluster cluster = {0};
-    bool has_failed = options->cluster && (lesson_cluster_open(&cluster, options->cluster, &error) ||
-                                           check_size(lesson, &cluster, &error));
+    int result = options->cluster ? lesson_cluster_open(&cluster, options->cluster, &error) : 0;
+    if (!result && options->cluster)
+        result = check_size(lesson, &cluster, &error);
     lesson_cluster_close(&cluster);
-    return has_failed ? hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error) : tmux_run_again(argc, argv);
+    return result ? fail_to_start(result, &error) : tmux_run_again(argc, argv);
 }
 
 /* ---- the verb ---- */

@@ -133,7 +133,7 @@ def test_errors_and_a_launcher_that_dies(state):
     assert "started with --no-faults" in state.order("chaos", "--kinds", "cut", status=2)
     assert "no cluster" in state.order("chaos", "--cluster", "nowhere", status=3)
     state.order("kill", "q1")
-    assert "2 of 3 queens are up" in state.order("chaos", "--kinds", "kill,pause", "--for", "1s", status=2)
+    assert "2 of 3 queens are up" in state.order("chaos", "--kinds", "kill,pause", "--for", "1s", status=6)
     state.order("restart", "q1")
     chaos = state.start("chaos", "--for", "1h", "--every", "1s", "--kinds", "kill,pause")
     chaos.await_text("acknowledged")
@@ -170,7 +170,7 @@ def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
 
 def test_a_single_queen_has_no_links_to_cut(state):
     state.cluster(1, 0)
-    state.order("chaos", "--harsh", "--kinds", "cut", "--for", "2s", "--every", "500ms", status=2)
+    state.order("chaos", "--harsh", "--kinds", "cut", "--for", "2s", "--every", "500ms", status=6)
 
 
 def test_a_queen_that_exits_while_it_is_cut_off_fails_the_run(state):

@@ -69,7 +69,7 @@ def test_lessons_of_the_user_and_errors(state, lesson, tmp_path):
     steps = "hive run -- sleep 1\nclaim $status is 0\nhive run sleep 1\nclaim $status is 0\n"
     lesson(f"title T\nqueens 1\nawait leader\n{steps}", "--auto", "--cluster", "hive-a")
     assert hive("tasks", environment=state.environment).stdout.count(b"sleep 1\n") == 2
-    assert "needs exactly 5 queens" in lesson("leader-crash", "--auto", "--cluster", "hive-a", status=3)
+    assert "needs exactly 5 queens" in lesson("leader-crash", "--auto", "--cluster", "hive-a", status=6)
     assert "mine.lesson:3: unknown instruction 'dance'" in lesson("title T\nsay a\ndance\n", "--check", status=1)
     assert ":3: no earlier line sets $odl" in lesson("title T\nlet old = 1\nclaim 1 is-not $odl\n", "--check", status=1)
     lesson("title T\nsay a\n", "--check")
@@ -86,7 +86,7 @@ def test_lessons_of_the_user_and_errors(state, lesson, tmp_path):
 def test_a_cluster_with_more_queens_than_the_lesson_tells_of_is_refused(state, lesson):
     """The first lesson killed three of five, and then failed."""
     state.cluster(5)
-    assert "needs exactly 3 queens" in lesson("first-election", "--auto", "--cluster", "hive-a", status=3)
+    assert "needs exactly 3 queens" in lesson("first-election", "--auto", "--cluster", "hive-a", status=6)
 
 
 def test_it_does_not_go_on_with_another_cluster_of_that_name(state, tmp_path):
