@@ -582,6 +582,7 @@ static void take_end(struct nodes *nodes, size_t i, int status)
     char how[64];
     int pid = (int)file_node->process.pid;
     bool was_killed = node->plan.was_killed, was_wanted = plan_record_end(&node->plan);
+    bool was_starting = file_node->state == HIVE_NODE_STARTING;
     describe_status(status, how, sizeof how);
     ports_lend(&nodes->cluster->ports, layout_port(file_node), false);
     file_node->process = (struct hive_process){0};
@@ -593,7 +594,7 @@ static void take_end(struct nodes *nodes, size_t i, int status)
     } else if (was_wanted) {
         report_event(nodes->report, REPORT_PLAIN, file_node->name, "stopped (pid %d, %s)", pid, how);
     } else {
-        struct hive_event event = {.kind = HIVE_EVENT_DIED, .time_us = -NOTICE_US};
+        struct hive_event event = {.kind = HIVE_EVENT_DIED, .time_us = -NOTICE_US, .to = was_starting};
         snprintf(event.node, sizeof event.node, "%s", file_node->name);
         snprintf(event.reason, sizeof event.reason, "%s", how);
         nodes_add_event(nodes, &event);

@@ -30,7 +30,7 @@ enum hive_event_kind {
 
     HIVE_EVENT_KILLED,     /* SIGKILL was sent */
     HIVE_EVENT_TERMINATED, /* SIGTERM was sent */
-    HIVE_EVENT_DIED,       /* the process ended by itself, or by another program */
+    HIVE_EVENT_DIED,       /* ended by itself, or by another program; `to` is 1 if it was starting */
     HIVE_EVENT_PAUSED,
     HIVE_EVENT_RESUMED,
     HIVE_EVENT_RUN, /* the process was started */

@@ -29,9 +29,8 @@
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
 #define FOR_DEFAULT    60000
 #define EVERY_DEFAULT  3000
-#define RECOVERY_MS    60000   /* for all queens to come back after the last fault */
-#define ANSWER_MS      1000    /* for the queens to answer the observer */
-#define START_US       5000000 /* for a queen to open its port */
+#define RECOVERY_MS    60000 /* for all queens to come back after the last fault */
+#define ANSWER_MS      1000  /* for the queens to answer the observer */
 #define POLL_MS        50
 #define RETRY_MS       500
 #define TEXT_COLUMNS   40
@@ -82,9 +81,8 @@ struct chaos {
     struct observer *observer;
     struct chaos_clients *clients;
     int64_t began_ms; /* monotonic */
-    /* The launcher's last event that was read, and when it has started each queen during the run. */
+    /* The number of the launcher's last event that was reported, or that was before the run. */
     uint64_t last_event;
-    int64_t started_us[HIVE_QUEENS];
     struct hive_buffer crashes; /* a line for each */
 };
 
@@ -190,27 +188,23 @@ static int make_plan(struct chaos *chaos)
 
 /* ---- the run ---- */
 
-/* Queens that died without a fault are restarted at the end, which would hide that. An exit right after a
- * start is no crash: another program may have taken the port. */
+/* Queens that died without a fault are restarted at the end, which would hide that. An exit before a
+ * queen has answered is no crash: another program may have taken the port. */
 static void report_deaths(struct chaos *chaos)
 {
     struct hive_cluster_file file = {0};
     hive_cluster_file_load(chaos->cluster_file.name, &file, NULL);
     for (size_t i = 0; i < file.event_count; i++) {
         const struct hive_event *event = &file.events[i];
-        size_t queen = 0;
-        while (queen < chaos->settings.queens && strcmp(event->node, chaos->names[queen]) != 0)
-            queen++;
-        if (event->number <= chaos->last_event || queen == chaos->settings.queens)
+        bool is_queen = false;
+        for (size_t queen = 0; queen < chaos->settings.queens; queen++)
+            is_queen |= strcmp(event->node, chaos->names[queen]) == 0;
+        if (event->kind != HIVE_EVENT_DIED || event->number <= chaos->last_event || !is_queen)
             continue;
         chaos->last_event = event->number;
-        if (event->kind == HIVE_EVENT_RUN)
-            chaos->started_us[queen] = event->time_us;
-        if (event->kind != HIVE_EVENT_DIED)
-            continue;
         char *text = hive_format("%s died by itself: %s", event->node, event->reason);
         report_progress(chaos, text);
-        if (strstr(event->reason, "SIG") || event->time_us - chaos->started_us[queen] > START_US)
+        if (strstr(event->reason, "SIG") || !event->to)
             hive_buffer_format(&chaos->crashes, "%s\n", text);
         free(text);
     }

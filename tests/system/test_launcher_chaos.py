@@ -173,11 +173,12 @@ def test_a_single_queen_has_no_links_to_cut(state):
     state.order("chaos", "--harsh", "--kinds", "cut", "--for", "2s", "--every", "500ms", status=6)
 
 
-def test_a_queen_that_exits_while_it_is_cut_off_fails_the_run(state):
+@pytest.mark.parametrize("kind, moment", [("cut", "  cut"), ("kill", "  ended: kill")])
+def test_a_queen_that_exits_during_or_after_a_fault_fails_the_run(state, kind, moment):
     start(state)
-    chaos = state.start("chaos", "--for", "1h", "--every", "5s", "--kinds", "cut", "--seed", "3")
-    chaos.await_text(r"\ds  cut q\d")
-    name = re.search(r"\ds  cut (q\d)", chaos.text)[1]
+    chaos = state.start("chaos", "--for", "1h", "--every", "5s", "--kinds", kind, "--seed", "3")
+    chaos.await_text(rf"\ds{moment} q\d")
+    name = re.search(rf"\ds{moment} (q\d)", chaos.text)[1]
     data = state.path("hive-a", "data", name)
     os.rename(data, f"{data}.away")
     chaos.await_text(f"{name} died by itself")
