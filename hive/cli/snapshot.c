@@ -20,8 +20,9 @@
 #include "store/disk.h"
 #include "store/store.h"
 
-/* A queen writes its whole state before it sends the first byte. It gets this long if it answers other
- * requests; otherwise, and after that byte, --timeout applies. */
+/* A queen writes its whole state before it sends the first byte. It gets SILENCE_MS for that, unless it
+ * answers no other request for FROZEN_MS. After that byte, --timeout applies. */
+#define FROZEN_MS        4000
 #define SILENCE_MS       (10 * 60 * 1000)
 #define PAUSE_MS         250
 #define HEALTH_MS        1000
@@ -258,7 +259,7 @@ static void download(struct snapshot *snapshot, const char *address)
             hive_http_client_wait(client, NULL, 0, 0);
         }
         int64_t silent_ms = hive_clock_monotonic_ms() - (snapshot->bytes ? snapshot->received_ms : alive_ms);
-        if (!snapshot->is_ended && silent_ms >= snapshot->cli.timeout_ms) {
+        if (!snapshot->is_ended && silent_ms >= (snapshot->bytes ? snapshot->cli.timeout_ms : FROZEN_MS)) {
             snprintf(snapshot->seek.reason, sizeof snapshot->seek.reason, "%.200s has stopped sending",
                      address);
             snapshot->is_ended = true;

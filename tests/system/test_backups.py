@@ -125,6 +125,9 @@ def test_a_backup_gives_up_if_its_queen_freezes_before_the_first_byte(start_clus
     queen = cluster.await_leader()
     unfinished = os.path.join(queen.arguments[queen.arguments.index("--data-dir") + 1], "snapshot.tmp")
     cluster.fill((f"large/{i}", os.urandom(1 << 20)) for i in range(50))
+    hurried = save(cluster, tmp_path / "hurried", "--timeout=100ms")
+    assert b"has stopped sending" not in hurried.stderr, "a queen that is writing is not silent"
+    cluster.put("a", b"1")
     command = [HIVE, "snapshot", "save", f"--timeout={SLOWNESS}s", str(tmp_path / "backup")]
     with subprocess.Popen(command, env=environment(cluster), stderr=subprocess.PIPE) as saving:
         try:
