@@ -373,8 +373,11 @@ static int watch_command(struct lock *lock, pid_t child)
             kill(child, number);
     }
     /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
-    for (int number; (number = sigtimedwait(&lock->signals, NULL, &(struct timespec){0})) > 0;)
-        note_signal(lock, &signalled, number);
+    for (siginfo_t late; sigtimedwait(&lock->signals, &late, &(struct timespec){0}) > 0;) {
+        note_signal(lock, &signalled, late.si_signo);
+        have_all_sigterm |=
+            late.si_signo == SIGTERM && cli_has_reached_program(child, SIGTERM, late.si_code, late.si_pid);
+    }
     sigprocmask(SIG_SETMASK, &before, NULL);
     /* A trap may have called exit. After SIGUSR1 and the like, COMMAND can still succeed. */
     bool was_interrupted = signalled.is_interrupted || (signalled.is_any && status != 0);
