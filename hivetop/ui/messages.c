@@ -685,6 +685,7 @@ static void apply_typed(struct messages *messages)
     }
     messages->has_found = false;
     messages->bottom = messages->bottom_before;
+    messages->shift = messages->shift_before;
     messages->is_following = messages->was_following;
     if (!find_line(messages, 1, false))
         find_line(messages, -1, false);
@@ -706,6 +707,7 @@ static void begin_typing(struct messages *messages, enum messages_typing typing)
     struct pattern *pattern = typed_pattern(messages);
     memcpy(messages->before, pattern->source, sizeof messages->before);
     messages->bottom_before = messages->bottom;
+    messages->shift_before = messages->shift;
     messages->was_following = messages->is_following;
     if (typing == MESSAGES_TYPING_FIND) {
         pattern->source[0] = '\0';

@@ -98,6 +98,7 @@ struct messages {
     /* The state before typing, to which Escape returns. */
     char before[PATTERN_BYTES];
     struct messages_place bottom_before;
+    int shift_before;
     bool was_following;
     /* The file to save to. */
     char path[MESSAGES_PATH_BYTES];

@@ -592,6 +592,9 @@ SCREEN_TEST(a_search_scrolls_sideways_to_its_match)
     shows(scene, "needle.");
     type(scene, "/short\r");
     shows(scene, "short.");
+    type(scene, "/needle");
+    type_key(scene, KEYS_ESCAPE);
+    shows(scene, "short.");
 }
 
 SCREEN_TEST(a_match_is_shown_wherever_it_is)
