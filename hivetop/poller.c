@@ -392,7 +392,7 @@ static void read_last_message(const char *path, char *text, size_t bytes)
 static bool is_disk_full(const struct source *source)
 {
     struct statvfs disk;
-    return source->cluster_file_path && statvfs(source->cluster_file_path, &disk) == 0 &&
+    return source->cluster_file_path && statvfs(source->cluster_file_path, &disk) == 0 && disk.f_blocks > 0 &&
            disk.f_bavail * disk.f_frsize < DISK_LEAST_BYTES;
 }
 
