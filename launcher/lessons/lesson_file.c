@@ -258,6 +258,8 @@ static int check_variables(const struct lesson *lesson, struct hive_error *error
                 size_t bytes = 0;
                 for (at++; isalnum((unsigned char)at[bytes]) || at[bytes] == '_';)
                     bytes++;
+                if (step->word >= LESSON_AWAIT && at == step->words.items[word] + 1)
+                    bytes = strcspn(at, "."); /* a word of a condition */
                 if (bytes && !is_set_before(lesson, i, at, bytes))
                     return fail(lesson, step->line, error, "no earlier line sets $%.*s", (int)bytes, at);
             }

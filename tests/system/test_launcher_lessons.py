@@ -72,6 +72,8 @@ def test_lessons_of_the_user_and_errors(state, lesson, tmp_path):
     assert "needs exactly 5 queens" in lesson("leader-crash", "--auto", "--cluster", "hive-a", status=6)
     assert "mine.lesson:3: unknown instruction 'dance'" in lesson("title T\nsay a\ndance\n", "--check", status=1)
     assert ":3: no earlier line sets $odl" in lesson("title T\nlet old = 1\nclaim 1 is-not $odl\n", "--check", status=1)
+    assert "sets $old-1" in lesson("title T\nlet old = 1\nnever $old-1 is 1\n", "--check", status=1)
+    lesson("title T\nlet old-leader = q1\nclaim $old-leader.up is yes\n", "--check")
     lesson("title T\nsay a\n", "--check")
     lesson("no-such-lesson", status=5)
     said = lesson("title T\nqueens 1\ndo lesson leader-crash\n", "--auto", "--cluster", "hive-a", status=1)
