@@ -161,7 +161,7 @@ static int make_plan(struct chaos *chaos)
         hive_error_set(&error, -EINVAL,
                        "cluster %s was started with --no-faults: cut, delay and lose are not available",
                        chaos->cluster_file.name);
-        return hive_options_fail(HIVE_EXIT_USAGE, &error);
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     }
     if (!chaos->cluster_file.can_fault)
         kinds &= ~LINK_KINDS;

@@ -130,7 +130,7 @@ def test_errors_and_a_launcher_that_dies(state):
     said = state.order("chaos", "--kinds", "kill,explode", status=2)
     assert "unknown kind of fault 'explode'" in said and "starting" not in said
     launcher = start(state, "--no-faults")
-    assert "started with --no-faults" in state.order("chaos", "--kinds", "cut", status=2)
+    assert "started with --no-faults" in state.order("chaos", "--kinds", "cut", status=6)
     assert "no cluster" in state.order("chaos", "--cluster", "nowhere", status=3)
     state.order("kill", "q1")
     assert "2 of 3 queens are up" in state.order("chaos", "--kinds", "kill,pause", "--for", "1s", status=6)
