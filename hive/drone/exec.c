@@ -67,6 +67,8 @@ struct program {
     int64_t young_until_ms, look_ms;
     /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
     int64_t clean_up_ms;
+    /* The supervisor has ended, but there was no descriptor or memory to read its result. */
+    bool is_unread;
 };
 
 /* The directory of a program that has ended. */
@@ -347,7 +349,7 @@ static void take_end(struct exec *exec, struct program *program)
 {
     struct task_status status;
     int end = 0;
-    if (!program->clean_up_ms)
+    if (!program->clean_up_ms && !program->is_unread)
         waitpid(program->supervisor.pid, &end, 0); /* fails if an earlier drone has started it */
     if (WIFEXITED(end) && WEXITSTATUS(end) > EXIT_FAILURE) {
         hive_file_remove_tree(program->directory, NULL);
@@ -355,7 +357,16 @@ static void take_end(struct exec *exec, struct program *program)
                        LOG_S("reason", strerror(WEXITSTATUS(end))));
         task_refuse(program->task, strerror(WEXITSTATUS(end)));
     } else {
-        if (task_status_read(program->directory, &status, NULL) || !fsm_task_is_finished(status.state)) {
+        int result = task_status_read(program->directory, &status, NULL);
+        if (result == -EMFILE || result == -ENFILE || result == -ENOMEM) {
+            if (!program->clean_up_ms && program->end >= 0) {
+                close(program->end);
+                program->end = -1;
+            }
+            program->is_unread = true;
+            return;
+        }
+        if (result || !fsm_task_is_finished(status.state)) {
             /* Another drone may start the task once it is reported as lost. */
             if (!program->clean_up_ms)
                 begin_clean_up(program);
@@ -399,7 +410,7 @@ static bool watch_once(struct exec *exec)
     pthread_mutex_lock(&exec->lock);
     TAILQ_FOREACH(program, &exec->programs, link) {
         count++;
-        if (program->is_starting || program->clean_up_ms ||
+        if (program->is_starting || program->clean_up_ms || program->is_unread ||
             (program->look_ms && now_ms < program->young_until_ms))
             pause_ms = LOOK_MS;
         else if (program->look_ms && pause_ms < 0)
@@ -429,7 +440,7 @@ static bool watch_once(struct exec *exec)
             if (has_begun || program->is_starting)
                 take_begin(program);
             look_for_ending(program);
-            if (has_ended || program->clean_up_ms)
+            if (has_ended || program->clean_up_ms || program->is_unread)
                 take_end(exec, program);
         }
     }

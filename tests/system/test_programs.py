@@ -2514,3 +2514,15 @@ def test_the_reason_for_a_program_that_is_looked_for_in_the_path_is_right(cluste
     assert b"interpreter" in verb(cluster, "run", "--wait", "--env", f"PATH={tmp_path}", "--", "script").stderr
     if os.geteuid() == 0:  # nobody may not look into this directory
         assert verb(cluster, "run", "--wait", "--user", "nobody", "--env", f"PATH={tmp_path}", "--", "none").returncode == 127
+
+
+def test_a_drone_without_descriptors_does_not_report_a_program_as_lost(cluster, tmp_path):
+    identity, mark = run(cluster, "sh", "-c", f"until [ -e {tmp_path}/go ]; do sleep 0.05; done")
+    await_program(cluster, identity, mark)
+    process, drone = supervisor(cluster, identity)[0], cluster.drones[0].process.pid
+    limits = resource.prlimit(drone, resource.RLIMIT_NOFILE)
+    resource.prlimit(drone, resource.RLIMIT_NOFILE, (8, limits[1]))
+    (tmp_path / "go").touch()
+    await_(lambda: not os.path.exists(f"/proc/{process}"), "the drone has noticed the end")
+    resource.prlimit(drone, resource.RLIMIT_NOFILE, limits)
+    assert verb(cluster, "tasks", "--wait", identity).returncode == 0
