@@ -23,6 +23,7 @@ static void a_lesson_has_a_head_and_steps(void **state)
                                   "options --queen-args \"--heartbeat 10\"\n"
                                   "\n"
                                   "say One sentence,\n"
+                                  "let old = leader\n"
                                   "claim leader is-not $old within 2s -- somebody \"else\" leads\n"
                                   "put \"a key\" '' at $old\n"
                                   "hive run -- sleep 1",
@@ -34,16 +35,16 @@ static void a_lesson_has_a_head_and_steps(void **state)
     assert_int_equal(lesson.drones, 0);
     assert_int_equal(lesson.options.count, 2);
     assert_string_equal(lesson.options.items[1], "--heartbeat 10");
-    assert_int_equal(lesson.count, 4);
+    assert_int_equal(lesson.count, 5);
     assert_int_equal(lesson.steps[0].word, LESSON_SAY);
     assert_string_equal(lesson.steps[0].words.items[0], "One sentence,");
-    assert_int_equal(lesson.steps[1].line, 7);
-    assert_int_equal(lesson.steps[1].words.count, 5);
-    assert_string_equal(lesson.steps[1].reason, "somebody \"else\" leads");
-    assert_string_equal(lesson.steps[2].words.items[0], "a key");
-    assert_string_equal(lesson.steps[2].words.items[1], "");
-    assert_null(lesson.steps[2].reason);
-    assert_int_equal(lesson.steps[3].words.count, 4); /* a program, and no reason */
+    assert_int_equal(lesson.steps[2].line, 8);
+    assert_int_equal(lesson.steps[2].words.count, 5);
+    assert_string_equal(lesson.steps[2].reason, "somebody \"else\" leads");
+    assert_string_equal(lesson.steps[3].words.items[0], "a key");
+    assert_string_equal(lesson.steps[3].words.items[1], "");
+    assert_null(lesson.steps[3].reason);
+    assert_int_equal(lesson.steps[4].words.count, 4); /* a program, and no reason */
     lesson_finish(&lesson);
 }
 
@@ -123,15 +124,16 @@ static void conditions_compare_texts_and_numbers(void **state)
     lesson_cluster_set(&cluster, "answer", "200");
     lesson_cluster_set(&cluster, "roles", "[{\"state\":\"LEADER\"}]");
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        char source[128];
+        static const char head[] = "title T\nlet old = 0\nlet unset = 0\nlet answer = 0\nlet roles = 0\n";
+        char source[256];
         struct lesson lesson;
         if (cases[i].operation)
-            snprintf(source, sizeof source, "title T\nclaim '%s' %s '%s'", cases[i].left, cases[i].operation,
+            snprintf(source, sizeof source, "%sclaim '%s' %s '%s'", head, cases[i].left, cases[i].operation,
                      cases[i].right);
         else
-            snprintf(source, sizeof source, "title T\nclaim %s", cases[i].left);
+            snprintf(source, sizeof source, "%sclaim %s", head, cases[i].left);
         assert_int_equal(lesson_parse("test", source, &lesson, NULL), 0);
-        bool holds = lesson_cluster_check(&cluster, &lesson.steps[0], &explanation);
+        bool holds = lesson_cluster_check(&cluster, &lesson.steps[lesson.count - 1], &explanation);
         lesson_finish(&lesson);
         const char *text = explanation.size ? explanation.data : "";
         if (holds != cases[i].holds || (cases[i].explanation && strcmp(text, cases[i].explanation) != 0))
