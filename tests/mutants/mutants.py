@@ -135,7 +135,7 @@ MUTANTS = [
            "if (replaced)\n        raft_configuration_remove(configuration, replaced->id);", ""),
     # command formats: a server never acknowledges an entry that it cannot read
     Mutant("format-before-all-know-it", "format", RAFT + "membership.c",
-           "if (raft->peers[i].format < format)", "if (raft->peers[i].kind == RAFT_MEMBER_VOTER && raft->peers[i].format < format)"),
+           "if (peer->format < format)", "if (peer->kind == RAFT_MEMBER_VOTER && peer->format < format)"),
     Mutant("unknown-format-acknowledged", "format", RAFT + "messages.c",
            "&& configuration.format <= raft->config.format;", ";"),
     Mutant("unreadable-entry-skipped", "format", "hive/queen/replica.c",
