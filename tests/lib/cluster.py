@@ -185,6 +185,12 @@ class Node:
                 states.add(stat.read().rpartition(")")[2].split()[0])
         return states
 
+    def handles_sigterm(self):
+        """False in the first moments of a node, when the signal still ends it at once."""
+        with open(f"/proc/{self.process.pid}/status", encoding="utf-8") as status:
+            caught = next(line.split()[1] for line in status if line.startswith("SigCgt:"))
+        return bool(int(caught, 16) >> (signal.SIGTERM - 1) & 1)
+
     def resume(self):
         self._signal(signal.SIGCONT)
         self.is_paused = False
@@ -486,6 +492,7 @@ class Cluster:
     def stop(self):
         """Stops all nodes. Returns true if all that were running have stopped cleanly and in time."""
         running = [node for node in self.nodes if node.is_running()]
+        starting = [node for node in running if not node.handles_sigterm()]
         for node in running:
             if node.is_paused:
                 node.resume()
@@ -493,7 +500,8 @@ class Cluster:
         clean = True
         for node in running:
             try:
-                clean = node.process.wait(PATIENCE_S) == 0 and clean
+                status = node.process.wait(PATIENCE_S)
+                clean = (status == 0 or (status == -signal.SIGTERM and node in starting)) and clean
             except subprocess.TimeoutExpired:
                 clean = False
                 node.process.kill()
