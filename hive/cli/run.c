@@ -282,14 +282,17 @@ static void add_used_ports(struct run *run, size_t first, const cJSON *kept_env)
         }
 }
 
-/* A port would replace the variable of its name, so --env PORT_NAME=… removes one that an update has kept. */
+/* PORT_NAME is either a port or a variable. The one that an update gives replaces the one that it has
+ * kept. */
 static void drop_replaced_ports(const struct run *run, cJSON *exec)
 {
     cJSON *ports = cJSON_GetObjectItemCaseSensitive(exec, "ports");
-    for (int i = cJSON_GetArraySize(ports); i-- > (int)run->ports.count;) {
+    for (int i = cJSON_GetArraySize(ports); i-- > 0;) {
         const char *name = cJSON_GetStringValue(cJSON_GetArrayItem(ports, i));
         char *variable = hive_format("PORT_%s", name ? name : "");
-        if (is_set(&run->env, variable))
+        if (i < (int)run->ports.count)
+            cJSON_DeleteItemFromObjectCaseSensitive(cJSON_GetObjectItemCaseSensitive(exec, "env"), variable);
+        else if (is_set(&run->env, variable))
             cJSON_DeleteItemFromArray(ports, i);
         free(variable);
     }

@@ -118,6 +118,21 @@ static int read_needs(const cJSON *json, struct exec_spec *spec, struct hive_err
     return 0;
 }
 
+static int check_port_variables(const struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *port;
+    cJSON_ArrayForEach(port, spec->ports) {
+        char *variable = hive_format("PORT_%s", port->valuestring);
+        bool is_set = cJSON_GetObjectItemCaseSensitive(spec->env, variable) != NULL;
+        free(variable);
+        if (is_set)
+            return hive_error_set(error, -EINVAL,
+                                  "\"ports\" chooses the value of PORT_%s, so \"env\" cannot set it, too",
+                                  port->valuestring);
+    }
+    return 0;
+}
+
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
     static const char *const known[] = {"argv",    "env",       "cwd",   "user", "timeout_s",
@@ -139,6 +154,8 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
     if (has_duplicate(spec->ports))
         return hive_error_set(error, -EINVAL, "\"ports\" cannot have a name twice");
+    if (check_port_variables(spec, error))
+        return -EINVAL;
     if (spec->cwd && spec->cwd[0] != '/')
         return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");
     if (spec->user && (!*spec->user || *spec->user == '-'))

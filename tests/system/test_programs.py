@@ -940,6 +940,17 @@ def test_an_update_replaces_a_port_by_a_variable_of_the_same_name(cluster):
     await_(lambda: verb(cluster, "logs", "app").stdout == b"at 5432\n", "the program has the variable")
 
 
+def test_a_name_is_either_a_port_or_a_variable(cluster):
+    both = {"argv": ["true"], "ports": ["DB"], "env": {"PORT_DB": "5432"}}
+    for task in {"exec": both}, {"container": {"image": "box", **both}}:
+        answer = cluster.request("POST", "/submit_task", task)
+        assert answer.status == 400 and "PORT_DB" in answer.json()["detail"]
+    service, _ = run(cluster, "--replicas", "1", "--env", "PORT_DB=5432", "--env", "A=1", "--", "sleep", "600")
+    assert verb(cluster, "update", service, "--port", "DB").returncode == 0
+    after = cluster.task(service)["exec"]
+    assert after["ports"] == ["DB"] and "PORT_DB" not in after["env"] and after["env"]["A"] == "1"
+
+
 def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(cluster, tmp_path):
     check, wait = f"timeout 600 sh -c 'touch {tmp_path}/begun; sleep 600'; true", f"until test -e {tmp_path}/begun; do sleep 0.01; done"
     identity, _ = run(cluster, "--check", check, "--", "sh", "-c", wait)
