@@ -77,7 +77,7 @@ static bool seek_leader(const struct cli *cli, char address[HIVE_ADDRESS_BYTES])
 {
     struct cli_seek seek;
     cli_seek_begin(&seek, cli);
-    bool is_found = cli_seek_round(&seek, CLI_WANTED_LEADER, address);
+    bool is_found = cli_seek_round(&seek, CLI_WANTED_LEADER, 0, address);
     cli_seek_finish(&seek);
     return is_found;
 }

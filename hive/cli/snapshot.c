@@ -25,7 +25,8 @@
 #define FROZEN_MS        4000
 #define SILENCE_MS       (10 * 60 * 1000)
 #define PAUSE_MS         250
-#define HEALTH_MS        1000
+#define HEALTH_MS        1000 /* between two checks that it is not frozen */
+#define SLOW_HEALTH_MS   3000 /* for the answer of a queen that has just answered, over any link */
 #define PROGRESS_MS      100
 #define PROGRESS_COLUMNS 16
 /* The file is synced after this many bytes. One sync at the end would block a queen whose log is on the same
@@ -233,7 +234,7 @@ static void download(struct snapshot *snapshot, const char *address)
                                         .idle_timeout_ms = SILENCE_MS,
                                         .piece = write_chunk};
     struct hive_health health;
-    cli_get_health(address, HEALTH_MS, &health); /* first, since later entries are not missing */
+    cli_get_health(address, SLOW_HEALTH_MS, &health); /* first, since later entries are not missing */
     snapshot->log_last = snapshot->stale ? (uint64_t)health.log_last : 0;
     snapshot->log_applied = (uint64_t)health.log_applied;
     snapshot->has_leader = health.leader[0] != '\0';
@@ -253,7 +254,7 @@ static void download(struct snapshot *snapshot, const char *address)
     while (!snapshot->is_ended && !snapshot->signals.revents) {
         hive_http_client_wait(client, &snapshot->signals, 1, PAUSE_MS);
         if (!snapshot->is_ended && !snapshot->bytes && hive_clock_monotonic_ms() - alive_ms >= HEALTH_MS) {
-            cli_get_health(address, HEALTH_MS, &health); /* it may still be writing the snapshot */
+            cli_get_health(address, SLOW_HEALTH_MS, &health); /* it may still be writing the snapshot */
             alive_ms = health.id[0] ? hive_clock_monotonic_ms() : alive_ms;
             hive_health_finish(&health);
             hive_http_client_wait(client, NULL, 0, 0);
@@ -277,7 +278,7 @@ static enum hive_exit receive(struct snapshot *snapshot)
     enum cli_wanted wanted = snapshot->stale ? CLI_WANTED_ANY : CLI_WANTED_LEADER;
     char address[HIVE_ADDRESS_BYTES];
     for (;;) {
-        if (cli_seek_round(&snapshot->seek, wanted, address))
+        if (cli_seek_round(&snapshot->seek, wanted, until_ms, address))
             download(snapshot, address);
         if (snapshot->is_complete)
             return HIVE_EXIT_OK;
@@ -287,7 +288,7 @@ static enum hive_exit receive(struct snapshot *snapshot)
             /* It has confirmed before that it is up to date, so this covers everything that was
              * acknowledged until then. */
             struct hive_health health;
-            cli_get_health(address, HEALTH_MS, &health);
+            cli_get_health(address, SLOW_HEALTH_MS, &health);
             snapshot->needed = (uint64_t)health.log_commit;
             wanted = CLI_WANTED_ANY;
             hive_health_finish(&health);

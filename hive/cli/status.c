@@ -14,6 +14,7 @@
 #include "hive/process.h"
 
 #define SEEK_TIMEOUT_MS 1000
+#define SEEK_SLOW_MS    3000 /* after no queen has answered in time: the client's own link may be slow */
 
 struct cli_queen {
     char address[HIVE_ADDRESS_BYTES];
@@ -575,11 +576,25 @@ static const struct cli_queen *find_next(const struct cli_seek *seek, const stru
     return troubled;
 }
 
-bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[HIVE_ADDRESS_BYTES])
+/* query_queens for commands that repeat it until `until_ms`. `*is_slow` is kept between the calls. */
+static void query_again(const struct hive_target *target, int64_t until_ms, bool *is_slow,
+                        struct queens_status *status)
+{
+    int64_t begun_ms = hive_clock_monotonic_ms(), timeout_ms = SEEK_TIMEOUT_MS;
+    if (*is_slow && until_ms - begun_ms > timeout_ms)
+        timeout_ms = until_ms - begun_ms < SEEK_SLOW_MS ? until_ms - begun_ms : SEEK_SLOW_MS;
+    query_queens(target, timeout_ms, status);
+    *is_slow = hive_clock_monotonic_ms() - begun_ms >= SEEK_TIMEOUT_MS;
+    for (size_t i = 0; i < status->count; i++)
+        *is_slow &= !status->queens[i]->is_answered;
+}
+
+bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, int64_t until_ms,
+                    char address[HIVE_ADDRESS_BYTES])
 {
     struct hive_target target = {.addresses = seek->addresses, .count = seek->count};
     struct queens_status status = {0};
-    query_queens(&target, SEEK_TIMEOUT_MS, &status);
+    query_again(&target, until_ms, &seek->is_slow, &status);
     for (size_t i = 0; i < status.count; i++)
         if (!status.queens[i]->is_drone)
             add_address(seek, status.queens[i]->address);
@@ -646,6 +661,7 @@ struct wait {
     struct cli cli;
     int64_t queens, drones;
     int64_t begun_ms; /* monotonic */
+    bool is_slow;     /* see query_again */
     bool has_leader;  /* at the last check */
     struct baseline baseline;
 };
@@ -739,7 +755,7 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
     wait->has_leader = false;
     if (exit_status != HIVE_EXIT_OK)
         return exit_status;
-    query_queens(&wait->cli.target, SEEK_TIMEOUT_MS, &status);
+    query_again(&wait->cli.target, wait->begun_ms + wait->cli.timeout_ms, &wait->is_slow, &status);
     const struct cli_queen *leader = find_leader(&status);
     if (leader)
         update_baseline(&wait->baseline, &leader->health);

@@ -14,6 +14,7 @@ struct cli_seek {
     const char *token;             /* or NULL */
     uint64_t group;                /* the cluster of the queen that was found last; 0: not known */
     size_t refusals;               /* in a row; see cli_seek_is_refused */
+    bool is_slow;                  /* no queen has answered in time in the last round */
 };
 
 void cli_seek_begin(struct cli_seek *seek, const struct cli *cli);
@@ -25,9 +26,11 @@ enum cli_wanted {
     CLI_WANTED_ANY,
 };
 
-/* Requests the health of all known queens, within a second, and chooses one: if possible not the same as
- * before. Returns false if there is none. */
-bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, char address[HIVE_ADDRESS_BYTES]);
+/* Requests the health of all known queens, and chooses one: if possible not the same as before. Returns false
+ * if there is none. It waits for a second; after a round without answers, for up to three, but not beyond
+ * `until_ms` (monotonic). */
+bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, int64_t until_ms,
+                    char address[HIVE_ADDRESS_BYTES]);
 
 /* True if there is no point in trying another queen after this HTTP status. 401 and 421 are not signed, and
  * another process may have the address of a queen, so they count only once all queens could have sent

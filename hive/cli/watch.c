@@ -419,7 +419,7 @@ static int follow_all(struct watch *watch)
     int64_t until_ms = hive_clock_monotonic_ms() + watch->cli.timeout_ms;
     int pause_ms = 0;
     while (!watch->is_over && !is_interrupted(watch, pause_ms)) {
-        bool is_found = cli_seek_round(&watch->seek, CLI_WANTED_LED, watch->address);
+        bool is_found = cli_seek_round(&watch->seek, CLI_WANTED_LED, until_ms, watch->address);
         if (is_found) {
             follow(watch);
             is_found = watch->is_answered;

@@ -23,7 +23,8 @@
 /* The same in the first round over several nodes: a machine that is switched off must not delay each command.
  * With TLS, a new connection takes four round trips. */
 #define PROBE_FIRST_MS   600
-#define PAUSE_FIRST_MS   20 /* between two rounds: an election takes some 200 ms */
+#define PROBE_SLOW_MS    3000 /* the same once all nodes have timed out: the client's own link may be slow */
+#define PAUSE_FIRST_MS   20   /* between two rounds: an election takes some 200 ms */
 #define PAUSE_LONGEST_MS 250
 #define BUSY_PAUSE_MS    100 /* before a change that has to wait for another one is sent again */
 /* A write in doubt is repeated for this time after it was first sent: well within the time for which its key
@@ -55,6 +56,9 @@ struct hive_pending_call {
     char hint[HIVE_ADDRESS_BYTES];
     /* Hints followed in a row. */
     int hops;
+    /* Health checks in a row that have timed out. Once all nodes have, `is_slow` stays set. */
+    size_t timeouts;
+    bool is_slow;
     /* The leader that a queen has named cannot be reached from here, but that queen forwards to it. */
     bool is_leader_hidden;
 
@@ -340,6 +344,8 @@ static void take_health(struct hive_http_response *response, void *context)
     struct hive_problem problem;
     struct hive_error error;
     bool suitable = false;
+    pending->timeouts = response->error_number == -ETIMEDOUT ? pending->timeouts + 1 : 0;
+    pending->is_slow |= pending->timeouts >= pending->target.count;
     if (!response->status && left_ms(pending) > 0) {
         set_failure(pending, response->failure);
         pending->is_leader_hidden = pending->is_leader_hidden || pending->hops > 0;
@@ -366,9 +372,9 @@ static void check_health(struct hive_pending_call *pending)
     char url[HIVE_ADDRESS_BYTES + 32];
     snprintf(url, sizeof url, "http://%s/healthz?drones=0", pending->address);
     bool has_others = pending->pause_ms == PAUSE_FIRST_MS && pending->target.count > 1;
-    int64_t left = left_ms(pending);
+    int64_t left = left_ms(pending), probe_ms = pending->is_slow ? PROBE_SLOW_MS : PROBE_TIMEOUT_MS;
     int64_t timeout_ms = has_others ? smaller(pending->delay_ms + PROBE_FIRST_MS, left / 2)
-                                    : smaller(pending->delay_ms + PROBE_TIMEOUT_MS, left);
+                                    : smaller(pending->delay_ms + probe_ms, left);
     struct hive_http_request request = {.method = "GET",
                                         .url = url,
                                         .is_anonymous = pending->call.is_anonymous,

@@ -258,6 +258,23 @@ def verb(cluster, queen, *arguments):
     return hive(*arguments, environment={**cluster.environment, "HIVE_CONNECT": queen.address})
 
 
+@pytest.mark.parametrize("words", [("put", "k", "v"), ("snapshot", "save", "-"), ("wait",), ("watch", "--after", "0", "-n", "1")],
+                         ids=lambda words: words[0])  # fmt: skip
+def test_a_client_on_a_slow_link_reaches_the_cluster(start_cluster, words):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+
+    def delay(data):
+        time.sleep(1.5 if data.startswith(b"GET /healthz") else 0)
+        return data
+
+    with Relay(queen) as relay:
+        assert verb(cluster, queen, "put", "k", "v").returncode == 0
+        relay.change_request = delay
+        result = verb(cluster, queen, *words, "--timeout", "15s")
+        assert result.returncode == 0, result.stderr
+
+
 @pytest.mark.parametrize("is_new", [False, True], ids=["members", "first start"])
 def test_queens_connect_although_each_answer_is_late(start_cluster, is_new):
     """Between continents, the round trips of TCP, TLS and the signature take more than a second together."""
