@@ -35,6 +35,9 @@
 /* For programs that still run when the drone cannot wait for them any more. */
 #define STOP_MS 1000
 
+/* The signal that ends the programs is repeated, since it cannot be sent without a free descriptor. */
+#define END_AGAIN_MS 1000
+
 /* For supervisors that were started just before the last drone ended. */
 #define CLAIMED_MS 1000
 
@@ -60,7 +63,7 @@ struct program {
     int end;
     /* Readable when the program runs; -1: it does, or an earlier drone had the pipe. */
     int begin;
-    /* An earlier drone has started it, and it is not healthy yet: its status is read until it is. */
+    /* Its status is read until it is healthy: an earlier drone has started it, or a read has failed. */
     bool is_starting;
     /* Monotonic. Its status is read to see whether it is ending, more often during the first
      * HIVE_UPDATE_UP_MS: until when, and when next. 0: not now. */
@@ -91,8 +94,8 @@ struct exec {
     int capacity;
     bool keep;
     int64_t max_grace_ms;
-    bool is_ending; /* the programs were told to end */
-    int drone_lock; /* no two drones use the same directory */
+    int64_t end_again_ms; /* monotonic: when to tell the programs to end again; 0: they were not told yet */
+    int drone_lock;       /* no two drones use the same directory */
     int wake;
     pthread_t thread;
     bool is_stopping;
@@ -314,6 +317,12 @@ static bool is_gone(struct program *program)
     return left == 0;
 }
 
+/* The status could not be read now, but perhaps later. */
+static bool is_shortage(int result)
+{
+    return result == -EMFILE || result == -ENFILE || result == -ENOMEM;
+}
+
 static void take_begin(struct program *program)
 {
     struct task_status status;
@@ -322,14 +331,14 @@ static void take_begin(struct program *program)
     if (program->begin >= 0)
         close(program->begin);
     program->begin = -1;
-    bool is_running =
-        task_status_read(program->directory, &status, NULL) == 0 && status.state == FSM_TASK_RUNNING;
+    int result = task_status_read(program->directory, &status, NULL);
+    bool is_running = result == 0 && status.state == FSM_TASK_RUNNING;
     if (is_running && (is_announced || !status.is_starting)) {
         report(program->task, &status);
         program->look_ms = hive_clock_monotonic_ms() + LOOK_MS / 2;
         program->young_until_ms = hive_clock_monotonic_ms() + HIVE_UPDATE_UP_MS;
     }
-    program->is_starting = !is_announced && is_running && status.is_starting;
+    program->is_starting = is_shortage(result) || (!is_announced && is_running && status.is_starting);
 }
 
 static void look_for_ending(struct program *program)
@@ -358,7 +367,7 @@ static void take_end(struct exec *exec, struct program *program)
         task_refuse(program->task, strerror(WEXITSTATUS(end)));
     } else {
         int result = task_status_read(program->directory, &status, NULL);
-        if (result == -EMFILE || result == -ENFILE || result == -ENOMEM) {
+        if (is_shortage(result)) {
             if (!program->clean_up_ms && program->end >= 0) {
                 close(program->end);
                 program->end = -1;
@@ -812,9 +821,10 @@ bool exec_end_programs(struct exec *exec)
 {
     if (!exec || exec->keep)
         return false;
-    if (!exec->is_ending)
+    if (hive_clock_monotonic_ms() >= exec->end_again_ms) {
         signal_programs(exec, NULL, 0, SIGUSR2);
-    exec->is_ending = true;
+        exec->end_again_ms = hive_clock_monotonic_ms() + END_AGAIN_MS;
+    }
     return has_programs(exec);
 }
 

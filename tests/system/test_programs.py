@@ -2530,10 +2530,44 @@ def test_the_reason_for_a_program_that_is_looked_for_in_the_path_is_right(cluste
 def test_a_drone_without_descriptors_does_not_report_a_program_as_lost(cluster, tmp_path):
     identity, mark = run(cluster, "sh", "-c", f"until [ -e {tmp_path}/go ]; do sleep 0.05; done")
     await_program(cluster, identity, mark)
-    process, drone = supervisor(cluster, identity)[0], cluster.drones[0].process.pid
-    limits = resource.prlimit(drone, resource.RLIMIT_NOFILE)
-    resource.prlimit(drone, resource.RLIMIT_NOFILE, (8, limits[1]))
-    (tmp_path / "go").touch()
-    await_(lambda: not os.path.exists(f"/proc/{process}"), "the drone has noticed the end")
-    resource.prlimit(drone, resource.RLIMIT_NOFILE, limits)
+    process = supervisor(cluster, identity)[0]
+    with without_descriptors(cluster.drones[0]):
+        (tmp_path / "go").touch()
+        await_(lambda: not os.path.exists(f"/proc/{process}"), "the drone has noticed the end")
     assert verb(cluster, "tasks", "--wait", identity).returncode == 0
+
+
+@contextlib.contextmanager
+def without_descriptors(node):
+    limits = resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, (4, limits[1]))
+    yield
+    resource.prlimit(node.process.pid, resource.RLIMIT_NOFILE, limits)
+
+
+def test_a_drone_without_descriptors_reports_a_start_later(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    drone = cluster.add_drone("--allow", "exec", "--data-dir", f"{tmp_path}/data")
+    identity, mark = run(cluster, "--check", f"test -e {tmp_path}/go", "--", "sleep", "600")
+    await_(lambda: alive(mark), "the program runs")
+    pipes = count_pipes(drone)
+    with without_descriptors(drone):
+        (tmp_path / "go").touch()
+        await_(lambda: count_pipes(drone) < pipes, "the drone has noticed that it is healthy")
+    cluster.await_task(identity, "running")
+
+
+def count_pipes(node):
+    directory = f"/proc/{node.process.pid}/fd"
+    return sum(os.path.realpath(f"{directory}/{name}").count("pipe:") for name in os.listdir(directory))
+
+
+def test_a_drone_that_is_stopped_without_descriptors_ends_its_programs_later(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    drone = cluster.add_drone("--allow", "exec", "--data-dir", f"{tmp_path}/data")
+    identity, mark = run(cluster, "sleep", "600")
+    await_program(cluster, identity, mark)
+    with without_descriptors(drone):
+        drone.process.terminate()
+        await_(lambda: "stopping" in drone.log_text(), "it has the signal")
+    assert drone.process.wait(PATIENCE_S) == 0 and not alive(mark)
