@@ -259,6 +259,24 @@ int hive_health_parse(const char *json, size_t bytes, struct hive_health *health
     return result;
 }
 
+static bool has_field(const struct hive_json_field *field, const char *path)
+{
+    size_t bytes = strcspn(path, ".");
+    while (field->name && (strlen(field->name) != bytes || strncmp(field->name, path, bytes) != 0))
+        field++;
+    if (!field->name || !path[bytes])
+        return field->name != NULL;
+    return field->type == HIVE_JSON_OBJECT ? has_field(field->fields, path + bytes + 1)
+                                           : field->fields != NULL;
+}
+
+bool hive_health_has_field(const char *path)
+{
+    return has_field(node_fields, path) || has_field(mode_fields[HIVE_MODE_QUEEN], path) ||
+           has_field(mode_fields[HIVE_MODE_DRONE], path) ||
+           strcmp(path, "allow.container_problem") == 0; /* clients do not read it */
+}
+
 void hive_warnings_append(struct hive_buffer *json, const struct hive_warning *warnings, size_t count)
 {
     hive_buffer_append_text(json, "[");

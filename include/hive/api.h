@@ -180,6 +180,10 @@ struct hive_health {
 int hive_health_parse(const char *json, size_t bytes, struct hive_health *health, struct hive_error *error);
 void hive_health_finish(struct hive_health *health);
 
+/* True if a queen or a drone can send this field, such as "term" or "log.commit". What follows the name of a
+ * list or map is not checked. */
+bool hive_health_has_field(const char *path);
+
 /* ---- the Raft log ---- */
 
 #define HIVE_LOG_ENTRIES 32 /* of one answer, at most */

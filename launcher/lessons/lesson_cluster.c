@@ -120,17 +120,16 @@ static const char *variable(const struct lesson_cluster *cluster, const char *na
 void lesson_cluster_expand(const struct lesson_cluster *cluster, const char *text, struct hive_buffer *out)
 {
     while (*text) {
-        size_t plain = strcspn(text, "$"), name = 0;
+        size_t plain = strcspn(text, "$");
         hive_buffer_append(out, text, plain);
         text += plain;
-        while (*text && (isalnum((unsigned char)text[1 + name]) || text[1 + name] == '_'))
-            name++;
+        size_t name = *text ? lesson_name_bytes(text + 1) : 0;
         const char *value = name ? variable(cluster, text + 1, name) : "";
         for (; *value; value++) /* it can come from the store, and must not control the terminal */
             hive_buffer_append(out, iscntrl((unsigned char)*value) ? "?" : value, 1);
         if (*text && !name)
             hive_buffer_append_text(out, "$");
-        text += *text ? 1 + name : 0;
+        text += !*text ? 0 : text[1] == '$' ? 2 : 1 + name;
     }
 }
 

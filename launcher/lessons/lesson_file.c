@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "children.h"
+#include "hive/api.h"
 #include "hive/error.h"
 #include "hive/file.h"
 #include "hive/limits.h"
@@ -149,6 +150,9 @@ static int split(struct lesson *lesson, struct lesson_step *step, const char *re
             return fail(lesson, step->line, error, "%s", inner.message);
     }
     int count = (int)step->words.count;
+    if (step->word == LESSON_LET && count > 0 &&
+        step->words.items[0][lesson_name_bytes(step->words.items[0])])
+        return fail(lesson, step->line, error, "the name of a variable can have only letters, digits and _");
     if (count < instruction->words_min || (instruction->words_max >= 0 && count > instruction->words_max) ||
         (step->word == LESSON_LET && strcmp(step->words.items[1], "=") != 0) ||
         (step->word == LESSON_PUT && count > 2 && (count != 4 || strcmp(step->words.items[2], "at") != 0)))
@@ -255,14 +259,45 @@ static int check_variables(const struct lesson *lesson, struct hive_error *error
         const struct lesson_step *step = &lesson->steps[i];
         for (size_t word = 0; word < step->words.count; word++) {
             for (const char *at = step->words.items[word]; (at = strchr(at, '$'));) {
-                size_t bytes = 0;
-                for (at++; isalnum((unsigned char)at[bytes]) || at[bytes] == '_';)
-                    bytes++;
+                size_t bytes = lesson_name_bytes(++at);
                 if (step->word >= LESSON_AWAIT && at == step->words.items[word] + 1)
                     bytes = strcspn(at, "."); /* a word of a condition */
                 if (bytes && !is_set_before(lesson, i, at, bytes))
                     return fail(lesson, step->line, error, "no earlier line sets $%.*s", (int)bytes, at);
+                at += *at == '$'; /* "$$" stands for "$" */
             }
+        }
+    }
+    return 0;
+}
+
+/* The FIELD of a word such as "q1.FIELD", "leader.FIELD" or "min.FIELD"; or NULL. Only on the left of a
+ * condition does a variable certainly stand for a node. */
+static const char *health_field(const char *word, bool is_left)
+{
+    static const char *const starts[] = {"leader.", "all.", "min.", "max."};
+    const char *dot = strchr(word, '.');
+    if (!dot || strcmp(dot, ".up") == 0 || strncmp(dot, ".kv.", 4) == 0 || strncmp(dot, ".read.", 6) == 0)
+        return NULL;
+    bool is_node = word[0] == '$' ? is_left
+                                  : strchr("qd", word[0]) && dot > word + 1 &&
+                                        word + 1 + strspn(word + 1, "0123456789") == dot;
+    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+        is_node |= strncmp(word, starts[i], strlen(starts[i])) == 0;
+    return is_node ? dot + 1 : NULL;
+}
+
+/* An unknown field is empty, too. */
+static int check_fields(const struct lesson *lesson, struct hive_error *error)
+{
+    for (size_t i = 0; i < lesson->count; i++) {
+        const struct lesson_step *step = &lesson->steps[i];
+        bool is_condition = step->word >= LESSON_AWAIT;
+        for (size_t word = 0; word < step->words.count && (is_condition || step->word == LESSON_LET);
+             word++) {
+            const char *field = health_field(step->words.items[word], is_condition && word == 0);
+            if (field && !hive_health_has_field(field))
+                return fail(lesson, step->line, error, "/healthz has no field '%s'", field);
         }
     }
     return 0;
@@ -289,6 +324,8 @@ int lesson_parse(const char *path, const char *text, struct lesson *lesson, stru
         result = check_questions(lesson, error);
     if (!result)
         result = check_variables(lesson, error);
+    if (!result)
+        result = check_fields(lesson, error);
     if (!result && !lesson->about)
         lesson->about = hive_strdup("");
     if (result)
@@ -316,6 +353,14 @@ void lesson_finish(struct lesson *lesson)
     free(lesson->title);
     free(lesson->path);
     *lesson = (struct lesson){0};
+}
+
+size_t lesson_name_bytes(const char *text)
+{
+    size_t bytes = 0;
+    while (isalnum((unsigned char)text[bytes]) || text[bytes] == '_')
+        bytes++;
+    return bytes;
 }
 
 /* ---- finding ---- */

@@ -74,6 +74,9 @@ int lesson_load(const char *path, struct lesson *lesson, struct hive_error *erro
 int lesson_parse(const char *path, const char *text, struct lesson *lesson, struct hive_error *error);
 void lesson_finish(struct lesson *lesson);
 
+/* The length of the name of a variable at the start of `text`: letters, digits and '_'. */
+size_t lesson_name_bytes(const char *text);
+
 /* The step is an answer to the question before it. */
 bool lesson_is_answer(const struct lesson *lesson, size_t step);
 

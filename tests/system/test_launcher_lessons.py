@@ -73,7 +73,6 @@ def test_lessons_of_the_user_and_errors(state, lesson, tmp_path):
     assert "mine.lesson:3: unknown instruction 'dance'" in lesson("title T\nsay a\ndance\n", "--check", status=1)
     assert ":3: no earlier line sets $odl" in lesson("title T\nlet old = 1\nclaim 1 is-not $odl\n", "--check", status=1)
     assert "sets $old-1" in lesson("title T\nlet old = 1\nnever $old-1 is 1\n", "--check", status=1)
-    lesson("title T\nlet old-leader = q1\nclaim $old-leader.up is yes\n", "--check")
     lesson("title T\nsay a\n", "--check")
     lesson("no-such-lesson", status=5)
     said = lesson("title T\nqueens 1\ndo lesson leader-crash\n", "--auto", "--cluster", "hive-a", status=1)
@@ -107,6 +106,17 @@ def test_it_does_not_go_on_with_another_cluster_of_that_name(state, tmp_path):
 @pytest.mark.parametrize("step", ["claim leader == q1", "await leader within 1m", "never within 1s", "await a within infs"])
 def test_malformed_conditions_are_found_before_the_lesson_runs(lesson, step):
     assert "mine.lesson:2: " in lesson(f"title T\n{step}\n", "--check", status=1)
+
+
+@pytest.mark.parametrize("step", ["never $a.raft_stat is LEADER", "claim q1.term is q2.trem", "await min.log.comit > 1",
+                                  "let b = leader.term.x", "let old-leader = leader"])  # fmt: skip
+def test_a_name_that_would_always_be_empty_is_refused(lesson, step):
+    assert "mine.lesson:3: " in lesson(f"title T\nlet a = leader\n{step}\n", "--check", status=1)
+
+
+def test_two_dollar_signs_stand_for_one(lesson):
+    text = "title T\nqueens 1\nlet a = x\nsay $$PORT_http and $$$a\nput k x.txt\nclaim kv.k is $a.txt\n"
+    assert "$PORT_http and $x" in lesson(text, "--auto")
 
 
 def test_no_check_passes_because_the_cluster_has_ended(state, tmp_path):
