@@ -2570,4 +2570,7 @@ def test_a_drone_that_is_stopped_without_descriptors_ends_its_programs_later(sta
     with without_descriptors(drone):
         drone.process.terminate()
         await_(lambda: "stopping" in drone.log_text(), "it has the signal")
+        log = drone.log_text()
+        drone.process.send_signal(signal.SIGUSR1)  # is logged only after the first attempt to end them
+        await_(lambda: "level" in drone.log_text()[len(log):], "it has tried")
     assert drone.process.wait(PATIENCE_S) == 0 and not alive(mark)
