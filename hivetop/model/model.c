@@ -493,7 +493,7 @@ static void take_rate(struct model *model, uint64_t commit)
     if (count > 0 && model->now_ms - model->rate[count - 1].at_ms < RATE_SAMPLE_MS)
         return;
     size_t old = 0;
-    while (old < count &&
+    while (old + 1 < count && /* the last one stays, however long the interval is */
            (model->now_ms - model->rate[old].at_ms > RATE_WINDOW_MS || count - old == MODEL_RATE_SAMPLES))
         old++;
     memmove(&model->rate[0], &model->rate[old], (count - old) * sizeof model->rate[0]);
@@ -506,7 +506,10 @@ static void take_rate(struct model *model, uint64_t commit)
 double model_rate(const struct model *model)
 {
     size_t last = model->rate_count - 1;
-    if (model->rate_count < 2 || model->now_ms - model->rate[last].at_ms > RATE_WINDOW_MS)
+    if (model->rate_count < 2)
+        return -1;
+    int64_t interval_ms = model->rate[last].at_ms - model->rate[last - 1].at_ms;
+    if (model->now_ms - model->rate[last].at_ms > interval_ms + RATE_WINDOW_MS)
         return -1;
     double seconds = (double)(model->rate[last].at_ms - model->rate[0].at_ms) / 1000;
     return (double)(model->rate[last].commit - model->rate[0].commit) / seconds;

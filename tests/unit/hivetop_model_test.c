@@ -628,6 +628,21 @@ TEST(the_commit_rate_is_that_of_the_last_seconds)
     assert_true(model_rate(model) < 1);
 }
 
+TEST(the_commit_rate_is_known_with_a_long_interval)
+{
+    struct model *model = calm_model(scene, 3, 0);
+    struct fixture_queen leader = {.state = HIVE_RAFT_LEADER, .term = 3, .commit = 20};
+    for (int i = 1; i <= 3; i++) {
+        model_set_time(model, FIXTURE_NOW_MS + 10000 * i, FIXTURE_UNIX_MS + 10000 * i);
+        leader.commit += 80;
+        fixture_answer_queen(model, 1, 3, 0, &leader);
+    }
+    model_set_time(model, FIXTURE_NOW_MS + 39000, FIXTURE_UNIX_MS + 39000);
+    assert_int_equal((int)(model_rate(model) + 0.5), 8);
+    model_set_time(model, FIXTURE_NOW_MS + 45000, FIXTURE_UNIX_MS + 45000); /* an answer is missing */
+    assert_true(model_rate(model) < 0);
+}
+
 TEST(json_has_what_the_screen_shows)
 {
     struct model *model = troubled_model(scene);
