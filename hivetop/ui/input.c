@@ -67,20 +67,6 @@ static void help_key(struct ui *ui, int key)
         ui->help_first = 0;
 }
 
-static unsigned pass_to_screen(struct ui *ui, int key)
-{
-    unsigned reactions = REACTION_NOT_MINE;
-    bool is_find = key == KEYS_F1 + 2, is_filter = key == KEYS_F1 + 3; /* as on the main screen */
-    key = is_find ? '/' : is_filter ? 'f' : key;
-    if (ui->screen == UI_SCREEN_MESSAGES && ui->messages)
-        reactions = messages_key(ui->messages, key);
-    else if (ui->screen == UI_SCREEN_TASKS && ui->tasks)
-        reactions = tasks_key(ui->tasks, key);
-    if (reactions & REACTION_BACK)
-        ui_close_screen(ui);
-    return reactions & ~(unsigned)REACTION_BACK;
-}
-
 /* The text field that is open, or NULL. */
 static char *open_field(struct ui *ui, size_t *capacity)
 {
@@ -110,6 +96,22 @@ static char *open_field(struct ui *ui, size_t *capacity)
         break;
     }
     return NULL;
+}
+
+static unsigned pass_to_screen(struct ui *ui, int key)
+{
+    unsigned reactions = REACTION_NOT_MINE;
+    bool is_find = key == KEYS_F1 + 2, is_filter = key == KEYS_F1 + 3; /* as on the main screen */
+    size_t capacity;
+    if (!open_field(ui, &capacity))
+        key = is_find ? '/' : is_filter ? 'f' : key;
+    if (ui->screen == UI_SCREEN_MESSAGES && ui->messages)
+        reactions = messages_key(ui->messages, key);
+    else if (ui->screen == UI_SCREEN_TASKS && ui->tasks)
+        reactions = tasks_key(ui->tasks, key);
+    if (reactions & REACTION_BACK)
+        ui_close_screen(ui);
+    return reactions & ~(unsigned)REACTION_BACK;
 }
 
 unsigned input_paste(struct ui *ui, const struct model *model, const char *text)

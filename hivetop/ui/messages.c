@@ -776,6 +776,8 @@ static unsigned typing_key(struct messages *messages, int key)
         scroll_by(messages, -1);
     else if (key == KEYS_DOWN)
         scroll_by(messages, 1);
+    else if (key == KEYS_F1 + 2 && messages->typing == MESSAGES_TYPING_FIND) /* as in htop */
+        find_next(messages, 1);
     else if (key == KEYS_EDITED)
         apply_typed(messages);
     return REACTION_NONE;

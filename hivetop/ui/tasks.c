@@ -359,6 +359,8 @@ static unsigned typing_key(struct tasks *tasks, int key)
         } else if (tasks->find[0] && !jump(tasks, 1, 0)) {
             report_no_match(tasks);
         }
+    } else if (key == KEYS_F1 + 2 && tasks->find[0]) { /* as in htop */
+        jump(tasks, 1, 1);
     } else if (key == KEYS_EDITED) {
         tasks->selected = tasks->found_from;
         bool is_found = jump(tasks, 1, 0);

@@ -329,6 +329,13 @@ SCREEN_TEST(the_search_goes_to_older_tasks)
     assert_string_equal(tasks.status, "no task has \"nowhere\"");
 }
 
+SCREEN_TEST(f3_goes_to_the_next_match_while_a_search_is_typed)
+{
+    expect_task(scene, "/of 4", 49);
+    press_key(scene, KEYS_F1 + 2);
+    expect_task(scene, "\r", 48);
+}
+
 SCREEN_TEST(the_search_finds_what_only_the_line_has)
 {
     expect_task(scene, "/a drone | text of 93", 93);
