@@ -384,8 +384,9 @@ void ui_next_problem(struct ui *ui, const struct model *model)
     diagnosis_make(model, &summary, &diagnosis);
     const struct node *found = ui_problem_ahead(ui, model, &summary, &diagnosis);
     if (!found) {
-        ui_set_status(ui, model, EVENT_INFO, "no %snode has a problem",
-                      ui_selected(ui, model, NULL) && diagnosis.node[0] ? "other " : "");
+        ui_set_status(ui, model, EVENT_INFO, "no %snode has a problem%s",
+                      ui_selected(ui, model, NULL) && diagnosis.node[0] ? "other " : "",
+                      diagnosis.has_task_problem ? ", but a task has: press t" : "");
         return;
     }
     ui_select(ui, found);

@@ -510,7 +510,7 @@ TEST(warnings_of_queens_are_problems)
         model->nodes[i]->health.warnings[0] = (struct hive_warning){"tasks-failing", "web does not stay up"};
     assert_shows_at(scene, 120, 40, "! DEGRADED  writes work, but not all is well: web does not stay up");
     assert_null(strstr(screen_text(scene, 120, 40, false), "! q1"));
-    expect_status(scene, "p", "no node has a problem");
+    expect_status(scene, "p", "no node has a problem, but a task has: press t");
     struct hive_health *health = &fixture_node(model, "q2")->health;
     health->warnings[health->warning_count++] =
         (struct hive_warning){"slow-disk", "a write to the log takes 300 ms"};
