@@ -33,7 +33,8 @@
 #define ALT_STACK_BYTES 65536
 #define SUSPEND_KEY     0x1a /* ^Z */
 /* What ncurses may have turned on; terminfo has no name for it. */
-#define MOUSE_OFF "\033[?1006;1002;1000l"
+#define MOUSE_OFF        "\033[?1006;1002;1000l"
+#define MOUSE_LAST_PLACE 222
 
 static SCREEN *terminal;
 static bool is_open;
@@ -621,11 +622,14 @@ bool screen_mouse(int *column, int *row, int *wheel)
     MEVENT event;
     if (getmouse(&event) != OK)
         return false;
+    /* Without the SGR encoding, terminals report all places beyond this one as this one. */
+    bool is_limited = !key_mouse || !strchr(key_mouse, '<');
+    bool is_unknown = is_limited && (event.x >= MOUSE_LAST_PLACE || event.y >= MOUSE_LAST_PLACE);
     *column = event.x;
     *row = event.y;
     *wheel = event.bstate & BUTTON4_PRESSED ? -1 : event.bstate & BUTTON5_PRESSED ? 1 : 0;
     /* CLICKED: pressed and released at once, as over a slow connection */
-    return *wheel || event.bstate & (BUTTON1_PRESSED | BUTTON1_CLICKED);
+    return *wheel || (!is_unknown && event.bstate & (BUTTON1_PRESSED | BUTTON1_CLICKED));
 }
 
 void screen_copy(const char *text)
