@@ -341,9 +341,12 @@ void table_titles(struct cells *cells, const struct column *columns, const struc
 {
     for (int i = 0; columns[i].title; i++) {
         int width = places[i].width, title = cells_width(columns[i].title);
+        int left = column + places[i].start;
+        /* The title of the panel covers most of the states, which have no title of their own. */
+        if (width && columns[i].sort == SORT_STATE && ui->sort == SORT_STATE && !ui->is_print_out)
+            cells_draw(cells, left + width - 1, row, style, arrow(cells, ui));
         if (!width || !title)
             continue;
-        int left = column + places[i].start;
         put(cells, &columns[i], &places[i], column, row, style, columns[i].title);
         if (columns[i].sort == SORT_COUNT || ui->is_print_out)
             continue;

@@ -507,6 +507,12 @@ TEST(a_search_uncovers_the_event_that_it_finds)
     assert_shows_at(scene, 80, 24, "a needle in the events");
 }
 
+TEST(the_order_by_state_has_an_arrow)
+{
+    press_key(scene, KEYS_F1 + 5);
+    assert_shows_at(scene, 80, 24, "QUEENS 5/5 = ^");
+}
+
 TEST(f3_goes_to_the_next_match_while_a_search_is_typed)
 {
     expect_selected(scene, "/127.0.0.1", "q1");
