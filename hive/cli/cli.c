@@ -73,7 +73,10 @@ const struct hive_command cli_verbs[] = {
      .description =
          "Prints the value as it is. On a terminal only, control characters are escaped and a newline is "
          "added. ('while read' skips a last line without one.) Without --stale, the answer includes every "
-         "write that was acknowledged before.",
+         "write that was acknowledged before.\n\nA listing of more than 1,000 keys or a few MB is read in "
+         "pages, so it may show a part of a transaction that is made meanwhile. For the values of one "
+         "moment, "
+         "use 'hive txn get', or a backup.",
      .arguments_max = 1,
      .examples = "hive get greeting\n    Print one value\nhive get --prefix config/\n    List the keys that "
                  "start with config/\n"},
