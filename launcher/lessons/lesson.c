@@ -533,7 +533,7 @@ static void print_listed(const struct listed *lessons, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         printf("%-20s %s\n", lessons[i].name, lessons[i].lesson.title);
-    puts(count ? "\n'launcher lesson NAME' starts one; with --top, hivetop is above it in this terminal"
+    puts(count ? "\n'launcher lesson NAME' starts one; with --top (needs tmux), hivetop is above it"
                : "there are no lessons");
 }
 
