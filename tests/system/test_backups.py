@@ -556,3 +556,15 @@ def test_a_stale_backup_is_not_saved_if_what_it_lacks_is_unknown(start_cluster, 
         plain = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_")}
         saved = hive("snapshot", "save", "--stale", "--timeout=1s", f"--connect={address}", str(tmp_path / "b"), environment=plain)
     assert b"no backup" in saved.stderr and not (tmp_path / "b").exists()
+
+
+def test_the_advice_for_a_damaged_founding_file_rescues_the_data(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    assert cluster.request("PUT", "/kv/k", b"v").status == 201
+    cluster.queens[0].kill()
+    founding = os.path.join(cluster.directory, "q1", "founding")
+    os.truncate(founding, 10)
+    save = ("snapshot", "save", str(tmp_path / "backup"), "--data-dir", os.path.dirname(founding))
+    assert b"remove only this file" in hive(*save).stderr
+    os.remove(founding)
+    assert hive(*save).returncode == 0
