@@ -133,7 +133,8 @@ const struct hive_command cli_verbs[] = {
          "--standby'. (A queen started with --join adds itself.) It becomes a voter once it has caught up "
          "or, with --learner, once it is promoted. 'remove' removes a member, running or not. 'transfer' "
          "makes another queen the leader: the given one, or the most up-to-date one.\n\nA member is given by "
-         "its id or address. Changes are made one at a time. Exit status 4 means that the answer was lost: "
+         "its id or address, or in a local cluster its name, such as q2. Changes are made one at a time. "
+         "Exit status 4 means that the answer was lost: "
          "check with 'hive members' before you repeat the change.",
      .arguments_max = 2,
      .completion = "add|promote|remove|transfer promote:member|remove:member|transfer:member -",

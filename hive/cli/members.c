@@ -7,6 +7,7 @@
 #include "cli/status.h"
 #include "hive/address.h"
 #include "hive/clock.h"
+#include "hive/cluster_file.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -426,6 +427,22 @@ static const struct {
     {"transfer", 0, 1, transfer},
 };
 
+/* The address of the queen that `hive status` calls `word`, or `word`. Only local clusters have names. */
+static const char *resolve_name(const struct cli *cli, const char *word, char address[HIVE_ADDRESS_BYTES])
+{
+    struct hive_cluster_file file;
+    if (!word || hive_cluster_file_find_running(cli->cluster ? cli->cluster : hive_cluster_file_of_task(),
+                                                &file, NULL))
+        return word;
+    const struct hive_cluster_file_node *node = hive_cluster_file_node(&file, word);
+    if (node && node->role == HIVE_ROLE_QUEEN) {
+        snprintf(address, HIVE_ADDRESS_BYTES, "%s", node->address);
+        word = address;
+    }
+    hive_cluster_file_finish(&file);
+    return word;
+}
+
 static enum hive_exit run(const struct members *members)
 {
     const struct hive_strings *arguments = &members->cli.arguments;
@@ -445,8 +462,9 @@ static enum hive_exit run(const struct members *members)
                             is_add                     ? "the address of the new queen"
                             : actions[i].arguments_min ? "the id or address of one member"
                                                        : "the id or address of one member, or nothing");
-        char address[HIVE_ADDRESS_BYTES];
-        return actions[i].run(members, hive_address_normalize(count ? arguments->items[1] : NULL, address));
+        char named[HIVE_ADDRESS_BYTES], address[HIVE_ADDRESS_BYTES];
+        const char *word = resolve_name(&members->cli, count ? arguments->items[1] : NULL, named);
+        return actions[i].run(members, hive_address_normalize(word, address));
     }
     return cli_fail(HIVE_EXIT_USAGE,
                     "unknown action '%s': use add, promote, remove or transfer, or none to list the members",

@@ -422,3 +422,11 @@ def test_pending_requests_are_answered_when_the_cluster_ends(state):
     assert launcher.end() == 0
     thread.join()
     assert answers[0][0] == 504 and "stopping" in answers[0][1]["detail"]
+
+
+def test_members_are_known_by_the_names_that_status_prints(state):
+    start(state)
+    run(state, "wait", "--queens", "3")
+    leader = json.loads(run(state, "status", "--json"))["leader_name"]
+    other = "q2" if leader == "q1" else "q1"
+    assert state.node(other)["address"] in run(state, "members", "transfer", other)
