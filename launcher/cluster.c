@@ -405,7 +405,7 @@ static int take_named(struct cluster *cluster, const char *state, const struct c
         return result;
     cluster->is_resumed = result == 0;
     if (cluster->is_resumed && hive_cluster_file_is_running(&cluster->cluster_file))
-        return hive_error_set(error, -EBUSY,
+        return hive_error_set(error, -EALREADY,
                               "cluster %s is already running: its launcher is process %d; "
                               "'hivetop --cluster %s' shows it, 'launcher stop --cluster %s' ends it",
                               options->name, (int)cluster->cluster_file.launcher.pid, options->name,

@@ -173,8 +173,9 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     report_open(&report, start->has_top && !isatty(STDOUT_FILENO) ? stderr : stdout);
     int64_t started_ms = hive_clock_monotonic_ms();
     hive_process_raise_descriptor_limit(); /* a port and a connection for each node */
-    if (cluster_open(&cluster, &options, &report, &error))
-        return fail(&error);
+    int opened = cluster_open(&cluster, &options, &report, &error);
+    if (opened)
+        return hive_options_fail(opened == -EALREADY ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED, &error);
     print_cluster(&cluster, start->is_insecure, report.out, start->has_top || start->has_tmux, own_name);
     allow_time(&cluster.cluster_file, command, &report);
     if (detach) {

@@ -112,10 +112,10 @@ class State:
         arguments = self.with_own_ports(("--queens", str(queens), "--drones", str(drones), *arguments))
         return self.start(*arguments, **options).await_ready()
 
-    def refused(self, *arguments):
+    def refused(self, *arguments, status=1):
         """The error message of a launcher that must not start."""
         result = self.run(*arguments)
-        assert result.returncode == 1, result
+        assert result.returncode == status, result
         return result.stderr
 
     def run(self, *arguments, program=LAUNCHER):

@@ -45,7 +45,7 @@ def test_a_pipe_is_closed_and_a_named_cluster_can_be_started_again(background):
     state, port = background, free_ports(1)  # no other cluster takes it while this one is stopped
     subprocess.run(["sh", "-c", f"{LAUNCHER} --detach --name lab --queens 1 --drones 0 --port-queens {port} | cat"],
                    env=state.environment, timeout=PATIENCE_S, check=True, stdout=subprocess.DEVNULL)  # fmt: skip
-    refusal = state.refused("--detach", "--name", "lab")
+    refusal = state.refused("--detach", "--name", "lab", status=6)
     assert "is already running" in refusal and "'hivetop --cluster lab' shows it" in refusal
     state.order("stop", "--cluster", "lab")
     state.order("--detach", "--name", "lab")

@@ -155,7 +155,7 @@ def test_a_named_cluster_keeps_nodes_ports_and_data(state):
     first = state.ledger("lab")
     assert first["keep"]
     assert hive("put", "--cluster", "lab", "greeting", "hello", environment=state.environment).returncode == 0
-    assert f"is already running: its launcher is process {launcher.process.pid}" in state.refused("--name", "lab")
+    assert f"is already running: its launcher is process {launcher.process.pid}" in state.refused("--name", "lab", status=6)
     assert launcher.end() == 0 and "its data is kept" in launcher.text
 
     ended = state.ledger("lab")
