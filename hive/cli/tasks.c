@@ -961,14 +961,21 @@ static enum hive_exit release_tasks(const struct tasks *tasks)
     return HIVE_EXIT_OK;
 }
 
-/* Without anything to release, the word may be the name of a task. */
+/* Without anything to release, the word may be the name of a program. Texts do not count: every local user
+ * can submit them. */
 static enum hive_exit release_or_show(const struct tasks *tasks)
 {
     enum hive_exit exit_status = HIVE_EXIT_OK;
     if (tasks->all || tasks->cli.arguments.count > 1)
         return release_tasks(tasks);
     cJSON *json = cli_get_pages(&tasks->cli, "/tasks?name=release", "tasks", &exit_status);
-    bool is_name = cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(json, "tasks")) > 0;
+    const cJSON *entry;
+    bool is_name = false;
+    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
+        const char *kind = "";
+        hive_json_string(entry, "kind", &kind, NULL);
+        is_name |= strcmp(kind, "text") != 0;
+    }
     cJSON_Delete(json);
     return exit_status != HIVE_EXIT_OK ? exit_status
            : is_name                   ? find_and_show_task(tasks)

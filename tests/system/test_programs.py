@@ -1203,6 +1203,7 @@ def test_a_newer_program_does_not_hide_a_service_with_its_name(cluster):
 
 
 def test_a_task_can_have_the_name_of_a_subcommand(cluster):
+    assert verb(cluster, "submit", "--name", "release", "from anybody").returncode == 0
     alone = verb(cluster, "tasks", "release")
     assert alone.returncode == 2 and b"--all" in alone.stderr and b"no task" not in alone.stderr
     for name in "release", "all", "help":
