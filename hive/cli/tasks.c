@@ -511,6 +511,9 @@ static void print_time(const char *name, int64_t unix_ms, int64_t now_ms)
     char text[HIVE_CLOCK_TEXT_BYTES] = "", age[32] = "", line[HIVE_CLOCK_TEXT_BYTES + 48] = "";
     if (unix_ms) {
         hive_clock_format(unix_ms, text);
+        char *fraction = strchr(text, '.'); /* it is derived from an age, so it differs between requests */
+        if (fraction)
+            memcpy(fraction, "Z", 2);
         hive_format_age(cli_table_age_ms(now_ms, unix_ms), age);
         snprintf(line, sizeof line, now_ms ? "%s (%s ago)" : "%s", text, age);
     }

@@ -365,6 +365,7 @@ def test_a_task_is_submitted_and_awaited(shared, run, run_json):
     submitted = run_json("submit", "--name", "named", "x")
     assert submitted["result"] == "OK"
     assert run_json("tasks", submitted["id"])["name"] == "named"
+    assert re.search(r"^submitted +\S+T\d\d:\d\d:\d\dZ ", run("tasks", submitted["id"])[1], re.MULTILINE)
     assert run_json("submit", "--wait", "y")["state"] == "succeeded"
 
 
