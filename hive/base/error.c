@@ -1,6 +1,7 @@
 /* Error messages. */
 #include "hive/error.h"
 
+#include <errno.h>
 #include <stdarg.h>
 
 int hive_error_set(struct hive_error *error, int code, const char *format, ...)
@@ -30,4 +31,9 @@ int hive_error_prefix(struct hive_error *error, int code, const char *format, ..
         error->message[sizeof error->message - 1] = '\0';
     }
     return code;
+}
+
+bool hive_error_is_shortage(int code)
+{
+    return code == -EMFILE || code == -ENFILE || code == -ENOMEM;
 }

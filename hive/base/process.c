@@ -13,6 +13,7 @@
 #include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "hive/file.h"
@@ -126,19 +127,21 @@ struct process_row {
     bool is_ours; /* a descendant of this process */
 };
 
-/* Returns false if there is no such process, or only a zombie. */
-static bool read_stat(pid_t pid, struct process_row *row)
+/* 0; -ESRCH if there is no such process, or only a zombie; or the errno of a shortage. */
+static int read_stat(pid_t pid, struct process_row *row)
 {
     char path[32], text[1024];
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     int file = pid > 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    if (pid > 0 && file < 0 && hive_error_is_shortage(-errno))
+        return -errno;
     ssize_t bytes = file < 0 ? -1 : read(file, text, sizeof text - 1);
     if (file >= 0)
         close(file);
     text[bytes > 0 ? bytes : 0] = '\0';
     const char *at = strrchr(text, ')'); /* the name before it may contain blanks and brackets */
     if (!at || strlen(at) < 4)
-        return false;
+        return -ESRCH;
     *row =
         (struct process_row){.process.pid = pid, .state = at[2], .parent = (pid_t)strtol(at + 4, NULL, 10)};
     long threads = 0;
@@ -149,7 +152,7 @@ static bool read_stat(pid_t pid, struct process_row *row)
     }
     row->process.started_at = at ? strtoull(at + 1, NULL, 10) : 0;
     /* If the main thread ends before the others, the process looks like a zombie, but runs on. */
-    return at && (threads > 1 || !strchr("ZXx", row->state));
+    return at && (threads > 1 || !strchr("ZXx", row->state)) ? 0 : -ESRCH;
 }
 
 static bool is_in_path(const char *name)
@@ -179,24 +182,26 @@ int hive_process_exec(char **argv, bool *lacks_interpreter)
 struct hive_process hive_process_of(pid_t pid)
 {
     struct process_row row;
-    return read_stat(pid, &row) ? row.process : (struct hive_process){.pid = pid};
+    return read_stat(pid, &row) == 0 ? row.process : (struct hive_process){.pid = pid};
 }
 
-/* The state of this process, or 0 if it no longer runs. */
-static char state_of(struct hive_process process)
+/* The letter for the state of this process, or an error of read_stat. */
+static int state_of(struct hive_process process)
 {
-    struct process_row row;
-    return read_stat(process.pid, &row) && row.process.started_at == process.started_at ? row.state : 0;
+    struct process_row row = {0};
+    int result = read_stat(process.pid, &row);
+    return result ? result : row.process.started_at == process.started_at ? row.state : -ESRCH;
 }
 
 bool hive_process_is_alive(struct hive_process process)
 {
-    return state_of(process) != 0;
+    int state = state_of(process);
+    return hive_error_is_shortage(state) ? kill(process.pid, 0) == 0 || errno == EPERM : state > 0;
 }
 
 bool hive_process_is_stopped(struct hive_process process)
 {
-    char state = state_of(process);
+    int state = state_of(process);
     return state == 'T' || state == 't';
 }
 
@@ -205,12 +210,17 @@ int hive_process_signal(struct hive_process process, int signal_number)
     if (process.pid <= 0)
         return -ESRCH;
     int descriptor = pidfd_open(process.pid, 0);
-    if (descriptor < 0)
-        return errno == EINVAL ? -ESRCH : -errno; /* EINVAL: the pid is a thread's, not a process's */
-    int result = -ESRCH;
-    if (hive_process_is_alive(process))
+    /* EINVAL: the pid is a thread's, not a process's. */
+    int result = descriptor >= 0 ? state_of(process) : errno == EINVAL ? -ESRCH : -errno;
+    if (result > 0)
         result = pidfd_send_signal(descriptor, signal_number, NULL, 0) < 0 ? -errno : 0;
-    close(descriptor);
+    if (descriptor >= 0)
+        close(descriptor);
+    /* A child keeps its pid until it is reaped, so it can be signalled without descriptors. */
+    siginfo_t ignored;
+    if (hive_error_is_shortage(result) &&
+        waitid(P_PID, (id_t)process.pid, &ignored, WEXITED | WNOHANG | WNOWAIT) == 0)
+        result = kill(process.pid, signal_number) < 0 ? -errno : 0;
     return result;
 }
 
@@ -231,9 +241,8 @@ static struct process_row *read_all(size_t *row_count)
     size_t count = 0, capacity = 0;
     DIR *processes = opendir("/proc");
     for (struct dirent *entry; processes && (entry = readdir(processes));) {
-        if (!read_stat((pid_t)strtol(entry->d_name, NULL, 10),
-                       &row)) /* not a process, or one that has ended */
-            continue;
+        if (read_stat((pid_t)strtol(entry->d_name, NULL, 10), &row))
+            continue; /* not a process, or one that has ended */
         if (count == capacity)
             rows = hive_realloc(rows, capacity = capacity ? 2 * capacity : 256, sizeof *rows);
         rows[count++] = row;
@@ -307,12 +316,15 @@ bool hive_process_kill_children(pid_t session)
 
 size_t hive_process_signal_marked(const char *variable, int number)
 {
-    struct process_row row;
+    struct process_row row = {0};
     size_t count = 0;
     DIR *processes = opendir("/proc");
+    bool is_incomplete = !processes && hive_error_is_shortage(-errno);
     for (struct dirent *entry; processes && (entry = readdir(processes));) {
         struct hive_buffer environment = {0};
-        if (!read_stat((pid_t)strtol(entry->d_name, NULL, 10), &row))
+        int result = read_stat((pid_t)strtol(entry->d_name, NULL, 10), &row);
+        is_incomplete |= hive_error_is_shortage(result);
+        if (result)
             continue;
         char *path = hive_format("/proc/%d/environ", (int)row.process.pid);
         if (hive_file_read(path, ENVIRONMENT_BYTES, &environment, NULL) == 0 && environment.size &&
@@ -325,7 +337,7 @@ size_t hive_process_signal_marked(const char *variable, int number)
     }
     if (processes)
         closedir(processes);
-    return count;
+    return count + is_incomplete;
 }
 
 /* ---- sessions ---- */

@@ -317,12 +317,6 @@ static bool is_gone(struct program *program)
     return left == 0;
 }
 
-/* The status could not be read now, but perhaps later. */
-static bool is_shortage(int result)
-{
-    return result == -EMFILE || result == -ENFILE || result == -ENOMEM;
-}
-
 static void take_begin(struct program *program)
 {
     struct task_status status;
@@ -338,7 +332,8 @@ static void take_begin(struct program *program)
         program->look_ms = hive_clock_monotonic_ms() + LOOK_MS / 2;
         program->young_until_ms = hive_clock_monotonic_ms() + HIVE_UPDATE_UP_MS;
     }
-    program->is_starting = is_shortage(result) || (!is_announced && is_running && status.is_starting);
+    program->is_starting =
+        hive_error_is_shortage(result) || (!is_announced && is_running && status.is_starting);
 }
 
 static void look_for_ending(struct program *program)
@@ -367,7 +362,7 @@ static void take_end(struct exec *exec, struct program *program)
         task_refuse(program->task, strerror(WEXITSTATUS(end)));
     } else {
         int result = task_status_read(program->directory, &status, NULL);
-        if (is_shortage(result)) {
+        if (hive_error_is_shortage(result)) {
             if (!program->clean_up_ms && program->end >= 0) {
                 close(program->end);
                 program->end = -1;

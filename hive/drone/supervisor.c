@@ -934,7 +934,8 @@ static int run(struct supervisor *supervisor)
     cgroup_remove(supervisor->group);
     supervisor_remove_work(supervisor->work);
     /* There may be room again later: without the status, the drone would only know that the task is lost. */
-    while (lacks_room(task_status_write(supervisor->directory, &supervisor->status)))
+    while (lacks_room(written = task_status_write(supervisor->directory, &supervisor->status)) ||
+           hive_error_is_shortage(written))
         poll(NULL, 0, CHECK_MS);
     free(supervisor->work);
     free(supervisor->group);

@@ -57,14 +57,15 @@ int hive_process_exec(char **argv, bool *lacks_interpreter);
 /* The running process with this pid. `started_at` is 0 if there is none, or only a zombie. */
 struct hive_process hive_process_of(pid_t pid);
 
-/* True if this process still runs. */
+/* True if this process still runs. Without a free descriptor: if any process has its pid. */
 bool hive_process_is_alive(struct hive_process process);
 
 /* True if it is stopped (SIGSTOP). */
 bool hive_process_is_stopped(struct hive_process process);
 
 /* Sends `signal_number` to this process only: 0 or -ESRCH (or another negative errno). Race-free (pidfd):
- * another process that got the same pid meanwhile is not affected. */
+ * another process that got the same pid meanwhile is not affected. Without two free descriptors, only
+ * children of this process can be signalled. */
 int hive_process_signal(struct hive_process process, int signal_number);
 
 /* Sends the signal to all processes that this one has started at `since` or later (see started_at), and to
@@ -77,7 +78,8 @@ size_t hive_process_signal_descendants(uint64_t since, int signal_number);
 bool hive_process_kill_children(pid_t session);
 
 /* Sends the signal to all processes that were started with this environment variable ("NAME=VALUE"), and
- * returns how many there are. Not found are those whose environment this process may not read. */
+ * returns how many there are. Not found are those whose environment this process may not read. If
+ * descriptors are lacking for the search, the result is at least 1. */
 size_t hive_process_signal_marked(const char *variable, int signal_number);
 
 /* A name for the session of this process that no other session gets, even if its id is reused or the machine

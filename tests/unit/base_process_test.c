@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -185,6 +186,28 @@ static void no_process_is_never_hit(void **state)
     }
 }
 
+static void a_lack_of_descriptors_is_not_taken_for_the_end_of_a_process(void **state)
+{
+    (void)state;
+    struct hive_process process = hive_process_of(child), parent = hive_process_of(getppid());
+    struct rlimit before;
+    int lowest = dup(STDIN_FILENO), status;
+    close(lowest);
+    getrlimit(RLIMIT_NOFILE, &before);
+    for (int spare = 0; spare < 2; spare++) {
+        setrlimit(RLIMIT_NOFILE, &(struct rlimit){(rlim_t)(lowest + spare), before.rlim_max});
+        bool is_alive = hive_process_is_alive(process);
+        size_t marked = hive_process_signal_marked("NOBODY=has this", 0);
+        int of_parent = hive_process_signal(parent, 0), of_child = hive_process_signal(process, SIGSTOP);
+        setrlimit(RLIMIT_NOFILE, &before);
+        assert_true(is_alive && marked > 0);
+        assert_int_equal(of_parent, -EMFILE);
+        assert_int_equal(of_child, 0);
+        assert_true(waitpid(child, &status, WUNTRACED) == child && WIFSTOPPED(status));
+        kill(child, SIGCONT);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +218,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_stopped_process_is_alive_and_stopped, start_child, end_child),
         cmocka_unit_test_setup_teardown(a_reused_pid_is_not_hit, start_child, end_child),
         cmocka_unit_test(no_process_is_never_hit),
+        cmocka_unit_test_setup_teardown(a_lack_of_descriptors_is_not_taken_for_the_end_of_a_process,
+                                        start_child, end_child),
         cmocka_unit_test(children_that_proc_hides_are_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
