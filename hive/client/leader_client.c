@@ -23,7 +23,7 @@
 /* The same in the first round over several nodes: a machine that is switched off must not delay each command.
  * With TLS, a new connection takes four round trips. */
 #define PROBE_FIRST_MS   600
-#define PROBE_SLOW_MS    3000 /* the same once all nodes have timed out: the client's own link may be slow */
+#define PROBE_SLOW_MS    3000 /* the same if no node answers in time: the client's own link may be slow */
 #define PAUSE_FIRST_MS   20   /* between two rounds: an election takes some 200 ms */
 #define PAUSE_LONGEST_MS 250
 #define BUSY_PAUSE_MS    100 /* before a change that has to wait for another one is sent again */
@@ -56,8 +56,8 @@ struct hive_pending_call {
     char hint[HIVE_ADDRESS_BYTES];
     /* Hints followed in a row. */
     int hops;
-    /* Health checks in a row that have timed out. Once all nodes have, `is_slow` stays set. */
-    size_t timeouts;
+    /* Health checks in a row without an answer. If one times out and no node answers, `is_slow` stays set. */
+    size_t unanswered;
     bool is_slow;
     /* The leader that a queen has named cannot be reached from here, but that queen forwards to it. */
     bool is_leader_hidden;
@@ -344,8 +344,8 @@ static void take_health(struct hive_http_response *response, void *context)
     struct hive_problem problem;
     struct hive_error error;
     bool suitable = false;
-    pending->timeouts = response->error_number == -ETIMEDOUT ? pending->timeouts + 1 : 0;
-    pending->is_slow |= pending->timeouts >= pending->target.count;
+    pending->unanswered = response->status ? 0 : pending->unanswered + 1;
+    pending->is_slow |= response->error_number == -ETIMEDOUT && pending->unanswered >= pending->target.count;
     if (!response->status && left_ms(pending) > 0) {
         set_failure(pending, response->failure);
         pending->is_leader_hidden = pending->is_leader_hidden || pending->hops > 0;

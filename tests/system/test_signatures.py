@@ -271,7 +271,7 @@ def test_a_client_on_a_slow_link_reaches_the_cluster(start_cluster, words):
     with Relay(queen) as relay:
         assert verb(cluster, queen, "put", "k", "v").returncode == 0
         relay.change_request = delay
-        result = verb(cluster, queen, *words, "--timeout", "15s")
+        result = verb(cluster, queen, *words, "--timeout", "15s", "--connect", f"127.0.0.1:1,{queen.address}")  # one is down
         assert result.returncode == 0, result.stderr
 
 
