@@ -271,20 +271,17 @@ static int check_variables(const struct lesson *lesson, struct hive_error *error
     return 0;
 }
 
-/* The FIELD of a word such as "q1.FIELD", "leader.FIELD" or "min.FIELD"; or NULL. Only on the left of a
- * condition does a variable certainly stand for a node. */
-static const char *health_field(const char *word, bool is_left)
+/* The FIELD of a word such as "q1.FIELD", "$old.FIELD" or "min.FIELD"; or NULL. */
+static const char *health_field(const char *word)
 {
-    static const char *const starts[] = {"leader.", "all.", "min.", "max."};
     const char *dot = strchr(word, '.');
+    if (strncmp(word, "all.", 4) == 0 || strncmp(word, "min.", 4) == 0 || strncmp(word, "max.", 4) == 0)
+        return dot + 1;
     if (!dot || strcmp(dot, ".up") == 0 || strncmp(dot, ".kv.", 4) == 0 || strncmp(dot, ".read.", 6) == 0)
         return NULL;
-    bool is_node = word[0] == '$' ? is_left
-                                  : strchr("qd", word[0]) && dot > word + 1 &&
-                                        word + 1 + strspn(word + 1, "0123456789") == dot;
-    for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
-        is_node |= strncmp(word, starts[i], strlen(starts[i])) == 0;
-    return is_node ? dot + 1 : NULL;
+    bool is_name =
+        strchr("qd", word[0]) && dot > word + 1 && word + 1 + strspn(word + 1, "0123456789") == dot;
+    return is_name || word[0] == '$' || strncmp(word, "leader.", 7) == 0 ? dot + 1 : NULL;
 }
 
 /* An unknown field is empty, too. */
@@ -292,10 +289,9 @@ static int check_fields(const struct lesson *lesson, struct hive_error *error)
 {
     for (size_t i = 0; i < lesson->count; i++) {
         const struct lesson_step *step = &lesson->steps[i];
-        bool is_condition = step->word >= LESSON_AWAIT;
-        for (size_t word = 0; word < step->words.count && (is_condition || step->word == LESSON_LET);
-             word++) {
-            const char *field = health_field(step->words.items[word], is_condition && word == 0);
+        bool has_values = step->word >= LESSON_AWAIT || step->word == LESSON_LET;
+        for (size_t word = 0; word < step->words.count && has_values; word++) {
+            const char *field = health_field(step->words.items[word]);
             if (field && !hive_health_has_field(field))
                 return fail(lesson, step->line, error, "/healthz has no field '%s'", field);
         }

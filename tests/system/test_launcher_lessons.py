@@ -109,13 +109,14 @@ def test_malformed_conditions_are_found_before_the_lesson_runs(lesson, step):
 
 
 @pytest.mark.parametrize("step", ["never $a.raft_stat is LEADER", "claim q1.term is q2.trem", "await min.log.comit > 1",
-                                  "let b = leader.term.x", "let old-leader = leader"])  # fmt: skip
+                                  "let b = leader.term.x", "let old-leader = leader", "never all.kv.k is different",
+                                  "let b = $a.raft_stat", "never leader.term < $a.trem"])  # fmt: skip
 def test_a_name_that_would_always_be_empty_is_refused(lesson, step):
     assert "mine.lesson:3: " in lesson(f"title T\nlet a = leader\n{step}\n", "--check", status=1)
 
 
 def test_two_dollar_signs_stand_for_one(lesson):
-    text = "title T\nqueens 1\nlet a = x\nsay $$PORT_http and $$$a\nput k x.txt\nclaim kv.k is $a.txt\n"
+    text = "title T\nqueens 1\nlet a = x\nsay $$PORT_http and $$$a\n"
     assert "$PORT_http and $x" in lesson(text, "--auto")
 
 
