@@ -78,7 +78,7 @@ static int check_has_data(const char *directory, struct hive_error *error)
 
 int queen_data_load(const char *directory, struct queen_data *data, struct hive_error *error)
 {
-    struct store_config config = {.directory = directory};
+    struct store_config config = {.directory = directory, .is_rescue = true};
     struct store_recovery found;
     struct store *store;
     *data = (struct queen_data){0};

@@ -29,7 +29,7 @@
 #define HEADER_BYTES 16
 #define FILE_BYTES   ((size_t)1024 * 1024) /* much more than 64 members need */
 
-/* The log and the snapshots can be read without the other two files. */
+/* The log and the snapshots can be read without these files. */
 #define RESCUE_ADVICE                                                                                        \
     ". If it is the last queen, remove only this file, and see 'hive snapshot save --data-dir'"
 
@@ -69,8 +69,8 @@ static int get(const struct disk *disk, const char *directory, const char *name,
     else if (file->size < HEADER_BYTES + 4 || memcmp(at, magic, 8) != 0 ||
              get_u32(at + file->size - 4) != crc32c(0, at, file->size - 4) ||
              get_u32(at + 12) != file->size - HEADER_BYTES - 4)
-        result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE "%s", path, directory,
-                                magic == identity_magic ? "" : RESCUE_ADVICE);
+        result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE RESCUE_ADVICE, path,
+                                directory);
     else if (get_u32(at + 8) != VERSION)
         result = hive_error_set(error, -ENOTSUP,
                                 "%s was written by another version of hive: run that version on it", path);

@@ -92,6 +92,8 @@ struct store_config {
     size_t segment_bytes;
     /* NULL: the system's. Must outlive the store. */
     const struct disk *disk;
+    /* No queen will run with it: only its data is read. Then the file with the id may be missing. */
+    bool is_rescue;
 };
 
 /* Locks the directory, reads log and snapshot, removes an incomplete last write and unfinished files, and

@@ -316,8 +316,8 @@ static int install(struct store *store, struct store_recovery *recovery, struct 
 }
 
 /* Reads the queen's id, or draws one: then *is_new is true. */
-static int find_identity(struct store *store, const struct directory_listing *listing, bool *is_new,
-                         struct hive_error *error)
+static int find_identity(struct store *store, bool is_rescue, const struct directory_listing *listing,
+                         bool *is_new, struct hive_error *error)
 {
     size_t segments, snapshots, restoring;
     directory_find(listing, DIRECTORY_SEGMENT, &segments);
@@ -331,6 +331,8 @@ static int find_identity(struct store *store, const struct directory_listing *li
     if (restoring)
         return hive_error_set(error, -EBADMSG, "restoring a backup into %s was interrupted: repeat it",
                               store->directory);
+    if (ends && is_rescue)
+        return log_end_read(store->disk, store->directory, &store->id, &(struct log_end){0}, error);
     if (ends)
         return hive_error_set(error, -EBADMSG, "%s/" DIRECTORY_IDENTITY_NAME " is missing: " DIRECTORY_ADVICE,
                               store->directory, store->directory);
@@ -387,7 +389,7 @@ static void tidy(struct store *store, const struct directory_listing *listing, r
 }
 
 /* Everything that needs the lock. */
-static int recover(struct store *store, size_t first_bytes, struct store_recovery *recovery,
+static int recover(struct store *store, size_t first_bytes, bool is_rescue, struct store_recovery *recovery,
                    struct hive_error *error)
 {
     struct directory_listing listing = {0};
@@ -396,13 +398,13 @@ static int recover(struct store *store, size_t first_bytes, struct store_recover
     bool is_new = false, is_recorded = false;
     int result = directory_read(store->disk, store->directory, &listing, error);
     if (result == 0)
-        result = find_identity(store, &listing, &is_new, error);
+        result = find_identity(store, is_rescue, &listing, &is_new, error);
     if (result == 0)
         result = find_bootstrap(store, recovery, error);
     if (result == 0)
         result = find_joined(store, recovery, error);
     if (result == 0)
-        result = log_end_read(store->disk, store->directory, store->id, &durable, error);
+        result = log_end_read(store->disk, store->directory, &store->id, &durable, error);
     is_recorded = result == 0;
     if (result == -ENOENT)
         result = 0;
@@ -461,7 +463,7 @@ int store_open(const struct store_config *config, struct store **store, struct s
     if (result == 0)
         result = made->lock = disk->lock(disk, lock, error);
     if (result >= 0)
-        result = recover(made, first_bytes, recovery, error);
+        result = recover(made, first_bytes, config->is_rescue, recovery, error);
     free(lock);
     if (result < 0) {
         store_recovery_finish(recovery);

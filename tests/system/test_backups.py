@@ -558,13 +558,14 @@ def test_a_stale_backup_is_not_saved_if_what_it_lacks_is_unknown(start_cluster, 
     assert b"no backup" in saved.stderr and not (tmp_path / "b").exists()
 
 
-def test_the_advice_for_a_damaged_founding_file_rescues_the_data(start_cluster, tmp_path):
+@pytest.mark.parametrize("name", ["founding", "identity"])
+def test_the_advice_for_a_damaged_small_file_rescues_the_data(start_cluster, tmp_path, name):
     cluster = start_cluster(queens=1)
-    assert cluster.request("PUT", "/kv/k", b"v").status == 201
+    assert cluster.request("PUT", "/kv/k", b"the only copy").status == 201
     cluster.queens[0].kill()
-    founding = os.path.join(cluster.directory, "q1", "founding")
-    os.truncate(founding, 10)
-    save = ("snapshot", "save", str(tmp_path / "backup"), "--data-dir", os.path.dirname(founding))
+    path = os.path.join(cluster.directory, "q1", name)
+    os.truncate(path, 10)
+    save = ("snapshot", "save", str(tmp_path / "backup"), "--data-dir", os.path.dirname(path))
     assert b"remove only this file" in hive(*save).stderr
-    os.remove(founding)
-    assert hive(*save).returncode == 0
+    os.remove(path)
+    assert hive(*save).returncode == 0 and b"the only copy" in (tmp_path / "backup").read_bytes()
