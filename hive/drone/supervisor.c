@@ -726,6 +726,7 @@ static void supervise(struct supervisor *supervisor)
     for (struct pollfd rest = {.fd = supervisor->pipe, .events = POLLIN};
          supervisor->pipe >= 0 && poll(&rest, 1, 0) > 0;)
         copy_output(supervisor);
+    task_output_end(&supervisor->output);
 }
 
 /* ---- the end ---- */

@@ -201,11 +201,25 @@ static int next_file(struct task_output *output)
     return 0;
 }
 
+/* Somebody else has removed or truncated the file. A new one shows readers how much is missing. */
+static bool is_cut(const struct task_output *output)
+{
+    struct stat status;
+    return output->file >= 0 && fstat(output->file, &status) == 0 &&
+           (status.st_nlink == 0 || (uint64_t)status.st_size < output->bytes - output->start);
+}
+
+void task_output_end(struct task_output *output)
+{
+    if (is_cut(output))
+        next_file(output);
+}
+
 int task_output_write(struct task_output *output, const void *data, size_t bytes)
 {
     size_t written = 0;
     bool is_full = output->bytes > output->start && output->bytes + bytes - output->start > output->most;
-    int result = output->file < 0 || is_full ? next_file(output) : 0;
+    int result = output->file < 0 || is_full || is_cut(output) ? next_file(output) : 0;
     if (!result)
         result = write_all(output->file, data, bytes, &written);
     output->bytes += written;

@@ -72,6 +72,8 @@ struct task_output {
 };
 /* 0, or a negative errno: then a part of the data is lost, and not counted in `bytes`. */
 int task_output_write(struct task_output *output, const void *data, size_t bytes);
+/* Call after the last write, so that readers notice if the file was removed or truncated since. */
+void task_output_end(struct task_output *output);
 
 /* Appends up to `most` bytes of the output, starting at *offset. If these were removed already, starts at the
  * first byte that is still there, and sets *offset to it. Appends nothing at the end of the output, which is

@@ -2575,3 +2575,12 @@ def test_a_drone_that_is_stopped_without_descriptors_ends_its_programs_later(sta
         drone.process.send_signal(signal.SIGUSR1)  # is logged only after the first attempt to end them
         await_(lambda: "level" in drone.log_text()[len(log):], "it has tried")
     assert drone.process.wait(PATIENCE_S) == 0 and not alive(mark)
+
+
+@pytest.mark.parametrize("cut, rest", [("rm", "echo two"), ("truncate -s 0", "echo two"), ("rm", "true")])
+def test_output_that_somebody_else_has_removed_is_reported_as_missing(cluster, cut, rest):
+    script = f"echo one; until [ -s ../output-0 ]; do sleep 0.01; done; {cut} ../output-0; {rest}"
+    identity, _ = run(cluster, "sh", "-c", script)
+    cluster.await_task(identity, "succeeded")
+    result = verb(cluster, "logs", identity)
+    assert b"4 bytes are missing" in result.stderr and result.stdout == (b"" if rest == "true" else b"two\n")
