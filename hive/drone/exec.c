@@ -591,42 +591,53 @@ static void stop(void *context, const char *id, uint32_t attempt)
 
 /* ---- tasks of an earlier drone ---- */
 
-/* The status of a task that was found. Its supervisor may write it until `end_ms`. */
-static void find_status(const char *directory, int64_t end_ms, struct task_status *status)
+/* The status of a task that was found. Its supervisor may write it until `end_ms`. 0, or the errno of a
+ * shortage. */
+static int find_status(const char *directory, int64_t end_ms, struct task_status *status)
 {
     bool is_begun = task_directory_claim(directory) != 0;
-    while (task_status_read(directory, status, NULL)) {
+    int result;
+    while ((result = task_status_read(directory, status, NULL)) && !hive_error_is_shortage(result)) {
         if (!is_begun || hive_clock_monotonic_ms() >= end_ms) {
             write_lost(directory, status, "its drone ended before it began");
-            return;
+            return 0;
         }
         poll(NULL, 0, 10);
     }
+    return result;
 }
 
-static void adopt(struct exec *exec, const char *name, int64_t end_ms)
+/* 0, or the errno of a shortage: then it is not known whether the program runs. */
+static int adopt(struct exec *exec, const char *name, int64_t end_ms)
 {
     char id[HIVE_ID_BYTES];
     uint32_t attempt;
     struct task_status status;
     if (!task_directory_parse(name, id, &attempt))
-        return;
+        return 0;
     char *directory = task_directory_path(exec->directory, id, attempt),
          *cluster = task_directory_read(directory, TASK_CLUSTER_FILE);
-    find_status(directory, end_ms, &status);
+    int result = find_status(directory, end_ms, &status), end = -1;
+    if (!result && status.state == FSM_TASK_RUNNING && (end = pidfd_open(status.supervisor.pid, 0)) < 0)
+        result = hive_error_is_shortage(-errno) ? -errno : 0;
+    if (result) {
+        free(cluster);
+        free(directory);
+        return result;
+    }
     struct task *task = task_runner_adopt(exec->task_runner, &exec->exec, id, attempt, cluster, status.state);
     free(cluster);
     if (status.state != FSM_TASK_RUNNING) {
         remember(exec, directory);
         report(task, &status);
-        return;
+        return 0;
     }
     struct program *program = hive_calloc(1, sizeof *program);
     *program = (struct program){.task = task,
                                 .attempt = attempt,
                                 .directory = directory,
                                 .supervisor = status.supervisor,
-                                .end = pidfd_open(status.supervisor.pid, 0),
+                                .end = end,
                                 .begin = -1,
                                 .is_starting = status.is_starting,
                                 .look_ms = status.is_starting ? 0 : hive_clock_monotonic_ms()};
@@ -634,11 +645,12 @@ static void adopt(struct exec *exec, const char *name, int64_t end_ms)
     add_program(exec, program);
     if (program->end < 0 || !hive_process_is_alive(status.supervisor)) {
         take_end(exec, program);
-        return;
+        return 0;
     }
     hive_log_info("task goes on", LOG_S("id", task_id(task)), LOG_N("attempt", attempt));
     if (!status.is_starting)
         report(task, &status);
+    return 0;
 }
 
 static int is_task(const struct dirent *entry)
@@ -660,13 +672,14 @@ static int compare_ends(const void *a, const void *b)
     return order ? order : strverscmp(first->name, second->name);
 }
 
-/* In the order of their ends, because the tasks that are adopted first are also deleted first. */
-static void adopt_all(struct exec *exec)
+/* In the order of their ends, because the tasks that are adopted first are also deleted first. Returns as
+ * `adopt`. */
+static int adopt_all(struct exec *exec)
 {
     struct dirent **entries;
     int count = scandir(exec->directory, &entries, is_task, NULL);
     if (count < 0)
-        return;
+        return hive_error_is_shortage(-errno) ? -errno : 0;
     struct found_task *tasks = hive_calloc((size_t)count + 1, sizeof *tasks);
     for (int i = 0; i < count; i++) {
         char *directory = hive_format("%s/%s", exec->directory, entries[i]->d_name);
@@ -675,12 +688,14 @@ static void adopt_all(struct exec *exec)
     }
     qsort(tasks, (size_t)count, sizeof *tasks, compare_ends);
     int64_t end_ms = hive_clock_monotonic_ms() + CLAIMED_MS;
-    for (int i = 0; i < count; i++)
-        adopt(exec, tasks[i].name, end_ms);
+    int result = 0;
+    for (int i = 0; i < count && !result; i++)
+        result = adopt(exec, tasks[i].name, end_ms);
     for (int i = 0; i < count; i++)
         free(entries[i]);
     free(entries);
     free(tasks);
+    return result;
 }
 
 /* ---- start and stop ---- */
@@ -780,8 +795,10 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     if (!result)
         result =
             machine_start(exec->directory, config->allow_container, config->engine, &exec->machine, error);
+    if (!result && (result = adopt_all(exec)))
+        hive_error_set(error, result, "cannot take over the programs in %s: %s; see 'ulimit -Hn'",
+                       exec->directory, strerror(-result));
     if (!result) {
-        adopt_all(exec);
         result = -pthread_create(&exec->thread, NULL, watch, exec);
         if (result)
             hive_error_set(error, result, "cannot start the thread that watches programs: %s",

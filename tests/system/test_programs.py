@@ -2584,3 +2584,19 @@ def test_output_that_somebody_else_has_removed_is_reported_as_missing(cluster, c
     cluster.await_task(identity, "succeeded")
     result = verb(cluster, "logs", identity)
     assert b"4 bytes are missing" in result.stderr and result.stdout == (b"" if rest == "true" else b"two\n")
+
+
+def test_a_drone_without_descriptors_for_the_programs_that_it_finds_does_not_start(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    drone = cluster.add_drone("--allow", "exec", "--capacity", "40", "--data-dir", f"{tmp_path}/data")
+    service, _ = run(cluster, "--replicas", "40", "--", "sleep", "600")
+    running = await_(lambda: len(tasks := instances_of(cluster, service)) == 40 and tasks, "all run")
+    drone.kill()
+    drone.descriptors = 48
+    drone.start()
+    assert drone.process.wait(PATIENCE_S) == 1 and "cannot take over the programs" in drone.log_text()
+    for task in running:
+        assert json.loads((tmp_path / f"data/tasks/{task['id']}.1/status").read_text())["state"] == "running"
+    drone.descriptors = None
+    drone.start()
+    await_(lambda: drone.health()["running"] == 40, "it has taken them over")
