@@ -291,7 +291,11 @@ static int check_fields(const struct lesson *lesson, struct hive_error *error)
         const struct lesson_step *step = &lesson->steps[i];
         bool has_values = step->word >= LESSON_AWAIT || step->word == LESSON_LET;
         for (size_t word = 0; word < step->words.count && has_values; word++) {
-            const char *field = health_field(step->words.items[word]);
+            const char *text = step->words.items[word], *field = health_field(text);
+            if (strncmp(text, "follower.", 9) == 0 && (!text[9] || text[9 + strspn(text + 9, "0123456789")]))
+                return fail(
+                    lesson, step->line, error,
+                    "'follower.' takes only a number: for a field, write 'let f = follower.1', and $f.FIELD");
             if (field && !hive_health_has_field(field))
                 return fail(lesson, step->line, error, "/healthz has no field '%s'", field);
         }

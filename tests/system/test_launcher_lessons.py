@@ -110,7 +110,8 @@ def test_malformed_conditions_are_found_before_the_lesson_runs(lesson, step):
 
 @pytest.mark.parametrize("step", ["never $a.raft_stat is LEADER", "claim q1.term is q2.trem", "await min.log.comit > 1",
                                   "let b = leader.term.x", "let old-leader = leader", "never all.kv.k is different",
-                                  "let b = $a.raft_stat", "never leader.term < $a.trem"])  # fmt: skip
+                                  "let b = $a.raft_stat", "never leader.term < $a.trem", "never follower.1.up is no",
+                                  "never follower.term > 1"])  # fmt: skip
 def test_a_name_that_would_always_be_empty_is_refused(lesson, step):
     assert "mine.lesson:3: " in lesson(f"title T\nlet a = leader\n{step}\n", "--check", status=1)
 
