@@ -12,6 +12,7 @@
 
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "hive/terminal.h"
 #include "layout.h"
 #include "model/recording.h"
 #include "views/view.h"
@@ -84,6 +85,18 @@ bool export_row_differs(const struct cells *a, const struct cells *b, int row)
 
 /* ---- events ---- */
 
+/* A recording can have any bytes in its texts. Escapes them, and cuts the text between two characters. */
+static void make_printable(char *text, size_t capacity)
+{
+    struct hive_buffer escaped = {0};
+    hive_terminal_escape(&escaped, text, strlen(text));
+    size_t bytes = escaped.size < capacity ? escaped.size : capacity - 1;
+    while (bytes < escaped.size && bytes > 0 && (escaped.data[bytes] & 0xc0) == 0x80)
+        bytes--;
+    snprintf(text, capacity, "%.*s", (int)bytes, bytes ? escaped.data : "");
+    hive_buffer_finish(&escaped);
+}
+
 /* Takes over the events of the model, which has only the last ones, and may have changed them since. Before
  * `since_ms`, another cluster was watched, or the clock was another: that of the events up to
  * `since_serial`. */
@@ -107,6 +120,7 @@ static void take_moments(struct animation *animation, const struct model *model,
         *moment =
             (struct moment){.at_ms = event->time_ms - offset_ms, .level = event->level, .kind = event->kind};
         view_event_text(events, event, moment->text, sizeof moment->text);
+        make_printable(moment->text, sizeof moment->text);
     }
 }
 
@@ -235,6 +249,7 @@ int export_recording(struct playback *playback, struct ui *ui, const struct expo
     animation.start_ms = model->unix_ms;
     snprintf(animation.title, sizeof animation.title, "%s%s", model->cluster[0] ? "hivetop: " : "hivetop",
              model->cluster);
+    make_printable(animation.title, sizeof animation.title);
     add_frames(&animation, format, playback, ui, options, end_ms);
     while (animation.moment_count && animation.moments[animation.moment_count - 1].frame == SIZE_MAX)
         animation.moment_count--; /* after the last frame */

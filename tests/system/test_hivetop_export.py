@@ -96,6 +96,14 @@ def test_a_terminal_recording_follows_the_format(tmp_path):
     assert all("\033[1;1H" in text for _, kind, text in events[:1]) and "\033[?25h" in events[-1][2]
 
 
+@pytest.mark.parametrize("start", ["", "x"])
+def test_exported_texts_are_utf8_without_control_characters(tmp_path, start):
+    recording = write_recording(tmp_path / "talk.jsonl", text=start + "a\033]0;b\a\u009b\u202e" + "é" * 300)
+    markers = [text for _, kind, text in map(json.loads, export(recording, ".cast").read_text("utf-8").splitlines()[1:]) if kind == "m"]
+    assert any("éé" in text for text in markers) and all(text.isprintable() for text in markers)
+    assert not set("\033\u009b\u202e") & set(export(recording, ".html").read_text("utf-8"))
+
+
 @needs_asciinema
 def test_asciinema_plays_it(tmp_path, open_terminal):
     recording = write_recording(tmp_path / "talk.jsonl")
