@@ -108,6 +108,9 @@ void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind
     if (!task) {
         ui_set_status(ui, model, EVENT_WARNING, "there is no task to %s",
                       kind == ACTION_STOP_TASK ? "stop" : "restart");
+    } else if (task->service && task_is_finished(task->state)) {
+        ui_set_status(ui, model, EVENT_WARNING, "%s has ended, and only its service can start instances",
+                      task->id);
     } else if (kind == ACTION_STOP_TASK && task_is_finished(task->state)) {
         ui_set_status(ui, model, EVENT_WARNING, "%s has already ended; press R to begin it again", task->id);
     } else if (kind == ACTION_RESTART_TASK && task->state == TASK_HELD) {

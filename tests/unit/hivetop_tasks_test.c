@@ -293,6 +293,15 @@ SCREEN_TEST(open_details_stay_when_the_task_leaves_the_filter)
     expect_task(scene, "\033", 98);
 }
 
+SCREEN_TEST(an_instance_that_has_ended_is_not_offered_for_a_restart)
+{
+    take(&tasks.list, 100, 1, TASK_STOPPED, true);
+    tasks.list.items[tasks.list.count - 1]->service = 7;
+    tasks_update(&tasks);
+    press(scene, "R");
+    assert_shows(scene, "task-100 has ended, and only its service can start instances");
+}
+
 /* As in a cluster that was restored from a backup. */
 SCREEN_TEST(long_ids_are_shown_to_their_end)
 {
