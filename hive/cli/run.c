@@ -559,7 +559,7 @@ static void on_interrupt(int number)
 
 static int wait_for_program(const struct run *run, const char *id)
 {
-    snprintf(interrupted, sizeof interrupted, "%shive: %s goes on: to end it, run 'hive stop %s'\n",
+    snprintf(interrupted, sizeof interrupted, "%shive: %s may still run: to end it, run 'hive stop %s'\n",
              isatty(STDERR_FILENO) ? "\n" : "", id, id);
     static const int signals[] = {SIGINT, SIGTERM, SIGPIPE};
     for (size_t i = 0; i < sizeof signals / sizeof *signals && !run->cli.quiet; i++)
