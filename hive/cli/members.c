@@ -460,8 +460,8 @@ static enum hive_exit run(const struct members *members)
         if (count < actions[i].arguments_min || count > actions[i].arguments_max)
             return cli_fail(HIVE_EXIT_USAGE, "'hive members %s' needs %s: see 'hive members --help'", name,
                             is_add                     ? "the address of the new queen"
-                            : actions[i].arguments_min ? "the id or address of one member"
-                                                       : "the id or address of one member, or nothing");
+                            : actions[i].arguments_min ? "the id, address or name of one member"
+                                                       : "the id, address or name of one member, or nothing");
         char named[HIVE_ADDRESS_BYTES], address[HIVE_ADDRESS_BYTES];
         const char *word = resolve_name(&members->cli, count ? arguments->items[1] : NULL, named);
         return actions[i].run(members, hive_address_normalize(word, address));
