@@ -437,12 +437,13 @@ void drone_health_count(struct drone_health *health, struct live_drone *drone, c
 const char *drone_health_explain(struct drone_health *health, const struct resources *needs)
 {
     if (!health->count)
-        return needs->container ? "there is no drone: start one with --allow container"
-               : needs->exec    ? "there is no drone: start one with --allow exec"
+        return needs->container ? "there is no drone: start one with a token and --allow container"
+               : needs->exec    ? "there is no drone: start one with a token and --allow exec"
                                 : "there is no drone";
     const char *const reasons[] = {
-        needs->container ? "no drone runs containers: start one with --allow container, or see 'hive drones'"
-                         : "no drone runs programs: start one with --allow exec, or see 'hive drones'",
+        needs->container
+            ? "no drone runs containers: start one with a token and --allow container, or see 'hive drones'"
+            : "no drone runs programs: start one with a token and --allow exec, or see 'hive drones'",
         "no drone that runs such tasks has all of its labels",
         "no drone offers as many CPUs or as much memory",
         "all drones that could run it are full, drained or do not answer",

@@ -324,9 +324,9 @@ static void without_any_drone_the_reason_says_so_first(void **state)
     (void)state;
     start(0, 0);
     assert_string_equal(drone_health_explain(&health, &(struct resources){.exec = true}),
-                        "there is no drone: start one with --allow exec");
+                        "there is no drone: start one with a token and --allow exec");
     assert_string_equal(drone_health_explain(&health, &(struct resources){.container = true}),
-                        "there is no drone: start one with --allow container");
+                        "there is no drone: start one with a token and --allow container");
 }
 
 static void a_silent_drone_that_registers_gets_one_more_heartbeat(void **state)
