@@ -145,7 +145,7 @@ static enum hive_exit verify_directory(const struct snapshot *snapshot, const ch
 {
     struct queen_data data;
     struct hive_error error = {{0}};
-    if (queen_data_load(path, &data, &error))
+    if (queen_data_load(path, false, &data, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     enum hive_exit exit_status = print_file(snapshot, path, "good:", &data.end);
     queen_data_finish(&data);
@@ -436,8 +436,11 @@ static enum hive_exit save_directory(const struct snapshot *snapshot, const char
     struct hive_error error = {{0}};
     if (access(path, F_OK) == 0)
         return cli_fail(HIVE_EXIT_CONFLICT, "%s exists: choose another name", path);
-    if (queen_data_load(snapshot->data_directory, &data, &error))
+    if (queen_data_load(snapshot->data_directory, true, &data, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+    if (data.is_end_unknown)
+        cli_fail(HIVE_EXIT_OK, "%s has no log-end: if its last writes were lost, that cannot be detected",
+                 snapshot->data_directory);
     enum hive_exit exit_status = queen_data_save(&data, path, &error)
                                      ? cli_fail(HIVE_EXIT_FAILED, "%s", error.message)
                                      : print_file(snapshot, path, "saved", &data.end);

@@ -76,9 +76,9 @@ static int check_has_data(const char *directory, struct hive_error *error)
     return count ? 0 : hive_error_set(error, -ENOENT, "%s has no data of a queen", directory);
 }
 
-int queen_data_load(const char *directory, struct queen_data *data, struct hive_error *error)
+int queen_data_load(const char *directory, bool is_rescue, struct queen_data *data, struct hive_error *error)
 {
-    struct store_config config = {.directory = directory, .is_rescue = true};
+    struct store_config config = {.directory = directory, .is_rescue = is_rescue};
     struct store_recovery found;
     struct store *store;
     *data = (struct queen_data){0};
@@ -91,6 +91,7 @@ int queen_data_load(const char *directory, struct queen_data *data, struct hive_
     if (result)
         return result;
     data->id = found.id;
+    data->is_end_unknown = found.is_end_unknown;
     if (found.bootstrap)
         data->end.configuration = *found.bootstrap;
     if (found.snapshot) {
@@ -406,7 +407,7 @@ static void finish_exchange(const char *directory)
 static int continue_alone(const struct queen_new_cluster *config, struct hive_error *error)
 {
     struct queen_data data;
-    int result = queen_data_load(config->directory, &data, error);
+    int result = queen_data_load(config->directory, false, &data, error);
     if (result)
         return result;
     const struct raft_configuration *members = &data.end.configuration;

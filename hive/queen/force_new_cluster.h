@@ -13,11 +13,13 @@ struct queen_data {
     struct raft_snapshot end;
     /* The state after the last entry; owned. */
     struct fsm *fsm;
+    /* See struct store_recovery. */
+    bool is_end_unknown;
 };
 
 /* Locks and reads the directory, without changing it. Returns -EWOULDBLOCK if a queen is using it, and
- * -ENOENT if it has no log. */
-int queen_data_load(const char *directory, struct queen_data *data, struct hive_error *error);
+ * -ENOENT if it has no log. Without `is_rescue`, it refuses what a queen would refuse. */
+int queen_data_load(const char *directory, bool is_rescue, struct queen_data *data, struct hive_error *error);
 void queen_data_finish(struct queen_data *data);
 
 /* Writes a backup as 'hive snapshot save' does. `path` must not exist. */

@@ -51,6 +51,10 @@ struct directory_listing {
 #define DIRECTORY_ADVICE                                                                                     \
     "move %s away and start this queen again: with --join or --queen-list, it rejoins its cluster as a new " \
     "member"
+/* Follow that if the log and the snapshots can be read without the file (see `is_rescue` in store.h). */
+#define DIRECTORY_IF_MISSING ". If it is the last queen, see 'hive snapshot save --data-dir'"
+#define DIRECTORY_IF_DAMAGED                                                                                 \
+    ". If it is the last queen, remove only this file, and see 'hive snapshot save --data-dir'"
 
 /* Reads the directory. */
 int directory_read(const struct disk *disk, const char *directory, struct directory_listing *listing,

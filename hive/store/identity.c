@@ -29,10 +29,6 @@
 #define HEADER_BYTES 16
 #define FILE_BYTES   ((size_t)1024 * 1024) /* much more than 64 members need */
 
-/* The log and the snapshots can be read without these files. */
-#define RESCUE_ADVICE                                                                                        \
-    ". If it is the last queen, remove only this file, and see 'hive snapshot save --data-dir'"
-
 static const char identity_magic[8] = "HIVEID", bootstrap_magic[8] = "HIVEFND", joined_magic[8] = "HIVEJND";
 
 static int put(const struct disk *disk, const char *directory, const char *name, const char magic[8],
@@ -69,8 +65,8 @@ static int get(const struct disk *disk, const char *directory, const char *name,
     else if (file->size < HEADER_BYTES + 4 || memcmp(at, magic, 8) != 0 ||
              get_u32(at + file->size - 4) != crc32c(0, at, file->size - 4) ||
              get_u32(at + 12) != file->size - HEADER_BYTES - 4)
-        result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE RESCUE_ADVICE, path,
-                                directory);
+        result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE DIRECTORY_IF_DAMAGED,
+                                path, directory);
     else if (get_u32(at + 8) != VERSION)
         result = hive_error_set(error, -ENOTSUP,
                                 "%s was written by another version of hive: run that version on it", path);

@@ -90,7 +90,8 @@ int log_end_read(const struct disk *disk, const char *directory, raft_id *id, st
     if (result < 0 && result != -ENOENT)
         hive_error_set(error, result, "cannot read %s: %s", path, strerror(-result));
     else if (result == 0 && !is_found)
-        result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE, path, directory);
+        result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE DIRECTORY_IF_DAMAGED,
+                                path, directory);
     else if (result == 0 && !*id)
         *id = owner;
     else if (result == 0 && owner != *id)

@@ -85,10 +85,11 @@ static int load(const struct scan *scan, uint64_t sequence, struct hive_buffer *
     else if (header.bytes ? content->size != header.bytes : content->size < scan->least_bytes)
         result = damaged(scan, sequence, content->size, "the file has the wrong size", error);
     else if (header.bytes && !scan->durable)
-        result = hive_error_set(error, -EBADMSG,
-                                "%s/" DIRECTORY_LOG_END_NAME
-                                " is missing, so the log may be incomplete: " DIRECTORY_ADVICE,
-                                scan->directory, scan->directory);
+        result = hive_error_set(
+            error, -EBADMSG,
+            "%s/" DIRECTORY_LOG_END_NAME
+            " is missing, so the log may be incomplete: " DIRECTORY_ADVICE DIRECTORY_IF_MISSING,
+            scan->directory, scan->directory);
     *image = (struct wal_image){(const uint8_t *)content->data, content->size, header.salt};
 out:
     free(path);

@@ -34,6 +34,8 @@ struct store_recovery {
     uint64_t truncated_bytes;
     /* Name and damage of the newest snapshot, if it was removed because the other files suffice; or "". */
     struct hive_error snapshot_damage;
+    /* Only with `is_rescue`: there is no `log-end`, so a loss of the last writes cannot be detected. */
+    bool is_end_unknown;
 };
 void store_recovery_finish(struct store_recovery *recovery);
 

@@ -334,7 +334,9 @@ static int find_identity(struct store *store, bool is_rescue, const struct direc
     if (ends && is_rescue)
         return log_end_read(store->disk, store->directory, &store->id, &(struct log_end){0}, error);
     if (ends)
-        return hive_error_set(error, -EBADMSG, "%s/" DIRECTORY_IDENTITY_NAME " is missing: " DIRECTORY_ADVICE,
+        return hive_error_set(error, -EBADMSG,
+                              "%s/" DIRECTORY_IDENTITY_NAME
+                              " is missing: " DIRECTORY_ADVICE DIRECTORY_IF_MISSING,
                               store->directory, store->directory);
     if (segments || snapshots)
         return hive_error_set(error, -ENOTSUP,
@@ -394,7 +396,7 @@ static int recover(struct store *store, size_t first_bytes, bool is_rescue, stru
 {
     struct directory_listing listing = {0};
     struct recovery_end end = {0};
-    struct log_end durable;
+    struct log_end durable = {0};
     bool is_new = false, is_recorded = false;
     int result = directory_read(store->disk, store->directory, &listing, error);
     if (result == 0)
@@ -410,7 +412,7 @@ static int recover(struct store *store, size_t first_bytes, bool is_rescue, stru
         result = 0;
     if (result == 0)
         result = recovery_run(store->disk, store->directory, store->id, &listing,
-                              is_recorded ? &durable : NULL, first_bytes, recovery, &end, error);
+                              is_recorded || is_rescue ? &durable : NULL, first_bytes, recovery, &end, error);
     /* An id without a log: the first start was interrupted, or the other files were removed. This queen may
      * have voted, so it gets another id, as with an empty directory. */
     if (result == 0 && end.sequence == 0 && !is_recorded && !is_new) {
@@ -420,7 +422,8 @@ static int recover(struct store *store, size_t first_bytes, bool is_rescue, stru
     /* Before the first segment is created, as every log needs this file. It also syncs the directory, which
      * makes the names of files durable that were renamed just before a crash. */
     durable = (struct log_end){end.write_number, end.sequence, end.offset, end.state.last_index};
-    if (result == 0)
+    recovery->is_end_unknown = is_rescue && !is_recorded; /* and it stays so: no queen may start with it */
+    if (result == 0 && !recovery->is_end_unknown)
         result = log_end_open(store->disk, store->directory, store->id, &durable, &store->end_file, error);
     if (result == 0)
         result = open_segments(store, &end, first_bytes, error);

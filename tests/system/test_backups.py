@@ -558,7 +558,7 @@ def test_a_stale_backup_is_not_saved_if_what_it_lacks_is_unknown(start_cluster, 
     assert b"no backup" in saved.stderr and not (tmp_path / "b").exists()
 
 
-@pytest.mark.parametrize("name", ["founding", "identity"])
+@pytest.mark.parametrize("name", ["founding", "identity", "log-end"])
 def test_the_advice_for_a_damaged_small_file_rescues_the_data(start_cluster, tmp_path, name):
     cluster = start_cluster(queens=1)
     assert cluster.request("PUT", "/kv/k", b"the only copy").status == 201
@@ -568,4 +568,9 @@ def test_the_advice_for_a_damaged_small_file_rescues_the_data(start_cluster, tmp
     save = ("snapshot", "save", str(tmp_path / "backup"), "--data-dir", os.path.dirname(path))
     assert b"remove only this file" in hive(*save).stderr
     os.remove(path)
-    assert hive(*save).returncode == 0 and b"the only copy" in (tmp_path / "backup").read_bytes()
+    saved = hive(*save)
+    assert saved.returncode == 0 and b"the only copy" in (tmp_path / "backup").read_bytes()
+    assert (b"cannot be detected" in saved.stderr) == (name == "log-end")
+    if name != "founding":  # no queen starts without it, also after the rescue
+        verified = hive("snapshot", "verify", os.path.dirname(path))
+        assert verified.returncode == 1 and b"save --data-dir" in verified.stderr
