@@ -281,15 +281,29 @@ static void write_lost(const char *directory, struct task_status *status, const 
     task_status_write(directory, status);
 }
 
-/* For a program whose supervisor was killed. */
-static void begin_clean_up(struct program *program)
+static void kill_group(const char *directory)
 {
-    char *group = task_directory_read(program->directory, SUPERVISOR_GROUP_FILE);
+    char *group = task_directory_read(directory, SUPERVISOR_GROUP_FILE);
     if (*group == '/') {
         cgroup_kill(group);
         cgroup_remove(group);
     }
     free(group);
+}
+
+/* Returns how many processes there were. */
+static size_t kill_session(const char *directory)
+{
+    char *session = task_directory_read(directory, SUPERVISOR_SESSION_FILE);
+    size_t count = hive_process_signal_session(session, SIGKILL);
+    free(session);
+    return count;
+}
+
+/* For a program whose supervisor was killed. */
+static void begin_clean_up(struct program *program)
+{
+    kill_group(program->directory);
     if (program->end >= 0)
         close(program->end);
     program->end = supervisor_begin_removal(program->directory);
@@ -311,9 +325,7 @@ static bool is_gone(struct program *program)
     size_t left = hive_process_signal_marked(mark, SIGKILL);
     free(mark);
     /* A process loses the mark if it clears its environment, or overwrites it with a title, as nginx does. */
-    char *session = task_directory_read(program->directory, SUPERVISOR_SESSION_FILE);
-    left += hive_process_signal_session(session, SIGKILL);
-    free(session);
+    left += kill_session(program->directory);
     return left == 0;
 }
 
@@ -599,7 +611,12 @@ static int find_status(const char *directory, int64_t end_ms, struct task_status
     int result;
     while ((result = task_status_read(directory, status, NULL)) && !hive_error_is_shortage(result)) {
         if (!is_begun || hive_clock_monotonic_ms() >= end_ms) {
-            write_lost(directory, status, "its drone ended before it began");
+            bool has_run = kill_session(directory) > 0; /* somebody has removed the status */
+            kill_group(directory);
+            write_lost(directory, status,
+                       has_run    ? "its status file is missing or damaged, so it was killed"
+                       : is_begun ? "its drone ended as it began, or its status file is missing or damaged"
+                                  : "its drone ended before it began");
             return 0;
         }
         poll(NULL, 0, 10);

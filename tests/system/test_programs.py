@@ -2600,3 +2600,16 @@ def test_a_drone_without_descriptors_for_the_programs_that_it_finds_does_not_sta
     drone.descriptors = None
     drone.start()
     await_(lambda: drone.health()["running"] == 40, "it has taken them over")
+
+
+def test_a_program_whose_status_was_removed_is_killed_before_it_counts_as_lost(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    drone = cluster.add_drone("--allow", "exec", "--data-dir", f"{tmp_path}/data")
+    identity, mark = run(cluster, "sleep", "600")
+    await_program(cluster, identity, mark)
+    if not (tmp_path / f"data/tasks/{identity}.1/session").exists():
+        pytest.skip("this kernel has no autogroups")
+    (tmp_path / f"data/tasks/{identity}.1/status").unlink()
+    drone.restart()
+    assert "status file is missing" in cluster.await_task(identity, "lost")["detail"]
+    await_(lambda: not alive(mark), "the program has ended")
