@@ -591,13 +591,30 @@ static bool is_in_help(const struct ui *ui, const struct key *key)
     return key->is_everywhere;
 }
 
+const char *keys_replay_help(const struct ui *ui, const struct key *key)
+{
+    if (!ui->replay[0])
+        return NULL;
+    switch (key->codes[0]) {
+    case '+':
+        return "play the recording at a higher speed";
+    case '-':
+        return "play the recording at a lower speed";
+    case ' ':
+        return "play the recording, or stop";
+    default:
+        return NULL;
+    }
+}
+
 static int add_group(const struct ui *ui, struct help_line *lines, enum key_group group)
 {
     int count = 0;
     lines[count++] = (struct help_line){.text = group_names[group], .is_heading = true};
     for (const struct key *key = keys_table; key->name; key++) {
+        const char *in_replay = keys_replay_help(ui, key);
         if (key->group == group && is_in_help(ui, key))
-            lines[count++] = (struct help_line){.key = key, .text = key->help};
+            lines[count++] = (struct help_line){.key = key, .text = in_replay ? in_replay : key->help};
     }
     if (count == 1)
         return 0;

@@ -54,6 +54,9 @@ unsigned keys_press(struct ui *ui, const struct model *model, int code);
 
 #define KEYS_HELP_LINES 128 /* more than there are */
 
+/* What the key does instead while a recording is played; NULL: the same as always, or none is played. */
+const char *keys_replay_help(const struct ui *ui, const struct key *key);
+
 struct help_line {
     /* NULL: a heading, a line of the legend, or an empty line. */
     const struct key *key;

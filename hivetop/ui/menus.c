@@ -86,7 +86,8 @@ static size_t palette_lines(const struct ui *ui, const struct model *model, stru
     struct best best = {.lines = lines};
     const char *filter = ui->menu.filter;
     for (const struct key *key = keys_table; key->name; key++) {
-        if (!key->act || key->group == KEYS_MOVE || key->codes[0] == ':' || !keys_is_valid(ui, key))
+        if (!key->act || key->group == KEYS_MOVE || key->codes[0] == ':' || !keys_is_valid(ui, key) ||
+            keys_replay_help(ui, key))
             continue;
         struct menu_line line = {.choice = MENU_KEY, .value = key->codes[0]};
         snprintf(line.text, sizeof line.text, "%s: %s", key->word, key->help);

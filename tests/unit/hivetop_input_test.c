@@ -513,6 +513,16 @@ TEST(the_order_by_state_has_an_arrow)
     assert_shows_at(scene, 80, 24, "QUEENS 5/5 = ^");
 }
 
+TEST(the_help_of_a_replay_has_the_keys_of_the_player)
+{
+    snprintf(scene->ui.replay, sizeof scene->ui.replay, "REPLAY 0:01/0:14");
+    press(scene, "?/play the\r");
+    assert_shows_at(scene, 80, 24, "play the recording at a higher speed");
+    assert_shows_at(scene, 80, 24, "play the recording, or stop");
+    press(scene, "\033\033\033:poll the");
+    assert_null(strstr(screen_text(scene, 80, 24, false), "less often"));
+}
+
 TEST(f3_goes_to_the_next_match_while_a_search_is_typed)
 {
     expect_selected(scene, "/127.0.0.1", "q1");
