@@ -385,6 +385,8 @@ static void draw_footer(const struct view *view, struct cells *cells, struct are
         view_status(EVENT_WARNING, tasks->status, cells, area);
     else if (ui_has_status(view->ui, view->model))
         view_status(view->ui->status_level, view->ui->status, cells, area);
+    else if (view->ui->shown_ms) /* the past has no tasks */
+        view_screen_keys(view, KEYS_TIME, "z[]{}", cells, area);
     else
         view_screen_keys(view, KEYS_TASKS, tasks->has_details ? "\rgG" : "", cells, area);
 }

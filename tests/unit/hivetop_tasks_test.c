@@ -274,6 +274,7 @@ SCREEN_TEST(the_key_that_the_past_names_works_here)
 {
     scene->ui.shown_ms = FIXTURE_UNIX_MS;
     assert_shows(scene, "Press 0 to return to now.");
+    assert_shows(scene, "0 live");
     assert_null(strstr(screen_text(scene, 80, 24, false), "TASKS 100"));
     assert_int_equal(press(scene, "0"), REACTION_SEEK);
     assert_int_equal(scene->ui.seek, SEEK_LIVE);
