@@ -313,7 +313,8 @@ static int run(struct chaos *chaos)
     struct chaos_report report = {.cluster = chaos->cluster_file.name,
                                   .seed = chaos->settings.seed,
                                   .plan = &chaos->plan,
-                                  .names = chaos->names};
+                                  .names = chaos->names,
+                                  .down = chaos->settings.down};
     struct hive_buffer trouble = {0};
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);

@@ -235,8 +235,11 @@ void chaos_report_describe(const struct chaos_report *report, struct hive_buffer
                            seen->difference.size ? "DIFFERENT" : "equal", seen->hashes_compared);
     if (report->has_recovered)
         hive_buffer_format(
-            text, "  recovery    %.1f s until all queens were voters in agreement and every key was read\n",
-            (double)report->recovered_ms / 1000);
+            text, "  recovery    %.1f s until all %squeens were voters in agreement and every key was read\n",
+            (double)report->recovered_ms / 1000, report->down ? "running " : "");
+    for (uint64_t rest = report->down; rest; rest &= rest - 1)
+        hive_buffer_format(text, "  not checked %s, which was down from the start\n",
+                           report->names[__builtin_ctzll(rest)]);
     hive_buffer_append(text, report->findings.data, report->findings.size);
 }
 
@@ -320,7 +323,11 @@ void chaos_report_json(const struct chaos_report *report, struct hive_buffer *js
     hive_json_append_fields(json, report_fields, NULL, report);
     append_answer(json, "linearizable", report->keys_wrong || !report->keys_undecided, !report->keys_wrong);
     append_answer(json, "logs_equal", seen->hashes_compared, !seen->difference.size);
-    hive_buffer_append_text(json, ",\"plan\":[");
+    hive_buffer_append_text(json, ",\"not_checked\":[");
+    for (uint64_t rest = report->down; rest; rest &= rest - 1)
+        hive_buffer_format(json, "%s\"%s\"", rest == report->down ? "" : ",",
+                           report->names[__builtin_ctzll(rest)]);
+    hive_buffer_append_text(json, "],\"plan\":[");
     for (size_t i = 0; i < report->plan->count; i++) {
         const struct chaos_fault *fault = &report->plan->faults[i];
         struct hive_buffer text = {0};

@@ -21,6 +21,8 @@ struct chaos_report {
     int64_t ran_ms;
     const struct chaos_plan *plan;
     char (*names)[HIVE_NAME_BYTES]; /* of the queens */
+    /* Bit i: queen i was down from the start, and is left out. */
+    uint64_t down;
     /* Faults that were injected, by kind, and those that were not possible at their time. */
     int faults[CHAOS_KINDS], skipped;
     /* No write was acknowledged before the faults ended. */

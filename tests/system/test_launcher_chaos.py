@@ -185,3 +185,13 @@ def test_a_queen_that_exits_during_or_after_a_fault_fails_the_run(state, kind, m
     os.rename(f"{data}.away", data)
     chaos.signal(signal.SIGINT)
     finish(chaos, status=1)
+
+
+def test_a_queen_that_was_down_from_the_start_is_named(state):
+    state.cluster(5, 0, "--port-queens", str(free_ports(5)), "--election-timeout", ELECTION)
+    state.order("kill", "q2")
+    words = ("chaos", "--for", f"{3 * SLOWNESS}s", "--every", "500ms", "--kinds", "delay")
+    chaos = state.start(*words)
+    finish(chaos)
+    assert "all running queens" in chaos.text and "not checked q2, which was down from the start" in chaos.text
+    assert report_of(state.start(*words, "--json"))["not_checked"] == ["q2"]
