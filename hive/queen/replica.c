@@ -205,6 +205,7 @@ static void begin(struct replica *replica)
     replica->snapshot.current_entries = replica->snapshot.entries;
     replica->snapshot.current_bytes = replica->snapshot.bytes;
     replica->snapshot.current_size = 0;
+    replica->snapshot.most_kv_bytes = fsm_kv_bytes(replica->fsm);
     replica->snapshot.free_bytes = replica->free_bytes;
     replica->snapshot.dispensable =
         replica->snapshot.parts[(replica->snapshot.bytes / PART_BYTES + 1) % REPLICA_PARTS];
@@ -237,8 +238,14 @@ static void snapshot_if_due(struct replica *replica)
     uint64_t least = replica->snapshot.last_size / 4;
     if (least > HIVE_LOG_BYTES / 4)
         least = HIVE_LOG_BYTES / 4;
+    uint64_t kv_bytes = fsm_kv_bytes(replica->fsm);
+    if (kv_bytes > replica->snapshot.most_kv_bytes)
+        replica->snapshot.most_kv_bytes = kv_bytes;
+    /* Deletions are small entries, but they make the next snapshot smaller. */
+    bool makes_room =
+        bytes >= LOW_SPACE_BYTES || replica->snapshot.most_kv_bytes - kv_bytes >= LOW_SPACE_BYTES;
     /* A failure is reported until a snapshot succeeds. */
-    bool is_urgent = replica->snapshot.retry_ms > 0 || (replica->is_disk_full && bytes >= LOW_SPACE_BYTES);
+    bool is_urgent = replica->snapshot.retry_ms > 0 || (replica->is_disk_full && makes_room);
     if (!is_urgent && ((!is_long && !is_large && !is_old) || bytes < least))
         return;
     if (can_begin(replica) && replica->now_ms >= replica->snapshot.retry_ms)

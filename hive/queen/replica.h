@@ -204,6 +204,8 @@ struct replica {
         raft_index parts[REPLICA_PARTS], dispensable;
         /* Sizes of the current and of the last snapshot. */
         uint64_t current_size, last_size;
+        /* The largest size of all keys and values since the current or last one began. */
+        uint64_t most_kv_bytes;
         /* The space on the disk when the current or last one began. */
         int64_t free_bytes;
         /* When the newest one became durable, or the replica was created. */

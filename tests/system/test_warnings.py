@@ -1,9 +1,11 @@
 """What works, but not as it should, has a name in /healthz and `hive status`; and a leader that cannot write snapshots lets
 another queen lead."""
 
+import contextlib
 import itertools
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -129,6 +131,27 @@ def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
     queen.call("DELETE", "/kv/a")
     await_(lambda: "snapshots can be written again" in queen.log_text(), "another attempt follows")
     assert len(snapshots()) == 1 and queen.call("PUT", "/kv/a", b"3").status == 429
+
+
+def test_deleting_keys_makes_room_on_a_nearly_full_disk(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    queen.environment = {**queen.environment, **bad_disk(tmp_path, free_mb=1000)}
+    queen.restart()
+    for number in range(10):
+        cluster.put(f"k{number}", bytes(1_000_000))
+    directory = pathlib.Path(queen.arguments[queen.arguments.index("--data-dir") + 1])
+
+    def newest_bytes():
+        with contextlib.suppress(FileNotFoundError, ValueError):
+            return max(directory.glob("snapshot-[0-9]*")).stat().st_size
+        return 0
+
+    bad_disk(tmp_path, free_mb=30)
+    await_(lambda: newest_bytes() > 10_000_000, "there is a snapshot of all keys")
+    for number in range(10):
+        assert queen.call("DELETE", f"/kv/k{number}").status == 200
+    await_(lambda: 0 < newest_bytes() < 2_000_000, "a small one has replaced it")
 
 
 @pytest.fixture
