@@ -17,8 +17,8 @@ struct queen_data {
     bool is_end_unknown;
 };
 
-/* Locks and reads the directory, without changing it. Returns -EWOULDBLOCK if a queen is using it, and
- * -ENOENT if it has no log. Without `is_rescue`, it refuses what a queen would refuse. */
+/* Locks and reads the directory, and tidies it as a queen does at its start. Returns -EWOULDBLOCK if a queen
+ * is using it, and -ENOENT if it has no log. Without `is_rescue`, it refuses what a queen would refuse. */
 int queen_data_load(const char *directory, bool is_rescue, struct queen_data *data, struct hive_error *error);
 void queen_data_finish(struct queen_data *data);
 

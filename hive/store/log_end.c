@@ -67,7 +67,7 @@ static bool decode(const uint8_t *record, raft_id *id, struct log_end *end)
     return true;
 }
 
-int log_end_read(const struct disk *disk, const char *directory, raft_id *id, struct log_end *end,
+int log_end_read(const struct disk *disk, const char *directory, raft_id id, struct log_end *end,
                  struct hive_error *error)
 {
     char *path = hive_format("%s/" DIRECTORY_LOG_END_NAME, directory);
@@ -92,13 +92,11 @@ int log_end_read(const struct disk *disk, const char *directory, raft_id *id, st
     else if (result == 0 && !is_found)
         result = hive_error_set(error, -EBADMSG, "%s is damaged: " DIRECTORY_ADVICE DIRECTORY_IF_DAMAGED,
                                 path, directory);
-    else if (result == 0 && !*id)
-        *id = owner;
-    else if (result == 0 && owner != *id)
+    else if (result == 0 && owner != id)
         result = hive_error_set(error, -EINVAL,
                                 "%s belongs to queen %" PRIu64 ", and its directory to queen %" PRIu64
                                 ": files of two queens were mixed; restore the right ones",
-                                path, owner, *id);
+                                path, owner, id);
     hive_buffer_finish(&content);
     free(path);
     return result;

@@ -32,8 +32,8 @@ struct log_end_file {
 #define LOG_END_CLOSED ((struct log_end_file){.file = -1})
 
 /* Reads the record. -ENOENT, without a message: there is none. -EBADMSG: damaged. -EINVAL: it belongs to
- * another queen than `*id`. If that is 0, it is set to the queen of the record. */
-int log_end_read(const struct disk *disk, const char *directory, raft_id *id, struct log_end *end,
+ * another queen. */
+int log_end_read(const struct disk *disk, const char *directory, raft_id id, struct log_end *end,
                  struct hive_error *error);
 
 /* Creates the file with that record, durably, and opens it. */

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sys/statvfs.h>
 
@@ -315,12 +316,28 @@ static int install(struct store *store, struct store_recovery *recovery, struct 
     return result;
 }
 
+/* Takes the id from the header of a segment. False: that is not readable either. */
+static bool read_owner(struct store *store, uint64_t sequence)
+{
+    uint8_t bytes[WAL_HEADER_BYTES];
+    struct wal_header header = {0};
+    char *path = segment_path(store->directory, sequence);
+    int file = store->disk->open(store->disk, path, O_RDONLY);
+    bool is_read = file >= 0 && disk_read(store->disk, file, bytes, sizeof bytes, 0) == sizeof bytes &&
+                   wal_decode_header(bytes, sizeof bytes, &header) == 0;
+    if (file >= 0)
+        store->disk->close(store->disk, file);
+    free(path);
+    store->id = header.id;
+    return is_read;
+}
+
 /* Reads the queen's id, or draws one: then *is_new is true. */
 static int find_identity(struct store *store, bool is_rescue, const struct directory_listing *listing,
                          bool *is_new, struct hive_error *error)
 {
     size_t segments, snapshots, restoring;
-    directory_find(listing, DIRECTORY_SEGMENT, &segments);
+    const struct directory_file *first = directory_find(listing, DIRECTORY_SEGMENT, &segments);
     directory_find(listing, DIRECTORY_SNAPSHOT, &snapshots);
     directory_find(listing, DIRECTORY_RESTORING, &restoring);
     int result = identity_read(store->disk, store->directory, &store->id, error);
@@ -331,8 +348,8 @@ static int find_identity(struct store *store, bool is_rescue, const struct direc
     if (restoring)
         return hive_error_set(error, -EBADMSG, "restoring a backup into %s was interrupted: repeat it",
                               store->directory);
-    if (ends && is_rescue)
-        return log_end_read(store->disk, store->directory, &store->id, &(struct log_end){0}, error);
+    if (is_rescue && segments && read_owner(store, first->numbers[0]))
+        return 0;
     if (ends)
         return hive_error_set(error, -EBADMSG,
                               "%s/" DIRECTORY_IDENTITY_NAME
@@ -342,7 +359,7 @@ static int find_identity(struct store *store, bool is_rescue, const struct direc
         return hive_error_set(error, -ENOTSUP,
                               "%s has no `" DIRECTORY_IDENTITY_NAME
                               "`, so files were removed from it, or it was written by an earlier version of "
-                              "hive: " DIRECTORY_ADVICE,
+                              "hive: " DIRECTORY_ADVICE DIRECTORY_IF_MISSING,
                               store->directory, store->directory);
     *is_new = true;
     store->id = identity_draw(store->disk);
@@ -406,7 +423,7 @@ static int recover(struct store *store, size_t first_bytes, bool is_rescue, stru
     if (result == 0)
         result = find_joined(store, recovery, error);
     if (result == 0)
-        result = log_end_read(store->disk, store->directory, &store->id, &durable, error);
+        result = log_end_read(store->disk, store->directory, store->id, &durable, error);
     is_recorded = result == 0;
     if (result == -ENOENT)
         result = 0;

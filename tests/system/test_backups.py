@@ -571,6 +571,9 @@ def test_the_advice_for_a_damaged_small_file_rescues_the_data(start_cluster, tmp
     saved = hive(*save)
     assert saved.returncode == 0 and b"the only copy" in (tmp_path / "backup").read_bytes()
     assert (b"cannot be detected" in saved.stderr) == (name == "log-end")
+    if name == "log-end":
+        os.remove(os.path.join(os.path.dirname(path), "identity"))
+        assert hive("snapshot", "save", str(tmp_path / "without both"), *save[3:]).returncode == 0
     if name != "founding":  # no queen starts without it, also after the rescue
         verified = hive("snapshot", "verify", os.path.dirname(path))
         assert verified.returncode == 1 and b"save --data-dir" in verified.stderr
