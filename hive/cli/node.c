@@ -692,7 +692,8 @@ const struct hive_option cli_node_options[] = {
      .max = INT64_C(1) << 50},
     {OPTION("snapshot-interval", MS, snapshot_interval_ms, "TIME"), .group = QUEENS,
      .help = "The same, after this time (10m). In any case, the log must have reached a quarter of the last "
-             "snapshot's size, so that a few changes do not rewrite a large state",
+             "snapshot's size, so that a few changes do not rewrite a large state; unless half of the data "
+             "was deleted",
      .min = 1000, .max = 366 * (int64_t)DAY_MS},
     {OPTION("max-store-bytes", INT, max_store_bytes, "N"), .group = QUEENS,
      .help =

@@ -242,11 +242,13 @@ static void snapshot_if_due(struct replica *replica)
     if (kv_bytes > replica->snapshot.most_kv_bytes)
         replica->snapshot.most_kv_bytes = kv_bytes;
     /* Deletions are small entries, but they make the next snapshot smaller. */
-    bool makes_room =
-        bytes >= LOW_SPACE_BYTES || replica->snapshot.most_kv_bytes - kv_bytes >= LOW_SPACE_BYTES;
+    uint64_t deleted = replica->snapshot.most_kv_bytes - kv_bytes;
+    bool makes_room = bytes >= LOW_SPACE_BYTES || deleted >= LOW_SPACE_BYTES;
+    bool is_halved = deleted >= LOW_SPACE_BYTES && deleted >= kv_bytes;
     /* A failure is reported until a snapshot succeeds. */
-    bool is_urgent = replica->snapshot.retry_ms > 0 || (replica->is_disk_full && makes_room);
-    if (!is_urgent && ((!is_long && !is_large && !is_old) || bytes < least))
+    bool is_urgent =
+        replica->snapshot.retry_ms > 0 || (replica->is_disk_full && makes_room) || (is_low && is_halved);
+    if (!is_urgent && ((!is_long && !is_large && !is_old) || (bytes < least && !is_halved)))
         return;
     if (can_begin(replica) && replica->now_ms >= replica->snapshot.retry_ms)
         begin(replica);

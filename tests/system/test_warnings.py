@@ -133,8 +133,9 @@ def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
     assert len(snapshots()) == 1 and queen.call("PUT", "/kv/a", b"3").status == 429
 
 
-def test_deleting_keys_makes_room_on_a_nearly_full_disk(start_cluster, tmp_path):
-    cluster = start_cluster(queens=1)
+@pytest.mark.parametrize("free_mb, interval", [(30, "10m"), (70, "10m"), (1000, "1s")], ids=["full", "low", "with room"])
+def test_deleting_keys_makes_room(start_cluster, tmp_path, free_mb, interval):
+    cluster = start_cluster(queens=1, queen_options=["--snapshot-interval", interval])
     queen = cluster.await_leader()
     queen.environment = {**queen.environment, **bad_disk(tmp_path, free_mb=1000)}
     queen.restart()
@@ -147,8 +148,9 @@ def test_deleting_keys_makes_room_on_a_nearly_full_disk(start_cluster, tmp_path)
             return max(directory.glob("snapshot-[0-9]*")).stat().st_size
         return 0
 
-    bad_disk(tmp_path, free_mb=30)
-    await_(lambda: newest_bytes() > 10_000_000, "there is a snapshot of all keys")
+    assert cluster.request("GET", "/snapshot").status == 200 and newest_bytes() > 10_000_000
+    bad_disk(tmp_path, free_mb=free_mb)
+    await_(lambda: bool(queen.health()["warnings"]) == (free_mb < 1000), "it knows the free space")
     for number in range(10):
         assert queen.call("DELETE", f"/kv/k{number}").status == 200
     await_(lambda: 0 < newest_bytes() < 2_000_000, "a small one has replaced it")
