@@ -578,7 +578,9 @@ static void on_snapshot_written(void *context, int code)
         replica_snapshot_failed(queen->replica, now_ms);
         queen_offer_leadership(queen); /* this one can neither shorten its log nor make backups */
         answer_backups(queen, UINT64_MAX, QUEEN_UNKNOWN,
-                       "the snapshot could not be written; see the log of the queen");
+                       code == -ENOSPC || code == -EDQUOT
+                           ? "the queen's disk is full; free some space, or stop the queen and use --data-dir"
+                           : "the snapshot could not be written; see the log of the queen");
         return;
     }
     replica_snapshot_durable(queen->replica, now_ms);

@@ -127,6 +127,7 @@ def test_snapshots_make_room_on_a_nearly_full_disk(start_cluster, tmp_path):
     queen.call("PUT", "/kv/a", b"2")
     await_(lambda: "cannot write a snapshot" in queen.log_text(), "the rest is for the log")
     await_(lambda: len(snapshots()) == 1, "the older one is removed")
+    assert "disk is full" in queen.call("GET", "/snapshot").json()["detail"]
     bad_disk(tmp_path, free_mb=30)
     queen.call("DELETE", "/kv/a")
     await_(lambda: "snapshots can be written again" in queen.log_text(), "another attempt follows")
