@@ -279,8 +279,7 @@ static unsigned click_table(struct ui *ui, const struct model *model, uint32_t t
             ui_select(ui, model->nodes[value]);
         return REACTION_NONE;
     case TAG_TITLE:
-        ui->is_sort_reversed = ui->sort == (enum sort_column)value && !ui->is_sort_reversed;
-        ui->sort = (enum sort_column)value;
+        ui_sort_by(ui, model, (enum sort_column)value);
         return REACTION_CONFIG;
     case TAG_EVENT:
         return click_event(ui, model, (size_t)value);

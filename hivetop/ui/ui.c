@@ -497,6 +497,14 @@ void ui_move(struct ui *ui, const struct model *model, int rows)
         move_selection(ui, model, rows);
 }
 
+static void report_order(struct ui *ui, const struct model *model)
+{
+    const char *name = ui->sort == SORT_LAG    ? "entries behind"
+                       : ui->sort == SORT_DONE ? "ended tasks"
+                                               : sort_names[ui->sort];
+    ui_set_status(ui, model, EVENT_INFO, "sorted by %s%s", name, ui->is_sort_reversed ? ", reversed" : "");
+}
+
 void ui_sort(struct ui *ui, const struct model *model, int direction)
 {
     if (direction == 0) {
@@ -511,10 +519,14 @@ void ui_sort(struct ui *ui, const struct model *model, int direction)
             at++;
         ui->sort = columns[columns[at] != ui->sort ? 0 : (at + direction + count) % count];
     }
-    const char *name = ui->sort == SORT_LAG    ? "entries behind"
-                       : ui->sort == SORT_DONE ? "ended tasks"
-                                               : sort_names[ui->sort];
-    ui_set_status(ui, model, EVENT_INFO, "sorted by %s%s", name, ui->is_sort_reversed ? ", reversed" : "");
+    report_order(ui, model);
+}
+
+void ui_sort_by(struct ui *ui, const struct model *model, enum sort_column column)
+{
+    ui->is_sort_reversed = ui->sort == column && !ui->is_sort_reversed;
+    ui->sort = column;
+    report_order(ui, model);
 }
 
 void ui_show_all_events(struct ui *ui, bool is_shown)

@@ -313,6 +313,8 @@ void ui_next_panel(struct ui *ui, const struct model *model, int direction);
 
 /* Sorts by the next column or the previous one (-1), or reverses the order (0). */
 void ui_sort(struct ui *ui, const struct model *model, int direction);
+/* Sorts by this column, or reverses the order if it is sorted by it already. */
+void ui_sort_by(struct ui *ui, const struct model *model, enum sort_column column);
 
 /* Moves the selection or, in the events, scrolls. */
 void ui_move(struct ui *ui, const struct model *model, int rows);

@@ -430,6 +430,7 @@ TEST(clicks_select_and_sort_and_the_wheel_scrolls)
         assert_int_equal(scene->ui.is_sort_reversed, i == 1);
     }
     point(scene, TAG(TAG_TITLE, SORT_NAME), 0);
+    assert_shows(scene, "sorted by name");
     for (int i = 0; i < 30; i++)
         events_add(&scene->model.events, FIXTURE_UNIX_MS + i, EVENT_INFO, EVENT_OTHER, NULL, "event %d", i);
     point(scene, TAG(TAG_NODE, 0), 0);
