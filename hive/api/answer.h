@@ -97,8 +97,9 @@ bool answer_ttl(struct hive_request *request, double ttl_s, uint32_t *ttl_ms);
 /* Clients without the cluster's token get HIVE_LEASES_PUBLIC leases, so that others can still take locks.
  * Answers 429 and returns true if that many exist. */
 bool answer_if_too_many_leases(struct hive_request *request);
-/* Reads the id of a lease. Answers 404 and returns false if it is none. */
-bool answer_lease_id(struct hive_request *request, const char *text, uint64_t *id);
+/* Reads the id of a lease. If it is none, returns false and answers 404 for a path, or 400 for a
+ * parameter. */
+bool answer_lease_id(struct hive_request *request, const char *text, bool is_in_path, uint64_t *id);
 /* Answers 404: there is no such lease. */
 void answer_no_lease(struct hive_request *request);
 

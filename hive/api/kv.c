@@ -119,7 +119,7 @@ static bool read_lease(struct hive_request *request, struct fsm_command *command
         return false;
     }
     if (lease)
-        return answer_lease_id(request, lease, &command->lease);
+        return answer_lease_id(request, lease, false, &command->lease);
     double ttl_s = strtod(ttl, &end);
     return answer_ttl(request, *end ? 0 : ttl_s, &command->ttl_ms);
 }

@@ -63,11 +63,12 @@ static bool parse_id(const char *text, uint64_t *id)
     return *text >= '1' && *text <= '9' && !*end && !errno;
 }
 
-bool answer_lease_id(struct hive_request *request, const char *text, uint64_t *id)
+bool answer_lease_id(struct hive_request *request, const char *text, bool is_in_path, uint64_t *id)
 {
     if (parse_id(text, id))
         return true;
-    hive_request_reply_problem(request, 404, "not-found", "\"%.40s\" is not the id of a lease", text);
+    hive_request_reply_problem(request, is_in_path ? 404 : 400, is_in_path ? "not-found" : "bad-request",
+                               "\"%.40s\" is not the id of a lease", text);
     return false;
 }
 
@@ -109,7 +110,7 @@ static void on_ended(const struct queen_answer *answer, void *context)
     const struct node *node = hive_request_context(request);
     struct fsm_lease lease;
     uint64_t id;
-    if (!answer_lease_id(request, hive_request_segment(request, 0, NULL), &id))
+    if (!answer_lease_id(request, hive_request_segment(request, 0, NULL), true, &id))
         return;
     if (!fsm_lease_get(queen_state(node->queen), id, &lease) || lease.key_count == 0)
         answer_changed(request, 200, id);
@@ -154,7 +155,7 @@ static void change(struct hive_request *request, const struct node *node, enum f
 {
     struct fsm_command command = {.type = type};
     if (!answer_if_drone(request, node) &&
-        answer_lease_id(request, hive_request_segment(request, 0, NULL), &command.lease) &&
+        answer_lease_id(request, hive_request_segment(request, 0, NULL), true, &command.lease) &&
         answer_idempotency_key(request, &command.idempotency_key))
         queen_propose(node->queen, &command, done, request);
 }
@@ -178,7 +179,7 @@ static void on_get(const struct queen_answer *answer, void *context)
     struct fsm_lease lease;
     uint64_t id;
     if (answer_unless_done(request, answer) ||
-        !answer_lease_id(request, hive_request_segment(request, 0, NULL), &id))
+        !answer_lease_id(request, hive_request_segment(request, 0, NULL), true, &id))
         return;
     if (!fsm_lease_get(answer->fsm, id, &lease)) {
         answer_no_lease(request);

@@ -412,3 +412,8 @@ def test_writes_to_a_drone_are_refused_with_a_hint(shared):
 def test_a_time_to_live_is_never_ignored(shared, query):
     assert shared.request("PUT", f"/kv/short?{query}", b"1").problem == "bad-request"
     assert shared.request("GET", "/kv/short").status == 404
+
+
+@pytest.mark.parametrize("lease, status", [("abc", 400), ("", 400), ("999999", 404)])
+def test_a_malformed_lease_is_not_taken_for_one_that_has_ended(shared, lease, status):
+    assert shared.request("PUT", f"/kv/malformed-lease?lease={lease}", b"x").status == status
