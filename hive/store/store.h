@@ -92,7 +92,7 @@ struct store_config {
     size_t segment_bytes;
     /* NULL: the system's. Must outlive the store. */
     const struct disk *disk;
-    /* No queen will run with it: only its data is read. Then `identity` and `log-end` may be missing. */
+    /* The store is only read, and no file is created. Then `identity` and `log-end` may be missing. */
     bool is_rescue;
 };
 

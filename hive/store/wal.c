@@ -407,6 +407,25 @@ static void tidy(struct store *store, const struct directory_listing *listing, r
     directory_remove(listing, store->disk, store->directory, DIRECTORY_RESTORING);
 }
 
+/* `has_only_id`: an earlier start has written the id, but no record of the log's end. */
+static int open_for_writing(struct store *store, bool has_only_id, size_t first_bytes,
+                            struct recovery_end *end, struct hive_error *error)
+{
+    int result = 0;
+    /* An id without a log: the first start was interrupted, or the other files were removed. This queen may
+     * have voted, so it gets another id, as with an empty directory. */
+    if (end->sequence == 0 && has_only_id) {
+        store->id = identity_draw(store->disk);
+        result = identity_write(store->disk, store->directory, store->id, error);
+    }
+    /* Before the first segment is created, as every log needs this file. It also syncs the directory, which
+     * makes the names of files durable that were renamed just before a crash. */
+    struct log_end durable = {end->write_number, end->sequence, end->offset, end->state.last_index};
+    if (result == 0)
+        result = log_end_open(store->disk, store->directory, store->id, &durable, &store->end_file, error);
+    return result ? result : open_segments(store, end, first_bytes, error);
+}
+
 /* Everything that needs the lock. */
 static int recover(struct store *store, size_t first_bytes, bool is_rescue, struct store_recovery *recovery,
                    struct hive_error *error)
@@ -430,26 +449,15 @@ static int recover(struct store *store, size_t first_bytes, bool is_rescue, stru
     if (result == 0)
         result = recovery_run(store->disk, store->directory, store->id, &listing,
                               is_recorded || is_rescue ? &durable : NULL, first_bytes, recovery, &end, error);
-    /* An id without a log: the first start was interrupted, or the other files were removed. This queen may
-     * have voted, so it gets another id, as with an empty directory. */
-    if (result == 0 && end.sequence == 0 && !is_recorded && !is_new) {
-        store->id = identity_draw(store->disk);
-        result = identity_write(store->disk, store->directory, store->id, error);
-    }
-    /* Before the first segment is created, as every log needs this file. It also syncs the directory, which
-     * makes the names of files durable that were renamed just before a crash. */
-    durable = (struct log_end){end.write_number, end.sequence, end.offset, end.state.last_index};
-    recovery->is_end_unknown = is_rescue && !is_recorded; /* and it stays so: no queen may start with it */
-    if (result == 0 && !recovery->is_end_unknown)
-        result = log_end_open(store->disk, store->directory, store->id, &durable, &store->end_file, error);
-    if (result == 0)
-        result = open_segments(store, &end, first_bytes, error);
+    recovery->is_end_unknown = is_rescue && !is_recorded;
+    if (result == 0 && !is_rescue)
+        result = open_for_writing(store, !is_recorded && !is_new, first_bytes, &end, error);
     recovery->id = store->id;
     recovery->is_new =
         end.write_number == 0 && !recovery->snapshot && !recovery->bootstrap && !recovery->joined;
     if (result == 0)
         tidy(store, &listing, end.good[0]);
-    if (result == 0 && end.is_replaced)
+    if (result == 0 && end.is_replaced && !is_rescue)
         result = install(store, recovery, error);
     recovery_end_finish(&end);
     directory_finish(&listing);

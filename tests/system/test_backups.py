@@ -4,6 +4,8 @@ import ctypes
 import http.client
 import json
 import os
+import pathlib
+import shutil
 import signal
 import stat
 import subprocess
@@ -577,3 +579,29 @@ def test_the_advice_for_a_damaged_small_file_rescues_the_data(start_cluster, tmp
     if name != "founding":  # no queen starts without it, also after the rescue
         verified = hive("snapshot", "verify", os.path.dirname(path))
         assert verified.returncode == 1 and b"save --data-dir" in verified.stderr
+
+
+def test_a_rescue_creates_no_segment(start_cluster, tmp_path):
+    """One in the present format would keep a queen from starting with a directory of 0.3.0."""
+    cluster = start_cluster(queens=1)
+    directory = pathlib.Path(cluster.directory, "q1")
+    for number in range(7):
+        cluster.put(f"k{number}", bytes(100_000))
+    spare = directory / "segment-0000000002"
+    await_(spare.exists, "the next segment is prepared")
+    cluster.queens[0].terminate()
+    spare.unlink()
+    assert hive("snapshot", "save", str(tmp_path / "backup"), "--data-dir", str(directory)).returncode == 0
+    assert not spare.exists()
+
+
+def test_a_rescue_without_log_end_uses_a_snapshot_that_is_newer_than_the_log(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    directory, copy = pathlib.Path(cluster.directory, "q1"), tmp_path / "copy"
+    cluster.put("a", b"1")
+    shutil.copytree(directory, copy, ignore=shutil.ignore_patterns("log-end"))
+    cluster.put("b", b"only in the snapshot")
+    assert cluster.request("GET", "/snapshot").status == 200
+    shutil.copy(max(directory.glob("snapshot-[0-9]*")), copy)
+    assert hive("snapshot", "save", str(tmp_path / "backup"), "--data-dir", str(copy)).returncode == 0
+    assert b"only in the snapshot" in (tmp_path / "backup").read_bytes()
