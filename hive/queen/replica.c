@@ -244,7 +244,10 @@ static void snapshot_if_due(struct replica *replica)
     /* Deletions are small entries, but they make the next snapshot smaller. */
     uint64_t deleted = replica->snapshot.most_kv_bytes - kv_bytes;
     bool makes_room = bytes >= LOW_SPACE_BYTES || deleted >= LOW_SPACE_BYTES;
-    bool is_halved = deleted >= LOW_SPACE_BYTES && deleted >= kv_bytes;
+    /* Such a snapshot can wait, so it must not take the room that writes need. */
+    bool fits =
+        replica->free_bytes < 0 || (uint64_t)replica->free_bytes >= kv_bytes + HIVE_DISK_RESERVE_BYTES;
+    bool is_halved = deleted >= LOW_SPACE_BYTES && deleted >= kv_bytes && fits;
     /* A failure is reported until a snapshot succeeds. */
     bool is_urgent =
         replica->snapshot.retry_ms > 0 || (replica->is_disk_full && makes_room) || (is_low && is_halved);

@@ -157,6 +157,22 @@ def test_deleting_keys_makes_room(start_cluster, tmp_path, free_mb, interval):
     await_(lambda: 0 < newest_bytes() < 2_000_000, "a small one has replaced it")
 
 
+def test_a_snapshot_after_deletions_waits_until_it_fits(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    queen.environment = {**queen.environment, **bad_disk(tmp_path, free_mb=1000)}
+    queen.restart()
+    for number in range(20):
+        cluster.put(f"k{number}", bytes(1_000_000))
+    assert cluster.request("GET", "/snapshot").status == 200
+    before = queen.health()["log"]["snapshot"]
+    bad_disk(tmp_path, free_mb=70)  # 6 MB more than the reserve
+    await_(lambda: queen.health()["warnings"], "it knows the free space")
+    indexes = [queen.call("DELETE", f"/kv/k{number}").json()["index"] for number in range(15)]
+    await_(lambda: queen.health()["log"]["snapshot"] > before, "there is a new snapshot")
+    assert queen.health()["log"]["snapshot"] >= indexes[13]
+
+
 @pytest.fixture
 def small_disk(mount_disk, tmp_path):
     """A disk of 20 MB, for 60 files."""
