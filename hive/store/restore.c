@@ -50,9 +50,9 @@ static int clear(const struct disk *disk, const char *directory, struct hive_err
         if (is_own && file->kind != DIRECTORY_OTHER && file->kind != DIRECTORY_INCOMING)
             is_fine = true;
         if (!is_fine)
-            result =
-                hive_error_set(error, -EEXIST, "there is already %s in %s: restore into an empty directory",
-                               file->name, directory);
+            result = hive_error_set(error, -EEXIST,
+                                    "there is already a file '%s' in %s: restore into an empty directory",
+                                    file->name, directory);
     }
     for (size_t i = 0; i < sizeof own / sizeof own[0] && result == 0 && is_own; i++)
         directory_remove(&listing, disk, directory, own[i]);

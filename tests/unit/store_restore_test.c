@@ -133,7 +133,7 @@ TEST(existing_files_are_not_overwritten)
     assert_int_equal(restore("/disk", &error), 0);
     put_file("/other/letters", "", 0);
     assert_int_equal(restore("/other", &error), -EEXIST);
-    assert_non_null(strstr(error.message, "there is already letters in /other"));
+    assert_non_null(strstr(error.message, "there is already a file 'letters' in /other"));
 }
 
 TEST(a_damaged_backup_or_a_wrong_address_changes_nothing)
