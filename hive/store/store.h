@@ -92,7 +92,8 @@ struct store_config {
     size_t segment_bytes;
     /* NULL: the system's. Must outlive the store. */
     const struct disk *disk;
-    /* The store is only read, and no file is created. Then `identity` and `log-end` may be missing. */
+    /* The caller only reads, so `identity` and `log-end` may be missing. No file is created, but an
+     * incomplete last write and superfluous files are removed as usual. */
     bool is_rescue;
 };
 
