@@ -103,6 +103,7 @@ struct supervisor {
     int check_pipe;                /* its output; -1: closed */
     struct hive_buffer check_said; /* the end of that */
     bool is_check_late;            /* it was killed */
+    int check_error;               /* an errno: it could not be started */
     char *check_failure;           /* why the last one has failed; NULL: none has */
     pid_t last_check;              /* the session of one that has ended, while it has processes; or 0 */
 };
@@ -166,7 +167,9 @@ static void read_check(struct supervisor *supervisor)
 static char *describe_check(struct supervisor *supervisor, int status)
 {
     char result[64];
-    if (supervisor->is_check_late)
+    if (supervisor->check_error)
+        snprintf(result, sizeof result, "cannot start it: %s", strerror(supervisor->check_error));
+    else if (supervisor->is_check_late)
         snprintf(result, sizeof result, "it took more than %d s", HIVE_CHECK_MS / 1000);
     else if (WIFSIGNALED(status))
         describe_signal(WTERMSIG(status), result, sizeof result);
@@ -256,6 +259,7 @@ static void check_health(struct supervisor *supervisor, int64_t now_ms)
     supervisor->is_check_late = false;
     supervisor->checker_ms = now_ms + HIVE_CHECK_MS;
     supervisor->checker = pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
+    supervisor->check_error = supervisor->checker < 0 ? errno : 0;
     if (supervisor->checker == 0) {
         char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(supervisor->spec.check), NULL};
         struct supervisor checker = *supervisor;

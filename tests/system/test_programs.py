@@ -2037,6 +2037,25 @@ def test_a_restarted_drone_deletes_outputs_in_the_order_of_their_ends(start_clus
     assert verb(cluster, "logs", long).stdout == b"result\n"
 
 
+def test_a_check_that_cannot_be_started_reports_the_cause(cluster):
+    identity, _ = run(cluster, "--check", "true", "--grace", "100ms", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    process, directory = supervisor(cluster, identity)
+    limits = resource.prlimit(process, resource.RLIMIT_NOFILE)
+
+    def gives_up_with_one_free_descriptor():
+        """That is enough for its status file, but not for the pipe of a check."""
+        free = sorted(set(range(100)) - {int(name) for name in os.listdir(f"/proc/{process}/fd")})
+        resource.prlimit(process, resource.RLIMIT_NOFILE, (free[1], limits[1]))
+        return json.loads(pathlib.Path(directory, "status").read_bytes()).get("ending")
+
+    await_(gives_up_with_one_free_descriptor, "three checks have failed")
+    with contextlib.suppress(ProcessLookupError):
+        resource.prlimit(process, resource.RLIMIT_NOFILE, limits)
+    reason = cluster.await_task(identity, "failed")["detail"]
+    assert reason == "stopped because its health check failed: cannot start it: Too many open files"
+
+
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):
     identity, mark = run(cluster, "sleep", "600")
     [program] = await_program(cluster, identity, mark)
