@@ -57,7 +57,7 @@ static int run_node(struct cli_node *node)
     int result = cli_node_configure(node, &config, &error);
     if (result)
         return result == -EINVAL ? hive_options_usage_error(&program, &error) : fail(&error);
-    return node_run(&config, &error) ? fail(&error) : HIVE_EXIT_OK;
+    return cli_leave_process_1(&error) || node_run(&config, &error) ? fail(&error) : HIVE_EXIT_OK;
 }
 
 int main(int argc, char **argv)

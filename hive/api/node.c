@@ -526,21 +526,11 @@ static void close_loop(struct watcher *watcher, uv_loop_t *loop)
         uv_run(loop, UV_RUN_ONCE);
 }
 
-static void exit_at_once(int number)
-{
-    _exit(128 + number);
-}
-
 int node_run(const struct node_config *config, struct hive_error *error)
 {
     signal(SIGPIPE, SIG_IGN);
     signal(SIGXFSZ, SIG_IGN); /* a limit on the size of files is like a full disk: the write fails */
     hive_process_raise_descriptor_limit(); /* for connections, log segments and requests under way */
-
-    if (getpid() == 1) { /* in a container; signals without a handler would be ignored */
-        signal(SIGTERM, exit_at_once);
-        signal(SIGINT, exit_at_once);
-    }
 
     uv_loop_t loop;
     struct node node;

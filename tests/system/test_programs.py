@@ -2056,6 +2056,31 @@ def test_a_check_that_cannot_be_started_reports_the_cause(cluster):
     assert reason == "stopped because its health check failed: cannot start it: Too many open files"
 
 
+def children(pid):
+    listed = subprocess.run(["ps", "--ppid", str(pid), "-o", "pid="], capture_output=True, check=False)
+    return [int(word) for word in listed.stdout.split()]
+
+
+def test_a_node_that_is_process_1_reaps_orphans_and_takes_signals(cluster):
+    container = ["unshare", "--pid", "--kill-child", "--mount-proc"]
+    if subprocess.run([*container, "true"], capture_output=True, check=False).returncode:
+        pytest.skip("no pid namespace can be made here")
+    [drone] = cluster.drones
+    drone.kill()
+    drone.wrapper = container
+    drone.start()
+    await_(lambda: drone.call("GET", "/healthz").status == 200, "it runs in the container")
+    [first] = children(drone.process.pid)
+    before = children(first)
+    subprocess.run(["nsenter", f"--target={first}", "--pid", "sh", "-c", "sleep 600 &"], check=True)
+    [orphan] = set(children(first)) - set(before)
+    os.kill(orphan, signal.SIGKILL)
+    await_(lambda: children(first) == before, "the orphan is reaped")
+    assert verb(cluster, "run", "--wait", "--", "sh", "-c", "exit 3").returncode == 3
+    os.kill(first, signal.SIGTERM)
+    assert drone.process.wait(PATIENCE_S) == 0
+
+
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):
     identity, mark = run(cluster, "sleep", "600")
     [program] = await_program(cluster, identity, mark)
