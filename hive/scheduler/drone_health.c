@@ -446,7 +446,7 @@ const char *drone_health_explain(struct drone_health *health, const struct resou
             : "no drone runs programs: start one with a token and --allow exec, or see 'hive drones'",
         "no drone that runs such tasks has all of its labels",
         "no drone offers as many CPUs or as much memory",
-        "all drones that could run it are full, drained or do not answer",
+        "all drones that could run it are full, drained or do not answer: see 'hive drones'",
         "the leader waits for the first heartbeat of a drone",
         "a drone with room cannot start tasks now: its log says why",
     };
