@@ -264,6 +264,7 @@ static void transfer_file(uv_work_t *work)
     struct transfer *transfer = work->data;
     if (!transfer->is_restore) {
         transfer->code = hive_file_read(transfer->path, STATE_BYTES, &transfer->state, &transfer->error);
+        unlink(transfer->path); /* here, since removing a large file takes a while */
         return;
     }
     const struct hive_buffer *bytes = &transfer->restored->bytes;
@@ -348,6 +349,9 @@ static void start_transfer(struct state_program *program, bool is_restore)
 static void request_state(struct state_program *program)
 {
     struct hive_buffer line = {0};
+    char *path = hive_format("%s/" SAVED_FILE, program->directory);
+    unlink(path); /* an attempt that has failed may have left it */
+    free(path);
     hive_buffer_append_text(&line, "{\"snapshot\":\"" SAVED_FILE "\"}\n");
     program->is_saving = true;
     program->unsaved_bytes = 0;

@@ -27,10 +27,12 @@ static void start_program(const char *command)
     assert_int_equal(state_program_start(&config, &program, NULL), 0);
 }
 
-/* Its state is whatever is in the file snapshot.out. */
+/* Asked for a snapshot, it copies the file "state" if that exists. It never replaces a file. */
 static void start_simple_program(uint64_t index)
 {
-    char *command = hive_format("echo '{\"index\":%llu}'; exec stdbuf -oL sed 's/.*/{\"result\":null}/'",
+    char *command = hive_format("echo '{\"index\":%llu}'; exec stdbuf -oL sed "
+                                "-e '/^{\"snapshot/e test ! -e state || cp -n state snapshot.out' "
+                                "-e 's/.*/{\"result\":null}/'",
                                 (unsigned long long)index);
     start_program(command);
     free(command);
@@ -81,11 +83,16 @@ static bool is_saved(void)
     return fsm_program_state(queen_state(ALONE->queen), &state) > 0;
 }
 
+static void write_file(const char *name, const char *text)
+{
+    char *path = hive_format("%s/%s", ALONE->directory, name);
+    assert_int_equal(hive_file_write(path, text, strlen(text), 0600, NULL), 0);
+    free(path);
+}
+
 static void write_state(void)
 {
-    char *path = hive_format("%s/snapshot.out", ALONE->directory);
-    assert_int_equal(hive_file_write(path, "state", 5, 0600, NULL), 0);
-    free(path);
+    write_file("state", "state");
 }
 
 /* The shortest entries take much more memory than their text. If only the texts counted, the limit would be
@@ -166,6 +173,26 @@ static void the_state_is_requested_again_after_a_failure(void **state)
     stop_program();
 }
 
+/* SQLite's VACUUM INTO refuses a file that exists, and an old state must never get a new index. */
+static void the_file_for_the_state_does_not_exist_yet(void **state)
+{
+    struct fsm_bytes saved;
+    (void)state;
+    start_alone();
+    write_file("snapshot.out", "from before a crash");
+    write_state();
+    start_simple_program(0);
+    append(5, LONG_TEXT);
+    LOOP_UNTIL(is_saved());
+    uint64_t first = fsm_program_state(queen_state(ALONE->queen), &saved);
+    assert_int_equal(saved.size, strlen("state"));
+    write_file("state", "second state");
+    append(5, LONG_TEXT);
+    LOOP_UNTIL(fsm_program_state(queen_state(ALONE->queen), &saved) > first);
+    assert_int_equal(saved.size, strlen("second state"));
+    stop_program();
+}
+
 static void a_state_that_cannot_be_given_back_causes_no_flood(void **state)
 {
     (void)state;
@@ -222,6 +249,7 @@ int main(void)
         TEST(entries_from_before_a_restart_of_the_program_count),
         TEST(a_state_ahead_of_the_queen_has_to_wait),
         TEST(the_state_is_requested_again_after_a_failure),
+        TEST(the_file_for_the_state_does_not_exist_yet),
         TEST(a_state_that_cannot_be_given_back_causes_no_flood),
         TEST(a_program_that_reads_nothing_does_not_end_its_queen),
     };
