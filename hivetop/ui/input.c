@@ -152,12 +152,13 @@ bool input_wants_interrupt_key(struct ui *ui)
 static unsigned pass_key(struct ui *ui, const struct model *model, int key)
 {
     if (key == KEYS_CONTROL_C) {
-        if (ui->mode == UI_MENU && ui->menu.kind == MENU_LEAVE)
+        if (ui->mode == UI_MENU && ui->menu.is_interrupt)
             return menu_key(ui, model, 'y');
         if (!input_wants_interrupt_key(ui))
             return REACTION_QUIT; /* it was typed just before it became a signal again */
         if (!has_something_open(ui)) {
             ui_open_menu(ui, MENU_LEAVE);
+            ui->menu.is_interrupt = true;
             return REACTION_NONE;
         }
         key = KEYS_ESCAPE; /* as in a shell, it cancels what is being typed or asked */

@@ -600,6 +600,7 @@ void ui_open_menu(struct ui *ui, enum menu_kind kind)
     ui->menu.kind = kind;
     ui->menu.at = kind == MENU_LEAVE ? MENU_LEAVE_BACK : 0;
     ui->menu.filter[0] = '\0';
+    ui->menu.is_interrupt = false;
     ui->mode = UI_MENU;
     ui->is_unseen = kind != MENU_PALETTE; /* which changes nothing without a further question */
 }

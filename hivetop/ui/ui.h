@@ -117,6 +117,8 @@ struct menu {
     enum menu_kind kind;
     /* The selected line. */
     int at;
+    /* Ctrl-C has opened it, so a second one confirms it. */
+    bool is_interrupt;
     /* What was typed into the palette. */
     char filter[MENU_FILTER_BYTES];
     /* The target of a signal: the node and the process that it had when the menu was opened. */

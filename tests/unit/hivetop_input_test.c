@@ -307,6 +307,9 @@ TEST(quitting_asks_about_a_cluster_that_belongs_to_the_dashboard)
         assert_int_equal(press(scene, "\x03"), REACTION_NONE);
         assert_int_equal(scene->ui.mode, UI_TABLES);
     }
+    press(scene, "q");
+    assert_int_equal(press(scene, "\x03"), REACTION_NONE); /* the first one only cancels the prompt */
+    assert_int_equal(scene->ui.mode, UI_TABLES);
     press(scene, "\x03");
     assert_shows(scene, "Stop the cluster hive-a, too?");
     assert_shows(scene, "y    stop it and delete its data");
