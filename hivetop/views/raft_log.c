@@ -92,15 +92,17 @@ static struct window choose_window(const struct view *view, int columns)
     return window;
 }
 
-/* If there is no room for "KEY=VALUE", the key is shortened: the value is what differs. */
-static void fit_text(const char *text, int columns, char *out, size_t bytes)
+/* If there is no room for "KEY=VALUE", '<' replaces the beginning of the key: the rest is what differs. A text
+ * that fills its field may lack its own end, so it is cut there instead. */
+static void fit_text(const struct hive_log_entry *entry, int columns, char *out, size_t bytes)
 {
-    const char *value = strchr(text, '=');
-    int value_bytes = value ? (int)strlen(value) : 0, room = columns - value_bytes;
-    if (!value || (int)strlen(text) <= columns || room < 1)
-        snprintf(out, bytes, "%s", text);
+    const char *text = entry->text, *value = strchr(text, '=');
+    int length = (int)strlen(text), hidden = length - columns + 1;
+    bool is_whole = length < (int)sizeof entry->text - 1;
+    if (value && is_whole && length > columns && text + hidden < value)
+        snprintf(out, bytes, "<%s", text + hidden);
     else
-        snprintf(out, bytes, "%.*s%s", room, text, value);
+        snprintf(out, bytes, "%s", text);
 }
 
 static void draw_entry(const struct raft_log_queen *queen, const struct hive_log_entry *entry,
@@ -114,7 +116,7 @@ static void draw_entry(const struct raft_log_queen *queen, const struct hive_log
     cells_put(cells, area.column, area.row, width, style_of_term(entry->term), text);
     if (area.rows < 2)
         return;
-    fit_text(entry->text, width - 1, command, sizeof command);
+    fit_text(entry, width - 1, command, sizeof command);
     if (is_replaced)
         snprintf(text, sizeof text, "!was t%" PRIu64, queen->replaced_term);
     else

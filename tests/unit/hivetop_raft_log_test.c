@@ -46,6 +46,20 @@ TEST(replaced_entries_are_marked_for_a_while)
     raft_log_finish(&raft_log);
 }
 
+TEST(whatever_is_left_out_of_an_entry_is_marked)
+{
+    static const char *const texts[] = {"user/1=alice", "user/2=alice", "gr=hello", "greeting=hello!",
+                                        "a/key/that/fills/the/text/x=val"};
+    open_log(scene);
+    answer(scene, 1, "111111", 6);
+    for (size_t i = 0; i < LENGTH(texts); i++) {
+        struct hive_log_entry *entry = &raft_log.queens[0].log.entries[i];
+        snprintf(entry->text, sizeof entry->text, "%s", texts[i]);
+    }
+    assert_shows(scene, "</1=alice  </2=alice  gr=hello   <g=hello!  a/key/th>");
+    raft_log_finish(&raft_log);
+}
+
 TEST(the_place_where_logs_differ_is_shown)
 {
     open_log(scene);
