@@ -391,7 +391,7 @@ static void draw_main_keys(const struct ui *ui, struct cells *cells, struct area
         return;
     }
     const struct shown_key *changes = ui->no_actions ? changing_remotely : changing;
-    struct area right = {area.column, area.row, area.columns * 9 / 20, 1}, left = right;
+    struct area right = {area.column, area.row, area.columns * 7 / 16, 1}, left = right;
     right.columns = draw_keys(changes, NULL, right);
     right.column = area.column + area.columns - right.columns;
     left.columns = area.columns - right.columns - GAP;
