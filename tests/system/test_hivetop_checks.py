@@ -37,7 +37,8 @@ class Watcher:
 
     def _read(self):
         for line in self.process.stdout:
-            self.frame = json.loads(line)
+            if line.endswith(b"\n"):  # the last one can be cut off when hivetop is ended
+                self.frame = json.loads(line)
 
     def consensus(self):
         assert self.frame["consensus"]["holds"] is not False, self.frame["consensus"]["findings"]
