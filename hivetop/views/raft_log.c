@@ -99,7 +99,9 @@ static void fit_text(const struct hive_log_entry *entry, int columns, char *out,
     const char *text = entry->text, *value = strchr(text, '=');
     int length = (int)strlen(text), hidden = length - columns + 1;
     bool is_whole = length < (int)sizeof entry->text - 1;
-    if (value && is_whole && length > columns && text + hidden < value)
+    if (value && hidden > value - text) /* the value is cut, too: keep one character of the key */
+        hidden = (int)(value - text) - 1;
+    if (value && is_whole && hidden > 1)
         snprintf(out, bytes, "<%s", text + hidden);
     else
         snprintf(out, bytes, "%s", text);

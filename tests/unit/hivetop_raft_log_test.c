@@ -48,15 +48,16 @@ TEST(replaced_entries_are_marked_for_a_while)
 
 TEST(whatever_is_left_out_of_an_entry_is_marked)
 {
-    static const char *const texts[] = {"user/1=alice", "user/2=alice", "gr=hello", "greeting=hello!",
-                                        "a/key/that/fills/the/text/x=val"};
+    static const char *const texts[] = {
+        "user/1=alice",    "user/2=alice", "gr=hello", "counter=1000001", "a/key/that/fills/the/text/x=val",
+        "web/1=restarting"};
     open_log(scene);
     answer(scene, 1, "111111", 6);
     for (size_t i = 0; i < LENGTH(texts); i++) {
         struct hive_log_entry *entry = &raft_log.queens[0].log.entries[i];
         snprintf(entry->text, sizeof entry->text, "%s", texts[i]);
     }
-    assert_shows(scene, "</1=alice  </2=alice  gr=hello   <g=hello!  a/key/th>");
+    assert_shows(scene, "</1=alice  </2=alice  gr=hello   <=1000001  a/key/th>  <1=resta>");
     raft_log_finish(&raft_log);
 }
 
