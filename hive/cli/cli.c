@@ -704,6 +704,19 @@ bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender)
     return supervisor && strtol(supervisor, NULL, 10) == sender;
 }
 
+/* A service manager names the process for which its variables are meant. */
+static void take_over_variables(void)
+{
+    static const char *const names[] = {"SYSTEMD_EXEC_PID", "WATCHDOG_PID"};
+    char own[16];
+    snprintf(own, sizeof own, "%d", (int)getpid());
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *pid = getenv(names[i]);
+        if (pid && strcmp(pid, "1") == 0)
+            setenv(names[i], own, 1);
+    }
+}
+
 int cli_leave_process_1(struct hive_error *error)
 {
     if (getpid() != 1)
@@ -712,10 +725,14 @@ int cli_leave_process_1(struct hive_error *error)
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, &before);
     pid_t child = fork();
-    if (child <= 0) {
-        int code = child ? errno : 0;
+    int code = errno;
+    if (child <= 0)
         sigprocmask(SIG_SETMASK, &before, NULL);
-        return code ? hive_error_set(error, -code, "cannot start a process: %s", strerror(code)) : 0;
+    if (child < 0)
+        return hive_error_set(error, -code, "cannot start a process: %s", strerror(code));
+    if (child == 0) {
+        take_over_variables();
+        return 0;
     }
     int status;
     while (!cli_has_program_ended(child, &status)) {

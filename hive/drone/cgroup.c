@@ -63,13 +63,23 @@ static char *find_own_group(void)
     return path;
 }
 
-/* The number of processes, or 2 if there are more. */
 static int count_processes(const char *group)
 {
-    char *processes = read_file(group, "cgroup.procs"), *end = strchr(processes, '\n');
-    int count = !end ? 0 : end[1] ? 2 : 1;
+    char *processes = read_file(group, "cgroup.procs");
+    int count = 0;
+    for (const char *at = processes; *at; at++)
+        count += *at == '\n';
     free(processes);
     return count;
+}
+
+/* True if process 1 is the parent of this one and in its group, as in a container. */
+static bool is_with_init(const char *group)
+{
+    char *processes = read_file(group, "cgroup.procs");
+    bool is_there = strncmp(processes, "1\n", 2) == 0 || strstr(processes, "\n1\n");
+    free(processes);
+    return is_there && getppid() == 1;
 }
 
 /* True if systemd has started this process as a service. (For other processes, the variable is inherited.) */
@@ -101,7 +111,8 @@ char *cgroup_find_parent(struct hive_error *error)
         group[parent] = '\0';
     char *own = hive_format("%s/%s", group, OWN_GROUP);
     int result = 0;
-    if (is_root || count_processes(group) != 1) {
+    bool has_init = is_with_init(group); /* it has to move, too */
+    if (is_root || count_processes(group) != 1 + has_init) {
         char *test = hive_format("%s/hive-test-%d", group, (int)getpid());
         result = mkdir(test, 0755) < 0 ? -errno : 0;
         rmdir(test);
@@ -110,6 +121,8 @@ char *cgroup_find_parent(struct hive_error *error)
         result = -errno;
     } else {
         cgroup_enter(own);
+        if (has_init)
+            write_file(own, "cgroup.procs", "1");
     }
     if (!result && !is_root &&
         count_processes(group) == 0) { /* with processes, "cpu" would close the subgroups */

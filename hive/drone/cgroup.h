@@ -13,8 +13,8 @@
 
 #include "hive/error.h"
 
-/* The path of the group in which those of tasks are made; the caller owns it. May move this process to a
- * subgroup. NULL and an error if this process may not make groups. */
+/* The path of the group in which those of tasks are made; the caller owns it. May move this process, and
+ * process 1 of its container, to a subgroup. NULL and an error if this process may not make groups. */
 char *cgroup_find_parent(struct hive_error *error);
 
 /* What programs can use: the CPUs and memory of this machine, as far as `group` (NULL: that of this process)

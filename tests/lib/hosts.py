@@ -11,6 +11,8 @@ import socket
 import subprocess
 import threading
 
+import pytest
+
 CLONE_NEWNET = 0x40000000
 SUBNET = "10.0.0"
 
@@ -154,3 +156,11 @@ class Network:
 
     def heal(self):
         self.switch.run("nft flush chain bridge faults links")
+
+
+def as_process_1():
+    """The words before a command that run it as in a container. Skips the test if that is impossible."""
+    words = ["unshare", "--pid", "--kill-child", "--mount-proc"]
+    if subprocess.run([*words, "true"], capture_output=True, check=False).returncode:
+        pytest.skip("no pid namespace can be made here")
+    return words

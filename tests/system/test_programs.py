@@ -22,6 +22,7 @@ import time
 
 import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
+from hosts import as_process_1
 from processes import is_alive, processes_with
 
 # Drones are given up fast here: what these tests wait for should not take the five seconds of real life.
@@ -2061,16 +2062,19 @@ def children(pid):
     return [int(word) for word in listed.stdout.split()]
 
 
-def test_a_node_that_is_process_1_reaps_orphans_and_takes_signals(cluster):
-    container = ["unshare", "--pid", "--kill-child", "--mount-proc"]
-    if subprocess.run([*container, "true"], capture_output=True, check=False).returncode:
-        pytest.skip("no pid namespace can be made here")
-    [drone] = cluster.drones
+def restart_as_process_1(drone, *wrapper):
+    """Returns the pid which that process has outside of its container."""
     drone.kill()
-    drone.wrapper = container
+    drone.wrapper = [*as_process_1(), *wrapper]
     drone.start()
     await_(lambda: drone.call("GET", "/healthz").status == 200, "it runs in the container")
     [first] = children(drone.process.pid)
+    return first
+
+
+def test_a_node_that_is_process_1_reaps_orphans_and_takes_signals(cluster):
+    [drone] = cluster.drones
+    first = restart_as_process_1(drone)
     before = children(first)
     subprocess.run(["nsenter", f"--target={first}", "--pid", "sh", "-c", "sleep 600 &"], check=True)
     [orphan] = set(children(first)) - set(before)
@@ -2280,15 +2284,37 @@ def running_detail(cluster, identity):
     return next(event["detail"] for event in cluster.task(identity)["events"] if event["state"] == "running")
 
 
-def test_a_drone_makes_no_groups_in_which_systemd_could_not_restart_it(cluster):
-    """The kernel allows no processes in a group that limits its subgroups."""
+def make_control_group(name):
+    """It may lack controllers."""
     with open("/proc/mounts", encoding="utf-8") as mounts:
         roots = [line.split()[1] for line in mounts if line.split()[2] == "cgroup2"]
-    group, drone = f"{roots[0] if roots else '/nowhere'}/hive-unit-{os.getpid()}", cluster.drones[0]
+    group = f"{roots[0] if roots else '/nowhere'}/hive-{name}-{os.getpid()}"
     try:
         os.mkdir(group)
     except OSError as error:
         pytest.skip(f"no control groups here: {error}")
+    return group
+
+
+def test_a_drone_that_is_process_1_leaves_the_group_of_its_container(cluster):
+    """The kernel allows no processes in a group that limits its subgroups."""
+    as_process_1()
+    group, drone = make_control_group("container"), cluster.drones[0]
+    enter = ["sh", "-c", 'echo 0 > "$0/cgroup.procs"; exec "$@"', group]
+    as_root = ["sh", "-c", 'umount "$0" && mount -t cgroup2 none "$0" && exec "$@"', os.path.dirname(group)]
+    first = restart_as_process_1(drone, *enter, "unshare", "--cgroup", *as_root)
+    run_to_end(cluster)
+    left = pathlib.Path(group, "cgroup.procs").read_text(encoding="utf-8")
+    os.kill(first, signal.SIGTERM)
+    drone.process.wait(PATIENCE_S)
+    remove_control_group(f"{group}/hive")
+    remove_control_group(group)
+    assert left == ""
+
+
+def test_a_drone_makes_no_groups_in_which_systemd_could_not_restart_it(cluster):
+    """The kernel allows no processes in a group that limits its subgroups."""
+    group, drone = make_control_group("unit"), cluster.drones[0]
     drone.control_group, drone.wrapper = group, ["sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh"]
     drone.restart()
     identity, mark = run(cluster, "--memory", "50", "--", "sleep", "600")

@@ -15,7 +15,7 @@ from types import SimpleNamespace
 
 import pytest
 from cluster import HIVE, PATIENCE_S, ROOT, SLOWNESS, await_, free_port
-from hosts import Network, missing_for_hosts
+from hosts import Network, as_process_1, missing_for_hosts
 
 UNITS = os.path.join(ROOT, "share", "systemd")
 WATCHDOG_MS = 100 * SLOWNESS
@@ -125,6 +125,17 @@ def test_another_node_adds_no_lines_to_a_report(tmp_path):
             queen.kill()
             queen.wait()
             impostor.shutdown()
+
+
+def test_the_watchdog_also_works_for_process_1_of_a_container(start_cluster, tmp_path):
+    [queen] = start_cluster(queens=1).queens
+    queen.wrapper = [*as_process_1(), "env", "WATCHDOG_PID=1"]
+    queen.kill()
+    manager = Manager(queen, f"@{tmp_path}")
+    queen.start()
+    with manager.socket:
+        assert manager.await_line("WATCHDOG=1")
+    queen.kill()
 
 
 def test_the_watchdog_hears_of_the_event_loop(start_cluster, tmp_path):
