@@ -92,8 +92,8 @@ static struct window choose_window(const struct view *view, int columns)
     return window;
 }
 
-/* If there is no room for "KEY=VALUE", '<' replaces the beginning of the key: the rest is what differs. A text
- * that fills its field may lack its own end, so it is cut there instead. */
+/* If there is no room for "KEY=VALUE", '<' replaces the beginning of the key: the rest is what differs. A
+ * text that fills its field may lack its own end, so it is cut there instead. */
 static void fit_text(const struct hive_log_entry *entry, int columns, char *out, size_t bytes)
 {
     const char *text = entry->text, *value = strchr(text, '=');
