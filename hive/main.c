@@ -57,7 +57,7 @@ static int run_node(struct cli_node *node)
     int result = cli_node_configure(node, &config, &error);
     if (result)
         return result == -EINVAL ? hive_options_usage_error(&program, &error) : fail(&error);
-    return cli_leave_process_1(&error) || node_run(&config, &error) ? fail(&error) : HIVE_EXIT_OK;
+    return node_run(&config, &error) ? fail(&error) : HIVE_EXIT_OK;
 }
 
 int main(int argc, char **argv)
@@ -66,6 +66,7 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], SUPERVISOR_VERB) == 0)
         return supervisor_main(argv[2]);
     hive_process_begin();
+    hive_process_fork_if_init();
     struct hive_error error = {{0}};
     if (argc == 2 && strcmp(argv[1], CLI_OPENAPI_OPTION) == 0) { /* for make */
         cli_node_print_openapi();

@@ -242,6 +242,7 @@ static int run(const struct app_options *app_options, int64_t interval_ms, struc
 int main(int argc, char **argv)
 {
     hive_process_begin();
+    hive_process_fork_if_init();
     setlocale(LC_CTYPE, ""); /* only the encoding: numbers in JSON need a point */
     struct app_options app_options = {.timeout_ms = 5000, .speed_factor = 1, .at_ms = -1};
     struct hive_strings arguments = {0};

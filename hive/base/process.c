@@ -39,6 +39,51 @@ void hive_process_begin(void)
     signal(SIGCHLD, SIG_DFL);
 }
 
+/* All signals must be blocked. */
+static _Noreturn void act_as_init(pid_t child, const sigset_t *all)
+{
+    for (;;) {
+        int status;
+        for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) > 0;)
+            if (ended == child)
+                _exit(WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
+        siginfo_t info;
+        int number = sigwaitinfo(all, &info);
+        if (number < 0 || number == SIGCHLD)
+            continue;
+        /* A terminal sends signals to the whole process group, but its hangup only to the session leader. */
+        if (info.si_code != SI_KERNEL || (number == SIGHUP && getsid(0) == getpid()))
+            kill(child, number);
+    }
+}
+
+/* A service manager names the process for which its variables are meant. */
+static void take_over_variables(void)
+{
+    static const char *const names[] = {"LISTEN_PID", "SYSTEMD_EXEC_PID", "WATCHDOG_PID"};
+    char own[16];
+    snprintf(own, sizeof own, "%d", (int)getpid());
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *pid = getenv(names[i]);
+        if (pid && strcmp(pid, "1") == 0)
+            setenv(names[i], own, 1);
+    }
+}
+
+void hive_process_fork_if_init(void)
+{
+    if (getpid() != 1)
+        return;
+    sigset_t all, before;
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before);
+    pid_t child = fork();
+    if (child > 0)
+        act_as_init(child, &all);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    take_over_variables();
+}
+
 void hive_process_end_by_interrupt(void)
 {
     sigset_t none;

@@ -704,47 +704,6 @@ bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender)
     return supervisor && strtol(supervisor, NULL, 10) == sender;
 }
 
-/* A service manager names the process for which its variables are meant. */
-static void take_over_variables(void)
-{
-    static const char *const names[] = {"SYSTEMD_EXEC_PID", "WATCHDOG_PID"};
-    char own[16];
-    snprintf(own, sizeof own, "%d", (int)getpid());
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        const char *pid = getenv(names[i]);
-        if (pid && strcmp(pid, "1") == 0)
-            setenv(names[i], own, 1);
-    }
-}
-
-int cli_leave_process_1(struct hive_error *error)
-{
-    if (getpid() != 1)
-        return 0;
-    sigset_t all, before;
-    sigfillset(&all);
-    sigprocmask(SIG_BLOCK, &all, &before);
-    pid_t child = fork();
-    int code = errno;
-    if (child <= 0)
-        sigprocmask(SIG_SETMASK, &before, NULL);
-    if (child < 0)
-        return hive_error_set(error, -code, "cannot start a process: %s", strerror(code));
-    if (child == 0) {
-        take_over_variables();
-        return 0;
-    }
-    int status;
-    while (!cli_has_program_ended(child, &status)) {
-        siginfo_t info;
-        int number = sigwaitinfo(&all, &info);
-        if (number > 0 && number != SIGCHLD &&
-            !cli_has_reached_program(child, number, info.si_code, info.si_pid))
-            kill(child, number);
-    }
-    _exit(WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
-}
-
 int cli_longer_pause(int pause_ms)
 {
     return pause_ms == 0 ? 20 : pause_ms < 250 ? 2 * pause_ms : 500;

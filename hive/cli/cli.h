@@ -162,11 +162,6 @@ void cli_add_ending_signals(sigset_t *signals);
  * si_code and si_pid. */
 bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender);
 
-/* Process 1 of a container inherits all orphans, and ignores signals for which it has no handler. So if this
- * is process 1, the caller continues in a child, while the parent reaps orphans, passes signals on, and exits
- * like the child. Call it before there are threads. Returns 0 or a negative errno. */
-int cli_leave_process_1(struct hive_error *error);
-
 /* The arguments from number `first` on, for this; the caller frees the array alone. */
 char **cli_program(const struct cli *cli, size_t first);
 

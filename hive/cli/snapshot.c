@@ -418,7 +418,6 @@ static int save(struct snapshot *snapshot, const char *path)
         exit_status = cli_fail(HIVE_EXIT_USAGE,
                                "a backup is binary data: write it to a file or a pipe, not to a terminal");
     } else {
-        cli_end_at_signals();
         snapshot->file = STDOUT_FILENO;
         exit_status = receive(snapshot);
         if (exit_status == HIVE_EXIT_OK && !snapshot->has_leader)

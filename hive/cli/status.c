@@ -630,19 +630,6 @@ int cli_open_signals(void)
     return signalfd(-1, &ends, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static void exit_at_signal(int number)
-{
-    _exit(128 + number);
-}
-
-void cli_end_at_signals(void)
-{
-    if (getpid() != 1)
-        return;
-    signal(SIGINT, exit_at_signal);
-    signal(SIGTERM, exit_at_signal);
-}
-
 /* ---- wait ---- */
 
 #define CONFIRM_MS 300 /* for new answers to the leader's heartbeats, even if --timeout is shorter */

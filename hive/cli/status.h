@@ -40,9 +40,5 @@ bool cli_seek_is_refused(struct cli_seek *seek, int status);
 /* Blocks the signals that end a verb. Returns a descriptor that is readable once one of them has arrived; the
  * caller closes it. */
 int cli_open_signals(void);
-/* Instead, for verbs with nothing to clean up, which signals must also end while they write to a full pipe.
- * The default action does that, except in the first process of a container, so this installs a handler
- * there. */
-void cli_end_at_signals(void);
 
 #endif

@@ -462,8 +462,6 @@ int cli_watch(const struct hive_command *command, int argc, char **argv)
     } else if (watch.list && watch.after >= 0) {
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--list and --after cannot be combined");
     } else {
-        if (!watch.command)
-            cli_end_at_signals();
         watch.ends[0] = (struct pollfd){.fd = watch.command ? cli_open_signals() : -1, .events = POLLIN};
         watch.ends[1] = (struct pollfd){.fd = STDOUT_FILENO}; /* POLLERR: the reader has gone */
         cli_seek_begin(&watch.seek, &watch.cli);

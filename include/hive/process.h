@@ -23,6 +23,12 @@ struct hive_process {
  *   to end. */
 void hive_process_begin(void);
 
+/* Process 1 of a container inherits all orphans, and ignores signals for which it has no handler. So if this
+ * is process 1, the caller continues in a child, while the parent reaps orphans, passes signals on, and exits
+ * like the child (after a signal: with 128 + its number). Call it before there are threads. If there can be
+ * no child, the caller continues as process 1. */
+void hive_process_fork_if_init(void);
+
 /* Ends this program by SIGINT. After Ctrl-C, a shell ends its loops only if the signal has ended the program.
  * Exit status 130 is not enough. */
 void hive_process_end_by_interrupt(void);

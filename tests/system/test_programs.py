@@ -24,6 +24,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
 from hosts import as_process_1
 from processes import is_alive, processes_with
+from terminal import HIVETOP
 
 # Drones are given up fast here: what these tests wait for should not take the five seconds of real life.
 IMPATIENT = [
@@ -2083,6 +2084,22 @@ def test_a_node_that_is_process_1_reaps_orphans_and_takes_signals(cluster):
     assert verb(cluster, "run", "--wait", "--", "sh", "-c", "exit 3").returncode == 3
     os.kill(first, signal.SIGTERM)
     assert drone.process.wait(PATIENCE_S) == 0
+
+
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize("words", [[HIVE, "wait", "--timeout=1h"], [HIVE, "get", "key", "--timeout=1h"], [HIVETOP, "--json", "-n", "9999"]],
+                         ids=["wait", "get", "hivetop"])  # fmt: skip
+def test_a_signal_ends_a_command_that_is_process_1(words, number):
+    with socket.create_server(("127.0.0.1", 0)) as queen:
+        queen.settimeout(PATIENCE_S)
+        command = [*as_process_1(), "env", "--default-signal", *words, f"--connect=127.0.0.1:{queen.getsockname()[1]}"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as container:
+            try:
+                queen.accept()[0].close()
+                os.kill(children(container.pid)[0], number)
+                assert container.wait(PATIENCE_S / 4) == 128 + number
+            finally:
+                container.kill()
 
 
 def test_the_end_of_a_program_is_reported_once_there_is_room_for_it(cluster):
