@@ -173,6 +173,8 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
             at++;
         bool has_selected = at < rows->count; /* otherwise, the first rows are the most interesting */
         rows->shown = rows->count > ui->room[panel] ? larger(ui->room[panel] - 1, 0) : rows->count;
+        if (ui->scrolls[panel].first == 0) /* it stays at the top, where failed nodes appear */
+            ui->scrolls[panel].selected = 0;
         ui_scroll(&ui->scrolls[panel], has_selected ? (uintptr_t)view->selected : 0, has_selected ? at : 0,
                   rows->count, rows->shown);
         rows->first = ui->scrolls[panel].first;

@@ -170,7 +170,10 @@ static void draw_rest(const struct view *view, struct cells *cells, struct area 
         kinds[kind].count++;
     }
     char text[256];
-    int used = snprintf(text, sizeof text, "%d more: ", rows->count - rows->shown);
+    char above[32] = "";
+    if (rows->first > 0)
+        snprintf(above, sizeof above, " (%d above)", rows->first);
+    int used = snprintf(text, sizeof text, "%d more%s: ", rows->count - rows->shown, above);
     for (size_t i = 0; kinds[i].node && used < (int)sizeof text; i++) {
         const struct node *node = kinds[i].node;
         bool is_noun = node->condition == CONDITION_UP && node->role == HIVE_ROLE_QUEEN;

@@ -355,6 +355,18 @@ TEST(page_keys_skip_no_row)
     expect_selected(scene, "", name);
 }
 
+TEST(a_node_that_fails_appears_above_the_selected_one)
+{
+    calm_model(scene, 3, 30);
+    expect_selected(scene, "\tj", "d2");
+    assert_shows_at(scene, 80, 24, " more: ");
+    fixture_fail(&scene->model, "d12", -ECONNREFUSED);
+    assert_null(strstr(screen_text(scene, 80, 24, false), "1 DOWN"));
+    expect_selected(scene, "", "d2");
+    press(scene, "G");
+    assert_shows_at(scene, 80, 24, " above): 1 DOWN");
+}
+
 TEST(the_selection_stays_on_its_node)
 {
     struct hive_cluster_file_node nodes[6];
