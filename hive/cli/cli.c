@@ -145,7 +145,8 @@ const struct hive_command cli_verbs[] = {
      .summary = "Write a value to a key", .synopsis = "KEY [VALUE]",
      .description =
          "Without VALUE, or if it is \"-\", the value is read from standard input. It may be any bytes, up "
-         "to 1 MiB. If a script's value may be \"-\", pass it that way: printf %s \"$value\" | hive put KEY"
+         "to 1 MiB. If a script's value may begin with \"-\", pass it that way: printf %s \"$value\" | hive "
+         "put KEY"
          "\n\nIf the leader dies or its answer is lost, the write is sent again until --timeout has "
          "passed, but for no longer than 30 s. Each attempt has the same idempotency key, so the write is "
          "applied only once. Exit status 4 means that the outcome is still unknown: the value may or may not "

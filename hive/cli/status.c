@@ -665,7 +665,8 @@ const struct hive_option cli_wait_options[] = {
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct wait, drones),
      .argument = "N",
-     .help = "Until N drones have answered a new heartbeat of the leader, too: this takes about a second",
+     .help = "Until N drones have answered a new heartbeat of the leader, too: this takes about a second. "
+             "Drained drones count",
      .max = HIVE_DRONES},
     CLI_OPTIONS,
 };

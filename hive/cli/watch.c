@@ -455,6 +455,11 @@ int cli_watch(const struct hive_command *command, int argc, char **argv)
         exit_status = cli_fail(HIVE_EXIT_USAGE, "--key is empty, perhaps a variable that is not set");
     } else if (!watch.command && strcmp(argv[argc - 1], "--") == 0) {
         exit_status = cli_fail(HIVE_EXIT_USAGE, "the program after '--' is missing");
+    } else if (watch.key && own == 1) {
+        exit_status = cli_fail(
+            HIVE_EXIT_USAGE,
+            "--key cannot be combined with a PREFIX. If '%s' is a program to run, write '--' before it",
+            words->items[0]);
     } else if (own > most) { /* rather a mistake than a program */
         exit_status =
             cli_fail(HIVE_EXIT_USAGE, "write '--' before the program to run: hive watch PREFIX -- %s",

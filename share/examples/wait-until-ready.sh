@@ -1,3 +1,3 @@
 #!/bin/sh
-# Waits until there is a leader, and as many healthy drones as the argument says; for the start of a script.
+# Waits for a leader, and until as many drones answer as the argument says (drained ones count, too).
 exec hive wait --drones "${1:-0}" --timeout "${TIMEOUT:-60s}"
