@@ -13,4 +13,7 @@
 #pragma GCC poison strcpy strcat strncpy strncat sprintf vsprintf strtok atoi atol atoll atof gets
 #pragma GCC poison localtime gmtime ctime asctime system tmpnam mktemp
 
+/* Assertions stay in every build: a node that has broken an invariant must stop before it spreads damage. */
+#undef NDEBUG
+
 #endif
