@@ -248,6 +248,13 @@ bool access_check_body(struct hive_request *request)
     char digest[HIVE_DIGEST_BYTES];
     if (!*request->access.key)
         return true;
+    /* Again, since the sender of a copy could hold back the body for any time. */
+    if (!is_current(request->server, &request->access.signature.time)) {
+        send_time(request, request->access.key);
+        request->access.key[0] = '\0'; /* the same answer as to a head that is too old */
+        reject_signature(request, CREDENTIAL_OUTDATED);
+        return false;
+    }
     hive_digest(request->body.data, request->body.size, digest);
     if (hive_digest_equal(digest, request->access.signature.body))
         return true;

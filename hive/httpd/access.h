@@ -47,7 +47,8 @@ bool access_is_anonymous(const struct hive_request *request);
 /* When the route is known: answers 401 or 403 if the client may not use it. */
 void access_check(struct hive_request *request);
 
-/* When the body is complete: answers 401 and returns false if it is not the signed one. */
+/* When the body is complete: answers 401 and returns false if it is not the signed one, or if the signature
+ * has expired meanwhile. */
 bool access_check_body(struct hive_request *request);
 
 /* Adds a signature to the answer of a signed request. `body` is NULL for a stream. */

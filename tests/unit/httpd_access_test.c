@@ -1,4 +1,5 @@
 /* Signed requests: what an attacker can do with a recorded request, and how the server answers. */
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/signature.h"
 #include "lib/serve.h"
@@ -178,6 +180,40 @@ static void a_signature_is_for_one_address_process_and_time(void **state)
     assert_int_equal(send_forgery(&other, &good), 401);
 }
 
+/* Otherwise a copy could be held back until its idempotency key is forgotten, and be applied again. */
+static void a_signature_also_expires_while_the_body_arrives(void **state)
+{
+    (void)state;
+    char address[32], text[HIVE_SIGNATURE_TEXT_BYTES];
+    int64_t end_ms = hive_clock_monotonic_ms() + 2000;
+    struct hive_signature signature = {.time = server_time};
+    signature.time.ms = end_ms - HIVE_SIGNATURE_AGE_MS;
+    snprintf(address, sizeof address, "127.0.0.1:%d", server_port);
+    hive_digest("body", 4, signature.body);
+    hive_signature_make(
+        TOKEN, &(struct hive_signed_request){.method = "POST", .address = address, .target = "/private"},
+        &signature);
+    hive_signature_format(&signature, text);
+    struct wire wire;
+    struct wire_message message;
+    wire_connect(&wire, (uint16_t)server_port);
+    wire_send_text(&wire,
+                   "POST /private HTTP/1.1\r\nHost: %s\r\nAuthorization: %s\r\nExpect: 100-continue\r\n"
+                   "Content-Length: 4\r\n\r\n",
+                   address, text);
+    assert_true(wire_receive_head_only(&wire, &message));
+    assert_int_equal(message.status, 100);
+    wire_message_finish(&message);
+    while (hive_clock_monotonic_ms() <= end_ms)
+        poll(NULL, 0, 10);
+    wire_send_text(&wire, "body");
+    assert_true(wire_receive(&wire, &message));
+    assert_int_equal(message.status, 401);
+    assert_true(wire_has_header_named(&message, HIVE_SIGNATURE_TIME_HEADER)); /* to sign it again */
+    wire_message_finish(&message);
+    wire_close(&wire);
+}
+
 static void a_drones_key_is_for_registering_only(void **state)
 {
     (void)state;
@@ -317,6 +353,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_SERVER(a_signature_cannot_be_used_for_anything_else),
         WITH_SERVER(a_signature_is_for_one_address_process_and_time),
+        WITH_SERVER(a_signature_also_expires_while_the_body_arrives),
         WITH_SERVER(a_drones_key_is_for_registering_only),
         cmocka_unit_test(a_drones_server_knows_its_own_key_only),
         cmocka_unit_test(a_signature_for_localhost_is_refused),
