@@ -34,6 +34,7 @@
 #include "hive/version.h"
 #include "queen/force_new_cluster.h"
 #include "queen/queen.h"
+#include "queen/recover.h"
 #include "queen/state_program.h"
 #include "scheduler/controller.h"
 #include "store/store.h"
@@ -123,7 +124,11 @@ static int open_listener(struct node *node, bool *is_loopback, int *listener, st
 static int restore(const struct node *node, struct hive_error *error)
 {
     const struct node_config *config = node->config;
+    struct raft_snapshot *content = hive_calloc(1, sizeof *content);
     int code = hive_file_check_owner(config->restore, error); /* a backup contains programs */
+    if (!code)
+        code = queen_verify_backup(config->restore, content, error);
+    free(content);
     if (!code)
         code = store_restore(config->data_directory, config->restore, node->address, FSM_FORMAT, error);
     if (code)

@@ -210,8 +210,9 @@ const struct hive_command cli_verbs[] = {
      .summary = "Save or verify a backup of the cluster's state", .synopsis = "save|verify FILE",
      .description =
          "'save' gets a snapshot from the leader, with every write that was acknowledged before. "
-         "FILE appears only once the snapshot is complete and checked. If FILE is \"-\", it is "
-         "written to standard output, unchecked. 'verify' checks a file and shows what it "
+         "FILE appears only once it is complete and its checksums are right. If FILE is \"-\", it is "
+         "written to standard output, unchecked. 'verify' loads a file into memory, as a queen would, and "
+         "shows what it "
          "contains; it needs no cluster. Both also work on the data directory of a stopped queen, "
          "including all entries of its log: 'verify DIR' and 'save FILE --data-dir DIR', where FILE cannot "
          "be \"-\". They open DIR as a starting queen does, which removes an incomplete last write, and a "

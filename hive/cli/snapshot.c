@@ -17,6 +17,7 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "queen/force_new_cluster.h"
+#include "queen/recover.h"
 #include "store/disk.h"
 #include "store/store.h"
 
@@ -165,7 +166,7 @@ static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
     enum hive_exit exit_status;
     int result = exists ? hive_file_check_owner(path, &error) : 0; /* as --restore does */
     if (!result)
-        result = store_snapshot_verify(path, content, &error);
+        result = queen_verify_backup(path, content, &error);
     if (result)
         exit_status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     else

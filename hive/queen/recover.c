@@ -46,6 +46,27 @@ int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error 
     return code;
 }
 
+static int feed_slice(const void *slice, size_t bytes, void *loader, struct hive_error *error)
+{
+    return fsm_load_feed(loader, slice, bytes, error);
+}
+
+int queen_verify_backup(const char *path, struct raft_snapshot *snapshot, struct hive_error *error)
+{
+    int code = store_snapshot_verify(path, snapshot, error);
+    if (code)
+        return code;
+    struct fsm *fsm = NULL;
+    struct fsm_loader *loader = fsm_load_begin(snapshot->index);
+    code = store_snapshot_each_slice(path, feed_slice, loader, error);
+    if (code)
+        fsm_load_abort(loader);
+    else
+        code = fsm_load_end(loader, &fsm, error);
+    fsm_destroy(fsm);
+    return code ? hive_error_prefix(error, code, "cannot load %s", path) : 0;
+}
+
 /* Number of entries kept before a snapshot: no more than the number after which one is taken. */
 static uint64_t trailing_entries(const struct queen_config *config)
 {

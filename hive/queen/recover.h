@@ -29,4 +29,8 @@ struct raft_position queen_read_lost_entry(const char *directory);
 /* Loads the newest snapshot. The caller owns the state machine. */
 int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error *error);
 
+/* Checks that a queen can start from this backup, and returns its index, term and members. It loads the
+ * state, and so needs as much memory as a queen. -EBADMSG: it is damaged. */
+int queen_verify_backup(const char *path, struct raft_snapshot *snapshot, struct hive_error *error);
+
 #endif

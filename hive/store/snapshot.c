@@ -612,3 +612,17 @@ int store_snapshot_verify(const char *path, struct raft_snapshot *snapshot, stru
 {
     return snapshot_verify(&disk_system, path, snapshot, error);
 }
+
+int store_snapshot_each_slice(const char *path, store_take_slice *take, void *context,
+                              struct hive_error *error)
+{
+    struct snapshot_file file;
+    void *slice = hive_malloc(SNAPSHOT_CHUNK_BYTES);
+    ssize_t bytes;
+    int result = snapshot_open(&disk_system, path, &file, error);
+    while (result == 0 && (bytes = snapshot_read(&file, slice, SNAPSHOT_CHUNK_BYTES, error)) != 0)
+        result = bytes < 0 ? (int)bytes : take(slice, (size_t)bytes, context, error);
+    snapshot_finish(&file);
+    free(slice);
+    return result;
+}

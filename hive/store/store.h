@@ -188,6 +188,11 @@ void store_incoming_remove(struct store *store, raft_index index);
 /* Checks a whole snapshot file, and returns its index, term and members. */
 int store_snapshot_verify(const char *path, struct raft_snapshot *snapshot, struct hive_error *error);
 
+/* Passes the dump in a snapshot file to `take`, until that returns an error, which is then the result. */
+typedef int store_take_slice(const void *slice, size_t bytes, void *context, struct hive_error *error);
+int store_snapshot_each_slice(const char *path, store_take_slice *take, void *context,
+                              struct hive_error *error);
+
 /* Creates a directory from a backup: a queen with a new id, alone in a new cluster, at `address`, with the
  * state of `path`, and a log whose indexes the original cluster has never used. -EEXIST: the directory is not
  * empty. */

@@ -8,6 +8,7 @@ import pathlib
 import shutil
 import signal
 import stat
+import struct
 import subprocess
 import threading
 
@@ -481,6 +482,38 @@ def test_a_damaged_backup_is_refused(shared, tmp_path, place):
         environment=environment(),
     )
     assert start.returncode != 0 and str(path).encode() in start.stderr, start
+
+
+def crc32c(data):
+    crc = 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return struct.pack("<I", crc ^ 0xFFFFFFFF)
+
+
+def test_a_backup_with_right_checksums_and_a_wrong_state_is_refused(start_cluster, tmp_path):
+    """As if the memory of its queen had failed. store/snapshot_file.c describes the format."""
+    path, directory = tmp_path / "backup", tmp_path / "data"
+    assert save(start_cluster(queens=1), path).returncode == 0
+    good = path.read_bytes()
+    header = good[: 44 + struct.unpack_from("<I", good, 12)[0]]
+
+    def with_dump(dump):
+        size = struct.pack("<I", len(dump))
+        start = header + size + crc32c(struct.pack("<Q", len(header)) + size + dump) + dump
+        footer = bytes(4) + crc32c(start) + struct.pack("<Q", len(dump))
+        return start + footer + crc32c(footer)
+
+    dump = good[len(header) + 8 : -20]
+    assert with_dump(dump) == good
+    path.write_bytes(with_dump(dump[:-1]))
+    bad = verify(path)
+    assert bad.returncode == 1 and str(path).encode() in bad.stderr and bad.stdout == b""
+    words = ["--queen", "--port", str(free_port()), "--data-dir", str(directory), "--restore", str(path)]
+    assert hive(*words, environment=environment()).returncode == 1
+    assert not (directory / "identity").exists(), "another backup can still be restored there"
 
 
 def test_errors_explain_what_to_do(shared, tmp_path):
