@@ -52,6 +52,16 @@ static struct scheduler_item *find(struct scheduler *scheduler, uint64_t task)
     return RB_FIND(scheduler_tasks, &scheduler->tasks, &(struct scheduler_item){.task = task});
 }
 
+/* The instance of the service after `item`, or the first one if that is NULL. NULL after the last one. */
+static struct scheduler_item *next_instance(struct scheduler *scheduler, uint64_t service,
+                                            struct scheduler_item *item)
+{
+    item = item ? RB_NEXT(scheduler_instances, , item)
+                : RB_NFIND(scheduler_instances, &scheduler->instances,
+                           &(struct scheduler_item){.service = service});
+    return item && item->service == service ? item : NULL;
+}
+
 /* ---- queues ---- */
 
 static void leave_queue(struct scheduler *scheduler, struct scheduler_item *item)
@@ -86,14 +96,10 @@ static void put_on(struct scheduler *scheduler, struct scheduler_item *item, str
     item->drone = drone;
     if (before) {
         LIST_REMOVE(item, on_drone);
-        if (item->service)
-            RB_REMOVE(scheduler_instances, &scheduler->instances, item);
         drone_health_count(scheduler->health, before, needs, -1);
     }
     if (drone) {
         LIST_INSERT_HEAD(&drone->tasks, item, on_drone);
-        if (item->service)
-            RB_INSERT(scheduler_instances, &scheduler->instances, item);
         drone_health_count(scheduler->health, drone, needs, 1);
     }
 }
@@ -102,6 +108,8 @@ static void drop(struct scheduler *scheduler, struct scheduler_item *item)
 {
     put_on(scheduler, item, NULL);
     RB_REMOVE(scheduler_tasks, &scheduler->tasks, item);
+    if (item->service)
+        RB_REMOVE(scheduler_instances, &scheduler->instances, item);
     free(item);
 }
 
@@ -160,6 +168,8 @@ static struct scheduler_item *add(struct scheduler *scheduler, const struct fsm_
     if (item->is_program)
         scheduler_read_needs(task, &item->needs);
     RB_INSERT(scheduler_tasks, &scheduler->tasks, item);
+    if (item->service)
+        RB_INSERT(scheduler_instances, &scheduler->instances, item);
     wait_until(scheduler, item, 0);
     return item;
 }
@@ -256,10 +266,8 @@ static void add_failure(const struct fsm_task_event *event, void *context)
  * that are being stopped will be gone soon: an update starts the next instance meanwhile. */
 static void count_instances(struct scheduler *scheduler, uint64_t service, int change)
 {
-    struct scheduler_item *item =
-        RB_NFIND(scheduler_instances, &scheduler->instances, &(struct scheduler_item){.service = service});
-    for (; item && item->service == service; item = RB_NEXT(scheduler_instances, , item))
-        if (!item->is_stopping)
+    for (struct scheduler_item *item = NULL; (item = next_instance(scheduler, service, item));)
+        if (item->drone && !item->is_stopping)
             item->drone->instances += (uint32_t)change;
 }
 
@@ -404,7 +412,11 @@ uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, c
                            int64_t now_ms)
 {
     struct instances instances = {.scheduler = scheduler, .service = service, .now_ms = now_ms};
-    fsm_task_each_unfinished(fsm, add_instance, &instances);
+    struct fsm_task task;
+    /* Not all tasks: this is repeated for as long as an update waits. */
+    for (struct scheduler_item *item = NULL; (item = next_instance(scheduler, service->number, item));)
+        if (fsm_task_get(fsm, item->task, &task) && !fsm_task_is_finished(task.state))
+            add_instance(&task, &instances);
     if (instances.up_to_date < service->instances - service->outdated)
         return 0;
     return instances.broken ? instances.broken : instances.suspect ? instances.suspect : instances.running;

@@ -51,7 +51,7 @@ struct scheduler_item {
 
     LIST_ENTRY(scheduler_item) on_drone;
     RB_ENTRY(scheduler_item) by_task;
-    /* In the tree `instances`, if it is one and has a drone. */
+    /* In the tree `instances`, if it is one. */
     RB_ENTRY(scheduler_item) by_service;
     /* In one of the trees `waiting` and `homeless`, unless it is busy. */
     RB_ENTRY(scheduler_item) in_queue;

@@ -698,6 +698,9 @@ static uint64_t start_instance(struct machine *machine, uint64_t service, const 
                                         .attempt = 1,
                                         .state = FSM_TASK_RUNNING,
                                         .time_ms = time_ms});
+    struct fsm_task instance;
+    fsm_task_get(machine->fsm, task, &instance);
+    scheduler_take(&scheduler, task, &instance);
     return task;
 }
 
@@ -726,7 +729,6 @@ static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state
     struct fsm_task instance;
     fsm_task_get(machine.fsm, start_instance(&machine, number, "a:1", 1000), &instance);
     fsm_task_get(machine.fsm, number, &service);
-    scheduler_take(&scheduler, instance.number, &instance);
     /* Its age is not enough: its drone may be silent. */
     assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS), 0);
     scheduler_set_up(&scheduler, instance.number, true);
@@ -766,7 +768,6 @@ static void an_update_does_not_rely_on_instances_on_suspect_drones(void **state)
     apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = silent});
     fsm_task_get(machine.fsm, start_instance(&machine, number, "a", 1), &instance);
     fsm_task_get(machine.fsm, number, &service);
-    scheduler_take(&scheduler, instance.number, &instance);
     scheduler_set_up(&scheduler, instance.number, true);
     assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), 0);
     answers("a", &nothing, 0);
