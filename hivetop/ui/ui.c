@@ -181,6 +181,8 @@ size_t ui_rows(const struct ui *ui, const struct model *model, enum ui_panel pan
     size_t count = panel == UI_PANEL_QUEENS ? model->queen_count : model->node_count - model->queen_count;
     for (size_t i = 0; i < count; i++)
         rows[i] = model->nodes[first + i];
+    if (ui->picture == UI_PICTURE_MESSAGES)
+        return count; /* the queens keep their places in the ring */
     bool is_sorted = has_column(panel, ui->sort), is_reversed = is_sorted && ui->is_sort_reversed;
     enum sort_column sort = is_sorted ? ui->sort : SORT_NAME;
     bool is_crowded = ui->room[panel] > 0 && count > (size_t)ui->room[panel];
@@ -304,6 +306,8 @@ static void move_selection(struct ui *ui, const struct model *model, int distanc
     while (rows[at] != selected)
         at++;
     long target = at + distance;
+    if (ui->picture == UI_PICTURE_MESSAGES && abs(distance) == 1 && last >= 0) /* a ring has no end */
+        target = (target + last + 1) % (last + 1);
     ui_select(ui, rows[target < 0 ? 0 : target > last ? last : target]);
     free(rows);
 }

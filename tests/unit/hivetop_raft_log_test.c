@@ -173,6 +173,18 @@ TEST(keys_select_only_the_queens_that_are_in_the_picture)
     raft_log_finish(&raft_log);
 }
 
+TEST(the_selection_goes_round_the_ring_whose_order_is_fixed)
+{
+    open_log(scene);
+    press(scene, "Iv"); /* the order of the table is reversed */
+    expect_selected(scene, "g", "q1");
+    press_key(scene, KEYS_LEFT);
+    expect_selected(scene, "", "q5");
+    expect_selected(scene, "j", "q1");
+    expect_selected(scene, "GG", "q5");
+    raft_log_finish(&raft_log);
+}
+
 TEST(a_drone_is_selected_again_after_a_picture)
 {
     static const char *const there_and_back[] = {"rr", "vv", "v\033", "rq", "vrr", "re\033"};
