@@ -224,7 +224,7 @@ static int draw_hint(const struct hint *hint, struct cells *cells, struct area a
     if (!keys)
         return area.columns;
     if (area.columns - keys - word < least)
-        word = 0;
+        word = (int)strcspn(hint->word, " ") + 1; /* only the verb */
     int column = area.column + area.columns - keys - word;
     for (int i = 0; i < 2 && hint->codes[i]; i++) {
         cells_draw(cells, column + 3 * i, area.row, STYLE_KEY, (wchar_t)hint->codes[i]);
@@ -232,8 +232,9 @@ static int draw_hint(const struct hint *hint, struct cells *cells, struct area a
     }
     if (hint->codes[0] && hint->codes[1])
         cells_draw(cells, column + 1, area.row, STYLE_NORMAL, L',');
-    if (word)
-        cells_put(cells, column + keys + 1, area.row, word - 1, STYLE_NORMAL, hint->word);
+    char shown[sizeof hint->word];
+    snprintf(shown, sizeof shown, "%.*s", (int)cells_fit(hint->word, word - 1), hint->word);
+    cells_put(cells, column + keys + 1, area.row, word - 1, STYLE_NORMAL, shown);
     return area.columns - keys - word - 2;
 }
 
@@ -268,7 +269,7 @@ static bool fit_causes(const struct diagnosis *diagnosis, char *text, size_t cau
     return false;
 }
 
-#define TEXT_COLUMNS 60 /* for which the words of the hint are left out */
+#define TEXT_COLUMNS 60 /* for which the hint is shortened */
 
 void view_alert(const struct view *view, struct cells *cells, struct area area)
 {
