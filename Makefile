@@ -25,6 +25,7 @@ UNIT     := cmocka
 # Sanitizer builds: `make test-asan`, `make test-tsan`, or VARIANT=asan with any target.
 SANITIZE_asan := -fsanitize=address,undefined -fno-sanitize-recover=undefined
 SANITIZE_tsan := -fsanitize=thread
+SANITIZE_fuzz := $(SANITIZE_asan) -fsanitize=fuzzer-no-link
 SANITIZE      := $(SANITIZE_$(VARIANT))
 
 WARNINGS := -Wall -Wextra -Wshadow -Wvla -Wmissing-prototypes -Wstrict-prototypes -Wpointer-arith -Wwrite-strings
@@ -67,6 +68,7 @@ UNIT_SOURCES     := $(wildcard tests/unit/*.c)
 TESTLIB_SOURCES  := $(wildcard tests/lib/*.c)
 BENCH_SOURCES    := $(wildcard tests/bench/*.c)
 SIM_SOURCES      := $(wildcard tests/sim/*.c)
+FUZZ_SOURCES     := $(wildcard tests/fuzz/*.c)
 
 objects = $(patsubst %.c,$(OBJ)/%.o,$(1))
 
@@ -80,10 +82,11 @@ SIM      := $(BUILD)/sim/simulator
 PROGRAMS := $(BIN)/hive $(BIN)/hivetop $(BIN)/launcher
 UNITS    := $(patsubst tests/unit/%.c,$(BUILD)/unit/%,$(UNIT_SOURCES))
 CHECKER  := $(BUILD)/tests/check_history
+FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-asan test-tsan check sim mutants bench lint format docs install \
+.PHONY: all programs libraries units benches help run test test-asan test-tsan check sim mutants fuzz fuzzers bench lint format docs install \
         install-path install-target install-programs install-library static dist deb uninstall deps test-deps clean
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -94,6 +97,7 @@ all: deps ## Install what the build needs (if missing) and build all that 'make 
 programs: $(PROGRAMS) $(BUILD)/share/hive/lessons
 units: $(UNITS) $(CHECKER)
 benches: $(BENCHES)
+fuzzers: $(FUZZERS)
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -214,6 +218,12 @@ $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(LIBHIVE)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
+# libFuzzer has their main function. Other builds only link them, so that they stay in step with the code.
+$(BUILD)/fuzzers/%: LINKER = $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,-Xlinker --defsym=main=LLVMFuzzerTestOneInput)
+$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(COREHIVE) $(LIBHIVE)
+	@mkdir -p $(@D)
+	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
+
 -include $(shell find $(OBJ) -name '*.d' 2>/dev/null)
 
 # ---- testing ----
@@ -221,7 +231,7 @@ $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(LIBHIVE)
 test: test-deps ## Install what the tests need (if missing), build, and run every test
 	@$(MAKE) --no-print-directory check
 
-check: programs libraries units docs $(SIM)
+check: programs libraries units docs fuzzers $(SIM)
 	@$(PYTHON) tests/run --build $(BUILD)
 
 test-asan: test-deps ## The tests under AddressSanitizer and UndefinedBehaviorSanitizer
@@ -236,6 +246,12 @@ sim: $(SIM) ## Simulate whole clusters: RUNS=10000 runs, or one with its trace: 
 
 mutants: test-deps ## Seed a bug at a time into the core, and show which test finds it
 	@$(PYTHON) tests/mutants/run
+
+FUZZ_SECONDS ?= 60
+fuzz: deps ## Fuzz the readers of logs and snapshots, each for FUZZ_SECONDS=60 (needs clang with libFuzzer)
+	@$(MAKE) --no-print-directory fuzzers VARIANT=fuzz CC=clang
+	@cd build/fuzz && for name in $(notdir $(FUZZERS)); do mkdir -p corpus/$$name && \
+	  fuzzers/$$name -max_len=4096 -max_total_time=$(FUZZ_SECONDS) -verbosity=0 -print_final_stats=1 corpus/$$name || exit; done
 
 bench: test-deps ## Writes per second and latency, beside etcd's where it is installed
 	@$(MAKE) --no-print-directory programs benches

@@ -1,11 +1,7 @@
 /* Fuzzes the reader of snapshot files: the input becomes one. Whatever it says, it is refused, or it is byte
  * for byte what the writer makes of what was read; and how much is asked for at once changes nothing.
  *
- * Build and run, with clang (the corpus may be empty at first):
- *   clang -g -O1 -std=c17 -pthread -fsanitize=fuzzer,address,undefined -D_GNU_SOURCE -Iinclude -Ihive \
- *       -include include/hive/banned.h tests/fuzz/snapshot_fuzz.c hive/store/?*.c hive/raft/configuration.c \
- *       hive/base/{buffer,error,file,memory,random}.c -o build/snapshot_fuzz
- *   mkdir -p build/corpus && build/snapshot_fuzz -max_len=4096 build/corpus */
+ * `make fuzz` builds and runs it. */
 #include "hive/bytes.h"
 #include "hive/memory.h"
 #include "store/crc32c.h"

@@ -1,12 +1,7 @@
 /* Fuzzes recovery: the input becomes a log of one or two segments. Whatever it says, recovery refuses it or
  * gives a log that follows its own rules, that can be written on, and that is found again.
  *
- * Build and run, with clang (the corpus may be empty at first):
- *   clang -g -O1 -std=c17 -pthread -fsanitize=fuzzer,address,undefined -D_GNU_SOURCE -Iinclude -Ihive \
- *       -include include/hive/banned.h tests/fuzz/wal_format_fuzz.c \
- *       hive/store/?*.c hive/raft/configuration.c \
- *       hive/base/{buffer,error,file,memory,random}.c -o build/wal_format_fuzz
- *   mkdir -p build/corpus && build/wal_format_fuzz -max_len=4096 build/corpus */
+ * `make fuzz` builds and runs it. */
 #include <fcntl.h>
 #include <unistd.h>
 
