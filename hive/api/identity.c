@@ -495,13 +495,43 @@ static int lock_directory(struct identity *identity, struct hive_error *error)
     return identity->lock < 0 ? identity->lock : 0;
 }
 
+/* A drone that has joined can get all its files again. Without this check, what is left of a damaged key
+ * would be its password. */
+static int check_drone_files(const struct identity *identity, struct hive_error *error)
+{
+    char *authority = NULL, *key = NULL, token[HIVE_TOKEN_BYTES], name[HIVE_NAME_BYTES],
+         digest[HIVE_DIGEST_BYTES];
+    struct hive_buffer request = {0};
+    const char *damaged = NULL;
+    int result = load(identity->authority, &authority, error);
+    if (!result)
+        result = load(identity->key, &key, error);
+    if (!result && (result = hive_token_read(identity->token, token, error)) == -EINVAL)
+        damaged = identity->token;
+    else if (!result && !hive_drone_key_name(token, name))
+        damaged = identity->token;
+    else if (!result && hive_certificate_digest(authority, digest, NULL))
+        damaged = identity->authority;
+    else if (!result && hive_certificate_request(key, &request, NULL))
+        damaged = identity->key;
+    hive_buffer_finish(&request);
+    free(authority);
+    free(key);
+    if (!damaged)
+        return result;
+    return hive_error_set(error, -EBADMSG,
+                          "%s is damaged: delete %s, and start this drone with a token from 'hive token'",
+                          damaged, identity->directory);
+}
+
 static int find_origin(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
     bool is_alone = is_queen && !config->queens.count && !config->join.count && !config->standby;
     if (access(identity->certificate, F_OK) == 0) {
         identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
-        return check_cluster(identity, config, error);
+        int result = is_queen ? 0 : check_drone_files(identity, error);
+        return result ? result : check_cluster(identity, config, error);
     }
     if (identity->joining && is_queen && identity->joining->is_drone)
         return hive_error_set(

@@ -449,6 +449,28 @@ def test_a_queen_that_has_lost_its_certificate_keeps_its_authority(machines):
 
 
 @needs_hosts
+def test_a_drone_with_damaged_files_does_not_start_and_says_what_to_do(machines):
+    """What is left of its key would be its password."""
+    first, second, _ = machines
+    first.start("--queen", "--listen", f"{first.host.ip}:8080")
+    _, as_drone = commands(first)
+    drone, _ = second.start(*as_drone)
+    assert first.hive("submit", "--wait", "text").returncode == 0
+    drone.terminate()
+    drone.wait()
+    files = next((second.directory / "hive" / "nodes").glob("*/tls"))
+    for name, size in ("token", 0), ("ca.pem", 0), ("node-key.pem", 0), ("token", 8):
+        whole = (files / name).read_bytes()
+        (files / name).write_bytes(whole[:size])
+        result = second.hive(*as_drone)
+        assert result.returncode == 1 and name in result.stderr and f"delete {files}, and" in result.stderr, result
+        (files / name).write_bytes(whole)
+    shutil.rmtree(files)
+    second.start(*as_drone)
+    assert first.hive("submit", "--wait", "text").returncode == 0
+
+
+@needs_hosts
 def test_a_backup_becomes_a_cluster_that_others_can_join(machines, tmp_path):
     first, second, _ = machines
     address = f"{first.host.ip}:8080"
