@@ -56,6 +56,9 @@ int queen_verify_backup(const char *path, struct raft_snapshot *snapshot, struct
     int code = store_snapshot_verify(path, snapshot, error);
     if (code)
         return code;
+    if (snapshot->term == 0 || snapshot->term >= RAFT_NUMBER_MAX - RAFT_TERM_STEP ||
+        snapshot->index > RAFT_SNAPSHOT_INDEX_MAX)
+        return hive_error_set(error, -EBADMSG, "%s is damaged: its term or index is out of range", path);
     struct fsm *fsm = NULL;
     struct fsm_loader *loader = fsm_load_begin(snapshot->index);
     code = store_snapshot_each_slice(path, feed_slice, loader, error);

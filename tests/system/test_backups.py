@@ -500,7 +500,7 @@ def test_a_backup_with_right_checksums_and_a_wrong_state_is_refused(start_cluste
     good = path.read_bytes()
     header = good[: 44 + struct.unpack_from("<I", good, 12)[0]]
 
-    def with_dump(dump):
+    def with_dump(dump, header=header):
         size = struct.pack("<I", len(dump))
         start = header + size + crc32c(struct.pack("<Q", len(header)) + size + dump) + dump
         footer = bytes(4) + crc32c(start) + struct.pack("<Q", len(dump))
@@ -508,6 +508,10 @@ def test_a_backup_with_right_checksums_and_a_wrong_state_is_refused(start_cluste
 
     dump = good[len(header) + 8 : -20]
     assert with_dump(dump) == good
+    for offset, number in (24, 0), (24, 2**64 - 1), (16, 2**63):  # term and index
+        wrong = header[:offset] + struct.pack("<Q", number) + header[offset + 8 : -4]
+        path.write_bytes(with_dump(dump, wrong + crc32c(wrong)))
+        assert verify(path).returncode == 1, (offset, number)
     path.write_bytes(with_dump(dump[:-1]))
     bad = verify(path)
     assert bad.returncode == 1 and str(path).encode() in bad.stderr and bad.stdout == b""
