@@ -322,8 +322,13 @@ static void set_headers(struct exchange *exchange, const struct hive_http_reques
         while (exchange->signature->next)
             exchange->signature = exchange->signature->next;
     }
-    for (const char *const *line = request->headers; line && *line; line++)
-        add_header(exchange, "", *line);
+    for (const char *const *line = request->headers; line && *line; line++) {
+        char *copy = hive_strdup(*line), *colon = strchr(copy, ':');
+        if (colon && !colon[1 + strspn(colon + 1, " ")])
+            memcpy(colon, ";", 2); /* curl's spelling of an empty value: it would leave the header out */
+        add_header(exchange, "", copy);
+        free(copy);
+    }
     curl_easy_setopt(exchange->easy, CURLOPT_HTTPHEADER, exchange->headers);
 }
 

@@ -4,6 +4,7 @@ import http.client
 import json
 import socket
 
+import pytest
 from cluster import SLOWNESS, TOKEN, call
 
 PROGRAM = {"exec": {"argv": ["true"]}}
@@ -142,3 +143,13 @@ def test_a_follower_can_stop_while_the_leader_does_not_answer(start_cluster):
     assert answer.status == 504 and b"unknown-outcome" in answer.read()
     connection.close()
     leader.kill()  # it would wait an election timeout for a successor
+
+
+@pytest.mark.parametrize("method, header", [("GET", "Idempotency-Key"), ("PUT", "Last-Event-ID"), ("PUT", "If-Match")])
+def test_an_empty_header_is_forwarded(shared, method, header):
+    shared.put("empty-header", b"1")
+    leader = shared.await_leader()
+    follower = next(queen for queen in shared.queens if queen is not leader)
+    body = b"2" if method == "PUT" else None
+    statuses = [queen.call(method, "/kv/empty-header", body, headers={header: ""}).status for queen in (leader, follower)]
+    assert statuses[0] == statuses[1]
