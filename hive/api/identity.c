@@ -360,6 +360,8 @@ static int join_cluster(struct identity *identity, const struct node_config *con
 {
     hive_log_info("joining", LOG_S("queen", queens_of(config)->items[0]));
     int result = find_authority(identity, config, error);
+    if (!result && config->mode == HIVE_MODE_QUEEN)
+        result = save(identity->joined, queens_of(config)->items[0], error);
     if (!result)
         result = create_key(identity->key, error);
     if (!result)
@@ -524,6 +526,21 @@ static int check_drone_files(const struct identity *identity, struct hive_error 
                           damaged, identity->directory);
 }
 
+/* A second cluster with the authority and the token of the first one could not be told from it. */
+static int check_not_joined(const struct identity *identity, const struct node_config *config,
+                            struct hive_error *error)
+{
+    char *address;
+    int result = 0;
+    if (load(identity->joined, &address, NULL) == 0)
+        result = hive_error_set(error, -EEXIST,
+                                "%s has the certificates of a cluster that it was to join: add --join %.*s, "
+                                "or use another --data-dir for a new cluster",
+                                config->data_directory, HIVE_ADDRESS_BYTES, address);
+    free(address);
+    return result;
+}
+
 static int find_origin(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
@@ -531,6 +548,8 @@ static int find_origin(struct identity *identity, const struct node_config *conf
     if (access(identity->certificate, F_OK) == 0) {
         identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
         int result = is_queen ? 0 : check_drone_files(identity, error);
+        if (identity->is_first && !config->restore)
+            result = check_not_joined(identity, config, error);
         return result ? result : check_cluster(identity, config, error);
     }
     if (identity->joining && is_queen && identity->joining->is_drone)
@@ -583,6 +602,7 @@ int identity_open(struct identity *identity, const struct node_config *config, s
     identity->token = hive_format("%s/token", directory);
     identity->second_token = hive_format("%s/second-token", directory);
     identity->connect = hive_format("%s/connect", directory);
+    identity->joined = hive_format("%s/joined", directory);
     identity->lock = -1;
     int result = hive_file_make_directories(directory, 0700, error);
     if (!result)
@@ -614,7 +634,7 @@ void identity_finish(struct identity *identity)
         close(identity->lock);
     char *const texts[] = {identity->directory,    identity->authority, identity->authority_key,
                            identity->certificate,  identity->key,       identity->token,
-                           identity->second_token, identity->connect};
+                           identity->second_token, identity->connect,   identity->joined};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         free(texts[i]);
     *identity = (struct identity){0};

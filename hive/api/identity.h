@@ -37,6 +37,8 @@ struct identity {
     /* ---- set by identity_open; strings are owned ---- */
 
     char *directory, *authority, *authority_key, *certificate, *key, *token, *second_token, *connect;
+    /* A file with the address at which this queen has used its token to join. */
+    char *joined;
     int lock;
     /* The key in the file second-token when this drone was started, or "". */
     char second_key[HIVE_TOKEN_BYTES];

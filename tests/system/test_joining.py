@@ -471,6 +471,23 @@ def test_a_drone_with_damaged_files_does_not_start_and_says_what_to_do(machines)
 
 
 @needs_hosts
+def test_a_queen_whose_join_was_interrupted_founds_no_second_cluster(machines, tmp_path):
+    """It would have the same authority and token, so no client would notice."""
+    first, second, _ = machines
+    first.start("--queen", "--listen", f"{first.host.ip}:8080")
+    as_queen = [*commands(first)[0], "--data-dir", str(tmp_path / "data")]
+    blocker, log = second.start("--queen", "--listen", f"{second.host.ip}:8080", "--data-dir", str(tmp_path / "blocker"))
+    await_(lambda: "started" in log.read_text(), "the port is taken")
+    assert "cannot listen" in second.hive(*as_queen).stderr
+    blocker.terminate()
+    blocker.wait()
+    alone = second.hive("--queen", "--listen", f"{second.host.ip}:8080", *as_queen[-2:])
+    assert alone.returncode == 1 and f"--join {first.host.ip}:8080" in alone.stderr, alone
+    second.start(*as_queen)
+    assert first.hive("wait", "--queens", "2").returncode == 0
+
+
+@needs_hosts
 def test_a_backup_becomes_a_cluster_that_others_can_join(machines, tmp_path):
     first, second, _ = machines
     address = f"{first.host.ip}:8080"
