@@ -172,6 +172,7 @@ static int create_cluster(struct identity *identity, const struct node_config *c
 {
     struct hive_buffer authority = {0};
     char *key = NULL;
+    unlink(identity->joined); /* of an attempt that was refused */
     int result = create_key(identity->authority_key, error);
     if (!result)
         result = load(identity->authority_key, &key, error);
@@ -497,25 +498,28 @@ static int lock_directory(struct identity *identity, struct hive_error *error)
     return identity->lock < 0 ? identity->lock : 0;
 }
 
-/* A drone that has joined can get all its files again. Without this check, what is left of a damaged key
- * would be its password. */
+/* What is left of a damaged key would be the drone's password. Other errors are reported when it is used. */
+static bool is_damaged_key(const char *path)
+{
+    char key[HIVE_TOKEN_BYTES], name[HIVE_NAME_BYTES];
+    int result = hive_token_read(path, key, NULL);
+    return result ? result == -EINVAL : !hive_drone_key_name(key, name);
+}
+
+/* A drone that has joined can get all its files again. */
 static int check_drone_files(const struct identity *identity, struct hive_error *error)
 {
-    char *authority = NULL, *key = NULL, token[HIVE_TOKEN_BYTES], name[HIVE_NAME_BYTES],
-         digest[HIVE_DIGEST_BYTES];
+    char *authority = NULL, *key = NULL, digest[HIVE_DIGEST_BYTES];
     struct hive_buffer request = {0};
-    const char *damaged = NULL;
     int result = load(identity->authority, &authority, error);
     if (!result)
         result = load(identity->key, &key, error);
-    if (!result && (result = hive_token_read(identity->token, token, error)) == -EINVAL)
-        damaged = identity->token;
-    else if (!result && !hive_drone_key_name(token, name))
-        damaged = identity->token;
-    else if (!result && hive_certificate_digest(authority, digest, NULL))
-        damaged = identity->authority;
-    else if (!result && hive_certificate_request(key, &request, NULL))
-        damaged = identity->key;
+    const char *damaged = result                                             ? NULL
+                          : is_damaged_key(identity->token)                  ? identity->token
+                          : is_damaged_key(identity->second_token)           ? identity->second_token
+                          : hive_certificate_digest(authority, digest, NULL) ? identity->authority
+                          : hive_certificate_request(key, &request, NULL)    ? identity->key
+                                                                             : NULL;
     hive_buffer_finish(&request);
     free(authority);
     free(key);
@@ -526,21 +530,6 @@ static int check_drone_files(const struct identity *identity, struct hive_error 
                           damaged, identity->directory);
 }
 
-/* A second cluster with the authority and the token of the first one could not be told from it. */
-static int check_not_joined(const struct identity *identity, const struct node_config *config,
-                            struct hive_error *error)
-{
-    char *address;
-    int result = 0;
-    if (load(identity->joined, &address, NULL) == 0)
-        result = hive_error_set(error, -EEXIST,
-                                "%s has the certificates of a cluster that it was to join: add --join %.*s, "
-                                "or use another --data-dir for a new cluster",
-                                config->data_directory, HIVE_ADDRESS_BYTES, address);
-    free(address);
-    return result;
-}
-
 static int find_origin(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
@@ -548,8 +537,6 @@ static int find_origin(struct identity *identity, const struct node_config *conf
     if (access(identity->certificate, F_OK) == 0) {
         identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
         int result = is_queen ? 0 : check_drone_files(identity, error);
-        if (identity->is_first && !config->restore)
-            result = check_not_joined(identity, config, error);
         return result ? result : check_cluster(identity, config, error);
     }
     if (identity->joining && is_queen && identity->joining->is_drone)
@@ -613,6 +600,7 @@ int identity_open(struct identity *identity, const struct node_config *config, s
         result = check_token(identity, config, error);
     if (!result)
         result = find_origin(identity, config, error);
+    identity->has_joined = access(identity->joined, F_OK) == 0;
     if (!result && !*config->token)
         result = hive_token_read(identity->token, config->token, error);
     if (!result)

@@ -39,6 +39,8 @@ struct identity {
     char *directory, *authority, *authority_key, *certificate, *key, *token, *second_token, *connect;
     /* A file with the address at which this queen has used its token to join. */
     char *joined;
+    /* That file exists: the queen's authority and token are those of a cluster that others have formed. */
+    bool has_joined;
     int lock;
     /* The key in the file second-token when this drone was started, or "". */
     char second_key[HIVE_TOKEN_BYTES];

@@ -182,6 +182,7 @@ static int start_queen(struct node *node, struct hive_error *error)
         .queens = &config->queens,
         .join = &config->join,
         .standby = config->standby,
+        .must_join = config->identity && config->identity->has_joined,
         .data_directory = config->data_directory,
         .token = config->token,
         .election_timeout = config->election_timeout,

@@ -506,6 +506,13 @@ static void start_round(uv_timer_t *timer)
         schedule_round(bootstrap, LOG_CHECK_MS);
     } else if (bootstrap->joins.count > 0) {
         request_membership(bootstrap, bootstrap->joins.items, bootstrap->joins.count);
+    } else if (bootstrap->config.must_join && bootstrap->queens.count == 0) {
+        explain(bootstrap,
+                "this queen has the certificates of an existing cluster, and does not form another one: "
+                "start it with --join, "
+                "or with an empty --data-dir for a new cluster",
+                "--join is missing");
+        schedule_next_round(bootstrap);
     } else {
         poll_queens(bootstrap, (const char *const *)bootstrap->queens.items, bootstrap->queens.count,
                     on_queens_polled);

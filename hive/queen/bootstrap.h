@@ -34,6 +34,8 @@ struct bootstrap_config {
     const struct hive_strings *join;
     /* Wait until an administrator adds this queen. */
     bool standby;
+    /* It has the credentials of an existing cluster, so it must not form a group alone. */
+    bool must_join;
     /* Index of the entry that added this queen earlier (queen_joined); 0: none. */
     raft_index joined;
     /* Its maximum. If that is long, so is the round trip, and others get this time to answer. */

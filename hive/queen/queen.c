@@ -1091,6 +1091,7 @@ static struct bootstrap *start_bootstrap(struct queen *queen, const struct queen
         .queens = config->queens,
         .join = config->join,
         .standby = config->standby,
+        .must_join = config->must_join,
         .joined = joined,
         .election_timeout_ms = config->election_timeout.max_ms,
         .token = config->token,

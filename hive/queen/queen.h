@@ -51,6 +51,8 @@ struct queen_config {
     const struct hive_strings *join;
     /* Wait until an administrator adds this queen. */
     bool standby;
+    /* It has the credentials of an existing cluster, so it must not form a group alone. */
+    bool must_join;
     /* Must outlive the queen. */
     const char *data_directory;
     /* The cluster's token, or NULL. Must outlive the queen. */

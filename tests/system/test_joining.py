@@ -465,6 +465,8 @@ def test_a_drone_with_damaged_files_does_not_start_and_says_what_to_do(machines)
         result = second.hive(*as_drone)
         assert result.returncode == 1 and name in result.stderr and f"delete {files}, and" in result.stderr, result
         (files / name).write_bytes(whole)
+    (files / "second-token").write_text("drone:a")
+    assert "second-token is damaged" in second.hive(*as_drone).stderr
     shutil.rmtree(files)
     second.start(*as_drone)
     assert first.hive("submit", "--wait", "text").returncode == 0
@@ -481,8 +483,14 @@ def test_a_queen_whose_join_was_interrupted_founds_no_second_cluster(machines, t
     assert "cannot listen" in second.hive(*as_queen).stderr
     blocker.terminate()
     blocker.wait()
-    alone = second.hive("--queen", "--listen", f"{second.host.ip}:8080", *as_queen[-2:])
-    assert alone.returncode == 1 and f"--join {first.host.ip}:8080" in alone.stderr, alone
+    for has_certificate in True, True, False:  # the second time, it has an empty log, too
+        if not has_certificate:
+            (tmp_path / "data" / "tls" / "node.pem").unlink()
+        alone, log = second.start("--queen", "--listen", f"{second.host.ip}:8080", *as_queen[-2:])
+        await_(lambda: "start it with --join" in log.read_text() or "group formed" in log.read_text(), "it decides")
+        alone.terminate()
+        alone.wait()
+        assert "group formed" not in log.read_text()
     second.start(*as_queen)
     assert first.hive("wait", "--queens", "2").returncode == 0
 
