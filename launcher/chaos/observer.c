@@ -381,10 +381,11 @@ bool observer_is_recovered(struct observer *observer, int64_t since_ms, struct h
     for (size_t i = 0; i < observer->count; i++) {
         const struct observed_queen *queen = &observer->queens[i];
         const char *separator = why->size ? ", " : "";
+        /* One that was down may have been started since, and be the leader. */
+        leaders += queen->is_leader && (!queen->was_down || queen->answered_ms > since_ms);
         if (queen->was_down)
             continue;
         first = first ? first : queen;
-        leaders += queen->is_leader;
         is_equal = is_equal && queen->term == first->term && queen->applied == first->applied;
         if (queen->is_foreign)
             hive_buffer_format(why, "%sa node of another cluster answers at the address of %s", separator,

@@ -8,7 +8,7 @@ import shutil
 import signal
 
 import pytest
-from cluster import HIVE, SLOWNESS
+from cluster import HIVE, SLOWNESS, await_
 from launched import ELECTION
 from processes import free_ports, is_alive
 from stale_proxy import StaleProxy
@@ -166,6 +166,19 @@ def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
     state.order("restart", "q1")
     finish(chaos, status=8)
     assert "no write was acknowledged" in chaos.text
+
+
+def test_a_queen_that_was_down_from_the_start_may_become_the_leader(state):
+    start(state)
+    state.order("kill", "q1")
+    chaos = state.start("chaos", "--for", "1h", "--every", "500ms", "--kinds", "delay", "--seed", "1")
+    chaos.await_text(r"ended: delay.* [1-9]\d* acknowledged")
+    state.order("restart", "q1")
+    await_(lambda: state.run("members", "transfer", "q1", "--cluster", "hive-a", program=HIVE).returncode == 0,
+           "q1 to become the leader")
+    chaos.signal(signal.SIGINT)
+    chaos.await_text("linearizable")
+    assert "did not recover" not in chaos.text
 
 
 def test_a_single_queen_has_no_links_to_cut(state):
