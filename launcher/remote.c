@@ -464,7 +464,7 @@ static int keeper_main(const char *file, bool keeps_data, int64_t silence_ms)
 bool remote_main(int argc, char **argv, int *status)
 {
     if (argc > 7 && strcmp(argv[1], REMOTE_RELAY) == 0)
-        *status = relay_main(argv + 2);
+        _exit(relay_main(argv + 2)); /* a late SIGCONT would make LeakSanitizer's check at the exit hang */
     else if (argc == 3 && strcmp(argv[1], REMOTE_AGENT) == 0)
         *status = agent_main(argv[2]);
     else if (argc == 5 && strcmp(argv[1], REMOTE_KEEPER) == 0)
