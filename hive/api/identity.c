@@ -362,7 +362,7 @@ static int join_cluster(struct identity *identity, const struct node_config *con
     hive_log_info("joining", LOG_S("queen", queens_of(config)->items[0]));
     int result = find_authority(identity, config, error);
     if (!result && config->mode == HIVE_MODE_QUEEN)
-        result = save(identity->joined, queens_of(config)->items[0], error);
+        result = save(identity->joined, "", error);
     if (!result)
         result = create_key(identity->key, error);
     if (!result)

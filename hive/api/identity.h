@@ -37,7 +37,7 @@ struct identity {
     /* ---- set by identity_open; strings are owned ---- */
 
     char *directory, *authority, *authority_key, *certificate, *key, *token, *second_token, *connect;
-    /* A file with the address at which this queen has used its token to join. */
+    /* An empty file that a queen creates before it uses its token to join. */
     char *joined;
     /* That file exists: the queen's authority and token are those of a cluster that others have formed. */
     bool has_joined;

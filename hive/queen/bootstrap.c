@@ -509,8 +509,7 @@ static void start_round(uv_timer_t *timer)
     } else if (bootstrap->config.must_join && bootstrap->queens.count == 0) {
         explain(bootstrap,
                 "this queen has the certificates of an existing cluster, and does not form another one: "
-                "start it with --join, "
-                "or with an empty --data-dir for a new cluster",
+                "start it with --join, or with an empty --data-dir for a new cluster",
                 "--join is missing");
         schedule_next_round(bootstrap);
     } else {
