@@ -412,7 +412,8 @@ static int continue_alone(const struct queen_new_cluster *config, struct hive_er
         return result;
     const struct raft_configuration *members = &data.end.configuration;
     bool is_alone = members->count == 1 && members->members[0].id == data.id;
-    bool can_lead = !queen_read_lost_entry(config->directory).index;
+    struct raft_position lost;
+    bool can_lead = queen_read_lost_entry(config->directory, &lost, NULL) == 0 && !lost.index;
     if (is_alone && can_lead && strcmp(members->members[0].address, config->address) == 0) {
         hive_log_info("this queen is already alone in its group: --force-new-cluster changes nothing");
         if (!has_mark(config->directory)) /* the option may stay while others join */

@@ -78,27 +78,47 @@ static uint64_t trailing_entries(const struct queen_config *config)
 }
 
 /* A file in the data directory with the index and term of raft_lost_entry, while there is one. */
-#define LOST_ENTRY_FILE "lost-entry"
+#define LOST_ENTRY_FILE   "lost-entry"
+#define LOST_ENTRY_FORMAT "%" PRIu64 " %" PRIu64 "\n"
 
-struct raft_position queen_read_lost_entry(const char *directory)
+static bool parse_lost_entry(const struct hive_buffer *text, struct raft_position *lost)
 {
-    struct raft_position lost = {0};
+    char *end;
+    if (!text->size)
+        return false;
+    lost->index = strtoull(text->data, &end, 10);
+    lost->term = strtoull(end, NULL, 10);
+    char *written = hive_format(LOST_ENTRY_FORMAT, lost->index, lost->term);
+    bool is_valid = lost->index && strlen(written) == text->size && strcmp(written, text->data) == 0;
+    free(written);
+    return is_valid;
+}
+
+int queen_read_lost_entry(const char *directory, struct raft_position *lost, struct hive_error *error)
+{
     struct hive_buffer text = {0};
-    char *path = hive_format("%s/" LOST_ENTRY_FILE, directory), *end;
-    if (hive_file_read(path, 64, &text, NULL) == 0 && text.size) {
-        lost.index = strtoull(text.data, &end, 10);
-        lost.term = strtoull(end, NULL, 10);
-    }
+    char *path = hive_format("%s/" LOST_ENTRY_FILE, directory);
+    *lost = (struct raft_position){0};
+    int result = hive_file_read(path, 64, &text, error);
+    if (result == -ENOENT)
+        result = 0;
+    else if (result == -EFBIG || (!result && !parse_lost_entry(&text, lost)))
+        result =
+            hive_error_set(error, -EBADMSG,
+                           "%s is damaged, so it is unknown which entries this queen lacks: move %s away, "
+                           "and start it again with --join or --queen-list. If it is the last queen, see "
+                           "--force-new-cluster",
+                           path, directory);
     hive_buffer_finish(&text);
     free(path);
-    return lost;
+    return result;
 }
 
 int queen_save_lost_entry(const char *directory, struct raft_position lost, struct hive_error *error)
 {
     int result = 0;
     char *path = hive_format("%s/" LOST_ENTRY_FILE, directory);
-    char *text = hive_format("%" PRIu64 " %" PRIu64 "\n", lost.index, lost.term);
+    char *text = hive_format(LOST_ENTRY_FORMAT, lost.index, lost.term);
     if (!lost.index)
         unlink(path);
     else
@@ -109,7 +129,8 @@ int queen_save_lost_entry(const char *directory, struct raft_position lost, stru
 }
 
 static struct replica *create_replica(const struct queen_config *config, const struct replica_io *io,
-                                      void *context, const struct store_recovery *recovery, struct fsm *fsm)
+                                      void *context, const struct store_recovery *recovery,
+                                      struct raft_position lost, struct fsm *fsm)
 {
     struct replica_config replica = {
         .raft =
@@ -141,7 +162,7 @@ static struct replica *create_replica(const struct queen_config *config, const s
         .seed = hive_random(),
     };
     struct raft_recovered recovered = {
-        .lost = queen_read_lost_entry(config->data_directory),
+        .lost = lost,
         .term = recovery->term,
         .voted_for = recovery->voted_for,
         .bootstrap = recovery->bootstrap,
@@ -191,12 +212,15 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
 {
     struct store_config store = {.directory = config->data_directory};
     struct store_recovery recovery = {0};
+    struct raft_position lost = {0};
     struct fsm *fsm = NULL;
     *recovered = (struct recovered){0};
     int code = store_open(&store, &recovered->store, &recovery, error);
     if (code)
         return code;
     code = check_numbers(config, &recovery, error);
+    if (!code)
+        code = queen_read_lost_entry(config->data_directory, &lost, error);
     if (!code && recovery.snapshot)
         code = queen_load_machine(recovered->store, &fsm, error);
     else if (!code)
@@ -210,7 +234,7 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
         recovered->joined = recovery.joined;
         if (recovery.bootstrap)
             recovered->bootstrap = *recovery.bootstrap;
-        recovered->replica = create_replica(config, io, context, &recovery, fsm);
+        recovered->replica = create_replica(config, io, context, &recovery, lost, fsm);
         code = check_address(config, recovered, error);
     }
     store_recovery_finish(&recovery);

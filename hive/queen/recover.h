@@ -24,7 +24,8 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
 
 /* Keeps the result of raft_lost_entry for the next queen_recover. Blocks. 0 or a negative errno. */
 int queen_save_lost_entry(const char *directory, struct raft_position lost, struct hive_error *error);
-struct raft_position queen_read_lost_entry(const char *directory);
+/* Index 0 if there is no such record. -EBADMSG: it is damaged. */
+int queen_read_lost_entry(const char *directory, struct raft_position *lost, struct hive_error *error);
 
 /* Loads the newest snapshot. The caller owns the state machine. */
 int queen_load_machine(struct store *store, struct fsm **fsm, struct hive_error *error);

@@ -342,6 +342,20 @@ def test_the_option_is_refused_later_also_if_it_had_nothing_to_change(start_clus
     assert refused.returncode == 1 and b"others have joined since" in refused.stderr
 
 
+@pytest.mark.parametrize("text", ["", "garbage\n", "10", "100 5", "100 5\n\0", "0 0\n", 100 * "1"])
+def test_a_damaged_record_of_a_loss_is_not_ignored(start_cluster, text):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    cluster.put("a", b"1")
+    queen.kill()
+    with open(os.path.join(directory_of(queen), "lost-entry"), "w", encoding="ascii") as file:
+        file.write(text)
+    refused = run(queen, *queen.arguments)
+    assert refused.returncode == 1 and b"lost-entry" in refused.stderr
+    force(queen)
+    assert cluster.get("a") == b"1"
+
+
 def test_an_old_copy_that_knows_of_its_loss_can_continue_alone(start_cluster):
     cluster = start_cluster(queens=1)
     queen = cluster.await_leader()
@@ -404,8 +418,11 @@ def test_an_older_copy_of_a_directory_is_noticed_by_the_group(start_cluster):
     shutil.rmtree(directory_of(old))
     os.rename(directory_of(old) + ".copy", directory_of(old))
     record = os.path.join(directory_of(old), "lost-entry")
-    os.mkdir(record)  # so that it cannot be written at first
+    leader.pause()
     old.start()
+    await_(old.is_up, f"{old} is back")
+    os.mkdir(record)  # so that it cannot be written at first
+    leader.resume()
     await_(lambda: "lacks entries" in old.health()["reason"], f"{old} reports the loss")
     await_(lambda: "do not restart" in old.log_text(), "it cannot record that")
     os.rmdir(record)
