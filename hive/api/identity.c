@@ -506,28 +506,84 @@ static bool is_damaged_key(const char *path)
     return result ? result == -EINVAL : !hive_drone_key_name(key, name);
 }
 
+static bool is_damaged_private_key(const char *path)
+{
+    char *key;
+    struct hive_buffer request = {0};
+    int result = load(path, &key, NULL);
+    bool is_damaged = result ? result == -ENOENT : hive_certificate_request(key, &request, NULL) != 0;
+    explicit_bzero(key, strlen(key));
+    hive_buffer_finish(&request);
+    free(key);
+    return is_damaged;
+}
+
+static bool is_damaged_certificate(const char *path)
+{
+    char *certificate, digest[HIVE_DIGEST_BYTES];
+    int result = load(path, &certificate, NULL);
+    bool is_damaged = result ? result == -ENOENT : hive_certificate_digest(certificate, digest, NULL) != 0;
+    free(certificate);
+    return is_damaged;
+}
+
+static const char *kind_of_damage(const char *path)
+{
+    return access(path, F_OK) == 0 ? "damaged" : "missing";
+}
+
 /* A drone that has joined can get all its files again. */
 static int check_drone_files(const struct identity *identity, struct hive_error *error)
 {
-    char *authority = NULL, *key = NULL, digest[HIVE_DIGEST_BYTES];
-    struct hive_buffer request = {0};
-    int result = load(identity->authority, &authority, error);
-    if (!result)
-        result = load(identity->key, &key, error);
-    const char *damaged = result                                             ? NULL
-                          : is_damaged_key(identity->token)                  ? identity->token
-                          : is_damaged_key(identity->second_token)           ? identity->second_token
-                          : hive_certificate_digest(authority, digest, NULL) ? identity->authority
-                          : hive_certificate_request(key, &request, NULL)    ? identity->key
-                                                                             : NULL;
-    hive_buffer_finish(&request);
-    free(authority);
-    free(key);
+    const char *damaged = is_damaged_key(identity->token)               ? identity->token
+                          : is_damaged_key(identity->second_token)      ? identity->second_token
+                          : is_damaged_certificate(identity->authority) ? identity->authority
+                          : is_damaged_private_key(identity->key)       ? identity->key
+                                                                        : NULL;
     if (!damaged)
-        return result;
+        return 0;
     return hive_error_set(error, -EBADMSG,
-                          "%s is damaged: delete %s, and start this drone with a token from 'hive token'",
-                          damaged, identity->directory);
+                          "%s is %s: delete %s, and start this drone with a token from 'hive token'", damaged,
+                          kind_of_damage(damaged), identity->directory);
+}
+
+/* These files are the same on all queens. */
+static int check_shared_files(const struct identity *identity, const struct node_config *config,
+                              struct hive_error *error)
+{
+    char token[HIVE_TOKEN_BYTES];
+    int result = *config->token ? 0 : hive_token_read(identity->token, token, NULL);
+    const char *damaged = result == -EINVAL || result == -ENOENT            ? identity->token
+                          : is_damaged_certificate(identity->authority)     ? identity->authority
+                          : is_damaged_private_key(identity->authority_key) ? identity->authority_key
+                                                                            : NULL;
+    if (!damaged)
+        return 0;
+    return hive_error_set(error, -EBADMSG,
+                          "%s is %s: copy it from another queen. If the cluster has no other queen, move %s "
+                          "away: then drones must join again",
+                          damaged, kind_of_damage(damaged), identity->directory);
+}
+
+static int check_queen_files(const struct identity *identity, const struct node_config *config,
+                             struct hive_error *error)
+{
+    int result = check_shared_files(identity, config, error);
+    if (result || !is_damaged_private_key(identity->key))
+        return result;
+    return hive_error_set(error, -EBADMSG, "%s is %s: delete %s, so that this queen makes a new one",
+                          identity->key, kind_of_damage(identity->key), identity->certificate);
+}
+
+static int certify_itself(const struct identity *identity, const struct node_config *config,
+                          struct hive_error *error)
+{
+    int result = check_shared_files(identity, config, error);
+    if (!result)
+        result = check_cluster(identity, config, error);
+    if (!result)
+        result = create_key(identity->key, error);
+    return result ? result : issue_own(identity, config, error);
 }
 
 static int find_origin(struct identity *identity, const struct node_config *config, struct hive_error *error)
@@ -536,9 +592,13 @@ static int find_origin(struct identity *identity, const struct node_config *conf
     bool is_alone = is_queen && !config->queens.count && !config->join.count && !config->standby;
     if (access(identity->certificate, F_OK) == 0) {
         identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
-        int result = is_queen ? 0 : check_drone_files(identity, error);
+        int result =
+            is_queen ? check_queen_files(identity, config, error) : check_drone_files(identity, error);
         return result ? result : check_cluster(identity, config, error);
     }
+    /* A member does not join again: without it, the others may have no majority. */
+    if (has_authority(identity, config) && (!identity->joining || has_run(config)))
+        return certify_itself(identity, config, error);
     if (identity->joining && is_queen && identity->joining->is_drone)
         return hive_error_set(
             error, -EINVAL,
@@ -551,10 +611,6 @@ static int find_origin(struct identity *identity, const struct node_config *conf
         return hive_error_set(error, -EINVAL, "--token needs the address of a queen: --join HOST:PORT");
     if (identity->joining)
         return join_cluster(identity, config, error);
-    if (has_authority(identity, config)) {
-        int result = create_key(identity->key, error);
-        return result ? result : issue_own(identity, config, error);
-    }
     if (is_alone)
         return create_cluster(identity, config, error);
     return hive_error_set(

@@ -3,6 +3,7 @@
 import hashlib
 import http.server
 import os
+import pathlib
 import pty
 import select
 import shutil
@@ -470,6 +471,30 @@ def test_a_drone_with_damaged_files_does_not_start_and_says_what_to_do(machines)
     shutil.rmtree(files)
     second.start(*as_drone)
     assert first.hive("submit", "--wait", "text").returncode == 0
+
+
+@needs_hosts
+def test_a_queen_with_damaged_files_does_not_start_and_says_what_to_do(machines):
+    """Without the key of the authority, it would run, but no node could join or renew its certificate."""
+    first, second, _ = machines
+    first.start("--queen", "--listen", f"{first.host.ip}:8080")
+    as_queen, _ = commands(first)
+    queen, _ = second.start(*as_queen)
+    await_(lambda: first.hive("status").stdout.count(":8080") == 2, "the queen has joined")
+    queen.terminate()
+    queen.wait()
+    files = next((second.directory / "hive" / "nodes").glob("*/tls"))
+    for name in "token", "ca.pem", "ca-key.pem":
+        for damage in (lambda path: path.write_text("")), pathlib.Path.unlink:
+            damage(files / name)
+            result = second.hive(*as_queen)
+            assert result.returncode == 1 and f"{name} is " in result.stderr and "from another queen" in result.stderr, result
+            shutil.copy(first.directory / "hive" / ".joined" / name, files)
+    (files / "node-key.pem").write_text("")
+    assert f"delete {files}/node.pem" in second.hive(*as_queen).stderr
+    (files / "node.pem").unlink()
+    second.start(*as_queen)
+    await_(lambda: first.hive("put", "a", "1").returncode == 0, "the queen is back")
 
 
 @needs_hosts
