@@ -6,6 +6,7 @@
 #include "drone/exec.h"
 #include "drone/hollow.h"
 #include "drone/registration.h"
+#include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/log.h"
@@ -282,7 +283,8 @@ void drone_find_task(struct drone *drone, const char *cluster, const char *id, u
 
 enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32_t attempt)
 {
-    return task_runner_state(drone->task_runner, id, attempt);
+    enum fsm_task_state state = task_runner_state(drone->task_runner, id, attempt);
+    return state || !drone->exec || !hive_is_name(id) ? state : exec_read_end(drone->exec, id, attempt);
 }
 
 int drone_read_output(struct drone *drone, const char *id, uint32_t attempt, uint64_t *offset, size_t most,

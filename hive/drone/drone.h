@@ -91,7 +91,7 @@ void drone_stop_task(struct drone *drone, const struct task_order *order, task_r
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
                      bool is_queen, task_reply *reply, void *context);
 
-/* See task_runner_state. */
+/* See task_runner_state. A program's end is known for as long as its output is kept. */
 enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32_t attempt);
 
 /* See exec_read_output. -ENOENT also if this drone runs no programs. */

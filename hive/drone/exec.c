@@ -917,6 +917,15 @@ char *exec_read_cluster(struct exec *exec, const char *id, uint32_t attempt)
     return cluster;
 }
 
+enum fsm_task_state exec_read_end(struct exec *exec, const char *id, uint32_t attempt)
+{
+    struct task_status status;
+    char *directory = task_directory_path(exec->directory, id, attempt);
+    bool has_ended = task_status_read(directory, &status, NULL) == 0 && fsm_task_is_finished(status.state);
+    free(directory);
+    return has_ended ? status.state : 0;
+}
+
 int exec_read_output(struct exec *exec, const char *id, uint32_t attempt, uint64_t *offset, size_t most,
                      struct hive_buffer *data, uint64_t *end)
 {

@@ -50,6 +50,8 @@ void exec_problems(const struct exec *exec, struct machine_problems *problems);
 
 /* The cluster of a task, owned by the caller: see task_directory.h. */
 char *exec_read_cluster(struct exec *exec, const char *id, uint32_t attempt);
+/* The state in which a task has ended, according to its directory; 0: none. */
+enum fsm_task_state exec_read_end(struct exec *exec, const char *id, uint32_t attempt);
 /* Reads the output of a task: see task_output_read. -ENOENT: its directory is gone. */
 int exec_read_output(struct exec *exec, const char *id, uint32_t attempt, uint64_t *offset, size_t most,
                      struct hive_buffer *data, uint64_t *end);

@@ -1774,6 +1774,20 @@ def test_drones_that_are_drained_together_share_the_timeout(cluster):
     assert ended < freed[0] + timeout_s, "the second one got a timeout of its own"
 
 
+def test_the_output_has_the_state_of_its_program_after_thousands_of_other_tasks(cluster):
+    identity, _ = run(cluster, "--", "echo", "kept")
+    drone = cluster.await_task(identity)["drone"]
+
+    def is_forgotten():
+        texts = [cluster.submit("text") for _ in range(256)]
+        cluster.await_task(texts[-1])
+        return call(drone, "GET", f"/tasks/{identity}?attempt=1").status == 404
+
+    await_(is_forgotten, "the drone has forgotten the task", seconds=4 * PATIENCE_S)
+    part = json.loads(call(drone, "GET", f"/tasks/{identity}/output?attempt=1").body)
+    assert (part["state"], part["output"]) == ("succeeded", "kept\n")
+
+
 def test_only_the_last_part_of_a_long_output_is_kept(cluster):
     identity, _ = run(cluster, "--", "sh", "-c", "yes 123456789 | head -c 20000000; echo the end")
     task = cluster.await_task(identity)
