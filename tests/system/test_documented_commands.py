@@ -92,7 +92,7 @@ ASSUMED = {
         "hivetop --record": "$ launcher --detach",
     },
     "docs/majority-lost.md": {
-        "hive snapshot verify": """\
+        "cp -a /var/lib/hive/queen": """\
 $ for port in 8080 8081 8082; do
       hive --queen --port $port --data-dir $port --queen-list 127.0.0.1:8080 127.0.0.1:8081 127.0.0.1:8082 &
   done
