@@ -275,9 +275,10 @@ const struct hive_command cli_verbs[] = {
      .description =
          "All of it is done at once, or nothing. An OPERATION is 'put KEY VALUE', 'del KEY' or "
          "'get KEY'. 'put' and 'del' print what those commands do, but a missing key is no error. 'get' "
-         "prints the value from before the "
-         "transaction, as a line, which is empty "
-         "if there is no such key. A CONDITION is 'index N' (the key was last changed at index N), "
+         "prints the value from before the transaction and a line break, or an empty line if there is no "
+         "such key. "
+         "For values with several lines, use --json. A CONDITION is 'index N' (the key was last changed at "
+         "index N), "
          "'value VALUE', 'exists' or 'absent'.\n\nIf a condition does not hold, the operations "
          "after 'else' are done instead, and the exit status is 6. Options must come before the "
          "first word. VALUE may be \"-\": standard input.",

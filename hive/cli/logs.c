@@ -374,7 +374,7 @@ static void explain_silence(const struct cli *cli, const struct cli_task *task)
 {
     const char *reason = task->waiting_for ? task->waiting_for : task->detail;
     if (reason && *reason)
-        cli_fail(HIVE_EXIT_OK, "%s has no output: %s", task->id, reason);
+        cli_fail(HIVE_EXIT_OK, "%s has no output (%s)", task->id, reason);
     else if (!cli->quiet && isatty(STDERR_FILENO))
         cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, cli_task_is_finished(task) ? "" : " yet");
 }

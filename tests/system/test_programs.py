@@ -1521,7 +1521,7 @@ def test_who_wants_the_output_of_a_program_that_fails_gets_the_reason(cluster, t
     await_(lambda: cluster.task(identity)["detail"], "the first attempt has failed")
     result = verb(cluster, "logs", identity)
     assert (result.returncode, result.stdout) == (0, b"")
-    assert b"has no output: cannot run no-such-program: " in result.stderr
+    assert b"has no output (cannot run no-such-program: " in result.stderr
     script = f"test -e {tmp_path}/b && exit 0; test -e {tmp_path}/a && touch {tmp_path}/b; touch {tmp_path}/a; exit 3"
     result = verb(cluster, "run", "--wait", "--restart", "on-failure", "--", "sh", "-c", script)
     assert result.returncode == 0 and b"has failed, and will be restarted: exit code 3" in result.stderr
