@@ -51,6 +51,8 @@ struct directory_listing {
 #define DIRECTORY_ADVICE                                                                                     \
     "move %s away and start this queen again: with --join or --queen-list, it rejoins its cluster as a new " \
     "member"
+/* Follows that if acknowledged entries are lost. */
+#define DIRECTORY_IF_LAST ". If it is the last queen, see 'Damaged files' in docs/majority-lost.md"
 /* Follow that if the log and the snapshots can be read without the file (see `is_rescue` in store.h). */
 #define DIRECTORY_IF_MISSING ". If it is the last queen, see 'hive snapshot save --data-dir'"
 #define DIRECTORY_IF_DAMAGED                                                                                 \

@@ -50,8 +50,9 @@ static int damaged(const struct scan *scan, uint64_t sequence, size_t offset, co
                    struct hive_error *error)
 {
     char *path = segment_path(scan->directory, sequence);
-    int result = hive_error_set(error, -EBADMSG, "%s is damaged at byte %zu: %s: " DIRECTORY_ADVICE, path,
-                                offset, what, scan->directory);
+    int result =
+        hive_error_set(error, -EBADMSG, "%s is damaged at byte %zu: %s: " DIRECTORY_ADVICE DIRECTORY_IF_LAST,
+                       path, offset, what, scan->directory);
     free(path);
     return result;
 }
@@ -289,8 +290,8 @@ static int make_durable(struct scan *scan, uint64_t sequence, struct hive_error 
 static int missing(const struct scan *scan, uint64_t sequence, const char *what, struct hive_error *error)
 {
     char *path = segment_path(scan->directory, sequence);
-    int result =
-        hive_error_set(error, -EBADMSG, "%s is missing: %s: " DIRECTORY_ADVICE, path, what, scan->directory);
+    int result = hive_error_set(error, -EBADMSG, "%s is missing: %s: " DIRECTORY_ADVICE DIRECTORY_IF_LAST,
+                                path, what, scan->directory);
     free(path);
     return result;
 }
@@ -424,14 +425,15 @@ static int refuse(const struct choice *choice, const struct recovery_end *end, r
                   struct hive_error *error)
 {
     if (choice->damaged)
-        return hive_error_set(error, -EBADMSG,
-                              "%s; without it, the log lacks everything from entry %" PRIu64
-                              " on: replace this queen by a new one with an empty directory",
-                              choice->damage.message, from);
+        return hive_error_set(
+            error, -EBADMSG,
+            "%s; without it, the log lacks everything from entry %" PRIu64
+            " on: replace this queen by a new one with an empty directory" DIRECTORY_IF_LAST,
+            choice->damage.message, from);
     return hive_error_set(error, -EBADMSG,
                           "the log in %s starts with entry %" PRIu64
                           ", but there is no snapshot of the entries before it: restore that file, or "
-                          "replace this queen by a new one with an empty directory",
+                          "replace this queen by a new one with an empty directory" DIRECTORY_IF_LAST,
                           choice->directory, end->first);
 }
 

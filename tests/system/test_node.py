@@ -221,6 +221,7 @@ def test_a_log_that_lost_acknowledged_writes_is_refused(single, harm):
     result = hive(*queen.arguments, environment=queen.environment)
     assert result.returncode == 1
     assert directory in result.stderr.decode() and "rejoins its cluster as a new member" in result.stderr.decode()
+    assert "If it is the last queen, see " in result.stderr.decode()
 
 
 @pytest.mark.parametrize("put", [os.mkdir, os.mkfifo, lambda path: os.symlink("/nonexistent/file", path)],
