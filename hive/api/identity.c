@@ -547,6 +547,20 @@ static int check_drone_files(const struct identity *identity, struct hive_error 
                           kind_of_damage(damaged), identity->directory);
 }
 
+static bool has_wrong_authority_key(const struct identity *identity)
+{
+    char *authority, *key;
+    int result = load(identity->authority, &authority, NULL),
+        key_result = load(identity->authority_key, &key, NULL);
+    bool is_wrong = !result && !key_result && !hive_certificate_has_key(authority, key);
+    explicit_bzero(key, strlen(key));
+    free(key);
+    free(authority);
+    return is_wrong;
+}
+
+#define IF_LAST "If there is none, see 'Damaged files' in docs/majority-lost.md"
+
 /* These files are the same on all queens. */
 static int check_shared_files(const struct identity *identity, const struct node_config *config,
                               struct hive_error *error)
@@ -557,12 +571,18 @@ static int check_shared_files(const struct identity *identity, const struct node
                           : is_damaged_certificate(identity->authority)     ? identity->authority
                           : is_damaged_private_key(identity->authority_key) ? identity->authority_key
                                                                             : NULL;
-    if (!damaged)
-        return 0;
-    return hive_error_set(error, -EBADMSG,
-                          "%s is %s: copy it from another queen. If the cluster has no other queen, move %s "
-                          "away: then drones must join again",
-                          damaged, kind_of_damage(damaged), identity->directory);
+    if (damaged)
+        return hive_error_set(error, -EBADMSG, "%s is %s: copy it from another queen. " IF_LAST, damaged,
+                              kind_of_damage(damaged));
+    if (has_wrong_authority_key(identity))
+        return hive_error_set(error, -EBADMSG,
+                              "%s is not the key of ca.pem: copy both from another queen. " IF_LAST,
+                              identity->authority_key);
+    if (!*config->token && !result && strlen(token) < HIVE_TOKEN_SAFE_BYTES)
+        hive_log_warning("the token is short", LOG_S("file", identity->token),
+                         LOG_S("advice", "others can guess it: if the file is damaged, copy it from another "
+                                         "queen; otherwise see 'Change the token' in docs/operations.md"));
+    return 0;
 }
 
 static int check_queen_files(const struct identity *identity, const struct node_config *config,
@@ -611,6 +631,9 @@ static int find_origin(struct identity *identity, const struct node_config *conf
         return hive_error_set(error, -EINVAL, "--token needs the address of a queen: --join HOST:PORT");
     if (identity->joining)
         return join_cluster(identity, config, error);
+    bool has_parts = access(identity->authority, F_OK) == 0 || access(identity->authority_key, F_OK) == 0;
+    if (is_queen && has_parts && has_run(config)) /* it names what is missing */
+        return certify_itself(identity, config, error);
     if (is_alone)
         return create_cluster(identity, config, error);
     return hive_error_set(

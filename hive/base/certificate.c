@@ -264,6 +264,22 @@ int hive_certificate_digest(const char *text, char digest[HIVE_DIGEST_BYTES], st
     return 0;
 }
 
+bool hive_certificate_has_key(const char *text, const char *key_text)
+{
+    gnutls_x509_crt_t certificate;
+    gnutls_x509_privkey_t key;
+    unsigned char ids[2][KEY_ID_BYTES];
+    size_t bytes[] = {KEY_ID_BYTES, KEY_ID_BYTES};
+    int code = read_certificate(text, &certificate), key_code = read_key(key_text, &key);
+    bool has_key = !code && !key_code &&
+                   !gnutls_x509_crt_get_key_id(certificate, GNUTLS_KEYID_USE_SHA1, ids[0], &bytes[0]) &&
+                   !gnutls_x509_privkey_get_key_id(key, GNUTLS_KEYID_USE_SHA1, ids[1], &bytes[1]) &&
+                   memcmp(ids[0], ids[1], KEY_ID_BYTES) == 0;
+    gnutls_x509_crt_deinit(certificate);
+    gnutls_x509_privkey_deinit(key);
+    return has_key;
+}
+
 int64_t hive_certificate_fresh_s(const char *text, const char *host)
 {
     gnutls_x509_crt_t certificate;

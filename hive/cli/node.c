@@ -23,8 +23,6 @@
 #define DRONE_CAPACITY 4
 #define DEFAULT_HOST   "127.0.0.1"
 #define MAKE_TOKEN     "(umask 077; head -c 18 /dev/urandom | base64 >FILE)"
-/* Words are shorter. */
-#define TOKEN_BYTES_SAFE 16
 
 #define LABEL_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789=._-"
 
@@ -401,7 +399,7 @@ static int configure_token(struct cli_node *node, struct node_config *config, st
     if (node->join_token) /* other users can read the command line */
         memset((char *)(uintptr_t)node->join_token, 'x', strlen(node->join_token));
     config->token = *node->token ? node->token : NULL;
-    if (config->token && strlen(config->token) < TOKEN_BYTES_SAFE)
+    if (config->token && strlen(config->token) < HIVE_TOKEN_SAFE_BYTES)
         hive_log_warning("the token is short",
                          LOG_S("advice", "others can guess it, since they can try thousands "
                                          "in a second: make one with '" MAKE_TOKEN "'"));

@@ -17,6 +17,9 @@ int hive_token_take(const char *source, const char *text, char token[HIVE_TOKEN_
 /* Reads the token from a file. 0; -ENOENT: there is no such file; or another negative errno. */
 int hive_token_read(const char *path, char token[HIVE_TOKEN_BYTES], struct hive_error *error);
 
+/* Words are shorter. */
+#define HIVE_TOKEN_SAFE_BYTES 16
+
 /* $HIVE_TOKEN; `token` is empty if that is not set. 0 or -EINVAL. */
 int hive_token_of_environment(char token[HIVE_TOKEN_BYTES], struct hive_error *error);
 

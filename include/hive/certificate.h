@@ -44,6 +44,9 @@ int hive_certificate_first(const char *text, struct hive_buffer *first, struct h
 int hive_certificate_digest(const char *certificate, char digest[HIVE_DIGEST_BYTES],
                             struct hive_error *error);
 
+/* True if both are valid, and the certificate is that of the private key. */
+bool hive_certificate_has_key(const char *certificate, const char *key);
+
 /* The number of seconds until two thirds of the certificate's lifetime have passed, when it should be
  * renewed. 0: renew it now: it is old, not valid yet, or not for this host. */
 int64_t hive_certificate_fresh_s(const char *certificate, const char *host);

@@ -498,6 +498,28 @@ def test_a_queen_with_damaged_files_does_not_start_and_says_what_to_do(machines)
 
 
 @needs_hosts
+def test_the_first_queen_keeps_its_authority_if_other_files_are_lost_or_wrong(machines):
+    first = machines[0]
+    as_first = "--queen", "--listen", f"{first.host.ip}:8080"
+    queen, _ = first.start(*as_first)
+    await_(lambda: first.hive("put", "a", "1").returncode == 0, "it leads")
+    queen.terminate()
+    queen.wait()
+    files = first.directory / "hive" / ".joined"
+    key = (files / "ca-key.pem").read_text()
+    shutil.copy(files / "node-key.pem", files / "ca-key.pem")
+    assert "ca-key.pem is not the key of ca.pem" in first.hive(*as_first).stderr
+    (files / "ca-key.pem").write_text(key)
+    (files / "node.pem").unlink()
+    (files / "token").unlink()
+    assert "token is missing" in first.hive(*as_first).stderr
+    assert (files / "ca-key.pem").read_text() == key
+    (files / "token").write_text("f")
+    _, log = first.start(*as_first)
+    await_(lambda: "the token is short" in log.read_text(), "it warns")
+
+
+@needs_hosts
 def test_a_queen_whose_join_was_interrupted_founds_no_second_cluster(machines, tmp_path):
     """It would have the same authority and token, so no client would notice."""
     first, second, _ = machines
