@@ -169,14 +169,29 @@ void exec_spec_finish(struct exec_spec *spec)
     spec->argv = NULL;
 }
 
+/* A shell reads the result as this word. */
+static void append_quoted(struct hive_buffer *text, const char *word)
+{
+    if (*word && !strpbrk(word, " \t\n\"'\\$`|&;<>()*?[]{}#~!")) {
+        hive_buffer_append_text(text, word);
+    } else if (strchr(word, '\'') && !strpbrk(word, "\"\\$`!")) {
+        hive_buffer_format(text, "\"%s\"", word);
+    } else {
+        hive_buffer_append_text(text, "'");
+        for (; *word; word++)
+            hive_buffer_append(text, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
+        hive_buffer_append_text(text, "'");
+    }
+}
+
 void exec_spec_command_line(const char *json, size_t bytes, struct hive_buffer *text)
 {
     cJSON *document = hive_json_parse_object(json, bytes, NULL);
     struct exec_spec spec = {0};
     if (document && exec_spec_read(document, &spec, NULL) == 0)
         for (char **word = spec.argv; word && *word; word++) {
-            const char *quote = **word && !strpbrk(*word, " \t\n\"'") ? "" : strchr(*word, '\'') ? "\"" : "'";
-            hive_buffer_format(text, "%s%s%s%s", word == spec.argv ? "" : " ", quote, *word, quote);
+            hive_buffer_append_text(text, word == spec.argv ? "" : " ");
+            append_quoted(text, *word);
         }
     exec_spec_finish(&spec);
     cJSON_Delete(document);

@@ -40,7 +40,7 @@ struct exec_spec {
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error);
 void exec_spec_finish(struct exec_spec *spec);
 
-/* Appends the program and its arguments, for people: words with blanks are in quotes. Anything else than a
+/* Appends the program and its arguments, quoted as for a shell. Anything else than a
  * valid specification gives nothing. */
 void exec_spec_command_line(const char *json, size_t bytes, struct hive_buffer *text);
 

@@ -1788,6 +1788,13 @@ def test_the_output_has_the_state_of_its_program_after_thousands_of_other_tasks(
     assert (part["state"], part["output"]) == ("succeeded", "kept\n")
 
 
+def test_a_shell_reads_the_command_line_of_a_task_as_its_arguments(cluster):
+    words = ["a;b", "$HOME", "it's", 'it\'s "x"', "*", "", "a\\b", "plain"]
+    identity, _ = run(cluster, "--", "printf", "<%s>", *words)
+    printed = subprocess.run(["sh", "-c", cluster.await_task(identity)["text"]], capture_output=True, text=True, check=False)
+    assert printed.stdout == "".join(f"<{word}>" for word in words)
+
+
 def test_only_the_last_part_of_a_long_output_is_kept(cluster):
     identity, _ = run(cluster, "--", "sh", "-c", "yes 123456789 | head -c 20000000; echo the end")
     task = cluster.await_task(identity)
