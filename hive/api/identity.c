@@ -606,6 +606,12 @@ static int certify_itself(const struct identity *identity, const struct node_con
     return result ? result : issue_own(identity, config, error);
 }
 
+static bool has_any_key(const struct identity *identity)
+{
+    return access(identity->authority, F_OK) == 0 || access(identity->authority_key, F_OK) == 0 ||
+           access(identity->token, F_OK) == 0 || access(identity->key, F_OK) == 0;
+}
+
 static int find_origin(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
@@ -631,9 +637,12 @@ static int find_origin(struct identity *identity, const struct node_config *conf
         return hive_error_set(error, -EINVAL, "--token needs the address of a queen: --join HOST:PORT");
     if (identity->joining)
         return join_cluster(identity, config, error);
-    bool has_parts = access(identity->authority, F_OK) == 0 || access(identity->authority_key, F_OK) == 0;
-    if (is_queen && has_parts && has_run(config)) /* it names what is missing */
+    if (is_queen && has_any_key(identity) && has_run(config)) /* it names what is missing */
         return certify_itself(identity, config, error);
+    if (is_alone && has_run(config))
+        hive_log_warning("this queen has data but no certificates, and makes a new authority",
+                         LOG_S("advice", "nodes and clients of an earlier authority will not accept it: see "
+                                         "'Damaged files' in docs/majority-lost.md"));
     if (is_alone)
         return create_cluster(identity, config, error);
     return hive_error_set(

@@ -39,7 +39,8 @@ static int read_key(const char *text, gnutls_x509_privkey_t *key)
 {
     gnutls_datum_t data = datum(text);
     must(gnutls_x509_privkey_init(key));
-    return gnutls_x509_privkey_import(*key, &data, GNUTLS_X509_FMT_PEM);
+    int code = gnutls_x509_privkey_import(*key, &data, GNUTLS_X509_FMT_PEM);
+    return code ? code : gnutls_x509_privkey_verify_params(*key);
 }
 
 static int read_certificate(const char *text, gnutls_x509_crt_t *certificate)

@@ -1,5 +1,6 @@
 """Machines that join a cluster with a token, and the certificates that the cluster makes for them."""
 
+import base64
 import hashlib
 import http.server
 import os
@@ -497,6 +498,14 @@ def test_a_queen_with_damaged_files_does_not_start_and_says_what_to_do(machines)
     await_(lambda: first.hive("put", "a", "1").returncode == 0, "the queen is back")
 
 
+def with_a_wrong_bit(key):
+    """The private number is changed, and the public key beside it is not."""
+    begin, *lines, end = key.splitlines()
+    data = bytearray(base64.b64decode("".join(lines)))
+    data[20] ^= 1
+    return f"{begin}\n{base64.encodebytes(data).decode()}{end}\n"
+
+
 @needs_hosts
 def test_the_first_queen_keeps_its_authority_if_other_files_are_lost_or_wrong(machines):
     first = machines[0]
@@ -510,7 +519,17 @@ def test_the_first_queen_keeps_its_authority_if_other_files_are_lost_or_wrong(ma
     shutil.copy(files / "node-key.pem", files / "ca-key.pem")
     assert "ca-key.pem is not the key of ca.pem" in first.hive(*as_first).stderr
     (files / "ca-key.pem").write_text(key)
+    for name in "ca-key.pem", "node-key.pem":
+        whole = (files / name).read_text()
+        (files / name).write_text(with_a_wrong_bit(whole))
+        assert f"{name} is damaged" in first.hive(*as_first).stderr
+        (files / name).write_text(whole)
     (files / "node.pem").unlink()
+    for name in "ca.pem", "ca-key.pem":
+        (files / name).rename(files / f"{name}.away")
+    assert "ca.pem is missing" in first.hive(*as_first).stderr
+    for name in "ca.pem", "ca-key.pem":
+        (files / f"{name}.away").rename(files / name)
     (files / "token").unlink()
     assert "token is missing" in first.hive(*as_first).stderr
     assert (files / "ca-key.pem").read_text() == key
