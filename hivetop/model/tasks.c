@@ -434,7 +434,7 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
     const char *detail = task->state == TASK_SUCCEEDED || is_plain(task) ? "" : task->detail;
     int64_t left_ms = task->restart_ms - now_ms;
     if (task->state == TASK_SERVICE && task->running < 0)
-        snprintf(text, bytes, "%d instances", task->replicas);
+        snprintf(text, bytes, "%d instance%s", task->replicas, task->replicas == 1 ? "" : "s");
     else if (task->state == TASK_SERVICE && task->outdated)
         snprintf(text, bytes, "%d outdated, %d of %d instances run", task->outdated, task->running,
                  task->replicas);

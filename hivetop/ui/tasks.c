@@ -270,7 +270,7 @@ static void take_if_newer(struct tasks *tasks, const struct tasks *other, int64_
     task_list_merge(&tasks->list, &other->list, !tasks->is_unfinished, !other->is_tail);
     if (tasks->is_tail)
         task_list_trim(&tasks->list, TASKS_TAIL_MOST);
-    tasks->is_complete = !other->is_tail && !other->is_unfinished;
+    tasks->is_complete = tasks->is_tail || (!other->is_tail && !other->is_unfinished);
     tasks->listed_ms = other->listed_ms;
     tasks->listed_unix_ms = other->listed_unix_ms;
     tasks->all_ms = 0;
@@ -279,17 +279,18 @@ static void take_if_newer(struct tasks *tasks, const struct tasks *other, int64_
     tasks_update(tasks);
 }
 
-/* A list is only updated while its screen is open, so the other screen may have a later state. */
+/* A list is only updated while it is shown, so the others may have a later state. */
 static void take_last_known(struct tasks *tasks, const struct ui *ui)
 {
     int64_t since_ms = tasks->listed_ms;
-    if (tasks == ui->tasks) {
-        bool is_tail_later = ui->newest->listed_ms > ui->unfinished->listed_ms;
-        take_if_newer(tasks, is_tail_later ? ui->unfinished : ui->newest, since_ms);
-        take_if_newer(tasks, is_tail_later ? ui->newest : ui->unfinished, since_ms);
-    } else {
+    if (tasks->is_unfinished) {
         take_if_newer(tasks, ui->tasks, since_ms);
+        return;
     }
+    const struct tasks *other = tasks->is_tail ? ui->tasks : ui->newest;
+    bool is_later = other->listed_ms > ui->unfinished->listed_ms;
+    take_if_newer(tasks, is_later ? ui->unfinished : other, since_ms);
+    take_if_newer(tasks, is_later ? other : ui->unfinished, since_ms);
 }
 
 int tasks_turn(struct tasks *tasks, const struct ui *ui)

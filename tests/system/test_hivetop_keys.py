@@ -437,6 +437,24 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
     await_(lambda: line("new: sleep") != row, "the times count again")
 
 
+def test_without_a_leader_a_panel_that_was_hidden_has_the_last_known_tasks(start_local, open_terminal):
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment, columns=120, rows=36)
+    assert hive("run", "--name", "old", "--", "sleep", "500", environment=cluster.environment).returncode == 0
+    terminal.start()
+    terminal.await_text(r"d1 +old\b")
+    terminal.resize(120, 24)
+    await_(lambda: "TASKS 0 done" not in terminal.text(), "the panel is hidden")
+    assert hive("stop", "--wait", "old", environment=cluster.environment).returncode == 0
+    assert hive("run", "--name", "new", "--", "sleep", "501", environment=cluster.environment).returncode == 0
+    terminal.await_text(r"busy .* new \d+s")
+    cluster.launcher("kill", "q1")
+    terminal.await_text("NO WRITES")
+    terminal.resize(120, 36)
+    terminal.await_text(r"d1 +new\b")
+    terminal.await_text("old: result not fetched")
+
+
 def test_the_title_of_an_output_reports_a_silent_drone_and_the_end(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment)
