@@ -574,7 +574,7 @@ static void on_sent(struct hive_http_response *response, void *context)
         read_report(&response->body, &report);
         if (report.state == FSM_TASK_STOPPED && !request->is_stop) { /* without a request of the leader */
             report.state = FSM_TASK_LOST;
-            snprintf(report.detail, sizeof report.detail, "its drone has stopped it");
+            snprintf(report.detail, sizeof report.detail, "it was stopped on its drone's machine");
         }
     } else if (response->status == 500) {
         read_report(&response->body, &report); /* why it can start no programs */
