@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -169,11 +168,12 @@ struct process_row {
     struct hive_process process;
     char state;
     pid_t parent;
+    bool is_zombie;
     bool is_ours; /* a descendant of this process */
 };
 
-/* 0; -ESRCH if there is no such process, or only a zombie; or the errno of a shortage. */
-static int read_stat(pid_t pid, struct process_row *row)
+/* 0; -ESRCH if there is no such process; or the errno of a shortage. */
+static int read_stat_of_any(pid_t pid, struct process_row *row)
 {
     char path[32], text[1024];
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
@@ -197,7 +197,15 @@ static int read_stat(pid_t pid, struct process_row *row)
     }
     row->process.started_at = at ? strtoull(at + 1, NULL, 10) : 0;
     /* If the main thread ends before the others, the process looks like a zombie, but runs on. */
-    return at && (threads > 1 || !strchr("ZXx", row->state)) ? 0 : -ESRCH;
+    row->is_zombie = threads <= 1 && strchr("ZXx", row->state);
+    return at ? 0 : -ESRCH;
+}
+
+/* The same, but -ESRCH for a zombie, too. */
+static int read_stat(pid_t pid, struct process_row *row)
+{
+    int result = read_stat_of_any(pid, row);
+    return !result && row->is_zombie ? -ESRCH : result;
 }
 
 static bool is_in_path(const char *name)
@@ -279,15 +287,15 @@ static bool has_parent(const struct process_row *rows, size_t count, pid_t paren
     return parent == getpid();
 }
 
-/* All processes that /proc shows. The caller frees them. */
+/* All processes that /proc shows, also zombies. The caller frees them. */
 static struct process_row *read_all(size_t *row_count)
 {
     struct process_row *rows = NULL, row;
     size_t count = 0, capacity = 0;
     DIR *processes = opendir("/proc");
     for (struct dirent *entry; processes && (entry = readdir(processes));) {
-        if (read_stat((pid_t)strtol(entry->d_name, NULL, 10), &row))
-            continue; /* not a process, or one that has ended */
+        if (read_stat_of_any((pid_t)strtol(entry->d_name, NULL, 10), &row))
+            continue; /* not a process, or one that is gone */
         if (count == capacity)
             rows = hive_realloc(rows, capacity = capacity ? 2 * capacity : 256, sizeof *rows);
         rows[count++] = row;
@@ -299,7 +307,7 @@ static struct process_row *read_all(size_t *row_count)
 }
 
 /* Calls `visit` for each child of the process, also for zombies. Returns how often that returned true. */
-static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int argument), int argument)
+static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int64_t argument), int64_t argument)
 {
     struct hive_buffer list = {0};
     char path[64], *end;
@@ -315,21 +323,29 @@ static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int argument),
 
 /* If /proc is mounted with hidepid, it lacks even this user's own programs if they have setuid or
  * capabilities. But their parent lists them. Their own children are found once they have a visible parent. */
-static bool signal_if_hidden(pid_t child, int number)
+static bool signal_if_hidden(pid_t child, int64_t number)
 {
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/stat", (int)child);
-    struct pollfd ended = {.fd = access(path, R_OK) == 0 ? -1 : pidfd_open(child, 0), .events = POLLIN};
-    if (ended.fd < 0)
+    int descriptor = access(path, R_OK) == 0 ? -1 : pidfd_open(child, 0);
+    if (descriptor < 0)
         return false;
-    bool is_alive = poll(&ended, 1, 0) == 0;
-    pidfd_send_signal(ended.fd, number, NULL, 0);
-    close(ended.fd);
-    return is_alive;
+    pidfd_send_signal(descriptor, (int)number, NULL, 0);
+    close(descriptor);
+    return true;
+}
+
+static bool kill_if_started_since(pid_t child, int64_t since)
+{
+    struct process_row row; /* it was not reaped, so this is its pid */
+    return read_stat(child, &row) == 0 && row.process.started_at >= (uint64_t)since &&
+           kill(child, SIGKILL) == 0;
 }
 
 size_t hive_process_signal_descendants(uint64_t since, int number)
 {
+    if (number == SIGKILL) /* a process may start its successor and end before the search is done */
+        each_child(getpid(), kill_if_started_since, (int64_t)since);
     size_t count, found = each_child(getpid(), signal_if_hidden, number);
     struct process_row *rows = read_all(&count);
     for (bool has_more = true; has_more;) {
@@ -348,7 +364,7 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     return found;
 }
 
-static bool kill_if_in_session(pid_t child, int session)
+static bool kill_if_in_session(pid_t child, int64_t session)
 {
     pid_t group = getpgid(child); /* it was not reaped, so this is its pid */
     return getsid(child) == session && group > 1 && kill(-group, SIGKILL) == 0;

@@ -269,15 +269,23 @@ static bool release(const struct lock *lock)
 
 /* ---- the command ---- */
 
+/* Discards the status of COMMAND, if it is still there. Returns false if none of its processes is left. */
+static bool signal_rest(uint64_t since, int number)
+{
+    while (waitpid(-1, NULL, WNOHANG) > 0)
+        continue;
+    return hive_process_signal_descendants(since, number) > 0;
+}
+
 /* A signal has ended COMMAND, but perhaps not all that it has started: a shell ends without its programs. The
  * next holder must not begin beside them. They get `first_signal`, unless it is 0, and later SIGKILL. */
 static void end_rest(struct lock *lock, uint64_t since, int first_signal)
 {
-    if (!hive_process_signal_descendants(since, first_signal))
+    if (!signal_rest(since, first_signal))
         return;
     renew(lock);
     int64_t kill_ms = lock->ends_at_ms - lock->ttl_ms / 3;
-    while (hive_process_signal_descendants(since, hive_clock_boot_ms() < kill_ms ? 0 : SIGKILL)) {
+    while (signal_rest(since, hive_clock_boot_ms() < kill_ms ? 0 : SIGKILL)) {
         /* What sudo has started cannot be killed, and keeps the lock. */
         if (hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms / 3)
             renew(lock);
@@ -289,7 +297,7 @@ static void end_rest(struct lock *lock, uint64_t since, int first_signal)
  * neither reports an end nor starts a second copy. */
 static void kill_rest(struct lock *lock, uint64_t since)
 {
-    for (int waited_ms = 0; hive_process_signal_descendants(since, SIGKILL); waited_ms += REST_POLL_MS) {
+    for (int waited_ms = 0; signal_rest(since, SIGKILL); waited_ms += REST_POLL_MS) {
         if (waited_ms == UNKILLABLE_MS)
             cli_fail(
                 HIVE_EXIT_FAILED,

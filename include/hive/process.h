@@ -76,7 +76,8 @@ int hive_process_signal(struct hive_process process, int signal_number);
 
 /* Sends the signal to all processes that this one has started at `since` or later (see started_at), and to
  * their descendants, and returns how many there are. If this process is a subreaper (prctl), also to those
- * whose parent has ended. */
+ * whose parent has ended. Those that have ended count until they are reaped: the search is not atomic, and
+ * can miss their children. So for a subreaper, 0 proves that none is left. */
 size_t hive_process_signal_descendants(uint64_t since, int signal_number);
 
 /* Kills the children of this process that belong to the session, each with its process group. Returns false

@@ -7,9 +7,11 @@ import http.server
 import json
 import os
 import re
+import select
 import signal
 import socket
 import subprocess
+import sys
 import threading
 import time
 
@@ -188,6 +190,20 @@ def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
     assert hive("lease", "revoke", lease, environment=cluster.environment).returncode == 0
     assert end_of(holder)[0] == 125
     await_(lambda: not is_alive(pid), "the process in the background has ended, too")
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_process_that_keeps_starting_its_successor_is_ended(cluster, is_lost):
+    """None of them lives as long as a search in /proc takes. All have the pipe, so its end shows that none is left."""
+    chain = "import os, time\nend = time.monotonic() + 20\nwhile time.monotonic() < end and not os.fork():\n    pass\nos._exit(0)"
+    holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, chain)
+    holder.stdout.readline()
+    if is_lost:
+        assert hive("del", "lock/job", environment=cluster.environment).returncode == 0
+    else:
+        holder.terminate()
+    assert holder.wait(PATIENCE_S) == (125 if is_lost else 143)
+    assert select.select([holder.stdout], [], [], 0)[0] and holder.stdout.read() == ""
 
 
 def test_a_command_is_asked_once_to_end_when_the_lock_is_lost(cluster, tmp_path):

@@ -132,8 +132,9 @@ static int end_hidden_child(void)
     bool is_found = hive_process_signal_descendants(0, SIGTERM) == 1;
     siginfo_t end;
     waitid(P_PID, (id_t)hidden, &end, WEXITED | WNOWAIT);
-    bool is_gone = hive_process_signal_descendants(0, 0) == 0; /* although it is a zombie */
-    return !(is_found && is_gone && wait(&status) == hidden && WTERMSIG(status) == SIGTERM);
+    is_found = is_found && hive_process_signal_descendants(0, 0) == 1; /* as a zombie */
+    bool is_ended = wait(&status) == hidden && WTERMSIG(status) == SIGTERM;
+    return !(is_found && is_ended && hive_process_signal_descendants(0, 0) == 0);
 }
 
 static void children_that_proc_hides_are_found(void **state)
