@@ -89,8 +89,7 @@ static void gather(struct why *why)
     while (hive_http_client_pending(client))
         hive_http_client_wait(client, NULL, 0, TIMEOUT_MS);
     hive_http_client_destroy(client);
-    hive_story_add_lost_leaders(&why->story);
-    while (hive_story_settle(&why->story))
+    while (hive_story_add_lost_leader(&why->story, true) || hive_story_settle(&why->story))
         continue;
 }
 

@@ -225,18 +225,39 @@ const struct hive_event *hive_story_settle(struct hive_story *story)
     return nobody;
 }
 
-void hive_story_add_lost_leaders(struct hive_story *story)
+/* ---- leaders without events of their own ---- */
+
+#define ELECTED_EARLIER "elected earlier"
+
+static bool has_ended_after(const struct hive_story *story, const struct hive_event *event, const char *node)
 {
-    for (size_t i = 0; i < story->count; i++) {
+    for (; event < end_of(story); event++) {
+        bool is_end = event->kind == HIVE_EVENT_KILLED || event->kind == HIVE_EVENT_TERMINATED ||
+                      event->kind == HIVE_EVENT_DIED || event->kind == HIVE_EVENT_STARTED;
+        if (is_end && strcmp(event->node, node) == 0)
+            return true;
+    }
+    return false;
+}
+
+const struct hive_event *hive_story_add_lost_leader(struct hive_story *story, bool is_final)
+{
+    const struct hive_event *added = NULL;
+    for (size_t i = 0; i < story->count && !added; i++) {
         const struct hive_event *follows = &story->items[i];
         if (follows->kind != HIVE_EVENT_FOLLOWS ||
             find(story, end_of(story), HIVE_EVENT_LEADER, NULL, follows->term))
             continue;
+        const struct hive_event *vote = find(story, follows, HIVE_EVENT_VOTED, NULL, follows->term);
+        if (!is_final && !(vote && has_ended_after(story, vote, follows->peer)))
+            continue;
         struct hive_event leader = {
             .kind = HIVE_EVENT_LEADER, .term = follows->term, .time_us = follows->time_us - 1};
         snprintf(leader.node, sizeof leader.node, "%s", follows->peer);
-        hive_story_add(story, &leader);
+        snprintf(leader.reason, sizeof leader.reason, "%s", vote ? "" : ELECTED_EARLIER);
+        added = hive_story_add(story, &leader);
     }
+    return added;
 }
 
 bool hive_story_is_open(const struct hive_story *story, int64_t since_us)
@@ -389,7 +410,11 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         describe_votes(story, event, text, bytes);
         break;
     case HIVE_EVENT_LEADER:
-        snprintf(text, bytes, "%s became leader of term %llu", node, term);
+        if (strcmp(event->reason, ELECTED_EARLIER) == 0)
+            snprintf(text, bytes, "%s already leads term %llu; no queen that answers remembers the election",
+                     node, term);
+        else
+            snprintf(text, bytes, "%s became leader of term %llu", node, term);
         break;
     case HIVE_EVENT_FOLLOWER:
         describe_follower(story, event, text, bytes);

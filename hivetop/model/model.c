@@ -964,16 +964,18 @@ static bool is_heard(const struct model *model, const struct node *node, int64_t
            (node->health.last_event <= node->events_taken && answered_ms > time_us / 1000);
 }
 
-/* That no candidate won an election is known only from the events of all queens. */
+/* That no candidate won an election, or that the events of the winner are lost, is known only from the events
+ * of all queens. */
 static void settle_story(struct model *model)
 {
-    const struct hive_event *nobody;
+    const struct hive_event *found;
     for (size_t i = 0; model->has_open_story && i < model->queen_count; i++) {
         if (!is_heard(model, model->nodes[i], model->story.items[model->story.count - 1].time_us))
             return;
     }
-    while (model->has_open_story && (nobody = hive_story_settle(&model->story)))
-        show_event(model, nobody, false);
+    while (model->has_open_story && ((found = hive_story_add_lost_leader(&model->story, false)) ||
+                                     (found = hive_story_settle(&model->story))))
+        show_event(model, found, false);
     model->has_open_story = false;
 }
 

@@ -116,9 +116,10 @@ const struct hive_event *hive_story_add(struct hive_story *story, const struct h
  * when all new events were added. */
 const struct hive_event *hive_story_settle(struct hive_story *story);
 
-/* Adds the leaders that are known only from their followers, because their own events were lost with their
- * process. Call it when all events were added. */
-void hive_story_add_lost_leaders(struct hive_story *story);
+/* Adds a leader that is known only from its followers, because its own events were lost with its process.
+ * Returns it; NULL: there are no more. Unless `is_final`, more events can be added later, so it is only one
+ * whose election is in the story, and whose process has ended since. */
+const struct hive_event *hive_story_add_lost_leader(struct hive_story *story, bool is_final);
 
 /* After this time, the last known leader was killed, stopped or paused, or somebody has asked for votes:
  * another election is under way, or about to begin. */

@@ -341,8 +341,9 @@ TEST(a_leader_whose_own_events_are_lost_is_known_from_its_followers)
     ADD(.time_us = 20, .kind = HIVE_EVENT_VOTED, .node = "q1", .peer = "q2", .term = 2);
     ADD(.time_us = 30, .kind = HIVE_EVENT_FOLLOWS, .node = "q1", .peer = "q2", .term = 2);
     ADD(.time_us = 31, .kind = HIVE_EVENT_FOLLOWS, .node = "q3", .peer = "q2", .term = 2);
-    hive_story_add_lost_leaders(&story);
-    hive_story_add_lost_leaders(&story);
+    assert_null(hive_story_add_lost_leader(&story, false)); /* it may still report its events */
+    assert_non_null(hive_story_add_lost_leader(&story, true));
+    assert_null(hive_story_add_lost_leader(&story, true));
     assert_int_equal(story.count, 5);
     assert_false(hive_story_is_open(&story, 0));
     assert_chain(hive_story_election(&story, 2), "q1 votes for q2 in term 2\nq2 became leader of term 2\n");
@@ -361,9 +362,10 @@ TEST(former_members_have_no_address_and_are_called_removed)
 {
     char text[256];
     ADD(.time_us = 10, .kind = HIVE_EVENT_FOLLOWS, .node = "q1", .term = 2);
-    hive_story_add_lost_leaders(&story);
+    hive_story_add_lost_leader(&story, true);
     hive_story_describe(&story, &story.items[0], text, sizeof text);
-    assert_string_equal(text, "a removed or wiped queen became leader of term 2");
+    assert_string_equal(
+        text, "a removed or wiped queen already leads term 2; no queen that answers remembers the election");
     hive_story_describe(&story, &story.items[1], text, sizeof text);
     assert_string_equal(text, "q1 follows a removed or wiped queen in term 2");
 }

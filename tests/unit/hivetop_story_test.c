@@ -359,3 +359,21 @@ TEST(nodes_that_returned_before_the_start_are_listed)
     assert_null(strstr(screen_text(scene, 80, 40, false), "q4 died"));
     assert_null(strstr(screen_text(scene, 80, 40, false), "q4 was started"));
 }
+
+TEST(a_leader_that_ends_before_the_next_poll_is_listed)
+{
+    struct hive_cluster_file_node nodes[8];
+    struct hive_cluster_file file = fixture_cluster_file(nodes, 5, 3);
+    struct hive_event killed = {.number = 1, .kind = HIVE_EVENT_KILLED, .time_us = AT_US(-50), .node = "q2"};
+    file.has_events = true;
+    file.events = &killed;
+    file.event_count = 1;
+    model_take_cluster_file(&scene->model, &file);
+    TAKE("q3",
+         {.number = 1, .kind = HIVE_EVENT_VOTED, .time_us = AT_US(-70), .node = Q3, .peer = Q2, .term = 4},
+         {.number = 2, .kind = HIVE_EVENT_FOLLOWS, .time_us = AT_US(-60), .node = Q3, .peer = Q2, .term = 4});
+    int count = 0;
+    for (size_t i = 0; i < scene->model.events.count; i++)
+        count += strcmp(scene->model.events.items[i].text, "q2 became leader of term 4") == 0;
+    assert_int_equal(count, 1);
+}
