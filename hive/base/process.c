@@ -306,17 +306,20 @@ static struct process_row *read_all(size_t *row_count)
     return rows;
 }
 
-/* Calls `visit` for each child of the process, also for zombies. Returns how often that returned true. */
+/* Calls `visit` for each child of the process, also for zombies, the newest first. Returns how often that
+ * returned true. */
 static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int64_t argument), int64_t argument)
 {
     struct hive_buffer list = {0};
-    char path[64], *end;
+    char path[64];
     size_t count = 0;
     pid_t child;
     snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)parent, (int)parent);
     hive_file_read(path, CHILDREN_BYTES, &list, NULL);
-    for (const char *at = list.data; at && (child = (pid_t)strtol(at, &end, 10)) > 0; at = end)
-        count += visit(child, argument);
+    for (size_t at = list.size; at-- > 0;) {
+        if ((at == 0 || list.data[at - 1] == ' ') && (child = (pid_t)strtol(list.data + at, NULL, 10)) > 0)
+            count += visit(child, argument);
+    }
     hive_buffer_finish(&list);
     return count;
 }
@@ -335,17 +338,30 @@ static bool signal_if_hidden(pid_t child, int64_t number)
     return true;
 }
 
+/* It was not reaped, so this is its pid. */
+static bool was_started_since(pid_t child, int64_t since)
+{
+    struct process_row row;
+    return read_stat(child, &row) == 0 && row.process.started_at >= (uint64_t)since;
+}
+
 static bool kill_if_started_since(pid_t child, int64_t since)
 {
-    struct process_row row; /* it was not reaped, so this is its pid */
-    return read_stat(child, &row) == 0 && row.process.started_at >= (uint64_t)since &&
-           kill(child, SIGKILL) == 0;
+    return was_started_since(child, since) && kill(child, SIGKILL) == 0;
+}
+
+static bool stop_if_started_since(pid_t child, int64_t since)
+{
+    return was_started_since(child, since) && kill(child, SIGSTOP) == 0;
 }
 
 size_t hive_process_signal_descendants(uint64_t since, int number)
 {
-    if (number == SIGKILL) /* a process may start its successor and end before the search is done */
-        each_child(getpid(), kill_if_started_since, (int64_t)since);
+    /* A process may start its successor and end before the search is done. Other signals are not sent early,
+     * since the search would then find the processes that a handler starts to clean up. */
+    if (number == SIGKILL || number == SIGSTOP)
+        each_child(getpid(), number == SIGKILL ? kill_if_started_since : stop_if_started_since,
+                   (int64_t)since);
     size_t count, found = each_child(getpid(), signal_if_hidden, number);
     struct process_row *rows = read_all(&count);
     for (bool has_more = true; has_more;) {
@@ -426,7 +442,7 @@ size_t hive_process_signal_session(const char *name, int number)
     struct process_row *rows = read_all(&count);
     for (size_t i = 0; i < count; i++) {
         pid_t pid = rows[i].process.pid;
-        char *other = getsid(pid) == session ? hive_process_session_name(pid) : NULL;
+        char *other = !rows[i].is_zombie && getsid(pid) == session ? hive_process_session_name(pid) : NULL;
         if (other && strcmp(other, name) == 0) {
             hive_process_signal(rows[i].process, number);
             found++;

@@ -192,11 +192,13 @@ def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
     await_(lambda: not is_alive(pid), "the process in the background has ended, too")
 
 
+CHAIN = "import os, time\nend = time.monotonic() + 20\nwhile time.monotonic() < end and not os.fork():\n    pass\nos._exit(0)"
+
+
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_a_process_that_keeps_starting_its_successor_is_ended(cluster, is_lost):
     """None of them lives as long as a search in /proc takes. All have the pipe, so its end shows that none is left."""
-    chain = "import os, time\nend = time.monotonic() + 20\nwhile time.monotonic() < end and not os.fork():\n    pass\nos._exit(0)"
-    holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, chain)
+    holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, CHAIN)
     holder.stdout.readline()
     if is_lost:
         assert hive("del", "lock/job", environment=cluster.environment).returncode == 0
@@ -204,6 +206,25 @@ def test_a_process_that_keeps_starting_its_successor_is_ended(cluster, is_lost):
         holder.terminate()
     assert holder.wait(PATIENCE_S) == (125 if is_lost else 143)
     assert select.select([holder.stdout], [], [], 0)[0] and holder.stdout.read() == ""
+
+
+def test_a_process_that_keeps_starting_its_successor_is_stopped_with_the_holder(cluster):
+    program = "import os\nos.setsid()\n" + CHAIN
+    command = [HIVE, "lock", "--ttl", "3s", "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, program]
+    with subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, process_group=0) as holder:
+
+        def states():
+            with open(f"/proc/{holder.pid}/task/{holder.pid}/children", encoding="ascii") as children:
+                return [state_of(pid) for pid in children.read().split()]
+
+        holder.stdout.readline()
+        try:
+            holder.send_signal(signal.SIGTSTP)
+            await_(lambda: state_of(holder.pid) == "T", "it is stopped")
+            await_(lambda: states().count("T") >= 2 and set(states()) <= {"T", "Z"}, "the shell and the chain are stopped")
+        finally:
+            holder.terminate()
+            holder.send_signal(signal.SIGCONT)
 
 
 def test_a_command_is_asked_once_to_end_when_the_lock_is_lost(cluster, tmp_path):

@@ -80,6 +80,25 @@ static void a_zombie_counts_as_none(void **state)
     assert_int_equal(hive_process_signal(process, SIGTERM), -ESRCH);
 }
 
+static void a_session_of_zombies_is_empty(void **state)
+{
+    (void)state;
+    child = fork();
+    if (child == 0) {
+        setsid();
+        raise(SIGSTOP);
+        _exit(0);
+    }
+    await_child(WSTOPPED);
+    char *name = hive_process_session_name(child);
+    if (!name)
+        skip(); /* a kernel without autogroups */
+    assert_int_equal(hive_process_signal_session(name, SIGKILL), 1);
+    await_child(WEXITED);
+    assert_int_equal(hive_process_signal_session(name, SIGKILL), 0);
+    free(name);
+}
+
 static void *pause_for_ever(void *nothing)
 {
     while (pause() < 0)
@@ -215,6 +234,7 @@ int main(void)
         cmocka_unit_test(this_process_is_alive),
         cmocka_unit_test(names_with_brackets_do_not_hide_the_start),
         cmocka_unit_test_setup_teardown(a_zombie_counts_as_none, start_child, end_child),
+        cmocka_unit_test_teardown(a_session_of_zombies_is_empty, end_child),
         cmocka_unit_test_teardown(a_process_whose_main_thread_has_ended_is_alive, end_child),
         cmocka_unit_test_setup_teardown(a_stopped_process_is_alive_and_stopped, start_child, end_child),
         cmocka_unit_test_setup_teardown(a_reused_pid_is_not_hit, start_child, end_child),
