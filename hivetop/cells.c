@@ -189,6 +189,18 @@ void cells_rule(struct cells *cells, int column, int row, int width, enum style 
         set(cells, column + i, row, style, cells->unicode ? UNICODE_RULE : L'-');
 }
 
+void cells_frame(struct cells *cells, struct area area, enum style style)
+{
+    const wchar_t *runes = cells->unicode ? L"\u2502\u250c\u2510\u2514\u2518" : L"|++++";
+    int right = area.column + area.columns - 1, bottom = area.row + area.rows - 1;
+    cells_rule(cells, area.column + 1, area.row, area.columns - 2, style);
+    cells_rule(cells, area.column + 1, bottom, area.columns - 2, style);
+    for (int row = area.row; row <= bottom; row++) {
+        set(cells, area.column, row, style, runes[row == area.row ? 1 : row == bottom ? 3 : 0]);
+        set(cells, right, row, style, runes[row == area.row ? 2 : row == bottom ? 4 : 0]);
+    }
+}
+
 void cells_wipe(struct cells *cells, struct area area, enum style style)
 {
     for (int row = area.row; row < area.row + area.rows; row++) {

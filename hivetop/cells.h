@@ -97,6 +97,9 @@ void cells_bar(struct cells *cells, int column, int row, int width, enum style s
 /* Draws a horizontal line. */
 void cells_rule(struct cells *cells, int column, int row, int width, enum style style);
 
+/* Draws a line around the edge of a rectangle, inside it. */
+void cells_frame(struct cells *cells, struct area area, enum style style);
+
 /* Clears a rectangle before something is drawn above the rest. */
 void cells_wipe(struct cells *cells, struct area area, enum style style);
 

@@ -46,7 +46,8 @@ struct tasks {
     uint64_t applied;
     /* A page, or the details, were requested. */
     bool is_under_way, is_detail_under_way;
-    /* All tasks were listed at least once, and, unless `is_tail`, none were taken from a partial list since. */
+    /* All tasks were listed at least once, and, unless `is_tail`, none were taken from a partial list
+     * since. */
     bool is_complete;
     /* Monotonic times: the start of this listing, the earliest start of the next one, the start of the
      * last one of all tasks (0: never), and the end of the last one. */

@@ -119,8 +119,7 @@ void view_dialog(const struct view *view, struct cells *cells, struct area area)
     box.column = area.column + (area.columns - box.columns) / 2;
     box.row = area.row + (area.rows - box.rows) / 2;
     cells_wipe(cells, box, STYLE_DIALOG);
-    cells_rule(cells, box.column, box.row, box.columns, STYLE_DIALOG);
-    cells_rule(cells, box.column, box.row + box.rows - 1, box.columns, STYLE_DIALOG);
+    cells_frame(cells, box, STYLE_DIALOG);
     for (int i = 0; i < (int)(sizeof lines / sizeof *lines); i++)
         cells_put(cells, box.column + 2, box.row + 1 + i, box.columns - 4, STYLE_DIALOG, lines[i]);
     (view->ui->needs_name ? draw_typed : draw_answers)(view->ui, cells, box.column + 2,
