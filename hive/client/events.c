@@ -248,8 +248,8 @@ const struct hive_event *hive_story_add_lost_leader(struct hive_story *story, bo
         if (follows->kind != HIVE_EVENT_FOLLOWS ||
             find(story, end_of(story), HIVE_EVENT_LEADER, NULL, follows->term))
             continue;
-        const struct hive_event *vote = find(story, follows, HIVE_EVENT_VOTED, NULL, follows->term);
-        if (!is_final && !(vote && has_ended_after(story, vote, follows->peer)))
+        const struct hive_event *vote = find(story, end_of(story), HIVE_EVENT_VOTED, NULL, follows->term);
+        if (!is_final && !(vote && has_ended_after(story, vote < follows ? vote : follows, follows->peer)))
             continue;
         struct hive_event leader = {
             .kind = HIVE_EVENT_LEADER, .term = follows->term, .time_us = follows->time_us - 1};

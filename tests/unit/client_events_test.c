@@ -358,6 +358,15 @@ TEST(a_leader_whose_own_events_are_lost_is_known_from_its_followers)
     assert_true(hive_story_is_open(&story, 0));
 }
 
+TEST(a_vote_that_follows_the_first_heartbeat_shows_the_election_too)
+{
+    char text[256];
+    ADD(.time_us = 10, .kind = HIVE_EVENT_FOLLOWS, .node = "q3", .peer = "q2", .term = 1);
+    ADD(.time_us = 20, .kind = HIVE_EVENT_VOTED, .node = "q3", .peer = "q2", .term = 1);
+    hive_story_describe(&story, hive_story_add_lost_leader(&story, true), text, sizeof text);
+    assert_string_equal(text, "q2 became leader of term 1");
+}
+
 TEST(former_members_have_no_address_and_are_called_removed)
 {
     char text[256];
