@@ -15,10 +15,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 
 #define ENVIRONMENT_BYTES (8L * 1024 * 1024) /* more than the kernel allows */
+#define STOP_MS           3000               /* a process that waits for a disk stops only afterwards */
 #define CHILDREN_BYTES    (1024L * 1024)
 #define LINE_BYTES        100
 
@@ -355,13 +357,10 @@ static bool stop_if_started_since(pid_t child, int64_t since)
     return was_started_since(child, since) && kill(child, SIGSTOP) == 0;
 }
 
-size_t hive_process_signal_descendants(uint64_t since, int number)
+/* `was_running`: one that has received the signal was not stopped before. */
+static size_t signal_descendants(uint64_t since, int number, bool *was_running)
 {
-    /* A process may start its successor and end before the search is done. Other signals are not sent early,
-     * since the search would then find the processes that a handler starts to clean up. */
-    if (number == SIGKILL || number == SIGSTOP)
-        each_child(getpid(), number == SIGKILL ? kill_if_started_since : stop_if_started_since,
-                   (int64_t)since);
+    *was_running = false;
     size_t count, found = each_child(getpid(), signal_if_hidden, number);
     struct process_row *rows = read_all(&count);
     for (bool has_more = true; has_more;) {
@@ -374,10 +373,33 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     for (size_t i = 0; i < count; i++)
         if (rows[i].is_ours) {
             found += 1 + each_child(rows[i].process.pid, signal_if_hidden, number);
-            hive_process_signal(rows[i].process, number);
+            *was_running |= hive_process_signal(rows[i].process, number) == 0 && !strchr("Tt", rows[i].state);
         }
     free(rows);
     return found;
+}
+
+size_t hive_process_signal_descendants(uint64_t since, int number)
+{
+    bool was_running;
+    /* A process may start its successor and end before the search is done. Other signals are not sent early,
+     * since the search would then find the processes that a handler starts to clean up. */
+    if (number == SIGKILL)
+        each_child(getpid(), kill_if_started_since, (int64_t)since);
+    return signal_descendants(since, number, &was_running);
+}
+
+/* A process that has received SIGSTOP may still complete a fork. */
+void hive_process_stop_descendants(uint64_t since)
+{
+    int64_t end_ms = hive_clock_monotonic_ms() + STOP_MS;
+    for (size_t before = 0, count;; before = count) {
+        bool was_running;
+        each_child(getpid(), stop_if_started_since, (int64_t)since);
+        count = signal_descendants(since, SIGSTOP, &was_running);
+        if ((!was_running && count == before) || hive_clock_monotonic_ms() >= end_ms)
+            return;
+    }
 }
 
 static bool kill_if_in_session(pid_t child, int64_t session)

@@ -318,8 +318,7 @@ static void suspend(uint64_t since, int number)
     sigset_t stop;
     raise(number); /* it is blocked for now, and discarded if SIGCONT comes before the end of this function */
     poll(NULL, 0, SUSPEND_MS);
-    for (size_t before = 0, count; (count = hive_process_signal_descendants(since, SIGSTOP)) > before;)
-        before = count; /* one may have started another meanwhile */
+    hive_process_stop_descendants(since);
     sigemptyset(&stop);
     sigaddset(&stop, number);
     sigprocmask(SIG_UNBLOCK, &stop, NULL);
@@ -337,6 +336,14 @@ static void note_signal(struct lock *lock, struct signalled *signalled, int numb
     signalled->is_interrupted |= number == SIGINT || number == SIGHUP || number == SIGQUIT;
     signalled->is_cancelled |= number == SIGINT || number == SIGQUIT; /* SIGHUP often means "reload" */
     signalled->is_any |= number != SIGCHLD;
+}
+
+/* A stopped process receives a signal only when it continues. */
+static void continue_if_stopped(pid_t child)
+{
+    struct hive_process command = hive_process_of(child);
+    if (hive_process_is_stopped(command))
+        hive_process_signal_descendants(command.started_at, SIGCONT);
 }
 
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
@@ -379,6 +386,8 @@ static int watch_command(struct lock *lock, pid_t child)
             have_all_sigterm |= number == SIGTERM;
         else
             kill(child, number);
+        if (number == SIGTERM || number == SIGINT || number == SIGHUP || number == SIGQUIT)
+            continue_if_stopped(child);
     }
     /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
     for (siginfo_t late; sigtimedwait(&lock->signals, &late, &(struct timespec){0}) > 0;) {

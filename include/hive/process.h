@@ -80,6 +80,9 @@ int hive_process_signal(struct hive_process process, int signal_number);
  * can miss their children. So for a subreaper, 0 proves that none is left. */
 size_t hive_process_signal_descendants(uint64_t since, int signal_number);
 
+/* Stops the same processes, and waits until all that it may signal are stopped, or for three seconds. */
+void hive_process_stop_descendants(uint64_t since);
+
 /* Kills the children of this process that belong to the session, each with its process group. Returns false
  * if there is none. A subreaper that repeats this whenever a child has ended kills the whole session. */
 bool hive_process_kill_children(pid_t session);

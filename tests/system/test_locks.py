@@ -227,6 +227,16 @@ def test_a_process_that_keeps_starting_its_successor_is_stopped_with_the_holder(
             holder.send_signal(signal.SIGCONT)
 
 
+@pytest.mark.parametrize("verb", ["lock", "elect"])
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
+def test_a_signal_ends_a_command_that_is_stopped(cluster, verb, number):
+    holder = start(cluster, verb, "job", "--", "sh", "-c", "echo $$; kill -STOP $$")
+    pid = int(holder.stdout.readline())
+    await_(lambda: state_of(pid) == "T", "it is stopped")
+    holder.send_signal(number)
+    assert end_of(holder)[0] == 128 + number
+
+
 def test_a_command_is_asked_once_to_end_when_the_lock_is_lost(cluster, tmp_path):
     """For many programs, a second SIGTERM means that they have no time to finish."""
     program = f"trap 'echo asked' TERM; echo > {tmp_path}/held; while :; do sleep 0.05; done"
