@@ -142,8 +142,8 @@ $(BIN)/hive: $(OBJ)/hive/main.o $(COREHIVE) $(LIBHIVE)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
-# The library for programs that embed a queen: everything of hive but its main function, with the functions of
-# the public headers alone visible.
+# The library for programs that embed a queen: everything of hive but its main function, with only the functions
+# named hive_* visible.
 EMBED      := $(BUILD)/embed/libhive
 EMBED_ABI  := 0
 EMBED_LIBS := $(EMBED).a $(EMBED).so.$(EMBED_ABI) $(BUILD)/embed/hive.pc
@@ -292,6 +292,9 @@ install-target: install-path
 	@(umask 022; mkdir -p $(DESTDIR)$(PREFIX)/bin) 2>/dev/null && test -w $(DESTDIR)$(PREFIX)/bin || { echo "You may not write to $(DESTDIR)$(PREFIX):" \
 	  "run 'sudo make install', or 'make install PREFIX=\$$HOME/.local'" >&2; exit 1; }
 
+# Messages refer to these by their names.
+MANUALS := README.md SECURITY.md ARCHITECTURE.md $(wildcard docs/*.md docs/*.svg)
+
 install-programs: install-target programs docs
 	@install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
@@ -301,6 +304,7 @@ install-programs: install-target programs docs
 	install -m 644 share/task.schema.json $(DESTDIR)$(PREFIX)/share/hive
 	@install -d $(DESTDIR)$(PREFIX)/share/hive/prometheus
 	install -m 644 share/prometheus/* $(DESTDIR)$(PREFIX)/share/hive/prometheus
+	@for file in $(MANUALS); do install -D -m 644 $$file $(DESTDIR)$(PREFIX)/share/doc/hive/$$file || exit 1; done
 
 install-library: install-target libraries
 	@install -d $(DESTDIR)$(PREFIX)/lib/pkgconfig $(DESTDIR)$(PREFIX)/include/hive
@@ -336,6 +340,8 @@ uninstall: install-path ## Remove what install put there
 	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/hive/,openapi.json task.schema.json \
 	  $(patsubst share/%,%,$(wildcard share/lessons/* share/prometheus/*))) \
 	  $(addprefix $(DESTDIR)$(PREFIX)/,$(wildcard include/hive/*.h))
+	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/doc/hive/,$(MANUALS))
+	@rmdir $(addprefix $(DESTDIR)$(PREFIX)/share/doc/,hive/docs hive) 2>/dev/null || true
 	@# In ~/.local, people keep lessons of their own there.
 	@rmdir $(addprefix $(DESTDIR)$(PREFIX)/,share/hive/lessons share/hive/prometheus share/hive include/hive) 2>/dev/null || true
 	@rm -f $(DESTDIR)$(PREFIX)/lib/libhive.* $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc

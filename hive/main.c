@@ -28,10 +28,12 @@ static const struct hive_command program = {
     .see_also = "hivetop(1), launcher(1)",
     .environment = HIVE_CLUSTER_ENVIRONMENT "HIVE_KEY, HIVE_EVENT, HIVE_INDEX, HIVE_AFTER, HIVE_FENCE\n    "
                                             "Set for the programs that 'hive watch' and 'hive lock' run\n",
-    .files = "$XDG_STATE_HOME/hive/nodes/HOST_PORT\n    The data of a node that was started by hand, unless "
-             "--data-dir is given\n" HIVE_CLUSTER_FILES
-             "PREFIX/share/hive/openapi.json\n    The HTTP API in OpenAPI, as nodes also send it: GET "
-             "/openapi.json\nPREFIX/share/hive/task.schema.json\n    What 'hive run --file' takes\n",
+    .files =
+        "$XDG_STATE_HOME/hive/nodes/HOST_PORT\n    The data of a node that was started by hand, unless "
+        "--data-dir is given\n" HIVE_CLUSTER_FILES
+        "PREFIX/share/hive/openapi.json\n    The HTTP API in OpenAPI, as nodes also send it: GET "
+        "/openapi.json\nPREFIX/share/hive/task.schema.json\n    What 'hive run --file' takes\n"
+        "PREFIX/share/doc/hive/docs\n    The documents that messages refer to, such as docs/operations.md\n",
     .offer = cli_offer,
 };
 
