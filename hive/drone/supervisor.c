@@ -84,7 +84,6 @@ struct supervisor {
     int signals;
     pid_t program; /* 0: it has ended, with this status: */
     int wait_status;
-    bool is_lingering; /* since then, other processes still run */
     enum reason reason;
     /* Monotonic; INT64_MAX: never. */
     int64_t stop_ms, kill_ms, check_ms;
@@ -642,11 +641,11 @@ static void take_signal(struct supervisor *supervisor)
     stop_task(supervisor, REASON_DRONE_STOPPED, grace_ms < max_grace_ms ? grace_ms : max_grace_ms);
 }
 
-/* Its grace period must not count as time for which the program has stayed up. */
+/* Neither its grace period nor the removal of its files must count as time for which the program has stayed
+ * up. */
 static void report_ending(struct supervisor *supervisor)
 {
-    bool is_ending = supervisor->is_lingering || supervisor->reason == REASON_ENDED ||
-                     supervisor->reason == REASON_UNHEALTHY;
+    bool is_ending = !supervisor->program || supervisor->reason == REASON_UNHEALTHY;
     if (!is_ending || supervisor->status.is_ending)
         return;
     supervisor->status.is_ending = true;
@@ -657,7 +656,6 @@ static void report_ending(struct supervisor *supervisor)
 static void linger(struct supervisor *supervisor, int64_t now_ms)
 {
     int64_t stop_ms = now_ms + LINGER_MS;
-    supervisor->is_lingering = true;
     if (stop_ms < supervisor->stop_ms)
         supervisor->stop_ms = stop_ms;
 }
@@ -927,6 +925,7 @@ static int run(struct supervisor *supervisor)
     supervisor->start_ms = now_ms + HIVE_CHECK_START_MS;
     if (is_running) {
         supervise(supervisor);
+        report_ending(supervisor);
         if (supervisor->is_container && supervisor->spec.check)
             kill_marked(supervisor);
         cgroup_kill(supervisor->group);

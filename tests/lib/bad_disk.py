@@ -1,4 +1,4 @@
-"""Programs with a slow, full or remote disk: a preloaded library delays syncs, reports how much space is left, and lacks what
+"""Programs with a slow, full or remote disk: a preloaded library delays syncs and removals, reports how much space is left, and lacks what
 network file systems lack."""
 
 import os
@@ -19,6 +19,14 @@ int fdatasync(int file)
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, "fdatasync");
     usleep(1000 * atoi(getenv("SYNC_TAKES_MS")));
     return real(file);
+}
+
+int rmdir(const char *path)
+{
+    int (*real)(const char *) = (int (*)(const char *))dlsym(RTLD_NEXT, "rmdir");
+    if (access(path, F_OK) == 0)
+        usleep(1000 * atoi(getenv("RMDIR_TAKES_MS")));
+    return real(path);
 }
 
 /* Network file systems have only the plain operations on names. */
@@ -66,7 +74,7 @@ int fstatvfs(int file, struct statvfs *space)
 """
 
 
-def bad_disk(directory, sync_ms=0, free_mb=None, is_remote=False):
+def bad_disk(directory, sync_ms=0, free_mb=None, is_remote=False, rmdir_ms=0):
     """Environment variables that give a program this disk. `directory` is for the library, and for the file `free_mb`, which can
     be changed later."""
     library = os.path.join(str(directory), "bad_disk.so")
@@ -80,4 +88,5 @@ def bad_disk(directory, sync_ms=0, free_mb=None, is_remote=False):
     remote = {"IS_REMOTE": "1"} if is_remote else {}
     # AddressSanitizer wants to be the first library, but works without that.
     sanitizer = {"ASAN_OPTIONS": "verify_asan_link_order=0"}
-    return {"LD_PRELOAD": library, "SYNC_TAKES_MS": str(sync_ms), "FREE_MB": file, **remote, **sanitizer}
+    return {"LD_PRELOAD": library, "SYNC_TAKES_MS": str(sync_ms), "RMDIR_TAKES_MS": str(rmdir_ms), "FREE_MB": file,
+            **remote, **sanitizer}  # fmt: skip

@@ -21,6 +21,7 @@ import threading
 import time
 
 import pytest
+from bad_disk import bad_disk
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
 from hosts import as_process_1
 from processes import is_alive, processes_with
@@ -1340,6 +1341,24 @@ def test_an_update_that_is_repeated_after_a_newer_one_does_not_ask_for_a_rollbac
     assert verb(cluster, "update", service, "--env", "Y=1").returncode == 0
     again = verb(cluster, *first)
     assert again.returncode == 6 and b"may have changed since" in again.stderr
+
+
+def test_an_update_halts_while_the_directory_of_a_crashed_program_is_removed(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    cluster.environment = {**cluster.environment, **bad_disk(tmp_path, rmdir_ms=8000)}
+    start_drone(cluster)
+    service, _ = run(cluster, "--replicas", "2", "sleep", "600")
+    await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
+    assert verb(cluster, "update", service, "--", "sh", "-c", "sleep 0.2; exit 1").returncode == 0
+    states = []
+
+    def has_failed():
+        new = [task for task in cluster.request("GET", "/tasks").json()["tasks"] if task.get("service") and "exit" in task["text"]]
+        states.extend(task.get("up") for task in new)
+        return any(task["attempt"] > 1 or task["state"] == "pending" and task["detail"] for task in new)
+
+    await_(has_failed, "the end is reported", seconds=2 * PATIENCE_S)
+    assert False in states and True not in states
 
 
 def test_an_update_halts_if_the_new_program_leaves_a_slow_process_behind(cluster):
