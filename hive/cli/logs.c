@@ -340,8 +340,8 @@ const struct hive_option cli_logs_options[] = {
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct logs, attempt),
      .argument = "N",
-     .help =
-         "Print the output of an earlier attempt, such as one that has failed. 'hive tasks TASK' lists them",
+     .help = "Print the output of an earlier attempt, such as one that has failed. 'hive tasks TASK' lists "
+             "those that are remembered: about the last four",
      .min = 1,
      .max = INT32_MAX},
     CLI_OPTIONS,
