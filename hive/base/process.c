@@ -20,7 +20,7 @@
 #include "hive/memory.h"
 
 #define ENVIRONMENT_BYTES (8L * 1024 * 1024) /* more than the kernel allows */
-#define STOP_MS           3000               /* a process that waits for a disk stops only afterwards */
+#define STOP_MS           3000
 #define CHILDREN_BYTES    (1024L * 1024)
 #define LINE_BYTES        100
 
@@ -357,23 +357,32 @@ static bool stop_if_started_since(pid_t child, int64_t since)
     return was_started_since(child, since) && kill(child, SIGSTOP) == 0;
 }
 
-/* `was_running`: one that has received the signal was not stopped before. */
+/* All processes, with `is_ours` set. The caller frees them. */
+static struct process_row *find_descendants(uint64_t since, size_t *count)
+{
+    struct process_row *rows = read_all(count);
+    for (bool has_more = true; has_more;) {
+        has_more = false;
+        for (size_t i = 0; i < *count; i++)
+            if (!rows[i].is_ours && rows[i].process.started_at >= since &&
+                has_parent(rows, *count, rows[i].parent))
+                rows[i].is_ours = has_more = true;
+    }
+    return rows;
+}
+
+/* `was_running`: one that has received the signal was neither stopped nor blocked, as a parent is during
+ * vfork. */
 static size_t signal_descendants(uint64_t since, int number, bool *was_running)
 {
     *was_running = false;
     size_t count, found = each_child(getpid(), signal_if_hidden, number);
-    struct process_row *rows = read_all(&count);
-    for (bool has_more = true; has_more;) {
-        has_more = false;
-        for (size_t i = 0; i < count; i++)
-            if (!rows[i].is_ours && rows[i].process.started_at >= since &&
-                has_parent(rows, count, rows[i].parent))
-                rows[i].is_ours = has_more = true;
-    }
+    struct process_row *rows = find_descendants(since, &count);
     for (size_t i = 0; i < count; i++)
         if (rows[i].is_ours) {
             found += 1 + each_child(rows[i].process.pid, signal_if_hidden, number);
-            *was_running |= hive_process_signal(rows[i].process, number) == 0 && !strchr("Tt", rows[i].state);
+            *was_running |=
+                hive_process_signal(rows[i].process, number) == 0 && !strchr("TtD", rows[i].state);
         }
     free(rows);
     return found;
@@ -387,6 +396,16 @@ size_t hive_process_signal_descendants(uint64_t since, int number)
     if (number == SIGKILL)
         each_child(getpid(), kill_if_started_since, (int64_t)since);
     return signal_descendants(since, number, &was_running);
+}
+
+void hive_process_continue_descendants(uint64_t since)
+{
+    size_t count;
+    struct process_row *rows = find_descendants(since, &count);
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].is_ours && rows[i].state == 'T')
+            hive_process_signal(rows[i].process, SIGCONT);
+    free(rows);
 }
 
 /* A process that has received SIGSTOP may still complete a fork. */

@@ -283,6 +283,7 @@ static void end_rest(struct lock *lock, uint64_t since, int first_signal)
 {
     if (!signal_rest(since, first_signal))
         return;
+    hive_process_continue_descendants(since);
     renew(lock);
     int64_t kill_ms = lock->ends_at_ms - lock->ttl_ms / 3;
     while (signal_rest(since, hive_clock_boot_ms() < kill_ms ? 0 : SIGKILL)) {
@@ -338,14 +339,6 @@ static void note_signal(struct lock *lock, struct signalled *signalled, int numb
     signalled->is_any |= number != SIGCHLD;
 }
 
-/* A stopped process receives a signal only when it continues. */
-static void continue_if_stopped(pid_t child)
-{
-    struct hive_process command = hive_process_of(child);
-    if (hive_process_is_stopped(command))
-        hive_process_signal_descendants(command.started_at, SIGCONT);
-}
-
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
 static int watch_command(struct lock *lock, pid_t child)
 {
@@ -369,8 +362,10 @@ static int watch_command(struct lock *lock, pid_t child)
             break; /* it has ended in time, while a renewal got no answer */
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;
         int due = !is_lost ? 0 : hive_clock_boot_ms() < lock->ends_at_ms - margin_ms ? SIGTERM : SIGKILL;
-        if (due != sent)
+        if (due != sent) {
             hive_process_signal_descendants(since, sent = due);
+            hive_process_continue_descendants(since);
+        }
         if (was_suspended) /* only now, since the lock may be lost */
             hive_process_signal_descendants(since, SIGCONT);
         siginfo_t signal;
@@ -387,7 +382,7 @@ static int watch_command(struct lock *lock, pid_t child)
         else
             kill(child, number);
         if (number == SIGTERM || number == SIGINT || number == SIGHUP || number == SIGQUIT)
-            continue_if_stopped(child);
+            hive_process_continue_descendants(since);
     }
     /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
     for (siginfo_t late; sigtimedwait(&lock->signals, &late, &(struct timespec){0}) > 0;) {

@@ -130,6 +130,7 @@ static void signal_command(struct hive_process command, int number)
     hive_process_signal(command, SIGSTOP); /* a process that it starts meanwhile would be missed */
     hive_process_signal_descendants(command.started_at, number);
     hive_process_signal(command, SIGCONT);
+    hive_process_continue_descendants(command.started_at);
 }
 
 /* Waits for the end of the command. A signal ends both, and a second one kills it, with all its processes.

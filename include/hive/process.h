@@ -80,7 +80,10 @@ int hive_process_signal(struct hive_process process, int signal_number);
  * can miss their children. So for a subreaper, 0 proves that none is left. */
 size_t hive_process_signal_descendants(uint64_t since, int signal_number);
 
-/* Stops the same processes, and waits until all that it may signal are stopped, or for three seconds. */
+/* Sends SIGCONT to those of them that are stopped: only then do they receive other signals. */
+void hive_process_continue_descendants(uint64_t since);
+
+/* Stops them, and waits until none that it may signal is running, or for three seconds. */
 void hive_process_stop_descendants(uint64_t since);
 
 /* Kills the children of this process that belong to the session, each with its process group. Returns false

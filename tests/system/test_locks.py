@@ -237,6 +237,20 @@ def test_a_signal_ends_a_command_that_is_stopped(cluster, verb, number):
     assert end_of(holder)[0] == 128 + number
 
 
+@pytest.mark.parametrize("case", ["waits", "ends-first", "lost"])
+def test_a_stopped_process_of_the_command_can_clean_up(cluster, case):
+    worker = "trap 'echo cleaned; exit' TERM; echo $$; kill -STOP $$; while :; do sleep 0.05; done"
+    trap = "trap 'kill $!; wait; exit 1' TERM;" if case == "waits" else ""
+    holder = start(cluster, "lock", "--ttl", f"{3 * SLOWNESS}s", "job", "--", "sh", "-c", trap + 'sh -c "$0" & wait', worker)
+    pid = int(holder.stdout.readline())
+    await_(lambda: state_of(pid) == "T", "it is stopped")
+    if case == "lost":
+        assert hive("del", "lock/job", environment=cluster.environment).returncode == 0
+    else:
+        holder.terminate()
+    assert end_of(holder)[1] == "cleaned\n"
+
+
 def test_a_command_is_asked_once_to_end_when_the_lock_is_lost(cluster, tmp_path):
     """For many programs, a second SIGTERM means that they have no time to finish."""
     program = f"trap 'echo asked' TERM; echo > {tmp_path}/held; while :; do sleep 0.05; done"
