@@ -157,6 +157,8 @@ static int wait_for_command(struct watch *watch, pid_t child)
                 due = SIGTERM;
             watch->exit_status = cli_ended_by(number);
             watch->is_over = is_signalled = true;
+            if (!due) /* the command has received it, too */
+                hive_process_continue_descendants(command.started_at);
         }
         if (is_signalled && has_ended && !due) /* a shell ends without its programs in the background */
             due = SIGTERM;

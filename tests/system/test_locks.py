@@ -240,7 +240,7 @@ def test_a_signal_ends_a_command_that_is_stopped(cluster, verb, number):
 @pytest.mark.parametrize("case", ["waits", "ends-first", "lost"])
 def test_a_stopped_process_of_the_command_can_clean_up(cluster, case):
     worker = "trap 'echo cleaned; exit' TERM; echo $$; kill -STOP $$; while :; do sleep 0.05; done"
-    trap = "trap 'kill $!; wait; exit 1' TERM;" if case == "waits" else ""
+    trap = "trap 'kill $!; wait; exit 1' TERM;" if case != "ends-first" else ""
     holder = start(cluster, "lock", "--ttl", f"{3 * SLOWNESS}s", "job", "--", "sh", "-c", trap + 'sh -c "$0" & wait', worker)
     pid = int(holder.stdout.readline())
     await_(lambda: state_of(pid) == "T", "it is stopped")

@@ -386,6 +386,23 @@ def test_a_signal_does_not_end_what_an_older_child_has_started(shared, tmp_path)
         os.kill(pid, signal.SIGKILL)
 
 
+def test_a_signal_to_all_processes_reaches_one_that_is_stopped(shared):
+    """From a terminal, or as here from the supervisor of a task."""
+    shared.put("stopped/a", b"")
+    worker = "trap 'echo cleaned; exit' TERM; echo $$; kill -STOP $$; while :; do sleep 0.05; done"
+    command = [HIVE, "watch", "stopped/", "--list", "--", "sh", "-c", 'trap : TERM; sh -c "$0"; true', worker]
+    variables = {**environment(shared), "HIVE_SUPERVISOR": str(os.getpid())}
+    with subprocess.Popen(command, env=variables, stdout=subprocess.PIPE, process_group=0) as watch:
+        try:
+            status = pathlib.Path(f"/proc/{int(watch.stdout.readline())}/stat")
+            await_(lambda: ") T " in status.read_text(), "it is stopped")
+            os.killpg(watch.pid, signal.SIGTERM)
+            assert watch.communicate(timeout=PATIENCE_S)[0] == b"cleaned\n"
+        finally:
+            if watch.poll() is None:
+                os.killpg(watch.pid, signal.SIGKILL)
+
+
 def test_a_second_signal_kills_all_processes_of_the_program_but_not_of_earlier_runs(shared):
     shared.put("left/a", b"")
     shared.put("left/b", b"")
