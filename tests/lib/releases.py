@@ -1,6 +1,7 @@
 """The last release, built from the history of this repository: the one that clusters are upgraded from.
 
-A clone without the history fetches this one commit. After a release, its version and commit belong here.
+A clone without the history fetches this one commit. When work on the next version begins, the version
+and commit of the one that was just released belong here.
 """
 
 import os
