@@ -9,7 +9,7 @@ ARG BUSYBOX=docker.io/library/busybox:stable
 
 FROM $DEBIAN AS build
 COPY . /src
-RUN cd /src && apt-get update && apt-get install -y --no-install-recommends make tmux && share/install-dependencies build \
+RUN cd /src && apt-get update && apt-get install -y --no-install-recommends make tmux && share/tools/install-dependencies build \
     && make BUILD=/build static
 
 FROM $BUSYBOX

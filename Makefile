@@ -59,9 +59,9 @@ VERSION       = $(call once,VERSION,sed -n 's/.*HIVE_VERSION "\(.*\)"/\1/p' incl
 show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
 
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ alone.
-LIB_SOURCES      := $(wildcard hive/base/*.c hive/client/*.c hive/httpd/*.c hive/history/*.c)
-CORE_SOURCES     := $(wildcard $(foreach m,raft state store faults queen scheduler datagram drone api cli,hive/$(m)/*.c))
-EMBED_SOURCES    := $(wildcard hive/embed/*.c)
+LIB_SOURCES      := $(wildcard $(foreach m,base options security client httpd history,hive/$(m)/*.c))
+EMBED_SOURCES    := hive/node/embedded.c
+CORE_SOURCES     := $(filter-out $(LIB_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
 LAUNCHER_SOURCES := $(wildcard launcher/*.c launcher/*/*.c)
 UNIT_SOURCES     := $(wildcard tests/unit/*.c)
@@ -178,9 +178,8 @@ $(BIN)/launcher: $(call objects,$(LAUNCHER_SOURCES)) $(LIBHIVE)
 
 # What the simulator runs of a queen. The rest (libuv, clocks, threads, sockets) has other definitions in
 # tests/sim/. Calls of the wrapped functions go through tests/sim/observer.c or loop.c.
-SIM_TESTED  := $(wildcard hive/raft/*.c hive/state/*.c hive/store/*.c) \
-               $(foreach f,digests message_copy pending queen recover replica snapshots space status trace watch,\
-                           hive/queen/$(f).c)
+SIM_TESTED  := $(wildcard hive/raft/*.c hive/state/*.c hive/store/*.c hive/replica/*.c) hive/io/snapshots.c \
+               $(foreach f,queen recover status trace watch,hive/queen/$(f).c)
 SIM_WRAPPED := hive_clock_monotonic_ms hive_clock_boot_ms hive_clock_offset_ms hive_clock_monotonic_us hive_log_write \
                store_open store_free_bytes raft_step replica_create replica_snapshot_more \
                replica_snapshot_failed snapshots_have_room
@@ -258,7 +257,7 @@ bench: test-deps ## Writes per second and latency, beside etcd's where it is ins
 	@$(PYTHON) tests/bench/run --build $(BUILD)
 
 lint: ## Layout, and the static checkers
-	@share/lint
+	@share/tools/lint
 
 format: ## Lay the code out (clang-format)
 	@git ls-files '*.c' '*.h' | xargs clang-format -i
@@ -315,22 +314,22 @@ install-library: install-target libraries
 	@install -m 644 $(filter-out %/banned.h,$(wildcard include/hive/*.h)) $(DESTDIR)$(PREFIX)/include/hive
 
 static: all ## Pack the programs with all their libraries, for machines that lack these: build/static/hive.tar.gz
-	@CC="$(CC)" share/static/pack $(BUILD)
+	@CC="$(CC)" share/packaging/static/pack $(BUILD)
 
 dist: ## Pack the sources of the last commit: build/hive-VERSION.tar.gz
 	@mkdir -p $(BUILD)
 	git archive --prefix=hive-$(VERSION)/ -o $(BUILD)/hive-$(VERSION).tar.gz HEAD
 
 deb: all ## Make a package for Debian and Ubuntu: build/deb/hive_VERSION_ARCHITECTURE.deb
-	@share/install-dependencies debian
+	@share/tools/install-dependencies debian
 	@rm -rf $(BUILD)/deb
 	@mkdir -p $(BUILD)/deb/hive
-	@cp -r share/debian $(BUILD)/deb/hive/debian
+	@cp -r share/packaging/debian $(BUILD)/deb/hive/debian
 	@cp LICENSE $(BUILD)/deb/hive/debian/copyright
 	@cp share/systemd/hive.conf CHANGELOG.md $(BUILD)/deb/hive
 	@for node in queen drone; do cp share/systemd/hive-$$node.service $(BUILD)/deb/hive/debian/hive.hive-$$node.service; done
 	@printf '%s\n' 'hive ($(VERSION)) unstable; urgency=medium' '' '  * See changelog.gz.' '' \
-	  " -- $$(sed -n 's/^Maintainer: //p' share/debian/control)  $$(date -R)" > $(BUILD)/deb/hive/debian/changelog
+	  " -- $$(sed -n 's/^Maintainer: //p' share/packaging/debian/control)  $$(date -R)" > $(BUILD)/deb/hive/debian/changelog
 	cd $(BUILD)/deb/hive && SOURCES="$(CURDIR)" dpkg-buildpackage --build=binary --no-sign --no-check-builddeps
 
 uninstall: install-path ## Remove what install put there
@@ -347,10 +346,10 @@ uninstall: install-path ## Remove what install put there
 	@rm -f $(DESTDIR)$(PREFIX)/lib/libhive.* $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
 
 deps:
-	@share/install-dependencies build
+	@share/tools/install-dependencies build
 
 test-deps:
-	@share/install-dependencies build test
+	@share/tools/install-dependencies build test
 
 clean: ## Remove everything that was built
 	rm -rf build

@@ -3,9 +3,9 @@
 #include <malloc.h>
 
 #include "cli/cli.h"
-#include "cli/node.h"
-#include "drone/supervisor.h"
 #include "hive/process.h"
+#include "node/options.h"
+#include "supervisor/supervisor.h"
 
 /* Under this name, the program is `hive replica`: a simulator of a networking course starts it so. */
 #define REPLICA_NAME "3700kvstore"

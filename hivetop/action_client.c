@@ -13,7 +13,7 @@
 #include "model/action.h"
 #include "model/model.h"
 #include "model/summary.h"
-#include "poller.h"
+#include "source/poller.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
 

@@ -6,7 +6,7 @@
 #include "hive/http_client.h"
 #include "model/action.h"
 #include "model/model.h"
-#include "poller.h"
+#include "source/poller.h"
 #include "ui/ui.h"
 
 #define ACTION_CLIENT_REQUESTS 16 /* at the same time */

@@ -5,10 +5,10 @@
 
 #include "app.h"
 #include "export/export.h"
-#include "format.h"
 #include "hive/cluster_file.h"
 #include "hive/options.h"
 #include "hive/process.h"
+#include "model/format.h"
 #include "ui/keys.h"
 
 #define OPTION(field) offsetof(struct app_options, field)

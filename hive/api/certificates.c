@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "api/answer.h"
-#include "api/identity.h"
 #include "api/join_commands.h"
 #include "api/routes.h"
 #include "hive/address.h"
@@ -16,6 +15,7 @@
 #include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "node/identity.h"
 
 #define KEY_VALUE "The tokens of 'hive token' are good while this key has its index"
 #define CA_BYTES  ((size_t)1024 * 1024)

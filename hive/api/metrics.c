@@ -10,7 +10,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/version.h"
-#include "queen/disk_thread.h"
+#include "io/disk_thread.h"
 #include "queen/queen.h"
 #include "queen/status.h"
 #include "raft/configuration.h"

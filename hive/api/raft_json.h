@@ -6,7 +6,7 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/json.h"
-#include "queen/snapshots.h"
+#include "io/snapshots.h"
 #include "raft/raft.h"
 
 /* The fields of the Raft messages, for the description of the API. */

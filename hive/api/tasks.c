@@ -7,13 +7,13 @@
 #include "api/routes.h"
 #include "drone/container.h"
 #include "drone/drone.h"
-#include "drone/exec_spec.h"
 #include "hive/address.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
 #include "scheduler/controller.h"
+#include "supervisor/exec_spec.h"
 
 static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
 {

@@ -6,7 +6,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "client/token.h"
 #include "hive/address.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
@@ -17,6 +16,7 @@
 #include "hive/memory.h"
 #include "hive/signature.h"
 #include "hive/tls.h"
+#include "security/token.h"
 
 /* -ENOENT: there is no cluster NAME; the message lists those there are. */
 static int hive_clusters_unknown(const char *name, struct hive_error *error);

@@ -1,4 +1,4 @@
-/* One event loop, which passes datagrams and timers to the replica of queen/replica.h, and its messages to
+/* One event loop, which passes datagrams and timers to the replica of replica/replica.h, and its messages to
  * the simulator. A request that cannot be answered yet does not fail, but waits for a leader. */
 #include "datagram/replica.h"
 
@@ -17,9 +17,9 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
-#include "queen/disk_thread.h"
-#include "queen/replica.h"
+#include "io/disk_thread.h"
 #include "raft/configuration.h"
+#include "replica/replica.h"
 #include "store/store.h"
 
 /* Maximum size of a command, so that its log entry fits into a datagram, in base64. */

@@ -11,14 +11,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "drone/exec_spec.h"
-#include "drone/supervisor.h"
-#include "drone/task_directory.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "supervisor/exec_spec.h"
+#include "supervisor/supervisor.h"
+#include "supervisor/task_directory.h"
 
 #define ENGINE_MS 5000 /* for an engine to show its version */
 

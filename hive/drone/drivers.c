@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "drone/container.h"
-#include "drone/exec_spec.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/terminal.h"
+#include "supervisor/exec_spec.h"
 
 static const struct driver *const drivers[] = {
     &driver_text,

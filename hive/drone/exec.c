@@ -20,17 +20,17 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "drone/cgroup.h"
 #include "drone/container.h"
 #include "drone/drivers.h"
-#include "drone/supervisor.h"
-#include "drone/task_directory.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "supervisor/cgroup.h"
+#include "supervisor/supervisor.h"
+#include "supervisor/task_directory.h"
 
 /* For programs that still run when the drone cannot wait for them any more. */
 #define STOP_MS 1000

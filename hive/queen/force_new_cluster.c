@@ -21,8 +21,8 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "queen/recover.h"
-#include "queen/replica.h"
 #include "raft/configuration.h"
+#include "replica/replica.h"
 #include "state/state_machine.h"
 #include "store/directory.h"
 
@@ -285,7 +285,7 @@ static int write_mark(const char *directory, const struct queen_data *data, cons
     return result;
 }
 
-/* Copies the certificates (api/identity.c), so that other machines can still connect to this queen and join
+/* Copies the certificates (node/identity.c), so that other machines can still connect to this queen and join
  * again. The old directory keeps its own copy. */
 static int copy_certificates(const char *from, const char *to, struct hive_error *error)
 {

@@ -21,11 +21,11 @@
 #include "hive/limits.h"
 #include "hive/options.h"
 #include "hive/server.h"
-#include "queen/answer.h"
-#include "queen/replica.h"
-#include "queen/snapshots.h"
+#include "io/snapshots.h"
 #include "queen/status.h"
 #include "raft/raft.h"
+#include "replica/answer.h"
+#include "replica/replica.h"
 #include "state/state_machine.h"
 
 struct faults;

@@ -4,7 +4,7 @@
 
 #include "hive/error.h"
 #include "queen/queen.h"
-#include "queen/replica.h"
+#include "replica/replica.h"
 #include "store/store.h"
 
 struct recovered {

@@ -7,9 +7,9 @@
 
 #include "hive/error.h"
 #include "hive/limits.h"
-#include "queen/disk_thread.h"
-#include "queen/replica.h"
+#include "io/disk_thread.h"
 #include "raft/raft.h"
+#include "replica/replica.h"
 #include "state/state_machine.h"
 
 struct queen_peer {

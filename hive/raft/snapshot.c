@@ -1,5 +1,5 @@
 /* Snapshots and the log. The core decides which part of the log a snapshot replaces, and when. The files are
- * written by store/snapshot.c and sent by queen/snapshots.c. */
+ * written by store/snapshot.c and sent by io/snapshots.c. */
 #include "raft/snapshot.h"
 
 #include <assert.h>

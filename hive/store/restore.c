@@ -45,7 +45,7 @@ static int clear(const struct disk *disk, const char *directory, struct hive_err
         const struct directory_file *file = &listing.files[i];
         bool is_fine = file->kind == DIRECTORY_LOCK ||
                        strcmp(file->name, DIRECTORY_RESTORING_NAME ".tmp") == 0 ||
-                       strcmp(file->name, "tls") == 0 ||      /* certificates: api/identity.h */
+                       strcmp(file->name, "tls") == 0 ||      /* certificates: node/identity.h */
                        strcmp(file->name, "lost+found") == 0; /* the directory is a disk of its own */
         if (is_own && file->kind != DIRECTORY_OTHER && file->kind != DIRECTORY_INCOMING)
             is_fine = true;

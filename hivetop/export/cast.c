@@ -4,7 +4,7 @@
 
 #include "export/export.h"
 #include "hive/json.h"
-#include "palette.h"
+#include "terminal/palette.h"
 
 #define COLOURS 256
 

@@ -13,8 +13,8 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
-#include "layout.h"
-#include "model/recording.h"
+#include "recording/recording.h"
+#include "views/layout.h"
 #include "views/view.h"
 
 #define BEFORE_MS 1500 /* this much before an event, and after it, is shown at full length */

@@ -7,12 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cells.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "model/events.h"
-#include "model/replay.h"
-#include "playback.h"
+#include "recording/replay.h"
+#include "terminal/cells.h"
+#include "ui/playback.h"
 #include "ui/ui.h"
 
 /* ---- for the command line ---- */

@@ -5,7 +5,7 @@
 #include "hive/clock.h"
 
 #include "export/export.h"
-#include "format.h"
+#include "model/format.h"
 
 /* Nothing is loaded from elsewhere, and the browser is told to refuse it, too. */
 static const char head[] =

@@ -8,7 +8,7 @@
 
 #include "export/export.h"
 #include "hive/memory.h"
-#include "palette.h"
+#include "terminal/palette.h"
 
 #define COLOURS     256
 #define CELL_WIDTH  8

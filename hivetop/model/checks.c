@@ -9,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "format.h"
 #include "hive/clock.h"
 #include "hive/limits.h"
+#include "model/format.h"
 
 const char *const checks_kind_names[] = {"two-leaders",
                                          "logs-disagree",

@@ -10,8 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "format.h"
 #include "model/action.h"
+#include "model/format.h"
 #include "model/model.h"
 #include "model/summary.h"
 #include "model/timeline.h"

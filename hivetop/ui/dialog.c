@@ -8,7 +8,7 @@
 #include "model/action.h"
 #include "model/model.h"
 #include "model/summary.h"
-#include "ui/keyboard.h"
+#include "terminal/keyboard.h"
 #include "ui/tasks.h"
 
 bool dialog_is_possible(struct ui *ui, const struct model *model, const struct node *node,

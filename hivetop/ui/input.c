@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 #include "model/model.h"
+#include "terminal/keyboard.h"
 #include "ui/dialog.h"
-#include "ui/keyboard.h"
 #include "ui/keys.h"
 #include "ui/menus.h"
 #include "ui/messages.h"

@@ -4,9 +4,9 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#include "format.h"
 #include "hive/buffer.h"
 #include "model/diagnosis.h"
+#include "model/format.h"
 #include "model/summary.h"
 #include "ui/dialog.h"
 #include "ui/messages.h"

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "hive/buffer.h"
-#include "ui/keyboard.h"
+#include "terminal/keyboard.h"
 #include "ui/ui.h"
 
 /* The sections of the help, in order. Many keys of the last two are handled by their screens; the table only

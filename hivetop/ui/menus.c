@@ -8,9 +8,9 @@
 
 #include "hive/limits.h"
 #include "model/model.h"
-#include "palette.h"
+#include "terminal/keyboard.h"
+#include "terminal/palette.h"
 #include "ui/dialog.h"
-#include "ui/keyboard.h"
 #include "ui/keys.h"
 #include "ui/ui.h"
 

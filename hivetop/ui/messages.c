@@ -8,14 +8,14 @@
 #include <string.h>
 #include <time.h>
 
-#include "cells.h"
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "model/messages.h"
-#include "poller.h"
-#include "save.h"
-#include "ui/keyboard.h"
+#include "source/poller.h"
+#include "terminal/cells.h"
+#include "terminal/keyboard.h"
+#include "ui/save.h"
 #include "ui/ui.h"
 
 #define SLICE_MS      8    /* of work per turn, so that keys are handled in between */

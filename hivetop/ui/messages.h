@@ -8,9 +8,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cells.h"
 #include "model/messages.h"
-#include "poller.h"
+#include "source/poller.h"
+#include "terminal/cells.h"
 #include "ui/program_output.h"
 #include "ui/ui.h"
 

@@ -9,7 +9,7 @@
 #include "hive/error.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
-#include "poller.h"
+#include "source/poller.h"
 
 struct output {
     /* Not owned; without a client, nothing is fetched. */

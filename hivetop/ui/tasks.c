@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cells.h"
 #include "hive/clock.h"
 #include "hive/error.h"
 #include "hive/http_client.h"
@@ -17,8 +16,9 @@
 #include "model/model.h"
 #include "model/summary.h"
 #include "model/tasks.h"
-#include "poller.h"
-#include "ui/keyboard.h"
+#include "source/poller.h"
+#include "terminal/cells.h"
+#include "terminal/keyboard.h"
 #include "ui/ui.h"
 
 #define TAIL_PAUSE_MS 2000 /* between two listings of the newest tasks, at least */

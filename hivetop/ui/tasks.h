@@ -8,10 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "cells.h"
 #include "hive/http_client.h"
 #include "model/tasks.h"
-#include "poller.h"
+#include "source/poller.h"
+#include "terminal/cells.h"
 #include "ui/ui.h"
 
 #define TASKS_PAGE       500   /* tasks per request */

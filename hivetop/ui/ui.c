@@ -10,7 +10,7 @@
 #include "hive/memory.h"
 #include "model/model.h"
 #include "model/summary.h"
-#include "ui/keyboard.h"
+#include "terminal/keyboard.h"
 #include "ui/program_output.h"
 #include "ui/tasks.h"
 

@@ -4,7 +4,7 @@
 
 #include "hive/clock.h"
 
-#include "format.h"
+#include "model/format.h"
 #include "views/view.h"
 
 #define LABEL_COLUMNS 9

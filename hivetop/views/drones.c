@@ -1,5 +1,5 @@
 /* The drones: what they do, and how the leader sees them. */
-#include "format.h"
+#include "model/format.h"
 #include "model/tasks.h"
 #include "views/view.h"
 

@@ -3,7 +3,7 @@
 
 #include "hive/clock.h"
 
-#include "format.h"
+#include "model/format.h"
 #include "views/view.h"
 
 #define TIME_WIDTH_LESS 8

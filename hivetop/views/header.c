@@ -4,7 +4,7 @@
 
 #include "hive/clock.h"
 
-#include "format.h"
+#include "model/format.h"
 #include "ui/dialog.h"
 #include "ui/keys.h"
 #include "ui/program_output.h"

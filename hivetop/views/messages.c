@@ -2,9 +2,9 @@
  * the colour of the line show the level. */
 #include "ui/messages.h"
 
-#include "format.h"
 #include "hive/clock.h"
 #include "hive/log.h"
+#include "model/format.h"
 #include "views/view.h"
 
 #define MATCHES 16 /* highlighted matches per line */

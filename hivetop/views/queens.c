@@ -1,5 +1,5 @@
 /* The queens: role, log and timeline of each in one row. */
-#include "format.h"
+#include "model/format.h"
 #include "views/view.h"
 
 #define NAME_WIDTH 14 /* "127.0.0.1:8080"; longer names get what is left of the width */

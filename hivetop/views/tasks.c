@@ -8,7 +8,7 @@
 
 #include "hive/clock.h"
 
-#include "format.h"
+#include "model/format.h"
 #include "model/tasks.h"
 #include "views/view.h"
 

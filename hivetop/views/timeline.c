@@ -1,7 +1,7 @@
 /* What each queen was in each second, and the commits in the same columns. */
-#include "format.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "model/format.h"
 #include "views/view.h"
 
 #define CELL_MS     1000

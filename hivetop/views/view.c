@@ -4,10 +4,10 @@
 
 #include <stdint.h>
 
-#include "cells.h"
-#include "format.h"
 #include "hive/memory.h"
+#include "model/format.h"
 #include "model/model.h"
+#include "terminal/cells.h"
 #include "ui/keys.h"
 #include "ui/ui.h"
 

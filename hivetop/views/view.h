@@ -6,12 +6,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cells.h"
-#include "format.h"
 #include "model/diagnosis.h"
+#include "model/format.h"
 #include "model/model.h"
 #include "model/summary.h"
 #include "model/tasks.h"
+#include "terminal/cells.h"
 #include "ui/keys.h"
 #include "ui/ui.h"
 

@@ -26,7 +26,7 @@ enum hive_node_state {
 extern const char *const hive_node_state_names[]; /* "starting", "running", "paused", "stopped", "dead" */
 
 /* A link beside the directories of local clusters. It leads to the certificates of the last node that was
- * started here for a cluster on several machines. See api/identity.h. */
+ * started here for a cluster on several machines. See node/identity.h. */
 #define HIVE_JOINED ".joined"
 
 struct hive_cluster_file_node {

@@ -17,14 +17,14 @@
 #include "chaos/observer.h"
 #include "chaos/plan.h"
 #include "chaos/report.h"
-#include "control.h"
+#include "control/control.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
 #include "hive/random.h"
-#include "temporary_cluster.h"
+#include "session/temporary_cluster.h"
 
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
 #define FOR_DEFAULT    60000

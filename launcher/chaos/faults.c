@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "control.h"
+#include "control/control.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/memory.h"

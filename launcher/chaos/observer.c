@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster_status.h"
+#include "control/cluster_status.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"

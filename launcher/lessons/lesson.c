@@ -13,21 +13,21 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "children.h"
-#include "control.h"
+#include "cluster/layout.h"
+#include "control/control.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
-#include "layout.h"
 #include "lessons/lesson_cluster.h"
 #include "lessons/lesson_file.h"
-#include "logs.h"
-#include "temporary_cluster.h"
-#include "tmux.h"
-#include "words.h"
+#include "process/children.h"
+#include "process/logs.h"
+#include "process/words.h"
+#include "session/temporary_cluster.h"
+#include "session/tmux.h"
 
 #define COLUMNS       78
 #define POLL_EVERY_MS 25

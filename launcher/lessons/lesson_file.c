@@ -9,14 +9,14 @@
 #include <stdint.h>
 #include <unistd.h>
 
-#include "children.h"
 #include "hive/api.h"
 #include "hive/error.h"
 #include "hive/file.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/options.h"
-#include "words.h"
+#include "process/children.h"
+#include "process/words.h"
 
 #define FILE_BYTES (256 * 1024) /* far more than a lesson needs */
 #define AWAIT_MS   10000

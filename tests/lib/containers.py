@@ -40,7 +40,7 @@ def pack_programs(directory):
     """Runs `make static`, but not in the build directory, which other tests use. Returns the folder with the programs."""
     for name in ("bin", "share"):
         os.symlink(os.path.join(BUILD, name), os.path.join(directory, name))
-    subprocess.run([os.path.join(ROOT, "share", "static", "pack"), directory], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([os.path.join(ROOT, "share", "packaging", "static", "pack"), directory], check=True, stdout=subprocess.DEVNULL)
     return os.path.join(directory, "static", "hive")
 
 

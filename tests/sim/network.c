@@ -160,7 +160,7 @@ static void send_packet(struct world *world, struct packet *packet)
     }
 }
 
-/* ---- sending (queen/peers.h) ---- */
+/* ---- sending (io/peers.h) ---- */
 
 struct peers *peers_open(const struct peers_config *config)
 {

@@ -1,9 +1,9 @@
-/* The network between queens (queen/peers.h). Packets are delayed, lost, duplicated and reordered. Links can
+/* The network between queens (io/peers.h). Packets are delayed, lost, duplicated and reordered. Links can
  * be cut in one or both directions. Snapshots are sent in pieces, and an interrupted transfer continues. */
 #ifndef SIM_NETWORK_H
 #define SIM_NETWORK_H
 
-#include "queen/peers.h"
+#include "io/peers.h"
 #include "sim/world.h"
 
 /* A message in transit. It has a reference count, since it may be delivered twice. */

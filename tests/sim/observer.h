@@ -4,8 +4,8 @@
 #define SIM_OBSERVER_H
 
 #include "hive/log.h"
-#include "queen/replica.h"
-#include "queen/snapshots.h"
+#include "io/snapshots.h"
+#include "replica/replica.h"
 #include "store/store.h"
 
 struct node;

@@ -1,4 +1,4 @@
-/* A leader sends a snapshot to a follower in pieces, as in queen/peers.c. The first piece is empty. The reply
+/* A leader sends a snapshot to a follower in pieces, as in io/peers.c. The first piece is empty. The reply
  * to each piece has the size that the receiver has so far, so that an interrupted transfer continues
  * there. */
 #include "hive/memory.h"

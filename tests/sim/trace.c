@@ -1,5 +1,5 @@
 /* The format of recordings. The simulator writes them, and so does `hivetop --record`, with more types of
- * lines (hivetop/model/recording.h). `hivetop --replay` plays them.
+ * lines (hivetop/recording/recording.h). `hivetop --replay` plays them.
  *
  * A recording has one JSON object per line, ordered by time, so a reader can start anywhere, and a truncated
  * file is still useful. Each line has "type", and all but the first have "time_ms", the time since the start

@@ -1,6 +1,6 @@
 /* A simulated cluster: queens (queen/queen.c and what it consists of) on simulated disks, networks, event
  * loops and clocks, in virtual time and in one thread. What a queen uses of the world is replaced at link
- * time: libuv and the clocks (loop.c), queen/disk_thread.h (writer.c), queen/peers.h (network.c, stream.c),
+ * time: libuv and the clocks (loop.c), io/disk_thread.h (writer.c), io/peers.h (network.c, stream.c),
  * queen/bootstrap.h (members.c) and scheduler/controller.h (node.c).
  *
  * A run depends only on its seed and on the faults that are left out. So nothing here may use real time, the

@@ -1,7 +1,7 @@
-/* The thread that writes the log (queen/disk_thread.h): everything that arrives during a write is written
+/* The thread that writes the log (io/disk_thread.h): everything that arrives during a write is written
  * with the next one. The store gets the data at the end of the write. If the process crashes before, a part
  * of them may be on the disk. */
-#include "queen/disk_thread.h"
+#include "io/disk_thread.h"
 
 #include "hive/memory.h"
 #include "sim/checks.h"

@@ -70,7 +70,7 @@ def test_packages_can_be_made_from_a_fresh_clone():
 
 
 def test_a_compiler_of_several_words_is_not_missing():
-    run = subprocess.run(["share/install-dependencies", "build"], cwd=ROOT, env={**os.environ, "CC": "env cc"},
+    run = subprocess.run(["share/tools/install-dependencies", "build"], cwd=ROOT, env={**os.environ, "CC": "env cc"},
                          capture_output=True, text=True, check=False)  # fmt: skip
     assert (run.returncode, run.stdout, run.stderr) == (0, "", "")
 

@@ -1,6 +1,6 @@
 """share/kubernetes: a real API server accepts the files, and the pods that they describe form a cluster.
 
-The API server and etcd come from conda-forge; share/install-dependencies kubernetes puts them into build/kubernetes.
+The API server and etcd come from conda-forge; share/tools/install-dependencies kubernetes puts them into build/kubernetes.
 """
 
 import contextlib
@@ -23,7 +23,7 @@ TOOLS = {name: shutil.which(name, path=PATH) for name in ("kubectl", "kube-apise
 MISSING = " ".join(name for name, path in TOOLS.items() if not path)
 
 pytestmark = [
-    pytest.mark.skipif(bool(MISSING), reason=f"missing: {MISSING} (share/install-dependencies kubernetes)"),
+    pytest.mark.skipif(bool(MISSING), reason=f"missing: {MISSING} (share/tools/install-dependencies kubernetes)"),
     pytest.mark.xdist_group("kubernetes"),
 ]
 

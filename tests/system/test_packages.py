@@ -63,7 +63,7 @@ def test_purging_the_package_leaves_data_of_others(tmp_path):
     """Apache Hive also uses /var/lib/hive. /var/lib is another directory here."""
     for name in ("hive/queen", "hive/queen.old", "hive/.local/state", "hive/metastore", "hive-drone/tasks"):
         (tmp_path / name).mkdir(parents=True)
-    purge = 'mount --bind "$0" /var/lib && exec sh share/debian/hive.postrm purge'
+    purge = 'mount --bind "$0" /var/lib && exec sh share/packaging/debian/hive.postrm purge'
     user = [] if os.geteuid() == 0 else ["--map-root-user"]
     command = ["unshare", *user, "--mount", "sh", "-c", purge, tmp_path]
     if subprocess.run([*command[:-4], "true"], check=False).returncode:

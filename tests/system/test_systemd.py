@@ -324,7 +324,7 @@ def test_root_finds_the_cluster_of_the_service(tmp_path):
 def test_programs_of_a_drone_cannot_read_the_data_of_a_queen():
     """The data of a queen contains the keys of the cluster."""
     queen, drone = settings("hive-queen.service"), settings("hive-drone.service")
-    with open(os.path.join(ROOT, "share", "debian", "hive.sysusers"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "share", "packaging", "debian", "hive.sysusers"), encoding="utf-8") as file:
         homes = {line.split()[1]: line.split()[-1] for line in file}
     assert queen["User"] != drone["User"] and queen["StateDirectoryMode"] == drone["StateDirectoryMode"] == "0700"
     for unit in (queen, drone):

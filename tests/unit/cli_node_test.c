@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/node.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "node/options.h"
 
 static const struct hive_command command = {
     .name = "hive", .summary = "", .synopsis = "", .options = cli_node_options};

@@ -1,6 +1,6 @@
 /* What a drone offers to programs: never more than its control group may use. The files are those of cgroup
  * v2. */
-#include "drone/cgroup.h"
+#include "supervisor/cgroup.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

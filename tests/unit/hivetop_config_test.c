@@ -3,7 +3,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "hivetop/config.h"
+#include "hivetop/ui/config.h"
 #include "unit/hivetop_test.h"
 
 static char directory[64], path[128];

@@ -1,6 +1,6 @@
 /* What the second line of the screen says, in each situation that a user should recognize at a glance. */
-#include "hivetop/format.h"
 #include "hivetop/model/diagnosis.h"
+#include "hivetop/model/format.h"
 #include "unit/hivetop_test.h"
 
 static void fail_nodes(struct model *model, const char *names)

@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "hivetop/playback.h"
+#include "hivetop/ui/playback.h"
 #include "unit/hivetop_test.h"
 
 #define QUEENS  5

@@ -1,7 +1,7 @@
 /* Keys: recognizing them, the table, selection, search, sort order, panels and text fields. */
 #include <ctype.h>
 
-#include "hivetop/ui/keyboard.h"
+#include "hivetop/terminal/keyboard.h"
 #include "hivetop/ui/messages.h"
 #include "hivetop/ui/tasks.h"
 #include "unit/hivetop_test.h"

@@ -2,7 +2,7 @@
  * them. */
 #include <math.h>
 
-#include "hivetop/palette.h"
+#include "hivetop/terminal/palette.h"
 #include "unit/hivetop_test.h"
 
 struct colour {

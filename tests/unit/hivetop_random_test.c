@@ -1,6 +1,6 @@
 /* Random keys, clicks and pasted text, while the cluster and the size of the screen change. HIVE_SEED chooses
  * others. */
-#include "hivetop/ui/keyboard.h"
+#include "hivetop/terminal/keyboard.h"
 #include "hivetop/ui/messages.h"
 #include "hivetop/ui/program_output.h"
 #include "hivetop/ui/raft_log.h"

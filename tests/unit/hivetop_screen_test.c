@@ -1,7 +1,7 @@
 /* The screen: compared with the approved ones in tests/screen/, searched for overlaps in every size, and
  * its parts. After a wanted change, HIVE_WRITE_SCREENS=1 build/unit/hivetop_screen_test writes the
  * approved screens again, from the project's root. */
-#include "hivetop/format.h"
+#include "hivetop/model/format.h"
 #include "hivetop/views/view.h"
 #include "unit/hivetop_test.h"
 

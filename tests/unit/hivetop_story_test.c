@@ -1,5 +1,5 @@
 /* Events of queens and of the launcher: one list in the order of time, whose causes can be shown. */
-#include "hivetop/model/history.h"
+#include "hivetop/recording/history.h"
 #include "unit/hivetop_test.h"
 
 #define AT_US(ms) ((FIXTURE_UNIX_MS + (ms)) * 1000)

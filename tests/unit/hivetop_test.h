@@ -16,11 +16,11 @@
 
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "hivetop/layout.h"
 #include "hivetop/model/model.h"
 #include "hivetop/model/summary.h"
 #include "hivetop/ui/input.h"
 #include "hivetop/ui/keys.h"
+#include "hivetop/views/layout.h"
 
 #define LENGTH(array) (sizeof(array) / sizeof *(array))
 

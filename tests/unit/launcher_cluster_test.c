@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "hive/encoding.h"
-#include "launcher/cluster.h"
-#include "launcher/ports.h"
+#include "launcher/cluster/cluster.h"
+#include "launcher/cluster/ports.h"
 
 static void names_continue_after_the_alphabet(void **state)
 {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "launcher/tmux.h"
+#include "launcher/session/tmux.h"
 
 static void every_layout_holds_its_panes_and_no_row_is_empty(void **state)
 {

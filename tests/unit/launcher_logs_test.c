@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "launcher/logs.h"
+#include "launcher/process/logs.h"
 
 #define AT_MS 1769860800123 /* 2026-01-31T12:00:00.123Z */
 

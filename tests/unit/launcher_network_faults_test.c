@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "launcher/network_faults.h"
+#include "launcher/control/network_faults.h"
 
 static void the_table_has_a_limit(void **state)
 {

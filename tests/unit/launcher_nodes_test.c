@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "launcher/nodes.h"
+#include "launcher/daemon/nodes.h"
 
 #define NEVER INT64_MAX
 #define UP    .actual = RUN_RUNNING

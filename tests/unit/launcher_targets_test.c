@@ -8,8 +8,8 @@
 
 #include <errno.h>
 
-#include "launcher/cluster_status.h"
-#include "launcher/targets.h"
+#include "launcher/control/cluster_status.h"
+#include "launcher/control/targets.h"
 
 static struct hive_cluster_file_node nodes[] = {
     {.name = "q1", .role = HIVE_ROLE_QUEEN}, {.name = "q2", .role = HIVE_ROLE_QUEEN},

@@ -1,5 +1,5 @@
 /* The log writer: group commit, and what it reports as durable. */
-#include "queen/disk_thread.h"
+#include "io/disk_thread.h"
 
 #include <errno.h>
 #include <stdatomic.h>

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "queen/replica.h"
+#include "replica/replica.h"
 
 static struct digests digests_up_to(uint64_t first, uint64_t last)
 {

@@ -6,9 +6,9 @@
 #include "faults/faults.h"
 #include "hive/clock.h"
 #include "hive/log.h"
+#include "io/peers.h"
 #include "lib/captured_log.h"
 #include "lib/serve.h"
-#include "queen/peers.h"
 #include "unit/queen_snapshots_fixture.h"
 
 #define TOKEN "5ecre7"

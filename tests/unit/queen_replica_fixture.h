@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 #include "hive/memory.h"
-#include "queen/message_copy.h"
-#include "queen/replica.h"
+#include "replica/message_copy.h"
+#include "replica/replica.h"
 
 enum { SELF = 1, MESSAGES = 512, ANSWERS = 64, TIMEOUT_MIN_MS = 150, TIMEOUT_MAX_MS = 300 };
 

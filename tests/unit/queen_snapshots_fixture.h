@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "hive/memory.h"
-#include "queen/snapshots.h"
+#include "io/snapshots.h"
 #include "unit/queen_store_fixture.h"
 
 enum { SELF = 1 };

@@ -1,5 +1,5 @@
 /* Messages between queens as bytes: nothing is lost on the way, and invalid bytes are refused. */
-#include "queen/wire.h"
+#include "io/wire.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,0 +1,198 @@
+/* Unknown fields are refused: a program that ran without a limit that its user has set would be a
+ * surprise. */
+#include "supervisor/exec_spec.h"
+
+#include <errno.h>
+
+#include "hive/json.h"
+#include "hive/limits.h"
+#include "hive/memory.h"
+
+#define GRACE_MS    10000
+#define SECONDS_MAX (366 * 24 * 3600)
+
+static int read_argv(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *argv = cJSON_GetObjectItemCaseSensitive(json, "argv"), *word;
+    int count = cJSON_IsArray(argv) ? cJSON_GetArraySize(argv) : 0;
+    if (count == 0)
+        return hive_error_set(error, -EINVAL,
+                              "\"argv\" must be an array of texts: the program and its arguments");
+    spec->argv = hive_calloc((size_t)count + 1, sizeof *spec->argv);
+    count = 0;
+    cJSON_ArrayForEach(word, argv) {
+        if (!cJSON_IsString(word) || (count == 0 && !*word->valuestring))
+            return hive_error_set(error, -EINVAL,
+                                  "\"argv\" must only have texts, and the first not be empty");
+        spec->argv[count++] = word->valuestring;
+    }
+    return 0;
+}
+
+static int read_env(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *variable;
+    if (hive_json_object(json, "env", &spec->env, error) == -EINVAL)
+        return -EINVAL;
+    if (!spec->env)
+        return 0;
+    cJSON_ArrayForEach(variable, spec->env) {
+        if (!cJSON_IsString(variable) || !*variable->string || strchr(variable->string, '='))
+            return hive_error_set(error, -EINVAL,
+                                  "\"env\" must have a text for each name, and no name with '=': \"%.40s\"",
+                                  variable->string);
+    }
+    return 0;
+}
+
+/* Names take up to half of HIVE_TASK_PORTS_BYTES, and each "=65535" must fit into the other half. */
+#define PORTS_MAX 20
+
+static bool has_duplicate(const cJSON *words)
+{
+    const cJSON *word;
+    cJSON_ArrayForEach(word, words) {
+        for (const cJSON *later = word->next; later; later = later->next)
+            if (strcmp(word->valuestring, later->valuestring) == 0)
+                return true;
+    }
+    return false;
+}
+
+/* An array of words of letters, digits and the `extra` characters, which together have at most `most`
+ * bytes. */
+static int read_words(const cJSON *json, const char *name, const char *extra, size_t most,
+                      const cJSON **words, struct hive_error *error)
+{
+    const cJSON *word;
+    size_t bytes = 0;
+    int result = hive_json_array(json, name, words, error);
+    if (result)
+        return result;
+    cJSON_ArrayForEach(word, *words) {
+        const char *at = cJSON_IsString(word) ? word->valuestring : "";
+        bytes += strlen(at) + 1;
+        while ((*at >= 'a' && *at <= 'z') || (*at >= 'A' && *at <= 'Z') || (*at >= '0' && *at <= '9') ||
+               (*at && strchr(extra, *at)))
+            at++;
+        if (!cJSON_IsString(word) || !*word->valuestring || *at || bytes >= most)
+            return hive_error_set(error, -EINVAL,
+                                  "\"%s\" must have texts of letters, digits and %s, with at most %zu bytes "
+                                  "in all, counting one more for each",
+                                  name, extra, most - 1);
+    }
+    return 0;
+}
+
+/* Fractions are allowed: "timeout_s": 0.5. */
+static int read_seconds(const cJSON *json, const char *name, double least, int64_t *ms,
+                        struct hive_error *error)
+{
+    const cJSON *time = hive_json_find(json, name);
+    if (!time)
+        return 0;
+    if (!cJSON_IsNumber(time) || !(time->valuedouble >= least && time->valuedouble <= SECONDS_MAX))
+        return hive_error_set(error, -EINVAL, "\"%s\" must be a number of seconds, from %g to %d", name,
+                              least, SECONDS_MAX);
+    *ms = (int64_t)(time->valuedouble * 1000 + 0.5);
+    return 0;
+}
+
+static int read_needs(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *cpus = hive_json_find(json, "cpus"), *labels = NULL, *label;
+    const char *placement = "spread";
+    if (cpus && !(cJSON_IsNumber(cpus) && cpus->valuedouble >= 0 && cpus->valuedouble <= 1e6))
+        return hive_error_set(error, -EINVAL, "\"cpus\" must be a number, such as 0.5");
+    if (hive_json_int(json, "memory_mb", 0, INT32_MAX, &spec->memory_mb, error) == -EINVAL ||
+        read_words(json, "labels", "=._-", HIVE_LABELS_BYTES, &labels, error) == -EINVAL ||
+        hive_json_string(json, "placement", &placement, error) == -EINVAL)
+        return -EINVAL;
+    if (strcmp(placement, "spread") != 0 && strcmp(placement, "binpack") != 0)
+        return hive_error_set(error, -EINVAL, "\"placement\" must be \"spread\" or \"binpack\"");
+    spec->cpus_milli = cpus ? (int64_t)(cpus->valuedouble * 1000) : 0;
+    cJSON_ArrayForEach(label, labels) {
+        if (!strchr(label->valuestring, '='))
+            return hive_error_set(error, -EINVAL, "\"labels\" must have the form NAME=VALUE");
+    }
+    return 0;
+}
+
+static int check_port_variables(const struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *port;
+    cJSON_ArrayForEach(port, spec->ports) {
+        char *variable = hive_format("PORT_%s", port->valuestring);
+        bool is_set = cJSON_GetObjectItemCaseSensitive(spec->env, variable) != NULL;
+        free(variable);
+        if (is_set)
+            return hive_error_set(error, -EINVAL,
+                                  "\"ports\" chooses the value of PORT_%s, so \"env\" cannot set it, too",
+                                  port->valuestring);
+    }
+    return 0;
+}
+
+int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    static const char *const known[] = {"argv",    "env",       "cwd",   "user", "timeout_s",
+                                        "grace_s", "ports",     "check", "cpus", "memory_mb",
+                                        "labels",  "placement", NULL};
+    *spec = (struct exec_spec){.grace_ms = GRACE_MS};
+    if (!cJSON_IsObject(json))
+        return hive_error_set(error, -EINVAL, "\"exec\" must be an object with \"argv\"");
+    if (hive_json_check_names(json, "\"exec\"", known, error) || read_argv(json, spec, error) ||
+        read_env(json, spec, error) || hive_json_string(json, "cwd", &spec->cwd, error) == -EINVAL ||
+        hive_json_string(json, "check", &spec->check, error) == -EINVAL ||
+        hive_json_string(json, "user", &spec->user, error) == -EINVAL ||
+        read_seconds(json, "timeout_s", 0.001, &spec->timeout_ms, error) ||
+        read_seconds(json, "grace_s", 0, &spec->grace_ms, error) ||
+        read_words(json, "ports", "_", HIVE_TASK_PORTS_BYTES / 2, &spec->ports, error) == -EINVAL ||
+        read_needs(json, spec, error))
+        return -EINVAL;
+    if (cJSON_GetArraySize(spec->ports) > PORTS_MAX)
+        return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
+    if (has_duplicate(spec->ports))
+        return hive_error_set(error, -EINVAL, "\"ports\" cannot have a name twice");
+    if (check_port_variables(spec, error))
+        return -EINVAL;
+    if (spec->cwd && spec->cwd[0] != '/')
+        return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");
+    if (spec->user && (!*spec->user || *spec->user == '-'))
+        return hive_error_set(error, -EINVAL, "\"user\" must be the name or number of a user");
+    return 0;
+}
+
+void exec_spec_finish(struct exec_spec *spec)
+{
+    free(spec->argv);
+    spec->argv = NULL;
+}
+
+/* A shell reads the result as this word. */
+static void append_quoted(struct hive_buffer *text, const char *word)
+{
+    if (*word && !strpbrk(word, " \t\n\"'\\$`|&;<>()*?[]{}#~!")) {
+        hive_buffer_append_text(text, word);
+    } else if (strchr(word, '\'') && !strpbrk(word, "\"\\$`!")) {
+        hive_buffer_format(text, "\"%s\"", word);
+    } else {
+        hive_buffer_append_text(text, "'");
+        for (; *word; word++)
+            hive_buffer_append(text, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
+        hive_buffer_append_text(text, "'");
+    }
+}
+
+void exec_spec_command_line(const char *json, size_t bytes, struct hive_buffer *text)
+{
+    cJSON *document = hive_json_parse_object(json, bytes, NULL);
+    struct exec_spec spec = {0};
+    if (document && exec_spec_read(document, &spec, NULL) == 0)
+        for (char **word = spec.argv; word && *word; word++) {
+            hive_buffer_append_text(text, word == spec.argv ? "" : " ");
+            append_quoted(text, *word);
+        }
+    exec_spec_finish(&spec);
+    cJSON_Delete(document);
+}

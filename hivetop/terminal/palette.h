@@ -1,0 +1,34 @@
+/* The colours of each style: one palette for dark backgrounds and one for light ones, on terminals with
+ * many, few or no colours. Pure, except for the choice of the theme; one thread. */
+#ifndef PALETTE_H
+#define PALETTE_H
+
+#include "terminal/cells.h"
+
+#define PALETTE_PAIRS 63 /* pairs of colours; terminals with 8 colours have no more */
+
+enum look_flag { LOOK_BOLD = 1, LOOK_UNDERLINE = 2, LOOK_REVERSE = 4 };
+
+struct look {
+    /* Numbers of colours; -1: the terminal's own. */
+    short foreground, background;
+    unsigned flags;
+};
+
+/* "auto", "dark", "light", "mono"; ends with NULL. "auto" is the palette for the terminal's background, and
+ * "mono" has no colours. */
+extern const char *const palette_names[];
+
+/* The theme with that name, also with one of an earlier version, as in palette_names; NULL: there is none. */
+const char *palette_find(const char *name);
+
+/* Changes the theme; empty: "auto". False if there is no such theme. */
+bool palette_choose(const char *name);
+
+/* Sets the terminal's background, for the theme "auto". True if the colours have changed. */
+bool palette_set_background(bool is_light);
+
+/* `colours` is the number that the terminal has, or 0. `is_marked`: in the selected row. */
+struct look palette_look(enum style style, bool is_marked, int colours);
+
+#endif

@@ -1,0 +1,46 @@
+/* The nodes of a cluster: their names, hosts, ports and programs. */
+#ifndef LAYOUT_H
+#define LAYOUT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cluster/ports.h"
+#include "hive/cluster_file.h"
+#include "hive/error.h"
+#include "hive/options.h"
+#include "hosts/hosts.h"
+
+struct layout_options {
+    /* -1: not given. */
+    int64_t queens, drones;
+    /* 0: not given. */
+    uint16_t queen_port, drone_port;
+    /* NODE=PATH for each node that runs another program; or NULL. */
+    const struct hive_strings *programs;
+    /* Where a new cluster's nodes run; empty: here. */
+    struct host_list hosts;
+};
+
+/* Fills the list of nodes of a new cluster, and reserves their ports. */
+int layout_make(struct hive_cluster_file *cluster_file, struct ports *ports,
+                const struct layout_options *options, struct hive_error *error);
+
+/* The same for a cluster that existed before, whose nodes must suit the options. */
+int layout_resume(struct hive_cluster_file *cluster_file, struct ports *ports,
+                  const struct layout_options *options, struct hive_error *error);
+
+/* Fills `nodes` with `count` further nodes of the role, and reserves the next free ports for them. */
+int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *ports, enum hive_role role,
+                size_t count, struct hive_cluster_file_node *nodes, struct hive_error *error);
+
+/* The port that the node listens on. */
+uint16_t layout_port(const struct hive_cluster_file_node *node);
+
+/* The node's state for people: "killed" if it was stopped by force. */
+const char *node_state_word(const struct hive_cluster_file_node *node);
+
+/* The number of nodes with this role. */
+size_t layout_count(const struct hive_cluster_file *cluster_file, enum hive_role role);
+
+#endif

@@ -1,0 +1,210 @@
+/* hivetop shares the terminal and process group of this process, so that it can read the keyboard, and
+ * Ctrl-Z and fg work for both. The launcher in the background prints nothing that could damage the screen. */
+#include "session/foreground.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "hive/clock.h"
+#include "hive/options.h"
+#include "process/children.h"
+#include "session/tmux.h"
+
+#define END_TIMEOUT_MS 30000 /* more than drones and queens get together */
+
+/* ---- its messages ---- */
+
+/* Prints the launcher's log until the cluster has ended: `lines` earlier lines (negative: all), and what
+ * follows. `is_ending`: first asks the launcher to end. */
+static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, bool is_ending)
+{
+    const char *own[] = {"launcher"};
+    const struct hive_strings names = {.items = own, .count = 1};
+    struct log_set set;
+    struct log_print print;
+    struct log_follow changes;
+    struct tmux_keep windows;
+    int signals = await_signals(NULL), status = HIVE_EXIT_OK;
+    log_print_init(&print, false, 0);
+    log_set_init(&set, cluster_file, &names);
+    log_follow_begin(&changes, cluster_file);
+    if (lines >= 0)
+        log_set_seek_end(&set, (size_t)lines);
+    if (is_ending) {
+        hive_process_signal(cluster_file->launcher, SIGTERM);
+    } else {
+        printf("%s runs in the background; Ctrl-C here ends it, as does closing this terminal\n",
+               cluster_file->name);
+    }
+    tmux_keep_begin(&windows, cluster_file);
+    for (bool goes_on = true;;) {
+        log_set_refresh(&set);
+        log_print_all(&print, &set, !goes_on);
+        if (!goes_on)
+            break;
+        if (log_follow_has_new_cluster_file(&changes))
+            tmux_keep_update(&windows, cluster_file);
+        goes_on = log_follow_wait(&changes, signals);
+        goes_on &= !forward_signals(signals, cluster_file->launcher, &is_ending);
+    }
+    if (hive_process_is_alive(cluster_file->launcher)) { /* its output was closed, but it still runs */
+        if (!is_ending)
+            hive_process_signal(cluster_file->launcher, SIGTERM);
+        if (!await_end(cluster_file->launcher, END_TIMEOUT_MS))
+            status = HIVE_EXIT_UNKNOWN;
+    }
+    printf("%s has ended\n", cluster_file->name);
+    fflush(stdout);
+    log_follow_end(&changes);
+    log_set_finish(&set);
+    tmux_close(cluster_file);
+    tmux_keep_end(&windows);
+    return status;
+}
+
+int foreground_run(const struct hive_cluster_file *cluster_file, int64_t lines)
+{
+    return follow(cluster_file, lines, false);
+}
+
+/* ---- hivetop ---- */
+
+#define HIVETOP_EXIT_LEFT 10 /* exit status of hivetop: the cluster continues */
+#define HIVETOP_GRACE_MS  5000
+
+struct top {
+    struct hive_process hivetop;
+    bool has_terminal;
+    int signals; /* signalfd */
+    /* hivetop got SIGTERM, and gets SIGKILL at this time (monotonic). */
+    bool is_ending;
+    int64_t kill_at_ms;
+};
+
+static void end_hivetop(struct top *top, bool by_force)
+{
+    hive_process_signal(top->hivetop, by_force ? SIGKILL : SIGTERM);
+    hive_process_signal(top->hivetop, SIGCONT); /* it may be suspended */
+    if (!top->is_ending)
+        top->kill_at_ms = hive_clock_monotonic_ms() + HIVETOP_GRACE_MS;
+    top->is_ending = true;
+}
+
+static void take_signals(struct top *top)
+{
+    struct signalfd_siginfo taken;
+    while (read(top->signals, &taken, sizeof taken) == sizeof taken) {
+        /* hivetop handles Ctrl-C itself. */
+        bool is_key = taken.ssi_signo == SIGINT && taken.ssi_code == SI_KERNEL && top->has_terminal;
+        if (taken.ssi_signo != SIGCHLD && !is_key && !(taken.ssi_signo == SIGHUP && top->is_ending))
+            end_hivetop(top, top->is_ending);
+    }
+}
+
+/* Returns the wait status of hivetop. */
+static int await_hivetop(struct top *top, int line)
+{
+    int status;
+    struct pollfd polled[] = {{.fd = top->signals, .events = POLLIN}, {.fd = line}};
+    while (waitpid(top->hivetop.pid, &status, WNOHANG) == 0) {
+        int64_t left_ms = top->is_ending ? top->kill_at_ms - hive_clock_monotonic_ms() : -1;
+        if (top->is_ending && left_ms <= 0) {
+            end_hivetop(top, true);
+            left_ms = -1;
+        }
+        poll(polled, 2, (int)left_ms);
+        take_signals(top);
+        if (polled[1].revents) { /* the cluster has ended */
+            polled[1].fd = -1;
+            end_hivetop(top, top->is_ending);
+        }
+    }
+    take_signals(top); /* if the terminal was closed, hivetop may have noticed it first */
+    return status;
+}
+
+/* What hivetop could not do if it was killed: mouse and bracketed paste off, normal screen, visible
+ * cursor. */
+#define RESTORE_SCREEN "\033[?1000l\033[?1002l\033[?1006l\033[?2004l\033[?1049l\033[?25h\033[m"
+
+static void restore_terminal(const struct termios *settings)
+{
+    tcsetattr(STDIN_FILENO, TCSADRAIN, settings);
+    fputs(RESTORE_SCREEN, stdout);
+    fflush(stdout);
+}
+
+/* Runs hivetop until it ends: 0 and its wait status, or a negative errno and a message. */
+static int run_hivetop(struct top *top, const char *cluster, const char *hivetop, int line, int *status,
+                       struct hive_error *error)
+{
+    struct termios settings;
+    bool has_settings = top->has_terminal && tcgetattr(STDIN_FILENO, &settings) == 0;
+    char *const argv[] = {(char *)hivetop, (char *)"--cluster", (char *)cluster,
+                          (char *)(top->has_terminal ? "--ends-cluster" : "--once"), NULL};
+    /* SIGTERM lets hivetop restore the terminal. */
+    const struct spawn spawn = {.argv = argv, .death_signal = SIGTERM};
+    int result = spawn_start(&spawn, &top->hivetop, error);
+    if (!result)
+        *status = await_hivetop(top, line);
+    if (!result && has_settings && WIFSIGNALED(*status))
+        restore_terminal(&settings);
+    return result;
+}
+
+int top_run(const char *cluster, const char *hivetop, struct detach *detach)
+{
+    struct top top = {.has_terminal = isatty(STDOUT_FILENO) && isatty(STDIN_FILENO)};
+    struct hive_error error = {0};
+    struct hive_cluster_file cluster_file;
+    sigset_t before, quit;
+    int status = 0, result = hive_cluster_file_load(cluster, &cluster_file, &error);
+    if (result) {
+        hive_options_print_error(&error);
+        return HIVE_EXIT_FAILED; /* the cluster ends with this process */
+    }
+    top.signals = await_signals(&before);
+    /* Ctrl-\ waits for the end of hivetop, which cannot restore the terminal once the shell has it. */
+    sigemptyset(&quit);
+    sigaddset(&quit, SIGQUIT);
+    sigprocmask(SIG_BLOCK, &quit, NULL);
+    result = run_hivetop(&top, cluster, hivetop, detach->line, &status, &error);
+    close(top.signals);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+
+    int number = !result && WIFSIGNALED(status) ? WTERMSIG(status) : 0,
+        exit_status = number ? 0 : WEXITSTATUS(status);
+    bool was_ended = top.is_ending || number == SIGINT || number == SIGTERM || number == SIGHUP;
+    if (!result && !was_ended && (number || (exit_status && exit_status != HIVETOP_EXIT_LEFT)))
+        result = hive_error_set(&error, -EIO, "hivetop ended with %s %d", number ? "signal" : "status",
+                                number ? number : exit_status);
+    /* If hivetop died, the user had no choice, so the cluster and its data are kept. But if the terminal
+     * was closed, hivetop can end before the signal arrives here. */
+    struct termios settings;
+    bool is_closed = number == SIGHUP || tcgetattr(STDIN_FILENO, &settings) != 0;
+    bool was_left = !top.is_ending && top.has_terminal && !is_closed && (number || exit_status);
+    if (result)
+        hive_options_print_error(&error);
+    if (was_left) {
+        detach_release(detach);
+        if (getpid() == 1) /* in a container, which ends with this process */
+            foreground_run(&cluster_file, -1);
+        else
+            detach_print(cluster);
+    } else {
+        if (!top.has_terminal) { /* standard output gets nothing but the frame */
+            fflush(stdout);
+            dup2(STDERR_FILENO, STDOUT_FILENO);
+        }
+        follow(&cluster_file, 0, true);
+    }
+    hive_cluster_file_finish(&cluster_file);
+    return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+}
