@@ -12,44 +12,72 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 BUILD = os.path.abspath(os.environ.get("HIVE_BUILD", os.path.join(ROOT, "build")))
 CC = os.environ.get("CC", "cc").split()
 
-# What each module of hive/ may include besides itself. Public headers (include/hive/) belong to the module
-# that implements them.
-BASE, LIBHIVE = {"base"}, {"base", "client", "httpd", "history"}
+# What each module may include besides itself. Headers in include/ belong to the module that implements them.
+BASE, COMMON = {"base"}, {"base", "options", "security", "client", "httpd", "history"}
 CORE = {"raft", "state", "store"}
 BELOW = {
     "base": set(),
-    "client": BASE,
-    "httpd": BASE,
+    "options": BASE,
+    "security": BASE,
+    "client": BASE | {"options", "security"},
+    "httpd": BASE | {"security"},
     "history": BASE,
     "raft": BASE,
     "state": BASE,
     "store": BASE | {"raft"},
-    "faults": LIBHIVE,
-    "drone": LIBHIVE | CORE | {"faults"},
-    "queen": LIBHIVE | CORE | {"faults"},
-    "scheduler": LIBHIVE | CORE | {"faults", "queen"},
-    "datagram": LIBHIVE | CORE | {"queen"},
-    "api": LIBHIVE | CORE | {"faults", "queen", "scheduler", "drone"},
-    "cli": LIBHIVE | CORE | {"faults", "queen", "datagram", "drone", "api"},
-    "embed": LIBHIVE | CORE | {"faults", "queen", "drone", "api", "cli"},
-    "main": LIBHIVE | CORE | {"faults", "queen", "drone", "http", "cli"},
-    "hivetop": LIBHIVE,
-    "launcher": LIBHIVE,
+    "replica": BASE | {"raft", "state"},
+    "faults": COMMON,
+    "io": COMMON | CORE | {"faults", "replica"},
+    "supervisor": COMMON | {"state"},
+    "drone": COMMON | {"state", "faults", "supervisor"},
+    "queen": COMMON | CORE | {"faults", "replica", "io"},
+    "scheduler": COMMON | {"state", "faults", "queen"},
+    "datagram": COMMON | CORE | {"replica", "io"},
+    "api": COMMON | CORE | {"faults", "io", "queen", "scheduler", "supervisor", "drone", "node"},
+    "node": COMMON | CORE | {"faults", "queen", "scheduler", "supervisor", "drone", "api"},
+    "cli": COMMON | CORE | {"queen", "datagram", "api"},
+    "main": COMMON | {"supervisor", "node", "cli"},
 }
+# The folders of the other programs. Each may also include COMMON; the files beside the folders may include all.
+FOLDERS_BELOW = {
+    "hivetop": {
+        "terminal": set(),
+        "model": set(),
+        "recording": {"model"},
+        "source": {"model"},
+        "ui": {"terminal", "model", "recording", "source"},
+        "views": {"terminal", "model", "ui"},
+        "export": {"terminal", "model", "recording", "ui", "views"},
+    },
+    "launcher": {
+        "process": set(),
+        "control": set(),
+        "hosts": {"process"},
+        "session": {"process"},
+        "cluster": {"process", "hosts"},
+        "daemon": {"process", "control", "hosts", "cluster"},
+        "chaos": {"control", "session"},
+        "lessons": {"process", "control", "session", "cluster"},
+        "verbs": {"process", "control", "hosts", "session", "cluster"},
+    },
+}
+for _program, _folders in FOLDERS_BELOW.items():
+    BELOW[_program] = COMMON | {f"{_program}/{folder}" for folder in _folders}
+    for _folder, _below in _folders.items():
+        BELOW[f"{_program}/{_folder}"] = COMMON | {f"{_program}/{folder}" for folder in _below}
+# Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
-    "embed": {"queen.h"},
-    "client": {"api.h", "cluster_file.h", "health_changes.h", "http_client.h"},
-    "history": {"history.h", "linearizable.h"},
-    "httpd": {"server.h"},
+    "node": {"queen.h"},
+    "client": {"api.h", "health_changes.h"},
 }
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.
-PURE_MODULES = ("raft", "state", "history")
+PURE_MODULES = ("raft", "state", "replica", "history")
 PURE_PUBLIC_HEADERS = {"buffer.h", "bytes.h", "error.h", "limits.h", "memory.h", "splitmix.h", "history.h", "linearizable.h"}
 PURE_SYSTEM_HEADERS = {
     "assert.h", "errno.h", "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
     "stdlib.h", "string.h",
-    "bsd/sys/queue.h", "bsd/sys/tree.h", "endian.h",  # macros only
+    "bsd/sys/queue.h", "bsd/sys/tree.h", "sys/queue.h", "endian.h",  # macros only
     "stdatomic.h",  # counts the users of memory that other threads read
 }
 PURE_SYMBOLS = re.compile(
@@ -94,8 +122,10 @@ def module_of(path):
         return parts[1] if len(parts) > 2 else "main"
     if parts[0] == "include":
         name = parts[-1]
-        return next((module for module, names in PUBLIC.items() if name in names), "base")
-    return parts[0]
+        owners = [module for module, names in PUBLIC.items() if name in names]
+        owners += [module for module in sorted(COMMON) if os.path.exists(f"{ROOT}/hive/{module}/{name[:-1]}c")]
+        return owners[0] if owners else "base"
+    return "/".join(parts[:-1][:2])
 
 
 def included_file(path, name):
@@ -157,7 +187,7 @@ def test_pure_modules_include_pure_headers_only():
             if is_system:
                 is_pure = name in PURE_SYSTEM_HEADERS
             else:
-                is_pure = not name.startswith("hive/") or os.path.basename(name) in PURE_PUBLIC_HEADERS
+                is_pure = not name.startswith(("hive/", "internal/")) or os.path.basename(name) in PURE_PUBLIC_HEADERS
             if not is_pure:
                 wrong.append(f"{shown(path)}: {name}")
     assert not wrong, "\n".join(wrong)
@@ -172,7 +202,7 @@ def symbols(objects, *options):
 def test_pure_modules_call_pure_functions_only(module):
     objects = [
         os.path.join(BUILD, "obj", os.path.splitext(shown(path))[0] + ".o")
-        for path in sources(f"hive/{module}", suffixes=(".c",))
+        for path in sources(*(f"hive/{name}" for name in {module} | BELOW[module] - BASE), suffixes=(".c",))
     ]
     needed = symbols(objects, "-u") - symbols(objects, "--defined-only")
     impure = sorted(name for name in needed if not PURE_SYMBOLS.fullmatch(name.split("@")[0]))
@@ -228,7 +258,7 @@ def test_comments_have_at_most_110_columns():
 
 def test_the_list_of_modules_is_complete():
     modules = {os.path.basename(path.rstrip(os.sep)) for path in glob.glob(os.path.join(ROOT, "hive", "*", ""))}
-    assert modules == {module for module in BELOW if module not in ("main", "hivetop", "launcher")}
+    assert modules == {module for module in BELOW if module.split("/")[0] not in ("main", *FOLDERS_BELOW)}
 
 
 def test_hivetop_knows_the_reasons_that_queens_give():
@@ -236,7 +266,7 @@ def test_hivetop_knows_the_reasons_that_queens_give():
     with open(os.path.join(ROOT, "hivetop", "model", "summary.c"), encoding="utf-8") as file:
         reasons = re.findall(r'"([^"]+)"', re.search(r"reasons\[\] = \{(.*?)\};", file.read(), re.DOTALL)[1])
     given = ""
-    for name in ("status.c", "replica.c"):
-        with open(os.path.join(ROOT, "hive", "queen", name), encoding="utf-8") as file:
+    for name in ("queen/status.c", "replica/replica.c"):
+        with open(os.path.join(ROOT, "hive", name), encoding="utf-8") as file:
             given += file.read()
     assert reasons and [reason for reason in reasons if f'"{reason}' not in given] == []
