@@ -64,7 +64,7 @@ EMBED_SOURCES    := hive/node/embedded.c
 CORE_SOURCES     := $(filter-out $(LIB_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
 LAUNCHER_SOURCES := $(wildcard launcher/*.c launcher/*/*.c)
-UNIT_SOURCES     := $(wildcard tests/unit/*.c)
+UNIT_SOURCES     := $(wildcard tests/unit/*/*.c)
 TESTLIB_SOURCES  := $(wildcard tests/lib/*.c)
 BENCH_SOURCES    := $(wildcard tests/bench/*.c)
 SIM_SOURCES      := $(wildcard tests/sim/*.c)
@@ -111,8 +111,8 @@ $(OBJ)/hive/%.o: INCLUDES += -Ihive
 $(OBJ)/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
-$(OBJ)/tests/unit/hivetop_%.o: INCLUDES += -Ihivetop
-$(OBJ)/tests/unit/launcher_%.o: INCLUDES += -Ilauncher
+$(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
+$(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
 # linked with gold if it is there, which takes half as long.
@@ -185,17 +185,17 @@ SIM_WRAPPED := hive_clock_monotonic_ms hive_clock_boot_ms hive_clock_offset_ms h
                replica_snapshot_failed snapshots_have_room
 
 # Programs are tested apart: each may call its files and functions as it likes.
-$(BUILD)/unit/hivetop_%: $(OBJ)/tests/unit/hivetop_%.o $(TESTLIB) $(TOPLIB) $(LIBHIVE)
+$(BUILD)/unit/hivetop/%: $(OBJ)/tests/unit/hivetop/%.o $(TESTLIB) $(TOPLIB) $(LIBHIVE)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(SCREEN_LIBS) $(LIBS)
 
-$(BUILD)/unit/launcher_%: $(OBJ)/tests/unit/launcher_%.o $(TESTLIB) $(LAUNCHLIB) $(LIBHIVE)
+$(BUILD)/unit/launcher/%: $(OBJ)/tests/unit/launcher/%.o $(TESTLIB) $(LAUNCHLIB) $(LIBHIVE)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)
 
-$(BUILD)/unit/queen_peers_test: LINKER = -Wl,--wrap=uv_getaddrinfo
-$(BUILD)/unit/queen_replica_snapshot_test: LINKER = -Wl,--wrap=raft_entry_at
-$(BUILD)/unit/queen_replica_test: LINKER = -Wl,--wrap=fsm_entries_bytes
+$(BUILD)/unit/io/peers_test: LINKER = -Wl,--wrap=uv_getaddrinfo
+$(BUILD)/unit/replica/snapshot_test: LINKER = -Wl,--wrap=raft_entry_at
+$(BUILD)/unit/replica/replica_test: LINKER = -Wl,--wrap=fsm_entries_bytes
 $(BUILD)/unit/%: $(OBJ)/tests/unit/%.o $(TESTLIB) $(COREHIVE) $(SIMLIB) $(LIBHIVE)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)

@@ -1,6 +1,6 @@
 /* The description of the HTTP API, in OpenAPI 3.1. The routes are those of routes.c, and documents with a
- * table of fields are described by that table. tests/system/test_openapi.py compares all others with real
- * answers. */
+ * table of fields are described by that table. tests/system/client/test_openapi.py compares all others with
+ * real answers. */
 #ifndef API_OPENAPI_H
 #define API_OPENAPI_H
 

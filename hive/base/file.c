@@ -58,7 +58,8 @@ static int check_target(const char *link, const char *directory, int *links, str
 }
 
 /* Checks a full path, all directories in it, and what its links lead to. Returns -ENOENT, without a message,
- * if one of them is missing in a shared directory. launcher/hosts/hosts.c has this rule as a shell function. */
+ * if one of them is missing in a shared directory. launcher/hosts/hosts.c has this rule as a shell
+ * function. */
 static int check_owners(const char *path, int *links, struct hive_error *error)
 {
     struct stat entry, parent;

@@ -27,6 +27,7 @@ from wrong_clock import wrong_clock
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.abspath(os.environ.get("HIVE_BUILD", os.path.join(ROOT, "build")))
+VARIANT = os.path.relpath(BUILD, os.path.join(ROOT, "build")).replace(".", "")
 HIVE = os.path.join(BUILD, "bin", "hive")
 
 # Sanitizers slow nodes down several times, so the nodes' timers and the timeouts of the tests are longer.

@@ -1,0 +1,168 @@
+"""Queens inside other programs: the example is compiled with an installed Hive, as users do it, and runs."""
+
+import os
+import subprocess
+
+import pytest
+from cluster import BUILD, PATIENCE_S, ROOT, await_, free_ports
+from hosts import Network
+from security.test_joining import Machine, commands, needs_hosts
+
+# The static library needs the same libraries as the programs.
+LINKS = {"shared": ["hive"], "static": ["hive", "libmicrohttpd", "libcurl", "libcjson", "gnutls"]}
+
+
+@pytest.fixture(scope="module")
+def prefix(tmp_path_factory):
+    path = str(tmp_path_factory.mktemp("installed"))
+    variant = os.path.relpath(BUILD, os.path.join(ROOT, "build"))
+    subprocess.run(["make", "-s", "-C", ROOT, "install", f"PREFIX={path}", f"VARIANT={'' if variant == '.' else variant}"],
+                   check=True, stdout=subprocess.DEVNULL)  # fmt: skip
+    return path
+
+
+def compile_program(prefix, link, source, program):
+    environment = {**os.environ, "PKG_CONFIG_PATH": os.path.join(prefix, "lib", "pkgconfig")}
+    flags = subprocess.run(["pkg-config", "--cflags", "--libs", *LINKS[link]], env=environment, check=True, capture_output=True,
+                           text=True).stdout.split()  # fmt: skip
+    if link == "static":
+        flags = ["-l:libhive.a" if flag == "-lhive" else flag for flag in flags]
+    sanitizers = {"asan": ["-fsanitize=address,undefined"], "tsan": ["-fsanitize=thread"]}.get(os.path.basename(BUILD), [])
+    subprocess.run(["cc", "-Wall", "-Wextra", "-Werror", *sanitizers, os.path.join(ROOT, source), "-o", program, *flags],
+                   check=True)  # fmt: skip
+
+
+@pytest.mark.parametrize("link", LINKS)
+def test_three_programs_count_together(prefix, tmp_path, link):
+    program = str(tmp_path / "embedded")
+    compile_program(prefix, link, "share/examples/embedded.c", program)
+    first = free_ports(3)
+    ports = [str(first + i) for i in range(3)]
+    outputs, processes = [tmp_path / f"output{i}" for i in range(3)], []
+    try:
+        for i, port in enumerate(ports):
+            others = [other for other in ports if other != port]
+            with open(outputs[i], "wb") as output:
+                processes.append(subprocess.Popen([program, port, *others], stdin=subprocess.PIPE, stdout=output,
+                                                  env={**os.environ, "XDG_STATE_HOME": str(tmp_path / port)}))  # fmt: skip
+        for process in processes:
+            for _ in range(5):
+                process.stdin.write(b"\n")
+            process.stdin.flush()
+        await_(lambda: all(output.read_text().endswith("counter: 15\n") for output in outputs), "all have counted to 15")
+        processes[0].kill()
+        processes[1].stdin.write(b"\n")
+        processes[1].stdin.flush()
+        await_(lambda: all(output.read_text().endswith("counter: 16\n") for output in outputs[1:]), "two of them go on")
+        subprocess.run([os.path.join(BUILD, "bin/hive"), "put", "--connect", f"127.0.0.1:{ports[1]}", "counter", ""], check=True)
+        processes[1].stdin.write(b"\n")
+        processes[1].stdin.flush()
+        await_(lambda: outputs[1].read_text().endswith("counter: \ncounter: 1\n"), "an empty value counts as 0")
+        processes[1].stdin.close()
+        assert processes[1].wait(30) == 0
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+
+
+def test_programs_without_input_help_the_others(prefix, tmp_path):
+    program = str(tmp_path / "embedded")
+    compile_program(prefix, "shared", "share/examples/embedded.c", program)
+    first = free_ports(3)
+    ports = [str(first + i) for i in range(3)]
+    inputs = [subprocess.PIPE, subprocess.DEVNULL, subprocess.DEVNULL]
+    with open(tmp_path / "output", "wb") as output:
+        processes = [subprocess.Popen([program, *ports[i:], *ports[:i]], stdin=inputs[i], stdout=output,
+                                      env={**os.environ, "XDG_STATE_HOME": str(tmp_path / ports[i])}) for i in range(3)]  # fmt: skip
+    try:
+        processes[0].stdin.write(b"\n")
+        processes[0].stdin.flush()
+        await_(lambda: (tmp_path / "output").read_text() == 3 * "counter: 1\n", "all know that one has counted")
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+
+
+def test_a_program_that_repeats_failed_requests_can_stop_its_queen(prefix, tmp_path):
+    program = str(tmp_path / "program")
+    compile_program(prefix, "shared", "tests/system/embedding/repeated_requests.c", program)
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
+    result = subprocess.run([program, str(free_ports(1))], env=environment, timeout=30, check=True, capture_output=True, text=True)
+    assert result.stdout == 2 * "this queen is stopping\n"
+
+
+def test_thousands_of_requests_at_once_succeed_and_keep_their_order(prefix, tmp_path):
+    program = str(tmp_path / "program")
+    compile_program(prefix, "shared", "tests/system/embedding/many_requests.c", program)
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
+    result = subprocess.run([program, str(free_ports(1))], env=environment, cwd=tmp_path, timeout=90, check=True, capture_output=True,
+                            text=True)  # fmt: skip
+    assert result.stderr == "" and result.stdout == "3100 100\n"
+
+
+def test_requests_for_a_key_fail_in_their_order(prefix, tmp_path):
+    """So a program that repeats them writes its newest value last."""
+    program = str(tmp_path / "program")
+    compile_program(prefix, "shared", "tests/system/embedding/failed_requests.c", program)
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
+    result = subprocess.run([program, str(free_ports(1))], env=environment, timeout=90, check=True, capture_output=True, text=True)
+    for key in "ab":
+        assert [word for word in result.stdout.split() if word[0] == key] == [f"{key}1", f"{key}2", f"{key}3"]
+
+
+def test_a_watch_reports_the_keys_of_the_snapshot_after_a_restart(prefix, tmp_path):
+    program, port = str(tmp_path / "program"), str(free_ports(1))
+    compile_program(prefix, "shared", "tests/system/embedding/embedded_queen.c", program)
+    words = [program, "--port", port, "--data-dir", str(tmp_path / "data"), "--snapshot-entries", "10"]
+    environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
+
+    def put(key):
+        command = [os.path.join(BUILD, "bin/hive"), "put", "--connect", f"127.0.0.1:{port}", key, "value"]
+        return subprocess.run(command, env=environment, capture_output=True, check=False).returncode == 0
+
+    def run(keys):
+        """Writes the keys, and returns those that were reported."""
+        output = tmp_path / "output"
+        with open(output, "wb") as file, subprocess.Popen(words, env=environment, stdout=file) as process:
+            try:
+                for key in keys:
+                    await_(lambda key=key: put(key), "it is written")
+                await_(lambda: f"changed: {keys[-1]}\n" in output.read_text(), "the last one is reported")
+                await_(lambda: any((tmp_path / "data").rglob("snapshot-*")), "there is a snapshot")
+            finally:
+                process.terminate()
+        return [line.split()[1] for line in output.read_text().splitlines() if line.startswith("changed: ")]
+
+    keys = [f"key{number:02}" for number in range(25)]
+    assert run(keys) == keys
+    assert run(["last"]) == [*keys, "last"]
+
+
+@needs_hosts
+def test_an_embedded_queen_joins_other_machines_with_a_token(prefix, tmp_path):
+    program, log = str(tmp_path / "program"), tmp_path / "log"
+    compile_program(prefix, "shared", "tests/system/embedding/embedded_queen.c", program)
+    try:
+        network = Network(2)
+    except (OSError, subprocess.CalledProcessError) as error:
+        pytest.skip(f"there can be no network namespaces here: {error}")
+    first, second = [Machine(host, tmp_path / host.name) for host in network.hosts]
+    processes = []
+    try:
+        processes.append(first.start("--queen", "--listen", f"{first.host.ip}:8080")[0])
+        words = [*second.host.enter, program, *commands(first)[0][1:], "--log-file", str(log)]
+        processes.append(subprocess.Popen(words, env=second.environment))
+        await_(lambda: first.hive("status").stdout.count(":8080") == 2, "it has joined the other queen")
+        assert first.hive("put", "greeting", "hello").returncode == 0
+        await_(lambda: "changed: greeting" in log.read_text(), "it reports the change")
+        processes[1].terminate()
+        assert processes[1].wait(PATIENCE_S) == 0
+        assert "joined the group" in log.read_text()
+        assert "join-tokens" not in log.read_text(), "this key belongs to the cluster"
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+        network.close()

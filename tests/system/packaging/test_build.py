@@ -1,0 +1,123 @@
+"""The Makefile: hardened programs, the caller's flags, quiet output, and an installation that only copies."""
+
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+from cluster import BUILD, ROOT, VARIANT
+
+PROGRAMS = ("hive", "hivetop", "launcher")
+
+
+def make(*arguments, **environment):
+    """Runs make as from a shell, not as a child of the make that runs this test."""
+    clean = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "V")}
+    run = subprocess.run(["make", f"VARIANT={VARIANT}", *arguments], cwd=ROOT, env={**clean, **environment},
+                         stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    assert run.returncode == 0, run.stderr
+    return run.stdout
+
+
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_programs_are_hardened(program):
+    shown = subprocess.run(["readelf", "--wide", "--file-header", "--program-headers", "--dynamic", "--symbols",
+                            os.path.join(BUILD, "bin", program)], capture_output=True, text=True, check=True).stdout
+    assert "DYN (Position-Independent Executable file)" in shown or "DYN (Shared object file)" in shown
+    assert "GNU_RELRO" in shown and "BIND_NOW" in shown
+    if not VARIANT:  # sanitizers have their own checks
+        assert "__stack_chk_fail" in shown
+        assert "_chk@GLIBC" in shown.replace("__stack_chk_fail", ""), "no checked string functions"
+
+
+def test_flags_of_the_caller_are_added():
+    source, target = "hive/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/base/buffer.o"), ROOT)
+    command = make("-n", "-W", source, "V=1", "CPPFLAGS=-DEXTRA", "CFLAGS=-O1", target)
+    assert "-Iinclude" in command and "-std=c17" in command, "the project's own flags are still there"
+    assert "-DEXTRA" in command and command.index("-O2") < command.index("-O1")
+
+
+def test_a_file_is_one_short_line():
+    source, target = "hive/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/base/buffer.o"), ROOT)
+    assert "-Iinclude" in make("-n", "-W", source, "V=1", target)
+    assert "CC" in make("-n", "-W", source, target).split("mkdir", 1)[1].split(";")[0]
+
+
+def test_the_build_is_parallel_and_runs_pkg_config_once(tmp_path):
+    """Version 0.3.0 ran it for each of 530 files."""
+    real = shutil.which("pkg-config")
+    (tmp_path / "pkg-config").write_text(f'#!/bin/sh\necho "$*" >> {tmp_path}/called\nexec {real} "$@"\n')
+    (tmp_path / "pkg-config").chmod(0o755)
+    shown = make("-n", "-p", "-B", "programs", PATH=f"{tmp_path}:{os.environ['PATH']}")
+    called = (tmp_path / "called").read_text().splitlines()
+    assert len(called) == len(set(called))
+    assert re.search(r"^MAKEFLAGS .*-j", shown, re.MULTILINE)
+
+
+def test_install_says_what_to_do_without_the_right_to_write():
+    run = subprocess.run(["make", "install", "PREFIX=/dev/null/hive"], cwd=ROOT, capture_output=True, text=True, check=False)
+    assert run.returncode != 0 and "run 'sudo make install', or 'make install PREFIX=$HOME/.local'" in run.stderr
+
+
+def test_packages_can_be_made_from_a_fresh_clone():
+    assert "install-dependencies build\n" in make("-n", "static")
+    shown = make("-n", "deb")
+    assert re.search("install-dependencies build\n(.*\n)*.*install-dependencies debian\n", shown)
+    assert "--no-check-builddeps" in shown  # it would ask for build-essential, which is not needed
+
+
+def test_a_compiler_of_several_words_is_not_missing():
+    run = subprocess.run(["share/tools/install-dependencies", "build"], cwd=ROOT, env={**os.environ, "CC": "env cc"},
+                         capture_output=True, text=True, check=False)  # fmt: skip
+    assert (run.returncode, run.stdout, run.stderr) == (0, "", "")
+
+
+def test_install_copies_and_does_nothing_else(tmp_path):
+    """Otherwise root would own files that the user's next build has to replace."""
+    assert "libraries" in make("-n", "all")
+    commands = tmp_path / "commands"
+    commands.mkdir()
+    for name in ("cc", "pkg-config", "apt-get", "sudo"):
+        (commands / name).write_text(f"#!/bin/sh\necho {name} >> {tmp_path}/called\nexit 1\n")
+        (commands / name).chmod(0o755)
+    make("install", f"DESTDIR={tmp_path}/root", "PREFIX=/opt/hive", "CC=cc", PATH=f"{commands}:{os.environ['PATH']}")
+    assert not (tmp_path / "called").exists(), (tmp_path / "called").read_text()
+    installed = tmp_path / "root/opt/hive"
+    for program in PROGRAMS:
+        assert os.access(installed / "bin" / program, os.X_OK)
+        assert (installed / f"share/man/man1/{program}.1").stat().st_size > 0
+    assert list((installed / "share/hive/lessons").iterdir())
+    assert (installed / "share/hive/task.schema.json").exists()
+    assert (installed / "share/hive/openapi.json").exists()
+
+
+def test_the_documents_that_messages_name_are_installed(tmp_path):
+    make("install-programs", f"PREFIX={tmp_path}")
+    named = {name for program in (tmp_path / "bin").iterdir() for name in re.findall(rb"docs/[\w-]+\.md", program.read_bytes())}
+    assert named and [name for name in named if not (tmp_path / "share/doc/hive" / name.decode()).exists()] == []
+
+
+def test_uninstall_removes_what_was_installed_and_nothing_else(tmp_path):
+    make("install", f"PREFIX={tmp_path}")
+    own = tmp_path / "share/hive/lessons/mine.lesson"
+    own.touch()
+    make("uninstall", f"PREFIX={tmp_path}")
+    assert [path for path in tmp_path.rglob("*") if not path.is_dir()] == [own]
+
+
+def test_what_is_installed_can_be_read_by_all_users(tmp_path):
+    before = os.umask(0o077)
+    try:
+        make("install", f"PREFIX={tmp_path}/new")
+    finally:
+        os.umask(before)
+    assert [path for path in tmp_path.rglob("*") if not path.stat().st_mode & 0o004] == []
+
+
+@pytest.mark.parametrize("target", ["install", "uninstall"])
+def test_a_prefix_with_a_blank_is_refused(tmp_path, target):
+    (tmp_path / "my").touch()
+    with pytest.raises(AssertionError, match="cannot contain blanks"):
+        make(target, f"PREFIX={tmp_path}/my {tmp_path}/programs")
+    assert os.listdir(tmp_path) == ["my"]

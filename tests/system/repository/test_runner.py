@@ -1,0 +1,33 @@
+"""tests/run itself: its verdict, and that nothing is left of tests that fail, hang or start daemons."""
+
+import os
+import subprocess
+import sys
+
+from processes import processes_with
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+
+
+def run_unit_programs(folder, **scripts):
+    """The exit status and the lines that tests/run prints for unit programs that are these shell scripts."""
+    (folder / "unit").mkdir()
+    for name, text in scripts.items():
+        (folder / "unit" / name).write_text("#!/bin/sh\n" + text)
+        (folder / "unit" / name).chmod(0o755)
+    run = subprocess.run([sys.executable, os.path.join(ROOT, "tests/run"), "--build", folder, "--only", "*_probe"],
+                         capture_output=True, text=True, check=False)
+    return run.returncode, run.stdout.splitlines()
+
+
+def test_results_are_counted_and_daemons_of_a_test_are_killed(tmp_path):
+    daemon = f"HIVE_LEFT={os.getpid()} setsid sleep 1000 </dev/null >/dev/null 2>&1 &\n"
+    status, lines = run_unit_programs(
+        tmp_path,
+        good_probe=daemon + "echo 1..2; echo ok 1 - a; echo ok 2 - b\n",
+        bad_probe=daemon + "echo 1..1; echo 'not ok 1 - the reason'; exit 1\n",
+        dying_probe=daemon + "echo 1..1; kill -9 $$\n",
+    )
+    assert (status, lines[-1]) == (1, "2 passed, 2 failed")
+    assert "not ok 1 - the reason" in lines
+    assert not processes_with("HIVE_LEFT", os.getpid())
