@@ -36,7 +36,7 @@ ELSEWHERE = {
     r"launcher --hosts ": "test_launcher_hosts.py",
     r"launcher split-vote": "test_launcher_why.py",
     r"launcher --drone-args='--allow container'|hive run .*--image ": "test_containers.py",
-    r"systemd-run ": "test_programs.py",
+    r"systemd-run ": "test_drone_resources.py",
     r"hive --queen .*--tls-cert ": "test_tls.py",
     r"hive … ": "test_token_change.py, test_majority_lost.py",
     r"(exec )?hive replica |tests/lib/datagram_network.py": "test_datagrams.py",

@@ -10,7 +10,7 @@ import time
 
 from cluster import SLOWNESS, await_
 from processes import is_alive, processes_with
-from test_programs import IMPATIENT, alive, run, start_drone, verb
+from programs import IMPATIENT, alive, run, start_drone, verb
 
 SECONDS = float(os.environ.get("HIVE_TURMOIL_SECONDS", 12 * SLOWNESS))
 SEED = int(os.environ.get("HIVE_TURMOIL_SEED", random.randrange(1 << 32)))

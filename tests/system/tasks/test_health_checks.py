@@ -1,0 +1,131 @@
+"""Health checks: when a program is ready, and when it is stopped as unhealthy."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import resource
+import time
+
+import pytest
+from cluster import await_
+from processes import is_alive
+from programs import STUBBORN, alive, run, start_with_drone, supervisor, verb
+
+
+@pytest.fixture
+def cluster(start_cluster):
+    return start_with_drone(start_cluster)
+
+
+def test_a_running_health_check_is_not_taken_for_what_the_program_has_left(cluster, tmp_path):
+    check, wait = f"timeout 600 sh -c 'touch {tmp_path}/begun; sleep 600'; true", f"until test -e {tmp_path}/begun; do sleep 0.01; done"
+    identity, _ = run(cluster, "--check", check, "--", "sh", "-c", wait)
+    assert not cluster.await_task(identity, "succeeded").get("detail")
+    (tmp_path / "begun").unlink()
+    identity, _ = run(cluster, "--check", check, "--", "sh", "-c", f"sleep 600 & {wait}")
+    assert "what it left in the background was stopped" in cluster.await_task(identity, "succeeded")["detail"]
+
+
+def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
+    checks = tmp_path / "checks"
+    checks.touch()
+    _, mark = run(cluster, "--check", f"sleep 600 & timeout 600 sleep 600 & sleep 0.1; echo >> {checks}", "--", "sleep", "600")
+    await_(lambda: len(checks.read_text()) >= 4, "several checks have run")
+    assert len(alive(mark)) <= 6, "the program, and at most the present check"
+
+
+def test_a_health_check_that_takes_too_long_ends_with_its_other_process_groups(cluster, tmp_path):
+    check = f"test -e {tmp_path}/pid || timeout 600 sh -c 'echo $$ > {tmp_path}/pid; exec sleep 600'; true"
+    identity, _ = run(cluster, "--check", check, "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    await_(lambda: not is_alive(int((tmp_path / "pid").read_text())), "the first check has ended")
+
+
+def test_a_health_check_needs_no_shell_in_the_path_of_the_program(cluster):
+    identity, _ = run(cluster, "--env", "PATH=/nowhere", "--check", "true", "--", "/bin/sleep", "600")
+    cluster.await_task(identity, "running")
+
+
+def test_a_health_check_says_that_its_directory_is_gone(cluster, tmp_path):
+    (tmp_path / "release").mkdir()
+    identity, _ = run(cluster, "--cwd", str(tmp_path / "release"), "--check", "true", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    (tmp_path / "release").rmdir()
+    assert "cannot change to its directory" in cluster.await_task(identity, "failed")["detail"]
+
+
+def test_a_health_check_says_that_the_default_directory_is_gone(cluster):
+    identity, _ = run(cluster, "--check", "true", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    os.rmdir(os.path.join(supervisor(cluster, identity)[1], "work"))
+    assert "cannot change to its directory" in cluster.await_task(identity, "failed")["detail"]
+
+
+def test_a_program_runs_once_it_is_healthy_and_fails_when_it_no_longer_is(cluster):
+    go = os.path.join(cluster.directory, "go")
+    identity, mark = run(cluster, "--check", f"test -e {go}", "--", "sleep", "600")
+    await_(lambda: alive(mark), "the program is started")
+    drone = cluster.drones[0]
+    drone.kill()
+    drone.start()  # it finds the program, which is not healthy yet
+    await_(lambda: drone.health()["tasks"] == [{"id": identity, "state": "running"}], "the drone has found its task")
+    time.sleep(0.5)
+    assert cluster.task(identity)["state"] == "assigned"
+    with open(go, "w", encoding="utf-8"):
+        pass
+    cluster.await_task(identity, "running")
+    os.unlink(go)
+    assert "health check failed" in cluster.await_task(identity, "failed")["detail"]
+    assert not alive(mark)
+
+
+def test_a_program_that_was_never_healthy_does_not_count_as_running_while_it_is_stopped(cluster):
+    identity, mark = run(cluster, "--check", "false", "--grace", "1s", "--", "sh", "-c", STUBBORN)
+    await_(lambda: len(alive(mark)) >= 4, "the program ignores SIGTERM")
+    assert verb(cluster, "restart", identity).returncode == 0
+    await_(lambda: cluster.task(identity)["attempt"] == 2, "it is started again")
+    states = [event["state"] for event in cluster.task(identity)["events"]]
+    assert states == ["assigned", "stopped", "assigned"]
+
+
+def test_a_slow_health_check_is_not_taken_for_a_network_problem(cluster):
+    identity, _ = run(cluster, "--check", "sleep 1", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    assert "does not answer when it is sent a task" not in cluster.queens[0].log_text()
+
+
+def test_a_failed_health_check_says_why(cluster):
+    go = os.path.join(cluster.directory, "go")
+    # A check whose program is missing fails soon, not after the minute that a slow program has.
+    missing, _ = run(cluster, "--check", "no-such-check", "--", "sleep", "600")
+    reason = cluster.await_task(missing, "failed")["detail"]
+    assert re.fullmatch("stopped because its health check failed: exit code 127: .*no-such-check.*not found", reason)
+    # What it prints may be more than fits into a pipe, and its end may be no text.
+    flood = f"seq 50000; printf 'a\\nd\\303\\251j\\303\\240\\tgone\\n\\n'; test -e {go}"
+    identity, _ = run(cluster, "--check", flood, "--", "sleep", "600")
+    await_(lambda: cluster.task(identity)["waiting_for"] == "its health check has not succeeded yet", "the task says so")
+    pathlib.Path(go).touch()
+    assert cluster.await_task(identity, "running")["waiting_for"] is None
+    os.unlink(go)
+    assert cluster.await_task(identity, "failed")["detail"].endswith(" failed: exit code 1: déjà gone")
+
+
+def test_a_check_that_cannot_be_started_reports_the_cause(cluster):
+    identity, _ = run(cluster, "--check", "true", "--grace", "100ms", "--", "sleep", "600")
+    cluster.await_task(identity, "running")
+    process, directory = supervisor(cluster, identity)
+    limits = resource.prlimit(process, resource.RLIMIT_NOFILE)
+
+    def gives_up_with_one_free_descriptor():
+        """That is enough for its status file, but not for the pipe of a check."""
+        free = sorted(set(range(100)) - {int(name) for name in os.listdir(f"/proc/{process}/fd")})
+        resource.prlimit(process, resource.RLIMIT_NOFILE, (free[1], limits[1]))
+        return json.loads(pathlib.Path(directory, "status").read_bytes()).get("ending")
+
+    await_(gives_up_with_one_free_descriptor, "three checks have failed")
+    with contextlib.suppress(ProcessLookupError):
+        resource.prlimit(process, resource.RLIMIT_NOFILE, limits)
+    reason = cluster.await_task(identity, "failed")["detail"]
+    assert reason == "stopped because its health check failed: cannot start it: Too many open files"
