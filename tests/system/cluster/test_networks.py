@@ -9,7 +9,7 @@ import pytest
 from cluster import HIVE, SLOWNESS, Cluster, await_
 from hosts import Network, missing_for_hosts
 from stream import Stream
-from tasks.test_programs import IMPATIENT, alive, run
+from programs import IMPATIENT, alive, run
 
 pytestmark = pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
 

@@ -15,7 +15,7 @@ from datetime import datetime
 import pytest
 from bad_disk import bad_disk
 from cluster import ROOT, Cluster, await_, hive
-from tasks.test_programs import run
+from programs import run
 
 TINY = ["--snapshot-entries", "50"]
 
