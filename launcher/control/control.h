@@ -90,20 +90,23 @@ enum hive_exit control_begin(const struct hive_cluster_file *cluster_file, struc
 /* Returns when the nodes are ready again. If that fails, it can be repeated. */
 enum hive_exit control_undo(const struct hive_cluster_file *cluster_file, struct hive_error *error);
 
-/* ---- server ---- */
+/* ---- for both ends ---- */
 
-struct control;
+/* "PID STARTED_AT" of the program for which a request is sent. A program that control_begin was called for
+ * leaves it in this variable for the ones that it starts: they can outlive it for a moment. */
+#define CONTROL_SENDER_HEADER   "Hive-Sender"
+#define CONTROL_SENDER_VARIABLE "HIVE_SENDER"
 
-/* Its thread only queues the requests; the caller's thread takes and answers them. */
-int control_start(const char *socket_path, struct control **control, struct hive_error *error);
+#define CONTROL_NODE_PATH "/nodes/NAME"
 
-/* Readable while requests wait. */
-int control_descriptor(const struct control *control);
+struct control_route {
+    const char *method, *path;
+    /* Fields of the JSON body; NULL: it has no body. */
+    const struct hive_json_field *fields;
+};
+extern const struct control_route control_routes[CONTROL_VERBS];
 
-/* All requests that wait, oldest first; the caller frees each. NULL: none. */
-struct control_request *control_take(struct control *control);
-
-/* All requests that were taken must have been answered. */
-void control_destroy(struct control *control);
+/* The only body that is optional. */
+extern const struct hive_json_field control_process_fields[];
 
 #endif

@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "control/control.h"
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
+#include "daemon/server.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "control/control.h"
 #include "daemon/nodes.h"
+#include "daemon/server.h"
 
 struct operations {
     struct nodes *nodes;

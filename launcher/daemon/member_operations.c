@@ -1,0 +1,381 @@
+/* Add, remove and wipe. Members are added and removed by the queens, not by the launcher: a queen that is
+ * removed leaves the cluster first, then its process is ended. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/cluster_status.h"
+#include "control/targets.h"
+#include "daemon/experiments.h"
+#include "daemon/operation.h"
+#include "hive/api.h"
+#include "hive/buffer.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+
+#define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
+#define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
+#define TURN_TIMEOUT_MS   7000 /* for other wipes and removals; leaves NODES_GRACE_MS before the deadline */
+#define REMOVE_TIMEOUT_MS 6000 /* more than the queens take to answer without a majority */
+
+/* ---- add ---- */
+
+static void undo_add(struct operation *operation, struct hive_cluster_file_node *added, size_t count)
+{
+    size_t i;
+    for (size_t n = 0; n < count; n++) {
+        if (!added[n].data_directory)
+            continue;
+        hive_file_remove_tree(added[n].data_directory, NULL);
+        ports_release(&operation->nodes->cluster->ports, layout_port(&added[n]));
+    }
+    for (size_t n = 0; n < operation->name_count; n++)
+        if (nodes_find(operation->nodes, operation->names[n], &i))
+            nodes_remove(operation->nodes, i);
+}
+
+/* Reserves ports, makes directories, and adds the nodes to the cluster file. */
+static int add_nodes(struct operation *operation, struct hive_error *error)
+{
+    struct nodes *nodes = operation->nodes;
+    size_t count = (size_t)operation->request->count;
+    struct hive_cluster_file_node *added = hive_calloc(count, sizeof *added);
+    int result = layout_grow(nodes->cluster_file, &nodes->cluster->ports, operation->request->role, count,
+                             added, error);
+    for (size_t n = 0; n < count && !result; n++) {
+        result = hive_file_remove_tree(added[n].data_directory, error); /* of a removed node of that name */
+        if (!result)
+            result = hive_file_make_directories(added[n].data_directory, 0700, error);
+    }
+    for (size_t n = 0; n < count && !result; n++) {
+        add_name(operation, added[n].name);
+        nodes_add(nodes, &added[n]);
+    }
+    if (!result)
+        result = hive_cluster_file_save(nodes->cluster_file, error);
+    if (result)
+        undo_add(operation, added, count);
+    for (size_t n = 0; n < count; n++)
+        hive_cluster_file_node_finish(&added[n]);
+    free(added);
+    return result;
+}
+
+void advance_add(struct operation *operation, int64_t now_ms)
+{
+    const struct control_request *request = operation->request;
+    const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
+    bool is_queen = request->role == HIVE_ROLE_QUEEN;
+    size_t have = layout_count(cluster_file, request->role), count = (size_t)request->count,
+           limit = is_queen ? HIVE_QUEENS : HIVE_NODES - HIVE_QUEENS;
+    struct hive_error error;
+    if (have + count > limit) {
+        answer_problem(operation, 409, "group-full",
+                       "cluster %s has %zu %ss; the limit is %zu, so %zu more are too many",
+                       cluster_file->name, have, hive_role_names[request->role], limit, count);
+    } else if (is_queen && !cluster_file->founded && now_ms < operation->begun_ms + FORMED_TIMEOUT_MS) {
+        operation->due_ms = now_ms + RETRY_MS;
+    } else if (is_queen && !cluster_file->founded) {
+        answer_problem(operation, 503, "no-leader",
+                       "the queens of %s have not formed a cluster yet, so no queen can join: "
+                       "'hive status' shows the reason",
+                       cluster_file->name);
+    } else if (add_nodes(operation, &error)) {
+        answer_problem(operation, 500, "internal", "%s", error.message);
+    } else {
+        operation->phase = PHASE_WAITING;
+    }
+}
+
+/* ---- remove ---- */
+
+/* Removing or wiping the queen keeps the majority, or is forced; if not, the request is answered. */
+static bool check_quorum(struct operation *operation, const char *name)
+{
+    bool is_removal = operation->request->verb == CONTROL_REMOVE;
+    struct quorum quorum = quorum_of(operation->status, name);
+    if (operation->request->is_forced || quorum_survives(&quorum, is_removal))
+        return true;
+    if (quorum.voters == 0)
+        answer_problem(operation, 409, "conflict",
+                       "no queen answers, so the cluster cannot %s: start the queens first (see 'launcher "
+                       "status'), or use --force",
+                       is_removal ? "change its members" : "let it rejoin");
+    else
+        answer_problem(
+            operation, 409, "conflict",
+            "without %s, only %zu of %zu voting queens would be up and connected, which is no majority: "
+            "the cluster could neither write nor %s; %s first. With --force, the majority may be "
+            "lost for good",
+            name, quorum.live_voters - quorum.is_live, quorum.voters - is_removal,
+            is_removal ? "change its members" : "let it rejoin",
+            quorum.live_voters < quorum.voters ? "start or reconnect the others"
+                                               : "use 'launcher add queen'");
+    return false;
+}
+
+static void end_process(struct operation *operation, size_t i)
+{
+    struct plan *plan = &operation->nodes->items[i]->plan;
+    plan->wanted = RUN_DOWN;
+    plan->is_restart = false;
+    operation->phase = PHASE_ENDING;
+    operation->due_ms = 0; /* it may be down already */
+}
+
+static void await_process(struct operation *operation, size_t i)
+{
+    const struct plan *plan = &operation->nodes->items[i]->plan;
+    if (plan->wanted != RUN_DOWN || plan->is_restart) {
+        answer_replaced(operation, operation->names[0]);
+    } else if (plan->actual == RUN_DOWN) {
+        operation->removed_json = hive_cluster_file_node_json(&operation->nodes->cluster_file->nodes[i]);
+        if (operation->nodes->cluster_file->nodes[i].host && !operation->note)
+            operation->note = operation->nodes->cluster_file->keep
+                                  ? "its data remains on its host, below "
+                                    "${XDG_STATE_HOME:-~/.local/state}/hive-hosts: delete it there"
+                                  : "its data remains on its host until the cluster ends";
+        nodes_remove(operation->nodes, i);
+        operation->phase = PHASE_DONE;
+    }
+}
+
+static void take_removal(enum hive_exit exit_status, struct hive_answer *answer,
+                         const struct hive_error *error, void *context)
+{
+    struct operation *operation = context;
+    bool is_refused = exit_status == HIVE_EXIT_FAILED && answer->status;
+    /* If there is no such member, an earlier attempt has removed it. */
+    operation->removal_state =
+        exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_NOT_FOUND ? REMOVAL_DONE : REMOVAL_FAILED;
+    operation->removal_status = is_refused                         ? (unsigned)answer->status
+                                : exit_status == HIVE_EXIT_UNKNOWN ? 504
+                                                                   : 503;
+    snprintf(operation->removal_failure, sizeof operation->removal_failure, "%.480s",
+             is_refused ? answer->problem.detail : error->message);
+}
+
+/* Sends the request to `leader` first, then to the other queens. */
+static void send_removal(struct operation *operation, const char *leader, const char *address, int64_t now_ms)
+{
+    const struct nodes *nodes = operation->nodes;
+    const struct hive_cluster_file *cluster_file = nodes->cluster_file;
+    struct hive_target target = {.count = 1};
+    target.addresses = hive_calloc(cluster_file->node_count + 1, sizeof *target.addresses);
+    snprintf(target.addresses[0], sizeof target.addresses[0], "%s", leader);
+    for (size_t i = 0; i < cluster_file->node_count; i++)
+        if (cluster_file->nodes[i].role == HIVE_ROLE_QUEEN &&
+            strcmp(cluster_file->nodes[i].address, leader) != 0)
+            memcpy(target.addresses[target.count++], cluster_file->nodes[i].address, HIVE_ADDRESS_BYTES);
+    memcpy(target.token, nodes->token, sizeof target.token);
+
+    struct hive_buffer path = {0};
+    hive_buffer_append_text(&path, "/members/");
+    hive_path_append(&path, address);
+    int64_t until_ms =
+        operation->request->is_forced ? operation->begun_ms + FORCE_AFTER_MS : operation->deadline_ms;
+    const struct hive_call call = {.method = "DELETE",
+                                   .path = path.data,
+                                   .timeout_ms = until_ms > now_ms ? until_ms - now_ms : 1,
+                                   .attempt_ms = REMOVE_TIMEOUT_MS,
+                                   .is_keyed = true}; /* repeated, and an attempt in doubt is reported */
+    hive_call_finish(operation->removal);
+    operation->removal = hive_call_start(nodes->client, &target, &call, take_removal, operation);
+    operation->removal_state = REMOVAL_PENDING;
+    operation->phase = PHASE_REMOVING;
+    hive_buffer_finish(&path);
+    hive_target_finish(&target);
+}
+
+/* Starts again with the status of the queens: there may be another leader. */
+static void retry_removal(struct operation *operation, int64_t now_ms)
+{
+    operation->phase = PHASE_NEW;
+    operation->due_ms = now_ms + RETRY_MS;
+}
+
+static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
+{
+    const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
+    const struct queen_status *leader = cluster_status_leader(operation->status);
+    bool is_forced = operation->request->is_forced, is_late = now_ms >= operation->begun_ms + FORCE_AFTER_MS;
+    if (leader && !(is_forced && is_late)) {
+        send_removal(operation, leader->address, node->address, now_ms);
+    } else if (!is_late) {
+        retry_removal(operation, now_ms);
+    } else if (is_forced) {
+        operation->note =
+            "the cluster has not confirmed it: 'hive members' shows whether this queen is still a member";
+        end_process(operation, i);
+    } else {
+        answer_problem(operation, 503, "no-leader",
+                       "there is no leader, so %s cannot be removed from the cluster: start the "
+                       "queens that are down (see 'launcher status'), or use --force",
+                       node->name);
+    }
+}
+
+static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
+{
+    if (operation->removal_state == REMOVAL_DONE)
+        end_process(operation, i);
+    else if (operation->removal_state == REMOVAL_FAILED && operation->request->is_forced)
+        retry_removal(operation, now_ms);
+    else if (operation->removal_state == REMOVAL_FAILED && operation->removal_status == 504)
+        answer_problem(operation, 504, "unknown-outcome",
+                       "no majority has confirmed the removal of %s, which may still take effect: "
+                       "repeat 'launcher remove %s' once there is a leader",
+                       operation->names[0], operation->names[0]);
+    else if (operation->removal_state == REMOVAL_FAILED)
+        answer_problem(operation, operation->removal_status, "conflict",
+                       "%s stays in the cluster: %s; --force removes it anyway", operation->names[0],
+                       operation->removal_failure);
+}
+
+void advance_remove(struct operation *operation, int64_t now_ms)
+{
+    size_t i;
+    bool is_found =
+        operation->name_count ? find_name(operation, operation->names[0], &i) : find_target(operation, &i);
+    if (!is_found)
+        return;
+    const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
+    const char *name = cluster_file->nodes[i].name;
+    if (operation->phase == PHASE_REMOVING)
+        await_removal(operation, i, now_ms);
+    else if (operation->phase == PHASE_ENDING)
+        await_process(operation, i);
+    else if (cluster_file->nodes[i].role == HIVE_ROLE_DRONE)
+        end_process(operation, i);
+    else if (layout_count(cluster_file, HIVE_ROLE_QUEEN) == 1)
+        answer_problem(operation, 409, "last-voter",
+                       "%s is the last queen: 'launcher stop' ends the whole cluster", name);
+    else if (check_quorum(operation, name))
+        remove_member(operation, i, now_ms);
+}
+
+/* ---- wipe ---- */
+
+void advance_wipe(struct operation *operation, int64_t now_ms)
+{
+    size_t i;
+    (void)now_ms;
+    if (!find_target(operation, &i) || !check_node(operation, i))
+        return;
+    const struct hive_cluster_file_node *file_node = &operation->nodes->cluster_file->nodes[i];
+    struct node *node = operation->nodes->items[i];
+    if (file_node->role == HIVE_ROLE_QUEEN && !check_quorum(operation, file_node->name))
+        return;
+    node->must_wipe = true;
+    node->plan.wanted = RUN_RUNNING;
+    node->plan.is_restart = node->plan.actual != RUN_DOWN;
+    operation->phase = PHASE_WAITING;
+}
+
+/* ---- the outcome of add, remove, wipe and undo ---- */
+
+/* True if the node has joined. If not, `waiting` gets the reason. If it never will, the request is
+ * answered. */
+static bool has_joined(struct operation *operation, const char *name, struct hive_buffer *waiting)
+{
+    size_t i;
+    if (!find_name(operation, name, &i))
+        return false;
+    const struct hive_cluster_file_node *file_node = &operation->nodes->cluster_file->nodes[i];
+    const struct node *node = operation->nodes->items[i];
+    if (node->plan.wanted == RUN_DOWN) {
+        if (file_node->state == HIVE_NODE_DEAD)
+            answer_dead(operation, i, "");
+        else
+            answer_replaced(operation, name);
+        return false;
+    }
+    bool is_started = plan_is_settled(&node->plan) && !node->must_wipe;
+    if (is_started && node->readiness == READINESS_JOINED)
+        return true;
+    hive_buffer_format(waiting, "%s%s (%s)", waiting->size ? ", " : "", name,
+                       !is_started                            ? "is being started"
+                       : *node->reason                        ? node->reason
+                       : node->readiness == READINESS_ANSWERS ? "no queen knows it"
+                                                              : "is not ready yet");
+    return false;
+}
+
+static void answer_added(struct operation *operation)
+{
+    struct hive_buffer json = {0};
+    hive_buffer_append_text(&json, "{\"result\":\"OK\",\"nodes\":[");
+    for (size_t n = 0; n < operation->name_count; n++) {
+        char *node = hive_cluster_file_node_json(
+            hive_cluster_file_node(operation->nodes->cluster_file, operation->names[n]));
+        hive_buffer_format(&json, "%s%s", n ? "," : "", node);
+        free(node);
+    }
+    hive_buffer_append_text(&json, "]}");
+    answer_json(operation, &json);
+}
+
+void answer_member_operation(struct operation *operation, int64_t now_ms)
+{
+    struct hive_buffer waiting = {0};
+    size_t joined = 0, i;
+    if (operation->phase == PHASE_DONE) {
+        answer_node(operation, operation->removed_json);
+        return;
+    }
+    if (operation->nodes->is_ending) {
+        answer_stopping(operation);
+        return;
+    }
+    for (size_t n = 0; n < operation->name_count && operation->phase != PHASE_ANSWERED; n++)
+        joined += has_joined(operation, operation->names[n], &waiting);
+    if (operation->phase == PHASE_ANSWERED) {
+        /* One of them will never join. */
+    } else if (joined == operation->name_count && operation->request->verb == CONTROL_ADD) {
+        answer_added(operation);
+    } else if (joined == operation->name_count && operation->request->verb == CONTROL_UNDO) {
+        experiments_remove(&operation->all->experiments, operation->request->process);
+        answer_ok(operation, now_ms);
+    } else if (joined == operation->name_count && find_name(operation, operation->names[0], &i)) {
+        answer_node_now(operation, i);
+    } else if (now_ms >= operation->deadline_ms) {
+        answer_problem(operation, 504, "unknown-outcome",
+                       "started, but not ready after %d s; still waiting: %s", MEMBER_TIMEOUT_MS / 1000,
+                       waiting.data);
+    }
+    hive_buffer_finish(&waiting);
+}
+
+/* ---- one queen at a time ---- */
+
+static bool may_take_voter(const struct operation *operation)
+{
+    const struct control_request *request = operation->request;
+    if (request->verb != CONTROL_WIPE && request->verb != CONTROL_REMOVE)
+        return false;
+    const struct hive_cluster_file_node *node = hive_cluster_file_node(
+        operation->nodes->cluster_file, operation->name_count ? operation->names[0] : request->node);
+    return node ? node->role == HIVE_ROLE_QUEEN : target_is_word(request->node);
+}
+
+bool must_wait(const struct operation *operation)
+{
+    bool is_earlier = true;
+    if (operation->request->is_forced || !may_take_voter(operation))
+        return false;
+    for (const struct operation *other = operation->all->first; other; other = other->next) {
+        is_earlier &= other != operation;
+        if ((is_earlier || other->request->is_forced) && may_take_voter(other))
+            return true;
+    }
+    return false;
+}
+
+void await_turn(struct operation *operation, int64_t now_ms)
+{
+    operation->begun_ms = now_ms; /* the time for an election starts with its turn */
+    operation->due_ms = now_ms + RETRY_MS;
+    if (now_ms >= operation->deadline_ms - MEMBER_TIMEOUT_MS + TURN_TIMEOUT_MS)
+        answer_problem(operation, 409, "conflict",
+                       "another queen is still being wiped or removed: try again when that is done");
+}

@@ -1,0 +1,22 @@
+/* The launcher's end of the control socket. */
+#ifndef DAEMON_SERVER_H
+#define DAEMON_SERVER_H
+
+#include "control/control.h"
+#include "hive/server.h"
+
+struct control;
+
+/* Its thread only queues the requests; the caller's thread takes and answers them. */
+int control_start(const char *socket_path, struct control **control, struct hive_error *error);
+
+/* Readable while requests wait. */
+int control_descriptor(const struct control *control);
+
+/* All requests that wait, oldest first; the caller frees each. NULL: none. */
+struct control_request *control_take(struct control *control);
+
+/* All requests that were taken must have been answered. */
+void control_destroy(struct control *control);
+
+#endif

@@ -1,0 +1,185 @@
+/* Opens the cluster, and runs its event loop in this process or in the background. */
+#include "start/start.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cluster/cluster.h"
+#include "daemon/event_loop.h"
+#include "hive/clock.h"
+#include "hive/memory.h"
+#include "process/children.h"
+#include "process/detach.h"
+#include "session/foreground.h"
+#include "session/tmux.h"
+#include "start/options.h"
+
+static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE *out, bool has_view,
+                          const char *own_name)
+{
+    const struct hive_cluster_file *cluster_file = &cluster->cluster_file;
+    fprintf(out, "cluster %s%s in %s\n", cluster_file->name, cluster->is_resumed ? ", restarted," : "",
+            cluster_file->directory);
+    for (size_t i = 0; i < cluster_file->node_count; i++)
+        fprintf(out, "  %-4s %-5s  %s://%s\n", cluster_file->nodes[i].name,
+                hive_role_names[cluster_file->nodes[i].role],
+                cluster_file->nodes[i].host && !is_insecure ? "https" : "http",
+                cluster_file->nodes[i].address);
+    const char *slash = strrchr(own_name, '/');
+    int directory_bytes = slash ? (int)(slash - own_name + 1) : 0;
+    if (!has_view)
+        fprintf(out, "watch it in another terminal: %.*shivetop --cluster %s\n", directory_bytes, own_name,
+                cluster_file->name);
+    fflush(out);
+}
+
+static int fail(const struct hive_error *error)
+{
+    hive_options_print_error(error);
+    return HIVE_EXIT_FAILED;
+}
+
+static void allow_time(const struct hive_cluster_file *cluster_file, struct node_command_options *command,
+                       struct report *report)
+{
+    size_t queens = layout_count(cluster_file, HIVE_ROLE_QUEEN);
+    if (node_command_allow_time(command, queens))
+        report_event(report, REPORT_PLAIN, "cluster",
+                     "%zu queens: election timeout %lld-%lld ms, heartbeat %lld ms", queens,
+                     (long long)command->election_timeout.min_ms, (long long)command->election_timeout.max_ms,
+                     (long long)command->heartbeat_ms);
+}
+
+/* Runs the cluster until it ends. `detach` is set in the background; or NULL. */
+static int run_cluster(const struct start *start, const struct host_list *hosts,
+                       struct node_command_options *command, const char *own_name, struct detach *detach)
+{
+    const struct cluster_options options = {
+        .name = start->name,
+        .can_fault = !start->has_no_faults,
+        .layout = {.queens = start->queens,
+                   .drones = start->drones,
+                   .queen_port = (uint16_t)start->queen_port,
+                   .drone_port = (uint16_t)start->drone_port,
+                   .programs = &start->programs,
+                   .hosts = *hosts},
+    };
+    struct hive_error error = {0};
+    struct report report;
+    struct cluster cluster;
+    /* If standard output is a pipe, it gets only the frame that hivetop prints. */
+    report_open(&report, start->has_top && !isatty(STDOUT_FILENO) ? stderr : stdout);
+    int64_t started_ms = hive_clock_monotonic_ms();
+    hive_process_raise_descriptor_limit(); /* a port and a connection for each node */
+    int opened = cluster_open(&cluster, &options, &report, &error);
+    if (opened)
+        return hive_options_fail(opened == -EALREADY ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED, &error);
+    print_cluster(&cluster, start->is_insecure, report.out, start->has_top || start->has_tmux, own_name);
+    allow_time(&cluster.cluster_file, command, &report);
+    if (detach) {
+        /* The caller does not use these after this function has returned. */
+        detach->cluster_file = &cluster.cluster_file; /* cppcheck-suppress autoVariables */
+        detach->report = &report;                     /* cppcheck-suppress autoVariables */
+    }
+
+    const struct event_loop_config config = {
+        .cluster = &cluster,
+        .command = command,
+        .report = &report,
+        .started_ms = started_ms,
+        .detach = detach,
+        .slow = start->slow,
+    };
+    int status = event_loop_run(&config, &error);
+    if (status != HIVE_EXIT_OK)
+        fail(&error);
+    if (status == HIVE_EXIT_OK)
+        report_event(&report, REPORT_PLAIN, "cluster", "%s has ended%s", cluster.cluster_file.name,
+                     cluster.cluster_file.keep ? "; its data is kept" : "");
+    if (report.is_log && !cluster.cluster_file.keep)
+        detach_close_log();
+    if (cluster_close(&cluster, &error))
+        status = fail(&error);
+    return status;
+}
+
+/* Runs the cluster in the background, and returns when it is ready, or when its hivetop or tmux session was
+ * closed. */
+static int run_detached(const struct start *start, const struct host_list *hosts,
+                        struct node_command_options *command, const char *hivetop, const char *own_name)
+{
+    struct detach detach = {.is_held = start->has_top};
+    char name[HIVE_NAME_BYTES];
+    int status;
+    if (detach_begin(&detach, &status, name))
+        return run_cluster(start, hosts, command, own_name, &detach);
+    if (status == HIVE_EXIT_OK && start->has_top)
+        return top_run(name, hivetop, &detach);
+    if (status == HIVE_EXIT_OK && start->has_tmux)
+        return tmux_run(name);
+    if (status == HIVE_EXIT_OK)
+        detach_print(name);
+    return status;
+}
+
+static int start_cluster(const struct start *start, struct node_command_options *node, const char *own_name)
+{
+    struct hive_error error = {0};
+    char *hive = start->hive ? hive_strdup(start->hive) : spawn_path_beside("hive");
+    char *hivetop = spawn_path_beside("hivetop");
+    node->hive = hive;
+    node->is_foreign = start->hive != NULL;
+    struct host_list hosts = {0};
+    int result = spawn_check(hive, "--hive", &error);
+    if (!result && start->hosts.count)
+        result = host_list_read(&start->hosts, &node->ssh, &hosts, &error);
+    if (!result && (start->has_top || start->has_tmux))
+        result = spawn_check(hivetop, NULL, &error);
+    if (!result && start->has_tmux)
+        result = tmux_check(&error);
+    int status = result ? fail(&error)
+                 : start->is_detached || start->has_tmux || start->has_top
+                     ? run_detached(start, &hosts, node, hivetop, own_name)
+                     : run_cluster(start, &hosts, node, own_name, NULL);
+    host_list_finish(&hosts);
+    free(hive);
+    free(hivetop);
+    return status;
+}
+
+int start_usage_error(const struct hive_command *command, int argc, char **argv, struct hive_error *error)
+{
+    bool wants_restore = argc > 1 && strcmp(argv[1], "restore") == 0;
+    for (int i = 1; i < argc; i++)
+        wants_restore |= strcmp(argv[i], "--restore") == 0 || strstr(argv[i], "--restore=") == argv[i];
+    if (wants_restore)
+        hive_error_set(error, -EINVAL,
+                       "cannot restore a backup into its clusters: 'hive --queen --port 9000 --data-dir new "
+                       "--restore FILE' starts a new cluster from one (see docs/operations.md)");
+    return hive_options_usage_error(command, error);
+}
+
+int start_run(const struct hive_command *command, int argc, char **argv)
+{
+    struct start start = {.queens = NOT_GIVEN, .drones = NOT_GIVEN, .log_level = HIVE_LOG_INFO};
+    struct node_command_options node;
+    struct hive_error error = {0};
+    int result = hive_options_parse(command, argc, argv, &start, NULL, &error);
+    if (result)
+        return result < 0 ? start_usage_error(command, argc, argv, &error)
+                          : hive_options_check_output(command, HIVE_EXIT_OK);
+    int status = start_prepare(&start, &node, &error) ? hive_options_usage_error(command, &error)
+                                                      : start_cluster(&start, &node, argv[0]);
+    hive_strings_finish(&node.queen_arguments);
+    hive_strings_finish(&node.drone_arguments);
+    hive_strings_finish(&node.ssh);
+    hive_strings_finish(&start.hosts);
+    hive_strings_finish(&start.programs);
+    hive_strings_finish(&start.environment);
+    hive_strings_finish(&start.queen_arguments);
+    hive_strings_finish(&start.drone_arguments);
+    return status;
+}
