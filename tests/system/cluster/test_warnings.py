@@ -420,7 +420,7 @@ def test_the_level_of_the_log_changes_while_a_node_runs(start_cluster):
 
 
 def test_each_warning_is_explained():
-    with open(os.path.join(ROOT, "docs", "operations.md"), encoding="utf-8") as page:
+    with open(os.path.join(ROOT, "docs", "alerts.md"), encoding="utf-8") as page:
         text = page.read()
     source = subprocess.run(["grep", "-ho", 'warn(status, "[a-z-]*"', "-r", os.path.join(ROOT, "hive")], text=True,
                             stdout=subprocess.PIPE, check=True).stdout  # fmt: skip

@@ -38,7 +38,7 @@ ELSEWHERE = {
     r"launcher --drone-args='--allow container'|hive run .*--image ": "test_containers.py",
     r"systemd-run ": "test_drone_resources.py",
     r"hive --queen .*--tls-cert ": "test_tls.py",
-    r"hive … ": "test_token_change.py, test_majority_lost.py",
+    r"hive … ": "test_token_change.py",
     r"(exec )?hive replica |tests/lib/datagram_network.py": "test_datagrams.py",
     r"npx ": "none: it needs the internet",
 }
@@ -67,15 +67,17 @@ REPLACED = {
     r"--for 60s": "--for 2s --every 500ms",
     r"why 15": "why $(launcher events | sed -n 's/.*became leader of term //p' | tail -1)",
     r"--if-match 12": "--if-match $(hive get greeting --json | grep -Eo '[0-9]+')",
-    r"task-12": "$(hive submit hello)",
     r"hive watch": "while hive put -q greeting hi && hive put -q web.conf greeting; do sleep 0.1; done & hive watch",
 }
 
 # What a page assumes before the command that begins like this.
 ASSUMED = {
-    "README.md": {
-        "hivetop --replay": "$ hivetop --record FILE",
-        "hive --queen --port 8080": "$ launcher stop",
+    "docs/keys.md": {
+        "hive put greeting": "$ launcher --detach",
+        "hive watch --key": "$ cp $(command -v cat) reload",
+    },
+    "docs/tutorial.md": {
+        "hive put greeting bye": "$ while hive status | grep -q LEADER; do sleep 0.1; done",  # readers are slower
     },
     "docs/api.md": {
         "curl -X PUT": "$ launcher --detach",
@@ -104,11 +106,6 @@ $ for port in 8080 8081 8082; do
         "hive --queen --port 8080": """\
 $ hive --queen --port 8081 --queen-list 127.0.0.1:8080 127.0.0.1:8081 127.0.0.1:8082
 $ hive --queen --port 8082 --queen-list 127.0.0.1:8080 127.0.0.1:8081 127.0.0.1:8082""",
-        "hive --queen --port 8083": "$ export HIVE_TOKEN=",
-        "hive snapshot verify /var": "$ mkdir /var/lib/hive; cp -a ~/.local/state/hive/nodes/127.0.0.1_8080 /var/lib/hive/queen",
-        "hive put greeting": "$ export HIVE_CONNECT=\n$ launcher --detach\n$ hive put greeting hello\n$ hive put stock 7",
-        "hive watch --key": "$ cp $(command -v cat) reload",
-        "hive run --replicas": "$ export HIVE_CONNECT=127.0.0.1:8080",
     },
     "docs/state-machine.md": {
         "hive append PUT": "$ launcher stop\n$ launcher --detach --drones 0",
@@ -231,7 +228,7 @@ class Reader:
             job.end()
         else:
             job.await_success()
-            assert re.search(output, job.text), job
+            assert re.search(output, re.sub(r"\r|\x1b\[[\d;]*m", "", job.text)), job
 
     def await_nodes(self):
         for node in self.nodes:

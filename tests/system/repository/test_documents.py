@@ -4,9 +4,11 @@ import fnmatch
 import glob
 import os
 import re
+import subprocess
 import sys
 
 import pytest
+from cluster import HIVE
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 sys.path.insert(0, os.path.join(ROOT, "tests", "mutants"))
@@ -47,6 +49,21 @@ def test_links_lead_somewhere(page):
         if not os.path.exists(os.path.join(ROOT, target)) or (anchor and anchor not in anchors(target)):
             wrong.append(link)
     assert not wrong, f"{page}: {', '.join(wrong)}"
+
+
+def test_the_readme_lists_every_page():
+    assert not [page for page in PAGES if page != "README.md" and f"]({page})" not in text_of("README.md")]
+
+
+def test_the_reference_has_the_exit_statuses_and_variables():
+    page = text_of("docs/reference.md")
+    usage = subprocess.run([HIVE, "--help"], capture_output=True, text=True, check=True).stdout
+    statuses = re.findall(r"^  (\d)  (.*)", usage, re.MULTILINE)
+    assert statuses and statuses == re.findall(r"^\| (\d) \| (.*) \|", page, re.MULTILINE)
+    names = {name for program in ("hive", "hivetop", "launcher")
+             for path in glob.glob(f"{ROOT}/{program}/**/*.c", recursive=True)
+             for name in re.findall(r'[gs]etenv\("((?:HIVE|XDG)_\w+)', text_of(path))}
+    assert "HIVE_TOKEN" in names and not {name for name in names if f"`{name}`" not in page}
 
 
 def test_the_api_page_has_all_types_of_errors():
