@@ -4,10 +4,12 @@
 
 #include <errno.h>
 
+#include "hive/file.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 
+#define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
 #define GRACE_MS    10000
 #define SECONDS_MAX (366 * 24 * 3600)
 
@@ -161,6 +163,20 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
     if (spec->user && (!*spec->user || *spec->user == '-'))
         return hive_error_set(error, -EINVAL, "\"user\" must be the name or number of a user");
     return 0;
+}
+
+int exec_spec_load(const char *directory, const char *name, cJSON **document, struct exec_spec *spec)
+{
+    struct hive_buffer text = {0};
+    char *path = hive_format("%s/%s", directory, name);
+    int result = hive_file_read(path, SPEC_BYTES, &text, NULL);
+    *document = result ? NULL : hive_json_parse_object(text.data, text.size, NULL);
+    *spec = (struct exec_spec){0};
+    if (!result)
+        result = exec_spec_read(*document, spec, NULL);
+    hive_buffer_finish(&text);
+    free(path);
+    return result;
 }
 
 void exec_spec_finish(struct exec_spec *spec)

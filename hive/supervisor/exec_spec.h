@@ -40,6 +40,9 @@ struct exec_spec {
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error);
 void exec_spec_finish(struct exec_spec *spec);
 
+/* The same from a file of the directory, with any negative errno. The caller releases the document, too. */
+int exec_spec_load(const char *directory, const char *name, cJSON **document, struct exec_spec *spec);
+
 /* Appends the program and its arguments, quoted as for a shell. Anything else than a
  * valid specification gives nothing. */
 void exec_spec_command_line(const char *json, size_t bytes, struct hive_buffer *text);

@@ -9,34 +9,25 @@
  * clean up. So only the client gets SIGTERM, and before SIGKILL the engine removes the container. */
 #include "supervisor/supervisor.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <inttypes.h>
-#include <netinet/in.h>
 #include <poll.h>
-#include <pwd.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "hive/clock.h"
-#include "hive/encoding.h"
 #include "hive/file.h"
-#include "hive/json.h"
 #include "hive/memory.h"
 #include "supervisor/cgroup.h"
-#include "supervisor/exec_spec.h"
-#include "supervisor/task_directory.h"
+#include "supervisor/check.h"
+#include "supervisor/engine.h"
+#include "supervisor/launch.h"
+#include "supervisor/ports.h"
 
 #define CHECK_MS      1000 /* how often to check that the drone is there */
 #define CONTAINER_MS  50   /* how often to check that the engine has made the container */
@@ -45,14 +36,8 @@
 /* After the end of the program, for filters of its output such as "exec > >(tee log)". */
 #define LINGER_MS 1000
 
-#define PORT_ATTEMPTS 20
-
-#define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
-#define READ_BYTES  (64 * 1024)
-#define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
-#define SAID_BYTES  160  /* of what a failed health check has printed */
-#define NOT_FOUND   127  /* what a shell returns for a missing program */
-#define NO_ENGINE   125  /* what the client of a container engine returns if the engine has failed */
+#define READ_BYTES (64 * 1024)
+#define NO_ENGINE  125 /* what the client of a container engine returns if the engine has failed */
 
 /* Why the task is being stopped. */
 enum reason {
@@ -64,9 +49,6 @@ enum reason {
     REASON_DRONE_STOPPED,
     REASON_DRONE_GONE
 };
-
-/* What can fail before the program runs. */
-enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER };
 
 struct supervisor {
     const char *directory;
@@ -90,21 +72,8 @@ struct supervisor {
     /* Until SIGKILL is sent again. */
     int64_t kill_pause_ms;
     int64_t drone_seen_ms;
-    /* What the program inherits. */
-    sigset_t blocked;
-    mode_t mask;
-    /* The health check: the process that runs it now, or 0; when it is killed, or the next one begins;
-     * failures in a row; and until when the first success is awaited, 0: there was one. */
-    pid_t checker;
-    int64_t checker_ms;
-    int failures;
-    int64_t start_ms;
-    int check_pipe;                /* its output; -1: closed */
-    struct hive_buffer check_said; /* the end of that */
-    bool is_check_late;            /* it was killed */
-    int check_error;               /* an errno: it could not be started */
-    char *check_failure;           /* why the last one has failed; NULL: none has */
-    pid_t last_check;              /* the session of one that has ended, while it has processes; or 0 */
+    struct launch launch;
+    struct check check;
 };
 
 static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t grace_ms)
@@ -124,15 +93,6 @@ static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t
     hive_process_signal_descendants(0, SIGCONT); /* a stopped process receives SIGTERM when it continues */
 }
 
-static void describe_signal(int number, char *text, size_t bytes)
-{
-    const char *name = sigabbrev_np(number);
-    if (name)
-        snprintf(text, bytes, "ended by SIG%s", name);
-    else /* a real-time signal */
-        snprintf(text, bytes, "ended by signal %d", number);
-}
-
 /* ---- health ---- */
 
 /* The drone reports that the program runs. */
@@ -147,143 +107,27 @@ static void announce(struct supervisor *supervisor)
     close(nothing);
 }
 
-static void read_check(struct supervisor *supervisor)
+static void take_verdict(struct supervisor *supervisor, enum check_verdict verdict)
 {
-    char data[READ_BYTES];
-    struct hive_buffer *said = &supervisor->check_said;
-    ssize_t bytes = read(supervisor->check_pipe, data, sizeof data);
-    if (bytes > 0) {
-        hive_buffer_append(said, data, (size_t)bytes);
-        if (said->size > SAID_BYTES)
-            hive_buffer_consume(said, said->size - SAID_BYTES);
-    } else if (bytes == 0 || (errno != EAGAIN && errno != EINTR)) {
-        close(supervisor->check_pipe);
-        supervisor->check_pipe = -1;
-    }
-}
-
-/* Such as "exit code 127: sh: 1: curl: not found", with the last line that the check has printed. */
-static char *describe_check(struct supervisor *supervisor, int status)
-{
-    char result[64];
-    if (supervisor->check_error)
-        snprintf(result, sizeof result, "cannot start it: %s", strerror(supervisor->check_error));
-    else if (supervisor->is_check_late)
-        snprintf(result, sizeof result, "it took more than %d s", HIVE_CHECK_MS / 1000);
-    else if (WIFSIGNALED(status))
-        describe_signal(WTERMSIG(status), result, sizeof result);
-    else
-        snprintf(result, sizeof result, "exit code %d", WEXITSTATUS(status));
-    if (supervisor->check_pipe >= 0)
-        read_check(supervisor); /* a full pipe, at most */
-    char *text = hive_buffer_take(&supervisor->check_said), *line = text;
-    size_t bytes = strlen(text);
-    while (bytes && isspace((unsigned char)text[bytes - 1]))
-        text[--bytes] = '\0';
-    for (char *at = text; *at; at++) {
-        if (*at == '\n')
-            line = at + 1;
-        else if (iscntrl((unsigned char)*at))
-            *at = ' ';
-    }
-    while ((*line & 0xc0) == 0x80) /* the rest of a character whose beginning was dropped */
-        line++;
-    bool is_text = *line && hive_is_utf8(line, strlen(line));
-    char *description = hive_format("%s%s%s", result, is_text ? ": " : "", is_text ? line : "");
-    free(text);
-    return description;
-}
-
-static void take_check(struct supervisor *supervisor, int status)
-{
-    int64_t now_ms = hive_clock_monotonic_ms();
-    supervisor->checker = 0;
-    supervisor->checker_ms = now_ms + HIVE_CHECK_EVERY_MS;
     if (!supervisor->program || supervisor->reason != REASON_NONE)
         return; /* the program has ended, or is being stopped */
-    if (status == 0 && supervisor->start_ms)
+    if (verdict == CHECK_READY)
         announce(supervisor);
-    if (status == 0) {
-        supervisor->start_ms = supervisor->failures = 0;
-        return;
-    }
-    free(supervisor->check_failure);
-    supervisor->check_failure = describe_check(supervisor, status);
-    /* Until the first success, a check may fail. But if its own program is missing, there is nothing to wait
-     * for. */
-    bool is_missing = WIFEXITED(status) && WEXITSTATUS(status) == NOT_FOUND;
-    supervisor->failures = supervisor->start_ms && !is_missing ? 0 : supervisor->failures + 1;
-    if (supervisor->failures >= HIVE_CHECK_FAILURES ||
-        (supervisor->start_ms && now_ms >= supervisor->start_ms))
+    else if (verdict == CHECK_UNHEALTHY)
         stop_task(supervisor, REASON_UNHEALTHY, supervisor->spec.grace_ms);
-}
-
-static bool has_container(const struct supervisor *supervisor)
-{
-    struct stat file;
-    char *path = hive_format("%s/" SUPERVISOR_CONTAINER_FILE, supervisor->directory);
-    bool has_id = stat(path, &file) == 0 && file.st_size > 0;
-    free(path);
-    return has_id;
 }
 
 /* Without that, an update would stop the old instances of a service while images are pulled for the new
  * ones. */
 static void await_container(struct supervisor *supervisor, int64_t now_ms)
 {
-    supervisor->awaits_container = !has_container(supervisor);
-    supervisor->checker_ms = now_ms + CONTAINER_MS;
-    supervisor->start_ms = now_ms + HIVE_CHECK_START_MS;
+    supervisor->awaits_container = !engine_has_container(supervisor->directory);
+    supervisor->check.due_ms = now_ms + CONTAINER_MS;
+    supervisor->check.start_ms = now_ms + HIVE_CHECK_START_MS;
     if (supervisor->awaits_container || supervisor->spec.check)
         return;
-    supervisor->checker_ms = INT64_MAX;
+    supervisor->check.due_ms = INT64_MAX;
     announce(supervisor);
-}
-
-static enum start_step become_program(const struct supervisor *supervisor, int output);
-
-/* Starts the check, or ends one that takes too long. */
-static void check_health(struct supervisor *supervisor, int64_t now_ms)
-{
-    if (supervisor->checker) {
-        kill(-supervisor->checker, SIGKILL);
-        supervisor->is_check_late = true;
-        supervisor->checker_ms = now_ms + HIVE_CHECK_EVERY_MS;
-        return;
-    }
-    int output[2] = {-1, -1};
-    if (supervisor->check_pipe >= 0)
-        close(supervisor->check_pipe);
-    hive_buffer_clear(&supervisor->check_said);
-    supervisor->is_check_late = false;
-    supervisor->checker_ms = now_ms + HIVE_CHECK_MS;
-    supervisor->checker = pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
-    supervisor->check_error = supervisor->checker < 0 ? errno : 0;
-    if (supervisor->checker == 0) {
-        char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(supervisor->spec.check), NULL};
-        struct supervisor checker = *supervisor;
-        checker.spec.argv = argv;
-        checker.is_container = false;
-        enum start_step step = become_program(&checker, output[1]);
-        dprintf(output[1], "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
-                strerror(errno));
-        _exit(NOT_FOUND);
-    }
-    supervisor->check_pipe = output[0];
-    if (output[0] >= 0) {
-        fcntl(output[0], F_SETFL, O_NONBLOCK);
-        close(output[1]);
-    }
-    if (supervisor->checker < 0)
-        take_check(supervisor, W_EXITCODE(EXIT_FAILURE, 0));
-}
-
-/* Kills a check that is still running. Returns true once all its processes are gone. */
-static bool end_check(const struct supervisor *supervisor)
-{
-    if (supervisor->checker)
-        kill(supervisor->checker, SIGKILL);
-    return !supervisor->checker && !supervisor->last_check;
 }
 
 /* Takes the status of ended processes. Returns false when there are none left at all. */
@@ -292,9 +136,9 @@ static bool reap(struct supervisor *supervisor)
     int status;
     pid_t pid;
     while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        if (pid == supervisor->checker) {
-            supervisor->last_check = pid;
-            take_check(supervisor, status);
+        if (pid == supervisor->check.process) {
+            supervisor->check.session = pid;
+            take_verdict(supervisor, check_take(&supervisor->check, status));
         }
         if (pid != supervisor->program)
             continue;
@@ -302,256 +146,9 @@ static bool reap(struct supervisor *supervisor)
         supervisor->wait_status = status;
     }
     /* What checks leave in the background would add up. */
-    if (supervisor->last_check && !hive_process_kill_children(supervisor->last_check))
-        supervisor->last_check = 0;
+    if (supervisor->check.session && !hive_process_kill_children(supervisor->check.session))
+        supervisor->check.session = 0;
     return pid == 0;
-}
-
-/* ---- start ---- */
-
-/* A program may bind its port late, or only for UDP. So that no other task gets it meanwhile, this process
- * keeps a Unix socket with a name for it until its end. Returns false if another one has that name. */
-static bool reserve_port(int port)
-{
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    int bytes = snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "hive-port-%d", port);
-    int holder = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (bind(holder, (struct sockaddr *)&name,
-             (socklen_t)offsetof(struct sockaddr_un, sun_path) + 1 + (socklen_t)bytes) == 0)
-        return true;
-    close(holder);
-    return false;
-}
-
-static bool is_taken(int family, int type, uint16_t port)
-{
-    struct sockaddr_in ipv4 = {.sin_family = AF_INET, .sin_port = htons(port)};
-    struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-    int probe = socket(family, type | SOCK_CLOEXEC, 0);
-    if (probe < 0)
-        return false;
-    setsockopt(probe, IPPROTO_IPV6, IPV6_V6ONLY, &(int){1}, sizeof(int));
-    int result = family == AF_INET ? bind(probe, (struct sockaddr *)&ipv4, sizeof ipv4)
-                                   : bind(probe, (struct sockaddr *)&ipv6, sizeof ipv6);
-    bool is_in_use = result < 0 && errno == EADDRINUSE;
-    close(probe);
-    return is_in_use;
-}
-
-/* A port that is free, or a negative errno. `*bound` is a socket that has it, or -1. Anybody can take the
- * names of reservations, so after some attempts, it does without one. */
-static int choose_port(int *bound)
-{
-    for (int attempt = 1;; attempt++) {
-        struct sockaddr_in address = {.sin_family = AF_INET};
-        socklen_t bytes = sizeof address;
-        *bound = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (bind(*bound, (struct sockaddr *)&address, bytes) < 0 ||
-            getsockname(*bound, (struct sockaddr *)&address, &bytes) < 0)
-            return -errno;
-        uint16_t port = ntohs(address.sin_port);
-        bool is_free = !is_taken(AF_INET, SOCK_DGRAM, port) && !is_taken(AF_INET6, SOCK_DGRAM, port) &&
-                       !is_taken(AF_INET6, SOCK_STREAM, port);
-        if ((is_free && reserve_port(port)) || attempt == PORT_ATTEMPTS)
-            return port;
-        close(*bound);
-    }
-}
-
-/* Chooses a free port for each name. A program that is no task could take it before this one does, but the
- * kernel gives out such ports in a random order. */
-static int choose_ports(struct supervisor *supervisor)
-{
-    char *ports = supervisor->status.ports;
-    const cJSON *name;
-    int sockets[HIVE_TASK_PORTS_BYTES], count = 0, result = 0;
-    size_t used = 0;
-    cJSON_ArrayForEach(name, supervisor->spec.ports) {
-        int port = choose_port(&sockets[count++]);
-        result = port < 0 ? port : 0;
-        used += (size_t)snprintf(ports + used, sizeof supervisor->status.ports - used, "%s%s=%d",
-                                 used ? " " : "", name->valuestring, port);
-        if (result || used >= sizeof supervisor->status.ports)
-            break;
-    }
-    while (count > 0)
-        close(sockets[--count]);
-    if (used >= sizeof supervisor->status.ports)
-        result = -E2BIG;
-    return result;
-}
-
-/* Sets $PORT_NAME for each port, and replaces it in the arguments, since there is no shell that would do
- * that. */
-static void pass_ports(const struct supervisor *supervisor)
-{
-    char ports[HIVE_TASK_PORTS_BYTES], *rest = ports;
-    memcpy(ports, supervisor->status.ports, sizeof ports);
-    for (char *port; *ports && (port = strsep(&rest, " "));) {
-        char *number = strchr(port, '=');
-        *number++ = '\0';
-        char *variable = hive_format("$PORT_%s", port);
-        size_t bytes = strlen(variable);
-        setenv(variable + 1, number, 1);
-        for (char **word = supervisor->spec.argv; *word; word++)
-            for (char *at = *word; (at = strstr(at, variable));) {
-                if (at[bytes] == '_' || isalnum((unsigned char)at[bytes])) { /* a longer name */
-                    at += bytes;
-                    continue;
-                }
-                char *whole = hive_format("%.*s%s%s", (int)(at - *word), *word, number, at + bytes);
-                at = whole + (at - *word);
-                *word = whole;
-            }
-    }
-}
-
-/* Becomes the user that the program wants. Its own directory is below one that only the drone's user can
- * enter, so it is made the present one before. 0, or -1 and errno, which is 0 if there is no such user. */
-static int become_user(const struct supervisor *supervisor)
-{
-    const char *name = supervisor->spec.user;
-    char *end;
-    unsigned long number = strtoul(name, &end, 10);
-    errno = 0;
-    bool is_number = !*end && number <= UINT32_MAX; /* else 2^32 would be root */
-    const struct passwd *user = is_number ? getpwuid((uid_t)number) : getpwnam(name);
-    if (!user)
-        return -1;
-    if (user->pw_uid == geteuid())
-        return 0;
-    struct stat output;
-    if (fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode) &&
-        fchown(STDOUT_FILENO, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
-        return -1;
-    if (chown(supervisor->work, user->pw_uid, user->pw_gid) < 0 ||
-        initgroups(user->pw_name, user->pw_gid) < 0 || setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
-        return -1;
-    setenv("HOME", user->pw_dir, 1);
-    setenv("USER", user->pw_name, 1);
-    return setenv("LOGNAME", user->pw_name, 1);
-}
-
-char *supervisor_mark(struct hive_process supervisor)
-{
-    return hive_format("HIVE_SUPERVISOR=%d.%" PRIu64, (int)supervisor.pid, supervisor.started_at);
-}
-
-/* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
- * errno. */
-static enum start_step become_program(const struct supervisor *supervisor, int output)
-{
-    const struct exec_spec *spec = &supervisor->spec;
-    const cJSON *variable;
-    struct rlimit limit;
-    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    cgroup_enter(supervisor->group);
-    setsid();
-    if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
-        dup2(output, STDERR_FILENO) < 0)
-        return STEP_RUN;
-    if (chdir(supervisor->work) < 0)
-        return STEP_CWD;
-    for (int number = 1; number < NSIG; number++)
-        signal(number, SIG_DFL);
-    sigprocmask(SIG_SETMASK, &supervisor->blocked, NULL);
-    umask(supervisor->mask);
-    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur > DESCRIPTORS) {
-        limit.rlim_cur = DESCRIPTORS;
-        setrlimit(RLIMIT_NOFILE, &limit);
-    }
-    unsetenv("HIVE_TOKEN");
-    setenv("PYTHONUNBUFFERED", "1", 0); /* else 'hive logs' has nothing for long, and a stop loses the rest */
-    if (spec->user && become_user(supervisor) < 0)
-        return STEP_USER;
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user resets it */
-    cJSON_ArrayForEach(variable, spec->env) {
-        setenv(variable->string, variable->valuestring, 1);
-    }
-    pass_ports(supervisor);
-    if (!supervisor->is_container) /* see supervise */
-        putenv(supervisor_mark(supervisor->status.supervisor));
-    if (spec->cwd && chdir(spec->cwd) < 0)
-        return STEP_CWD;
-    char *directory = getcwd(NULL, 0);
-    if (directory && !cJSON_GetObjectItemCaseSensitive(spec->env, "PWD"))
-        setenv("PWD", directory, 1); /* else it is the drone's, which misleads make */
-    free(directory);
-    bool lacks_interpreter;
-    errno = hive_process_exec(spec->argv, &lacks_interpreter);
-    return lacks_interpreter ? STEP_INTERPRETER : STEP_RUN;
-}
-
-/* What the user may not know about a program that was not found. */
-static const char *explain_missing(const struct exec_spec *spec, enum start_step step)
-{
-    const char *name = spec->argv[0];
-    if (step == STEP_INTERPRETER)
-        return HIVE_NO_INTERPRETER;
-    if (strchr(name, ' ')) /* "a | b", as one word */
-        return " (there is no shell: to run a line, use sh -c)";
-    if (!strchr(name, '/'))
-        return cJSON_GetObjectItemCaseSensitive(spec->env, "PATH")
-                   ? " (it is in no directory of the $PATH that the task sets)"
-                   : " (it is in no directory of the drone's $PATH)";
-    return *name != '/' && !spec->cwd
-               ? " (it was looked for in an empty directory: give the full path, or --cwd DIR)"
-               : "";
-}
-
-static void fail(struct supervisor *supervisor, uint32_t exit_code, const char *what, const char *name,
-                 int code, const char *hint)
-{
-    supervisor->status.state = FSM_TASK_FAILED;
-    supervisor->status.is_starting = false;
-    supervisor->status.exit_code = exit_code;
-    snprintf(supervisor->status.detail, sizeof supervisor->status.detail, "cannot %s %.300s: %s%s", what,
-             name, code ? strerror(code) : "there is no such user", hint);
-}
-
-/* Starts the program. False: it does not run, and the status says why. */
-static bool start_program(struct supervisor *supervisor)
-{
-    const struct exec_spec *spec = &supervisor->spec;
-    struct {
-        enum start_step step;
-        int code;
-    } failed = {0};
-    int output[2], failure[2];
-    if (pipe2(output, O_CLOEXEC) < 0 || pipe2(failure, O_CLOEXEC) < 0) {
-        fail(supervisor, FSM_NO_EXIT_CODE, "run", spec->argv[0], errno, "");
-        return false;
-    }
-    pid_t program = fork();
-    if (program == 0) {
-        failed.step = become_program(supervisor, output[1]);
-        failed.code = errno;
-        _exit(write(failure[1], &failed, sizeof failed) == sizeof failed ? 127 : 126);
-    }
-    if (program < 0)
-        failed.code = errno;
-    close(output[1]);
-    close(failure[1]);
-    if (program < 0 || read(failure[0], &failed, sizeof failed) == sizeof failed) {
-        if (program > 0)
-            waitpid(program, NULL, 0);
-        if (failed.step == STEP_CWD)
-            fail(supervisor, 126, "change to the directory", spec->cwd ? spec->cwd : supervisor->work,
-                 failed.code, "");
-        else if (failed.step == STEP_USER)
-            fail(supervisor, 126, "become the user", spec->user, failed.code, "");
-        else /* the same codes as in a shell */
-            fail(supervisor, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
-                 failed.code == ENOENT ? explain_missing(spec, failed.step) : "");
-        close(output[0]);
-        close(failure[0]);
-        return false;
-    }
-    close(failure[0]);
-    fcntl(output[0], F_SETFL, O_NONBLOCK);
-    supervisor->pipe = output[0];
-    supervisor->program = program;
-    return true;
 }
 
 /* ---- while it runs ---- */
@@ -577,7 +174,7 @@ static void remove_container(struct supervisor *supervisor)
     if (supervisor->is_removed)
         return;
     supervisor->is_removed = true;
-    struct pollfd events[] = {{.fd = supervisor_begin_removal(supervisor->directory), .events = POLLIN},
+    struct pollfd events[] = {{.fd = engine_begin_removal(supervisor->directory), .events = POLLIN},
                               {.events = POLLIN}};
     if (events[0].fd < 0)
         return;
@@ -686,20 +283,20 @@ static void supervise(struct supervisor *supervisor)
 {
     while (reap(supervisor)) {
         int64_t now_ms = hive_clock_monotonic_ms(), due_ms = supervisor->check_ms;
-        if (supervisor->is_container && !supervisor->program && end_check(supervisor))
+        if (supervisor->is_container && !supervisor->program && check_end(&supervisor->check))
             break;
-        if (!supervisor->program && supervisor->reason == REASON_NONE && end_check(supervisor))
+        if (!supervisor->program && supervisor->reason == REASON_NONE && check_end(&supervisor->check))
             linger(supervisor, now_ms);
         if (now_ms >= supervisor->stop_ms)
             stop_task(supervisor, REASON_TIMEOUT, supervisor->spec.grace_ms);
         if (now_ms >= supervisor->check_ms)
             check_drone(supervisor, now_ms);
         if (supervisor->reason != REASON_NONE || !supervisor->program)
-            supervisor->checker_ms = INT64_MAX;
-        else if (now_ms >= supervisor->checker_ms && supervisor->awaits_container)
+            supervisor->check.due_ms = INT64_MAX;
+        else if (now_ms >= supervisor->check.due_ms && supervisor->awaits_container)
             await_container(supervisor, now_ms);
-        else if (now_ms >= supervisor->checker_ms)
-            check_health(supervisor, now_ms);
+        else if (now_ms >= supervisor->check.due_ms)
+            take_verdict(supervisor, check_run(&supervisor->check, now_ms));
         report_ending(supervisor);
         if (now_ms >= supervisor->kill_ms) {
             kill_task(supervisor);
@@ -711,11 +308,11 @@ static void supervise(struct supervisor *supervisor)
             due_ms = supervisor->stop_ms;
         if (supervisor->kill_ms < due_ms)
             due_ms = supervisor->kill_ms;
-        if (supervisor->checker_ms < due_ms)
-            due_ms = supervisor->checker_ms;
+        if (supervisor->check.due_ms < due_ms)
+            due_ms = supervisor->check.due_ms;
         struct pollfd events[] = {{.fd = supervisor->signals, .events = POLLIN},
                                   {.fd = supervisor->pipe, .events = POLLIN},
-                                  {.fd = supervisor->check_pipe, .events = POLLIN}};
+                                  {.fd = supervisor->check.pipe, .events = POLLIN}};
         now_ms = hive_clock_monotonic_ms();
         poll(events, 3, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
         if (events[0].revents)
@@ -723,7 +320,7 @@ static void supervise(struct supervisor *supervisor)
         if (events[1].revents)
             copy_output(supervisor);
         if (events[2].revents)
-            read_check(supervisor);
+            check_read(&supervisor->check);
     }
     for (struct pollfd rest = {.fd = supervisor->pipe, .events = POLLIN};
          supervisor->pipe >= 0 && poll(&rest, 1, 0) > 0;)
@@ -735,7 +332,7 @@ static void supervise(struct supervisor *supervisor)
 
 static const char *explain_container_exit(const struct supervisor *supervisor, int exit_code)
 {
-    if (exit_code == NO_ENGINE && !has_container(supervisor))
+    if (exit_code == NO_ENGINE && !engine_has_container(supervisor->directory))
         return ": the engine could not start the container, and 'hive logs' shows why";
     return exit_code == 128 + SIGKILL && supervisor->spec.memory_mb
                ? ": killed, perhaps because it was out of memory"
@@ -752,7 +349,7 @@ static void describe_end(struct supervisor *supervisor)
     status->state = code == 0 ? FSM_TASK_SUCCEEDED : FSM_TASK_FAILED;
     status->is_starting = status->is_ending = false;
     if (WIFSIGNALED(code))
-        describe_signal(WTERMSIG(code), detail, sizeof detail);
+        launch_describe_signal(WTERMSIG(code), detail, sizeof detail);
     else if (code)
         snprintf(detail, sizeof detail, "exit code %d%s", WEXITSTATUS(code),
                  supervisor->is_container ? explain_container_exit(supervisor, WEXITSTATUS(code)) : "");
@@ -774,7 +371,7 @@ static void describe_end(struct supervisor *supervisor)
     case REASON_UNHEALTHY:
         status->state = FSM_TASK_FAILED;
         snprintf(detail, sizeof detail, "stopped because its health check failed: %s",
-                 supervisor->check_failure);
+                 supervisor->check.failure);
         break;
     case REASON_STOPPED:
         status->state = FSM_TASK_STOPPED;
@@ -793,51 +390,9 @@ static void describe_end(struct supervisor *supervisor)
              supervisor->output_error ? strerror(-supervisor->output_error) : "");
 }
 
-/* Reads a command from a file of the directory. The caller releases both. */
-static int read_spec(const char *directory, const char *name, cJSON **document, struct exec_spec *spec)
+char *supervisor_mark(struct hive_process supervisor)
 {
-    struct hive_buffer text = {0};
-    char *path = hive_format("%s/%s", directory, name);
-    int result = hive_file_read(path, SPEC_BYTES, &text, NULL);
-    *document = result ? NULL : hive_json_parse_object(text.data, text.size, NULL);
-    *spec = (struct exec_spec){0};
-    if (!result)
-        result = exec_spec_read(*document, spec, NULL);
-    hive_buffer_finish(&text);
-    free(path);
-    return result;
-}
-
-int supervisor_begin_removal(const char *directory)
-{
-    /* The shell in the background has the pipe until the command has ended. */
-    char *const shell[] = {(char[]){"sh"}, (char[]){"-c"}, (char[]){"(\"$0\" \"$@\" >/dev/null; echo) &"}};
-    const size_t first = sizeof shell / sizeof *shell;
-    cJSON *document;
-    struct exec_spec spec;
-    posix_spawn_file_actions_t files;
-    pid_t pid;
-    int done[2] = {-1, -1};
-    if (read_spec(directory, SUPERVISOR_REMOVAL_FILE, &document, &spec) == 0 && pipe2(done, O_CLOEXEC) == 0) {
-        size_t count = 0;
-        while (spec.argv[count])
-            count++;
-        char **argv = hive_calloc(first + count + 1, sizeof *argv);
-        memcpy(argv, shell, sizeof shell);
-        memcpy(argv + first, spec.argv, count * sizeof *argv);
-        posix_spawn_file_actions_init(&files);
-        posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-        posix_spawn_file_actions_adddup2(&files, done[1], STDOUT_FILENO);
-        posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-        if (posix_spawnp(&pid, argv[0], &files, NULL, argv, environ) == 0)
-            waitpid(pid, NULL, 0);
-        posix_spawn_file_actions_destroy(&files);
-        free(argv);
-        close(done[1]);
-    }
-    exec_spec_finish(&spec);
-    cJSON_Delete(document);
-    return done[0];
+    return hive_format("HIVE_SUPERVISOR=%d.%" PRIu64, (int)supervisor.pid, supervisor.started_at);
 }
 
 void supervisor_remove_work(const char *work)
@@ -888,9 +443,9 @@ static bool lacks_room(int result)
 
 /* Returns 0, or a negative errno if the program was not started because its directory or status cannot be
  * written. Without the status, a later drone could neither find the program nor stop it. */
-static int run(struct supervisor *supervisor)
+static int run(struct supervisor *supervisor, mode_t mask)
 {
-    int chosen = choose_ports(supervisor);
+    int chosen = ports_choose(supervisor->spec.ports, supervisor->status.ports);
     supervisor->status.state = FSM_TASK_RUNNING;
     supervisor->status.is_starting = true;
     supervisor->work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, supervisor->directory);
@@ -903,9 +458,20 @@ static int run(struct supervisor *supervisor)
     }
     struct hive_error error = {{0}};
     make_group(supervisor, &error);
+    supervisor->launch = (struct launch){.spec = &supervisor->spec,
+                                         .work = supervisor->work,
+                                         .group = supervisor->group,
+                                         .ports = supervisor->status.ports,
+                                         .mark = supervisor_mark(supervisor->status.supervisor),
+                                         .is_container = supervisor->is_container,
+                                         .mask = mask};
+    supervisor->check.launch = &supervisor->launch;
     if (chosen)
-        fail(supervisor, FSM_NO_EXIT_CODE, "choose ports for", supervisor->spec.argv[0], -chosen, "");
-    bool is_running = !chosen && start_program(supervisor);
+        launch_fail(&supervisor->status, FSM_NO_EXIT_CODE, "choose ports for", supervisor->spec.argv[0],
+                    -chosen, "");
+    else
+        supervisor->program = launch_program(&supervisor->launch, &supervisor->pipe, &supervisor->status);
+    bool is_running = supervisor->program != 0;
     if (is_running) {
         record_session(supervisor);
         check_limits(supervisor, &error);
@@ -921,8 +487,8 @@ static int run(struct supervisor *supervisor)
     supervisor->kill_ms = INT64_MAX;
     supervisor->kill_pause_ms = KILL_AGAIN_MS;
     supervisor->stop_ms = supervisor->spec.timeout_ms ? now_ms + supervisor->spec.timeout_ms : INT64_MAX;
-    supervisor->checker_ms = supervisor->status.is_starting ? now_ms : INT64_MAX;
-    supervisor->start_ms = now_ms + HIVE_CHECK_START_MS;
+    supervisor->check.due_ms = supervisor->status.is_starting ? now_ms : INT64_MAX;
+    supervisor->check.start_ms = now_ms + HIVE_CHECK_START_MS;
     if (is_running) {
         supervise(supervisor);
         report_ending(supervisor);
@@ -943,8 +509,8 @@ static int run(struct supervisor *supervisor)
         poll(NULL, 0, CHECK_MS);
     free(supervisor->work);
     free(supervisor->group);
-    hive_buffer_finish(&supervisor->check_said);
-    free(supervisor->check_failure);
+    free(supervisor->launch.mark);
+    check_finish(&supervisor->check);
     return 0;
 }
 
@@ -959,7 +525,7 @@ bool supervisor_runs_elsewhere(struct hive_process supervisor, const char *direc
 
 int supervisor_main(const char *directory)
 {
-    sigset_t handled, signals;
+    sigset_t handled;
     mode_t mask = umask(077);
     close_range(STDERR_FILENO + 1, ~0U, 0);
     if (chdir(directory) < 0) /* see supervisor_runs_elsewhere */
@@ -969,7 +535,6 @@ int supervisor_main(const char *directory)
     signal(SIGHUP, SIG_IGN);
     signal(SIGUSR1, SIG_IGN);
     signal(SIGCHLD, SIG_DFL); /* if it were ignored, ended processes would have no status */
-    sigemptyset(&signals);
     sigemptyset(&handled);
     sigaddset(&handled, SIGCHLD);
     sigaddset(&handled, SIGTERM);
@@ -981,20 +546,18 @@ int supervisor_main(const char *directory)
         .status = {.supervisor = hive_process_of(getpid()), .exit_code = FSM_NO_EXIT_CODE},
         .output = {.directory = directory, .most = HIVE_TASK_OUTPUT_BYTES, .file = -1},
         .pipe = -1,
-        .check_pipe = -1,
-        .blocked = signals,
-        .mask = mask,
+        .check.pipe = -1,
         .signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK),
     };
     /* Without a valid specification there is nothing to report to: the directory is gone, or not the
      * drone's. */
-    int result = read_spec(directory, "spec", &supervisor.document, &supervisor.spec), started = 0;
+    int result = exec_spec_load(directory, "spec", &supervisor.document, &supervisor.spec), started = 0;
     char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
     supervisor.is_container = access(removal, F_OK) == 0;
     free(removal);
     int claimed = result ? result : task_directory_claim(directory);
     if (!claimed)
-        started = run(&supervisor);
+        started = run(&supervisor, mask);
     else if (lacks_room(claimed))
         started = claimed;
     exec_spec_finish(&supervisor.spec);

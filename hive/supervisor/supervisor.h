@@ -39,10 +39,6 @@
  * supervisor was killed: "NAME=VALUE", owned by the caller. */
 char *supervisor_mark(struct hive_process supervisor);
 
-/* Begins to remove the task's container. Returns a descriptor that is readable once the engine has done that,
- * or -1 if there is no container. The caller closes it. */
-int supervisor_begin_removal(const char *directory);
-
 /* Removes the SUPERVISOR_WORK_DIRECTORY that has this path, which can take long. */
 void supervisor_remove_work(const char *work);
 

@@ -1,0 +1,428 @@
+/* One thread watches the supervisors of all running programs. A supervisor closes a pipe once its program
+ * runs, and ends once the result is in the task's directory.
+ *
+ * `lock` guards the list. The task runner calls programs_signal with its own lock held, so nothing here calls the
+ * task runner with `lock` held. */
+#include "drone/programs.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <spawn.h>
+#include <sys/eventfd.h>
+#include <sys/pidfd.h>
+#include <sys/queue.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "drone/leftovers.h"
+#include "hive/clock.h"
+#include "hive/file.h"
+#include "hive/log.h"
+#include "hive/memory.h"
+#include "supervisor/engine.h"
+#include "supervisor/supervisor.h"
+
+/* How often to check programs whose end or health nothing reports. */
+#define LOOK_MS     200
+#define OLD_LOOK_MS 1000 /* for those that have stayed up */
+
+/* For what is left of a task whose supervisor was killed: a container engine can hang. */
+#define CLEAN_UP_MS 10000
+
+/* A running program. */
+struct program {
+    TAILQ_ENTRY(program) link;
+    struct task *task;
+    char id[HIVE_ID_BYTES];
+    uint32_t attempt;
+    char *directory;
+    struct hive_process supervisor;
+    /* Readable when the supervisor has ended. If it was killed: once the container is removed; -1: it is. */
+    int end;
+    /* Readable when the program runs; -1: it does, or an earlier drone had the pipe. */
+    int begin;
+    /* Its status is read until it is healthy: an earlier drone has started it, or a read has failed. */
+    bool is_starting;
+    /* Monotonic. Its status is read to see whether it is ending, more often during the first
+     * HIVE_UPDATE_UP_MS: until when, and when next. 0: not now. */
+    int64_t young_until_ms, look_ms;
+    /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
+    int64_t clean_up_ms;
+    /* The supervisor has ended, but there was no descriptor or memory to read its result. */
+    bool is_unread;
+};
+
+struct programs {
+    struct archive *archive;
+    int wake;
+    pthread_t thread;
+    bool is_started, is_stopping;
+    int64_t stop_ms; /* monotonic: do not wait longer */
+    pthread_mutex_t lock;
+    TAILQ_HEAD(, program) running;
+};
+
+static void free_program(struct program *program)
+{
+    if (program->begin >= 0)
+        close(program->begin);
+    if (program->end >= 0)
+        close(program->end);
+    free(program->directory);
+    free(program);
+}
+
+/* Watches the program from here on. */
+static void add_program(struct programs *programs, struct program *program)
+{
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_INSERT_TAIL(&programs->running, program, link);
+    pthread_mutex_unlock(&programs->lock);
+    eventfd_write(programs->wake, 1);
+}
+
+static void report(struct task *task, const struct task_status *status)
+{
+    struct task_answer result = {.state = status->state,
+                                 .detail = status->detail,
+                                 .exit_code = status->exit_code,
+                                 .signal = status->signal,
+                                 .is_ending = status->is_ending};
+    if (status->state == FSM_TASK_RUNNING)
+        memcpy(result.ports, status->ports, sizeof result.ports);
+    task_report_result(task, &result);
+}
+
+/* For a program whose supervisor was killed. */
+static void begin_clean_up(struct program *program)
+{
+    leftovers_kill_group(program->directory);
+    if (program->end >= 0)
+        close(program->end);
+    program->end = engine_begin_removal(program->directory);
+    program->is_starting = false;
+    program->clean_up_ms = hive_clock_monotonic_ms() + CLEAN_UP_MS;
+}
+
+/* The program was killed with its supervisor, but not a container, or what the program has started. The
+ * engine needs its own processes to remove the container, so they are killed last. */
+static bool is_gone(struct program *program)
+{
+    struct pollfd removal = {.fd = program->end, .events = POLLIN};
+    if (program->end >= 0 && poll(&removal, 1, 0) <= 0)
+        return false;
+    if (program->end >= 0)
+        close(program->end);
+    program->end = -1;
+    char *mark = supervisor_mark(program->supervisor);
+    size_t left = hive_process_signal_marked(mark, SIGKILL);
+    free(mark);
+    /* A process loses the mark if it clears its environment, or overwrites it with a title, as nginx does. */
+    left += leftovers_kill_session(program->directory);
+    return left == 0;
+}
+
+static void take_begin(struct program *program)
+{
+    struct task_status status;
+    /* The status can be older if the disk is full. Without the byte, the supervisor has ended. */
+    bool is_announced = program->begin >= 0 && read(program->begin, &(char){0}, 1) == 1;
+    if (program->begin >= 0)
+        close(program->begin);
+    program->begin = -1;
+    int result = task_status_read(program->directory, &status, NULL);
+    bool is_running = result == 0 && status.state == FSM_TASK_RUNNING;
+    if (is_running && (is_announced || !status.is_starting)) {
+        report(program->task, &status);
+        program->look_ms = hive_clock_monotonic_ms() + LOOK_MS / 2;
+        program->young_until_ms = hive_clock_monotonic_ms() + HIVE_UPDATE_UP_MS;
+    }
+    program->is_starting =
+        hive_error_is_shortage(result) || (!is_announced && is_running && status.is_starting);
+}
+
+static void look_for_ending(struct program *program)
+{
+    struct task_status status;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    if (!program->look_ms || now_ms < program->look_ms)
+        return;
+    bool is_ending = task_status_read(program->directory, &status, NULL) == 0 && status.is_ending;
+    if (is_ending)
+        report(program->task, &status);
+    program->look_ms =
+        is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
+}
+
+static void take_end(struct programs *programs, struct program *program)
+{
+    struct task_status status;
+    int end = 0;
+    if (!program->clean_up_ms && !program->is_unread)
+        waitpid(program->supervisor.pid, &end, 0); /* fails if an earlier drone has started it */
+    if (WIFEXITED(end) && WEXITSTATUS(end) > EXIT_FAILURE) {
+        hive_file_remove_tree(program->directory, NULL);
+        hive_log_error("this drone refuses a task", LOG_S("task", program->id),
+                       LOG_S("reason", strerror(WEXITSTATUS(end))));
+        task_refuse(program->task, strerror(WEXITSTATUS(end)));
+    } else {
+        int result = task_status_read(program->directory, &status, NULL);
+        if (hive_error_is_shortage(result)) {
+            if (!program->clean_up_ms && program->end >= 0) {
+                close(program->end);
+                program->end = -1;
+            }
+            program->is_unread = true;
+            return;
+        }
+        if (result || !fsm_task_is_finished(status.state)) {
+            /* Another drone may start the task once it is reported as lost. */
+            if (!program->clean_up_ms)
+                begin_clean_up(program);
+            bool is_left = !is_gone(program);
+            if (is_left && hive_clock_monotonic_ms() < program->clean_up_ms)
+                return;
+            leftovers_write_lost(program->directory, &status,
+                                 is_left ? "its supervisor was killed, and a part of it may still run"
+                                         : "its supervisor was killed, or the machine was restarted");
+        }
+        archive_add(programs->archive, hive_strdup(program->directory));
+        report(program->task, &status);
+    }
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_REMOVE(&programs->running, program, link);
+    pthread_mutex_unlock(&programs->lock);
+    free_program(program);
+}
+
+/* Closed descriptors are left out, as poll() takes no more than this process may have. */
+static void add_event(struct pollfd **event, int descriptor)
+{
+    if (descriptor >= 0)
+        *(*event)++ = (struct pollfd){.fd = descriptor, .events = POLLIN};
+}
+
+/* Whether something has happened to the descriptor, which is the next one that was added. */
+static bool take_event(const struct pollfd **event, int descriptor)
+{
+    return descriptor >= 0 && (*event)++->revents;
+}
+
+/* Waits for the next event, and handles it. False: the drone is stopping, and there is nothing to wait
+ * for. */
+static bool watch_once(struct programs *programs)
+{
+    struct program *program, *next;
+    size_t count = 0;
+    int64_t now_ms = hive_clock_monotonic_ms(), pause_ms = -1;
+    eventfd_t ignored;
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_FOREACH(program, &programs->running, link) {
+        count++;
+        if (program->is_starting || program->clean_up_ms || program->is_unread ||
+            (program->look_ms && now_ms < program->young_until_ms))
+            pause_ms = LOOK_MS;
+        else if (program->look_ms && pause_ms < 0)
+            pause_ms = OLD_LOOK_MS;
+    }
+    struct pollfd *events = hive_calloc(1 + 2 * count, sizeof *events), *event = events;
+    add_event(&event, programs->wake);
+    TAILQ_FOREACH(program, &programs->running, link) {
+        add_event(&event, program->begin);
+        add_event(&event, program->end);
+    }
+    int64_t left_ms = programs->is_stopping ? programs->stop_ms - now_ms : -1;
+    bool is_over = programs->is_stopping && (!count || left_ms <= 0);
+    pthread_mutex_unlock(&programs->lock);
+    if (pause_ms >= 0 && (left_ms < 0 || left_ms > pause_ms))
+        left_ms = pause_ms;
+    if (!is_over && poll(events, (nfds_t)(event - events), (int)left_ms) >= 0) {
+        if (events[0].revents)
+            eventfd_read(programs->wake, &ignored);
+        /* Others only add programs, and at the end. */
+        const struct pollfd *happened = events + 1;
+        program = count ? TAILQ_FIRST(&programs->running) : NULL;
+        for (size_t i = 0; i < count; i++, program = next) {
+            next = i + 1 < count ? TAILQ_NEXT(program, link) : NULL;
+            bool has_begun = take_event(&happened, program->begin),
+                 has_ended = take_event(&happened, program->end);
+            if (has_begun || program->is_starting)
+                take_begin(program);
+            look_for_ending(program);
+            if (has_ended || program->clean_up_ms || program->is_unread)
+                take_end(programs, program);
+        }
+    }
+    free(events);
+    return !is_over;
+}
+
+static void *watch(void *argument)
+{
+    while (watch_once(argument))
+        ;
+    return NULL;
+}
+
+/* Starts the supervisor, with the write end of a pipe as its standard output. 0 or a negative errno. */
+static int spawn(struct program *program)
+{
+    static const int handled[] = {SIGTERM, SIGUSR2, SIGHUP, SIGUSR1};
+    char *const argv[] = {(char[]){"hive"}, (char[]){SUPERVISOR_VERB}, program->directory, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    sigset_t blocked;
+    int begin[2];
+    pid_t pid = 0;
+    if (pipe2(begin, O_CLOEXEC) < 0)
+        return -errno;
+    sigemptyset(&blocked); /* signals that come before the supervisor is ready wait for it */
+    for (size_t i = 0; i < sizeof handled / sizeof *handled; i++)
+        sigaddset(&blocked, handled[i]);
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_adddup2(&files, begin[1], STDOUT_FILENO);
+    posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+    posix_spawnattr_init(&attributes);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+    posix_spawnattr_setsigmask(&attributes, &blocked);
+    /* This program, also if its file was replaced by a newer version. */
+    char packed[PATH_MAX];
+    const char *self = hive_process_is_packed(packed) ? packed : "/proc/self/exe";
+    int result = -posix_spawn(&pid, self, &files, &attributes, argv, environ);
+    posix_spawnattr_destroy(&attributes);
+    posix_spawn_file_actions_destroy(&files);
+    close(begin[1]);
+    program->begin = begin[0];
+    program->supervisor = hive_process_of(pid);
+    program->supervisor.pid = pid;
+    program->end = result ? -1 : pidfd_open(pid, 0);
+    if (!result && program->end < 0) {
+        result = -errno;
+        kill(pid, SIGTERM); /* not reaped yet, so it is this process */
+    }
+    return result;
+}
+
+static struct program *new_program(struct task *task, const char *directory)
+{
+    struct program *program = hive_calloc(1, sizeof *program);
+    *program = (struct program){.task = task,
+                                .attempt = task_attempt(task),
+                                .directory = hive_strdup(directory),
+                                .end = -1,
+                                .begin = -1};
+    snprintf(program->id, sizeof program->id, "%s", task_id(task));
+    return program;
+}
+
+int programs_spawn(struct programs *programs, struct task *task, const char *directory)
+{
+    struct program *program = new_program(task, directory);
+    int result = spawn(program);
+    if (!result) {
+        add_program(programs, program);
+        return 0;
+    }
+    if (program->supervisor.pid) { /* it may have run: no other drone may begin it */
+        task_report(task, FSM_TASK_LOST, "its supervisor cannot be watched");
+        result = 0;
+    }
+    free_program(program);
+    return result;
+}
+
+void programs_adopt(struct programs *programs, struct task *task, const char *directory,
+                    const struct task_status *status, int end)
+{
+    if (status->state != FSM_TASK_RUNNING) {
+        archive_add(programs->archive, hive_strdup(directory));
+        report(task, status);
+        return;
+    }
+    struct program *program = new_program(task, directory);
+    program->supervisor = status->supervisor;
+    program->end = end;
+    program->is_starting = status->is_starting;
+    program->look_ms = status->is_starting ? 0 : hive_clock_monotonic_ms();
+    add_program(programs, program);
+    if (program->end < 0 || !hive_process_is_alive(status->supervisor)) {
+        take_end(programs, program);
+        return;
+    }
+    hive_log_info("task goes on", LOG_S("id", program->id), LOG_N("attempt", program->attempt));
+    if (!status->is_starting)
+        report(task, status);
+}
+
+void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number)
+{
+    struct program *program;
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_FOREACH(program, &programs->running, link)
+        if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0)) {
+            hive_process_signal(program->supervisor, number);
+            if (hive_process_is_stopped(program->supervisor)) /* perhaps by its program */
+                hive_process_signal(program->supervisor, SIGCONT);
+        }
+    pthread_mutex_unlock(&programs->lock);
+}
+
+bool programs_has_any(struct programs *programs)
+{
+    pthread_mutex_lock(&programs->lock);
+    bool has_any = !TAILQ_EMPTY(&programs->running);
+    pthread_mutex_unlock(&programs->lock);
+    return has_any;
+}
+
+struct programs *programs_create(struct archive *archive)
+{
+    struct programs *programs = hive_calloc(1, sizeof *programs);
+    programs->archive = archive;
+    programs->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pthread_mutex_init(&programs->lock, NULL);
+    TAILQ_INIT(&programs->running);
+    return programs;
+}
+
+int programs_start(struct programs *programs, struct hive_error *error)
+{
+    int code = pthread_create(&programs->thread, NULL, watch, programs);
+    programs->is_started = !code;
+    return code ? hive_error_set(error, -code, "cannot start the thread that watches programs: %s",
+                                 strerror(code))
+                : 0;
+}
+
+void programs_stop(struct programs *programs, int64_t wait_ms)
+{
+    if (!programs->is_started)
+        return;
+    programs->is_started = false;
+    pthread_mutex_lock(&programs->lock);
+    programs->is_stopping = true;
+    programs->stop_ms = hive_clock_monotonic_ms() + wait_ms;
+    pthread_mutex_unlock(&programs->lock);
+    eventfd_write(programs->wake, 1);
+    pthread_join(programs->thread, NULL);
+}
+
+void programs_destroy(struct programs *programs)
+{
+    struct program *program;
+    if (!programs)
+        return;
+    programs_stop(programs, 0);
+    while ((program = TAILQ_FIRST(&programs->running))) {
+        TAILQ_REMOVE(&programs->running, program, link);
+        free_program(program);
+    }
+    close(programs->wake);
+    pthread_mutex_destroy(&programs->lock);
+    free(programs);
+}

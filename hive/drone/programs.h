@@ -1,0 +1,34 @@
+/* The programs that run on a drone: starts their supervisors, and reports to the task runner what becomes of them.
+ *
+ * Threads: created, started, stopped and destroyed by the drone's owner; everything else by any. */
+#ifndef DRONE_PROGRAMS_H
+#define DRONE_PROGRAMS_H
+
+#include "drone/archive.h"
+#include "drone/task_runner.h"
+#include "supervisor/task_directory.h"
+
+struct programs;
+
+/* The archive gets the directories of those that end. */
+struct programs *programs_create(struct archive *archive);
+/* Starts the thread that watches them. 0 or a negative errno. */
+int programs_start(struct programs *programs, struct hive_error *error);
+/* Ends that thread once no program is left, or after `wait_ms`. Allowed without a start, and repeatedly. */
+void programs_stop(struct programs *programs, int64_t wait_ms);
+/* The programs continue. NULL is allowed. */
+void programs_destroy(struct programs *programs);
+
+/* Starts a supervisor in the task's directory. Returns 0 if the task is or will be reported, or a negative errno if nothing has begun. */
+int programs_spawn(struct programs *programs, struct task *task, const char *directory);
+
+/* Takes over a task of an earlier drone, before programs_start. Takes `end`, a pidfd of its supervisor or -1. */
+void programs_adopt(struct programs *programs, struct task *task, const char *directory,
+                    const struct task_status *status, int end);
+
+/* Sends a signal to the supervisors of one task, or of all if `id` is NULL. */
+void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number);
+
+bool programs_has_any(struct programs *programs);
+
+#endif

@@ -1,0 +1,136 @@
+/* A program is ready after the first success of its check, and unhealthy after some failures in a row. */
+#include "supervisor/check.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "hive/clock.h"
+#include "hive/encoding.h"
+#include "hive/memory.h"
+
+#define READ_BYTES (64 * 1024)
+#define SAID_BYTES 160 /* of what a failed health check has printed */
+#define NOT_FOUND  127 /* what a shell returns for a missing program */
+
+void check_read(struct check *check)
+{
+    char data[READ_BYTES];
+    struct hive_buffer *said = &check->said;
+    ssize_t bytes = read(check->pipe, data, sizeof data);
+    if (bytes > 0) {
+        hive_buffer_append(said, data, (size_t)bytes);
+        if (said->size > SAID_BYTES)
+            hive_buffer_consume(said, said->size - SAID_BYTES);
+    } else if (bytes == 0 || (errno != EAGAIN && errno != EINTR)) {
+        close(check->pipe);
+        check->pipe = -1;
+    }
+}
+
+/* Such as "exit code 127: sh: 1: curl: not found", with the last line that the check has printed. */
+static char *describe_check(struct check *check, int status)
+{
+    char result[64];
+    if (check->error)
+        snprintf(result, sizeof result, "cannot start it: %s", strerror(check->error));
+    else if (check->is_late)
+        snprintf(result, sizeof result, "it took more than %d s", HIVE_CHECK_MS / 1000);
+    else if (WIFSIGNALED(status))
+        launch_describe_signal(WTERMSIG(status), result, sizeof result);
+    else
+        snprintf(result, sizeof result, "exit code %d", WEXITSTATUS(status));
+    if (check->pipe >= 0)
+        check_read(check); /* a full pipe, at most */
+    char *text = hive_buffer_take(&check->said), *line = text;
+    size_t bytes = strlen(text);
+    while (bytes && isspace((unsigned char)text[bytes - 1]))
+        text[--bytes] = '\0';
+    for (char *at = text; *at; at++) {
+        if (*at == '\n')
+            line = at + 1;
+        else if (iscntrl((unsigned char)*at))
+            *at = ' ';
+    }
+    while ((*line & 0xc0) == 0x80) /* the rest of a character whose beginning was dropped */
+        line++;
+    bool is_text = *line && hive_is_utf8(line, strlen(line));
+    char *description = hive_format("%s%s%s", result, is_text ? ": " : "", is_text ? line : "");
+    free(text);
+    return description;
+}
+
+enum check_verdict check_take(struct check *check, int status)
+{
+    int64_t now_ms = hive_clock_monotonic_ms();
+    check->process = 0;
+    if (check->due_ms == INT64_MAX)
+        return CHECK_UNCHANGED; /* the program has ended, or is being stopped */
+    check->due_ms = now_ms + HIVE_CHECK_EVERY_MS;
+    if (status == 0) {
+        bool is_first = check->start_ms != 0;
+        check->start_ms = check->failures = 0;
+        return is_first ? CHECK_READY : CHECK_UNCHANGED;
+    }
+    free(check->failure);
+    check->failure = describe_check(check, status);
+    /* Until the first success, a check may fail. But if its own program is missing, there is nothing to wait
+     * for. */
+    bool is_missing = WIFEXITED(status) && WEXITSTATUS(status) == NOT_FOUND;
+    check->failures = check->start_ms && !is_missing ? 0 : check->failures + 1;
+    if (check->failures >= HIVE_CHECK_FAILURES || (check->start_ms && now_ms >= check->start_ms))
+        return CHECK_UNHEALTHY;
+    return CHECK_UNCHANGED;
+}
+
+enum check_verdict check_run(struct check *check, int64_t now_ms)
+{
+    if (check->process) {
+        kill(-check->process, SIGKILL);
+        check->is_late = true;
+        check->due_ms = now_ms + HIVE_CHECK_EVERY_MS;
+        return CHECK_UNCHANGED;
+    }
+    int output[2] = {-1, -1};
+    if (check->pipe >= 0)
+        close(check->pipe);
+    hive_buffer_clear(&check->said);
+    check->is_late = false;
+    check->due_ms = now_ms + HIVE_CHECK_MS;
+    check->process = pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
+    check->error = check->process < 0 ? errno : 0;
+    if (check->process == 0) {
+        char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(check->launch->spec->check), NULL};
+        struct exec_spec spec = *check->launch->spec;
+        struct launch checker = *check->launch;
+        spec.argv = argv;
+        checker.spec = &spec;
+        checker.is_container = false;
+        enum start_step step = launch_become(&checker, output[1]);
+        dprintf(output[1], "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
+                strerror(errno));
+        _exit(NOT_FOUND);
+    }
+    check->pipe = output[0];
+    if (output[0] >= 0) {
+        fcntl(output[0], F_SETFL, O_NONBLOCK);
+        close(output[1]);
+    }
+    return check->process < 0 ? check_take(check, W_EXITCODE(EXIT_FAILURE, 0)) : CHECK_UNCHANGED;
+}
+
+bool check_end(const struct check *check)
+{
+    if (check->process)
+        kill(check->process, SIGKILL);
+    return !check->process && !check->session;
+}
+
+void check_finish(struct check *check)
+{
+    hive_buffer_finish(&check->said);
+    free(check->failure);
+}

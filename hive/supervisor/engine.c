@@ -1,0 +1,54 @@
+/* The drone has written the engine's commands to the task's directory. They run in the background, since an engine can hang. */
+#include "supervisor/engine.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+#include "supervisor/exec_spec.h"
+#include "supervisor/supervisor.h"
+
+bool engine_has_container(const char *directory)
+{
+    struct stat file;
+    char *path = hive_format("%s/" SUPERVISOR_CONTAINER_FILE, directory);
+    bool has_id = stat(path, &file) == 0 && file.st_size > 0;
+    free(path);
+    return has_id;
+}
+
+int engine_begin_removal(const char *directory)
+{
+    /* The shell in the background has the pipe until the command has ended. */
+    char *const shell[] = {(char[]){"sh"}, (char[]){"-c"}, (char[]){"(\"$0\" \"$@\" >/dev/null; echo) &"}};
+    const size_t first = sizeof shell / sizeof *shell;
+    cJSON *document;
+    struct exec_spec spec;
+    posix_spawn_file_actions_t files;
+    pid_t pid;
+    int done[2] = {-1, -1};
+    if (exec_spec_load(directory, SUPERVISOR_REMOVAL_FILE, &document, &spec) == 0 &&
+        pipe2(done, O_CLOEXEC) == 0) {
+        size_t count = 0;
+        while (spec.argv[count])
+            count++;
+        char **argv = hive_calloc(first + count + 1, sizeof *argv);
+        memcpy(argv, shell, sizeof shell);
+        memcpy(argv + first, spec.argv, count * sizeof *argv);
+        posix_spawn_file_actions_init(&files);
+        posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+        posix_spawn_file_actions_adddup2(&files, done[1], STDOUT_FILENO);
+        posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+        if (posix_spawnp(&pid, argv[0], &files, NULL, argv, environ) == 0)
+            waitpid(pid, NULL, 0);
+        posix_spawn_file_actions_destroy(&files);
+        free(argv);
+        close(done[1]);
+    }
+    exec_spec_finish(&spec);
+    cJSON_Delete(document);
+    return done[0];
+}

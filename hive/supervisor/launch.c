@@ -1,0 +1,194 @@
+/* The supervisor has no threads, so its child may call any function. It reports a failure through a pipe that exec closes. */
+#include "supervisor/launch.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+#include "supervisor/cgroup.h"
+
+#define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
+
+/* Sets $PORT_NAME for each port, and replaces it in the arguments, since there is no shell that would do
+ * that. */
+static void pass_ports(const struct launch *launch)
+{
+    char ports[HIVE_TASK_PORTS_BYTES], *rest = ports;
+    memcpy(ports, launch->ports, sizeof ports);
+    for (char *port; *ports && (port = strsep(&rest, " "));) {
+        char *number = strchr(port, '=');
+        *number++ = '\0';
+        char *variable = hive_format("$PORT_%s", port);
+        size_t bytes = strlen(variable);
+        setenv(variable + 1, number, 1);
+        for (char **word = launch->spec->argv; *word; word++)
+            for (char *at = *word; (at = strstr(at, variable));) {
+                if (at[bytes] == '_' || isalnum((unsigned char)at[bytes])) { /* a longer name */
+                    at += bytes;
+                    continue;
+                }
+                char *whole = hive_format("%.*s%s%s", (int)(at - *word), *word, number, at + bytes);
+                at = whole + (at - *word);
+                *word = whole;
+            }
+    }
+}
+
+/* Becomes the user that the program wants. Its own directory is below one that only the drone's user can
+ * enter, so it is made the present one before. 0, or -1 and errno, which is 0 if there is no such user. */
+static int become_user(const struct launch *launch)
+{
+    const char *name = launch->spec->user;
+    char *end;
+    unsigned long number = strtoul(name, &end, 10);
+    errno = 0;
+    bool is_number = !*end && number <= UINT32_MAX; /* else 2^32 would be root */
+    const struct passwd *user = is_number ? getpwuid((uid_t)number) : getpwnam(name);
+    if (!user)
+        return -1;
+    if (user->pw_uid == geteuid())
+        return 0;
+    struct stat output;
+    if (fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode) &&
+        fchown(STDOUT_FILENO, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
+        return -1;
+    if (chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
+        setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
+        return -1;
+    setenv("HOME", user->pw_dir, 1);
+    setenv("USER", user->pw_name, 1);
+    return setenv("LOGNAME", user->pw_name, 1);
+}
+
+enum start_step launch_become(const struct launch *launch, int output)
+{
+    const struct exec_spec *spec = launch->spec;
+    const cJSON *variable;
+    struct rlimit limit;
+    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    cgroup_enter(launch->group);
+    setsid();
+    if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
+        dup2(output, STDERR_FILENO) < 0)
+        return STEP_RUN;
+    if (chdir(launch->work) < 0)
+        return STEP_CWD;
+    for (int number = 1; number < NSIG; number++)
+        signal(number, SIG_DFL);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    umask(launch->mask);
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur > DESCRIPTORS) {
+        limit.rlim_cur = DESCRIPTORS;
+        setrlimit(RLIMIT_NOFILE, &limit);
+    }
+    unsetenv("HIVE_TOKEN");
+    setenv("PYTHONUNBUFFERED", "1", 0); /* else 'hive logs' has nothing for long, and a stop loses the rest */
+    if (spec->user && become_user(launch) < 0)
+        return STEP_USER;
+    prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user resets it */
+    cJSON_ArrayForEach(variable, spec->env) {
+        setenv(variable->string, variable->valuestring, 1);
+    }
+    pass_ports(launch);
+    if (!launch->is_container) /* its engine may start processes that serve others, too */
+        putenv(launch->mark);
+    if (spec->cwd && chdir(spec->cwd) < 0)
+        return STEP_CWD;
+    char *directory = getcwd(NULL, 0);
+    if (directory && !cJSON_GetObjectItemCaseSensitive(spec->env, "PWD"))
+        setenv("PWD", directory, 1); /* else it is the drone's, which misleads make */
+    free(directory);
+    bool lacks_interpreter;
+    errno = hive_process_exec(spec->argv, &lacks_interpreter);
+    return lacks_interpreter ? STEP_INTERPRETER : STEP_RUN;
+}
+
+/* What the user may not know about a program that was not found. */
+static const char *explain_missing(const struct exec_spec *spec, enum start_step step)
+{
+    const char *name = spec->argv[0];
+    if (step == STEP_INTERPRETER)
+        return HIVE_NO_INTERPRETER;
+    if (strchr(name, ' ')) /* "a | b", as one word */
+        return " (there is no shell: to run a line, use sh -c)";
+    if (!strchr(name, '/'))
+        return cJSON_GetObjectItemCaseSensitive(spec->env, "PATH")
+                   ? " (it is in no directory of the $PATH that the task sets)"
+                   : " (it is in no directory of the drone's $PATH)";
+    return *name != '/' && !spec->cwd
+               ? " (it was looked for in an empty directory: give the full path, or --cwd DIR)"
+               : "";
+}
+
+void launch_fail(struct task_status *status, uint32_t exit_code, const char *what, const char *name, int code,
+                 const char *hint)
+{
+    status->state = FSM_TASK_FAILED;
+    status->is_starting = false;
+    status->exit_code = exit_code;
+    snprintf(status->detail, sizeof status->detail, "cannot %s %.300s: %s%s", what, name,
+             code ? strerror(code) : "there is no such user", hint);
+}
+
+pid_t launch_program(const struct launch *launch, int *reader, struct task_status *status)
+{
+    const struct exec_spec *spec = launch->spec;
+    struct {
+        enum start_step step;
+        int code;
+    } failed = {0};
+    int output[2], failure[2];
+    if (pipe2(output, O_CLOEXEC) < 0 || pipe2(failure, O_CLOEXEC) < 0) {
+        launch_fail(status, FSM_NO_EXIT_CODE, "run", spec->argv[0], errno, "");
+        return 0;
+    }
+    pid_t program = fork();
+    if (program == 0) {
+        failed.step = launch_become(launch, output[1]);
+        failed.code = errno;
+        _exit(write(failure[1], &failed, sizeof failed) == sizeof failed ? 127 : 126);
+    }
+    if (program < 0)
+        failed.code = errno;
+    close(output[1]);
+    close(failure[1]);
+    if (program < 0 || read(failure[0], &failed, sizeof failed) == sizeof failed) {
+        if (program > 0)
+            waitpid(program, NULL, 0);
+        if (failed.step == STEP_CWD)
+            launch_fail(status, 126, "change to the directory", spec->cwd ? spec->cwd : launch->work,
+                        failed.code, "");
+        else if (failed.step == STEP_USER)
+            launch_fail(status, 126, "become the user", spec->user, failed.code, "");
+        else /* the same codes as in a shell */
+            launch_fail(status, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
+                        failed.code == ENOENT ? explain_missing(spec, failed.step) : "");
+        close(output[0]);
+        close(failure[0]);
+        return 0;
+    }
+    close(failure[0]);
+    fcntl(output[0], F_SETFL, O_NONBLOCK);
+    *reader = output[0];
+    return program;
+}
+
+void launch_describe_signal(int number, char *text, size_t bytes)
+{
+    const char *name = sigabbrev_np(number);
+    if (name)
+        snprintf(text, bytes, "ended by SIG%s", name);
+    else /* a real-time signal */
+        snprintf(text, bytes, "ended by signal %d", number);
+}

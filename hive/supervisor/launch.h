@@ -1,0 +1,38 @@
+/* Starts a task's program, or its health check, with the task's user, directory, environment and limits. */
+#ifndef SUPERVISOR_LAUNCH_H
+#define SUPERVISOR_LAUNCH_H
+
+#include <sys/types.h>
+
+#include "supervisor/exec_spec.h"
+#include "supervisor/task_directory.h"
+
+/* What the new process gets. Nothing is owned. */
+struct launch {
+    const struct exec_spec *spec;
+    const char *work;  /* the task's own working directory */
+    const char *group; /* its control group, or NULL */
+    const char *ports; /* see ports.h */
+    char *mark;        /* see supervisor_mark */
+    bool is_container;
+    mode_t mask;
+};
+
+/* What can fail before the program runs. */
+enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER };
+
+/* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
+ * errno. */
+enum start_step launch_become(const struct launch *launch, int output);
+
+/* Starts the program. Returns its pid, and the read end of its output, which does not block. 0: it does not run, and the status says why. */
+pid_t launch_program(const struct launch *launch, int *reader, struct task_status *status);
+
+/* Sets the status of a program that was not started: "cannot WHAT NAME: ERRNO HINT". */
+void launch_fail(struct task_status *status, uint32_t exit_code, const char *what, const char *name, int code,
+                 const char *hint);
+
+/* Such as "ended by SIGKILL". */
+void launch_describe_signal(int number, char *text, size_t bytes);
+
+#endif

@@ -1,0 +1,12 @@
+/* The ports that a supervisor chooses for its program. A list of them is a text: "http=40123 db=35001". */
+#ifndef SUPERVISOR_PORTS_H
+#define SUPERVISOR_PORTS_H
+
+#include <cjson/cJSON.h>
+
+#include "hive/limits.h"
+
+/* Chooses a free port for each of the names, and reserves it until this process ends. 0 or a negative errno. */
+int ports_choose(const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES]);
+
+#endif
