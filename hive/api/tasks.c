@@ -1,13 +1,14 @@
-/* Tasks: submits, stops and lists them. On a drone: runs them and returns their output. */
+/* Tasks: submits, stops and lists them. */
 #include <errno.h>
 #include <inttypes.h>
 
 #include "api/answer.h"
+#include "api/drone_tasks.h"
 #include "api/node.h"
 #include "api/routes.h"
+#include "api/task_fields.h"
 #include "drone/container.h"
 #include "drone/drone.h"
-#include "hive/address.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -127,31 +128,6 @@ static int parse_task(cJSON *json, struct fsm_command *command, char **spec, str
 
 /* ---- programs, encrypted ---- */
 
-/* Programs and their environments can contain secrets. If a node has died, another program may listen on its
- * port and receive its requests. So Hive encrypts these fields with the key that signs the request. This
- * function decrypts "sealed", and replaces it by the field that it contains: "exec" or "container". */
-static int unseal(const struct hive_request *request, cJSON *json, struct hive_error *error)
-{
-    const char *sealed, *key = hive_request_key(request);
-    struct hive_buffer text = {0};
-    int code = hive_json_string(json, "sealed", &sealed, error);
-    if (code)
-        return code == -ENOENT ? 0 : code;
-    if (hive_unseal(key ? key : "", sealed, &text)) {
-        hive_buffer_finish(&text);
-        return hive_error_set(error, -EINVAL, "\"sealed\" was made with another key");
-    }
-    cJSON *program = hive_json_parse_body(text.data, text.size, error), *part;
-    hive_buffer_finish(&text);
-    if (!program)
-        return -EINVAL;
-    while ((part = cJSON_DetachItemFromArray(program, 0)))
-        cJSON_AddItemToObject(json, part->string, part);
-    cJSON_DeleteItemFromObjectCaseSensitive(json, "sealed");
-    cJSON_Delete(program);
-    return 0;
-}
-
 /* Programs wait for their turn behind these texts. */
 static bool answer_if_too_many_texts(struct hive_request *request, const struct node *node)
 {
@@ -179,7 +155,8 @@ void handle_submit_task(struct hive_request *request, void *context)
     if (json && !hive_request_has_token(request) &&
         (driver_find_program(json) || hive_json_has(json, "sealed"))) {
         answer_needs_token(request, "run programs");
-    } else if (!json || unseal(request, json, &error) || parse_task(json, &command, &spec, &error)) {
+    } else if (!json || task_fields_unseal(request, json, &error) ||
+               parse_task(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (spec && !hive_request_has_token(request)) { /* whatever the check above has missed */
         answer_needs_token(request, "run programs");
@@ -290,7 +267,7 @@ void handle_update_task(struct hive_request *request, void *context)
         return;
     cJSON *json = hive_json_parse_body(body, bytes, &error);
     cJSON_DeleteItemFromObjectCaseSensitive(json, "replicas"); /* ignored, so 0 is valid, too */
-    if (!json || unseal(request, json, &error) || parse_work(json, &command, &spec, &error)) {
+    if (!json || task_fields_unseal(request, json, &error) || parse_work(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (!spec || fsm_task_number(id) == 0) {
         hive_request_reply_problem(request, 400, "bad-request",
@@ -400,19 +377,6 @@ static void append_text_or_null(struct hive_buffer *json, const char *name, cons
         hive_buffer_append_text(json, "null");
 }
 
-/* Appends the exit code and the signal of a program, or null. */
-static void append_exit(struct hive_buffer *json, uint32_t exit_code, uint32_t signal_number)
-{
-    if (exit_code == FSM_NO_EXIT_CODE)
-        hive_buffer_append_text(json, ",\"exit_code\":null");
-    else
-        hive_buffer_format(json, ",\"exit_code\":%" PRIu32, exit_code);
-    if (signal_number)
-        hive_buffer_format(json, ",\"signal\":%" PRIu32, signal_number);
-    else
-        hive_buffer_append_text(json, ",\"signal\":null");
-}
-
 /* Appends a description of the task: its text, or its command line. */
 static void append_work(struct hive_buffer *json, const struct fsm_task *task)
 {
@@ -427,21 +391,6 @@ static void append_work(struct hive_buffer *json, const struct fsm_task *task)
     else
         hive_json_append_string(json, task->text.data, task->text.size);
     hive_buffer_finish(&line);
-}
-
-/* "http=80 admin=81" as an object. */
-static void append_ports(struct hive_buffer *json, const char *ports)
-{
-    hive_buffer_append_text(json, ",\"ports\":{");
-    for (const char *at = ports; *at; at += strspn(at, " ")) {
-        size_t name = strcspn(at, "="), whole = strcspn(at, " ");
-        if (name >= whole)
-            break; /* a queen of an older version has taken it from a drone without a check */
-        hive_buffer_format(json, "%s\"%.*s\":%.*s", at == ports ? "" : ",", (int)name, at,
-                           (int)(whole - name - 1), at + name + 1);
-        at += whole;
-    }
-    hive_buffer_append_text(json, "}");
 }
 
 /* When it is run again, if it waits for that, or 0. The only time that lies in the future. */
@@ -464,13 +413,13 @@ static void append_program(struct hive_buffer *json, const struct fsm *fsm, cons
     /* A program that ends at once may never have been reported as running. */
     bool has_ended = task->finished_at_ms && (task->exit_code != FSM_NO_EXIT_CODE || task->signal);
     int64_t started_at_ms = task->started_at_ms || !has_ended ? task->started_at_ms : task->assigned_at_ms;
-    append_exit(json, task->exit_code, task->signal);
+    task_fields_append_exit(json, task->exit_code, task->signal);
     hive_buffer_format(
         json, ",\"restart\":\"%s\",\"stopping\":%s,\"started_at_ms\":%" PRId64 ",\"restart_at_ms\":%" PRId64,
         restart_names[task->restart], is_being_stopped(task) ? "true" : "false",
         answer_time(clock, started_at_ms), restart_time(task, clock));
     hive_buffer_format(json, ",\"restarts\":%" PRIu32, task->restarts);
-    append_ports(json, task->ports);
+    task_fields_append_ports(json, task->ports);
     if (task->is_service)
         hive_buffer_format(json, ",\"replicas\":%" PRIu32 ",\"instances\":%" PRIu32 ",\"outdated\":%" PRIu32,
                            task->replicas, task->instances, task->outdated);
@@ -528,7 +477,7 @@ static void append_event(const struct fsm_task_event *event, void *context)
                        event->attempt);
     append_text_or_null(json, "drone", address);
     append_text_or_null(json, "drone_name", fsm_drone_get(events->fsm, address, &drone) ? drone.name : NULL);
-    append_exit(json, event->exit_code, event->signal);
+    task_fields_append_exit(json, event->exit_code, event->signal);
     hive_buffer_append_text(json, ",\"detail\":");
     hive_json_append_string(json, event->detail.data, event->detail.size);
     hive_buffer_append_text(json, "}");
@@ -732,238 +681,20 @@ void handle_list_tasks(struct hive_request *request, void *context)
     read_tasks(request, context, on_list);
 }
 
-/* ---- on a drone ---- */
-
-/* POST /do_task: a queen assigns a task to this drone. The answer is sent when the task runs or has ended, so
- * that the queen needs only one request. The connection is suspended until then. */
-
-/* A request that waits for its outcome. */
-struct do_task {
-    struct hive_request *request;
-    char id[HIVE_ID_BYTES];
-};
-
-/* Why a task was not started. */
-static const struct refusal {
-    int code;
-    unsigned status;
-    const char *type, *detail;
-} refusals[] = {
-    {-EBUSY, 503, "busy",
-     "this drone is at its capacity; assign the task to another one, or try again later"},
-    {-ESHUTDOWN, 503, "stopping", "this drone is stopping; assign the task to another one"},
-    {-ESTALE, 409, "conflict",
-     "this request is out of date: the drone has already received a later attempt of this task"},
-    {-EPERM, 409, "not-leader", "this drone takes orders from a newer leader, or belongs to another cluster"},
-    {-EAGAIN, 503, "busy", "this drone is not registered yet, and does not know who leads"},
-    {-EACCES, 403, "forbidden",
-     "this drone does not run such tasks: start it with --allow exec or --allow container"},
-    {-ENOENT, 404, "not-found", "this drone does not know this attempt of the task"},
-    {-EIO, 500, "cannot-start", NULL},
-};
-
-static void reply_refusal(struct hive_request *request, int code, const char *detail)
-{
-    const struct refusal *refusal = refusals;
-    while (refusal->code != code)
-        refusal++;
-    if (refusal->status == 503)
-        hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, refusal->status, refusal->type, "%s",
-                               refusal->detail ? refusal->detail : detail);
-}
-
-/* Called when the state of the task is known, on any thread. */
-static void reply_outcome(const struct task_answer *answer, void *context)
-{
-    struct do_task *pending = context;
-    if (answer->code) {
-        reply_refusal(pending->request, answer->code, answer->detail);
-    } else {
-        struct hive_buffer json = {0};
-        hive_buffer_append_text(&json, "{\"result\":\"OK\",\"id\":");
-        hive_json_append_string(&json, pending->id, strlen(pending->id));
-        hive_buffer_format(&json, ",\"state\":\"%s\"", fsm_task_state_name(answer->state));
-        if (answer->detail[0]) {
-            hive_buffer_append_text(&json, ",\"detail\":");
-            hive_json_append_string(&json, answer->detail, strlen(answer->detail));
-        }
-        if (answer->exit_code != FSM_NO_EXIT_CODE || answer->signal)
-            append_exit(&json, answer->exit_code, answer->signal);
-        if (answer->ports[0])
-            append_ports(&json, answer->ports);
-        if (answer->is_ending)
-            hive_buffer_append_text(&json, ",\"ending\":true");
-        hive_buffer_append_text(&json, "}");
-        hive_request_reply_json(pending->request, 200, &json);
-    }
-    free(pending);
-}
-
-/* Reads the term of the leader that has sent the order, if the order has it. */
-static int parse_leadership(const cJSON *json, struct task_order *order, struct hive_error *error)
-{
-    int64_t term = 0;
-    order->cluster = "";
-    if (hive_json_string(json, "cluster", &order->cluster, error) == -EINVAL ||
-        hive_json_int(json, "term", 0, INT64_MAX, &term, error) == -EINVAL)
-        return -EINVAL;
-    order->term = (uint64_t)term;
-    return 0;
-}
-
-/* Reads an order. Its strings belong to `json`, except for the specification, which is detached from it.
- * Returns 0, or -EINVAL (-ENOENT) and a message. */
-static int parse_order(cJSON *json, struct task_order *order, struct hive_error *error)
-{
-    const cJSON *spec;
-    struct hive_address queen;
-    int64_t attempt = 0;
-    int code = driver_find(json, &order->driver, &spec, error);
-    if (code == 0)
-        code = hive_json_string(json, "id", &order->id, error);
-    if (code == 0 && (strlen(order->id) >= HIVE_ID_BYTES || !hive_is_name(order->id)))
-        code = hive_error_set(error, -EINVAL, "\"id\" must be a task's id such as \"task-12\"");
-    if (code == 0)
-        code = hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, error);
-    if (code == 0)
-        code = hive_json_string(json, "queen", &order->queen, error);
-    if (code == 0 && hive_address_parse(order->queen, &queen, error) != 0)
-        code = hive_error_prefix(error, -EINVAL, "\"queen\"");
-    if (code == 0 && queen.port == 0)
-        code = hive_error_set(error, -EINVAL, "\"queen\" must have a port to connect to, not 0");
-    if (code == 0)
-        code = parse_leadership(json, order, error);
-    if (code == 0 && hive_json_bool(json, "instance", &order->is_instance, error) == -EINVAL)
-        code = -EINVAL;
-    if (code == 0) {
-        order->attempt = (uint32_t)attempt;
-        order->spec = cJSON_DetachItemViaPointer(json, (cJSON *)spec);
-    }
-    return code;
-}
-
-void handle_do_task(struct hive_request *request, void *context)
-{
-    struct node *node = context;
-    if (!node->drone) {
-        hive_request_reply_problem(
-            request, 400, "wrong-mode",
-            "this node is a queen and does not run tasks; submit one with POST /submit_task");
-        return;
-    }
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
-    struct hive_error error;
-    struct task_order order = {0};
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
-    if (!json || unseal(request, json, &error) || parse_order(json, &order, &error)) {
-        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-    } else {
-        struct do_task *pending = hive_calloc(1, sizeof *pending);
-        pending->request = request;
-        snprintf(pending->id, sizeof pending->id, "%s", order.id);
-        drone_do_task(node->drone, &order, reply_outcome, pending);
-    }
-    cJSON_Delete(json);
-}
-
-static struct do_task *new_pending(struct hive_request *request, const char *id)
-{
-    struct do_task *pending = hive_calloc(1, sizeof *pending);
-    pending->request = request;
-    snprintf(pending->id, sizeof pending->id, "%s", id);
-    return pending;
-}
-
-/* Reads ?attempt. Answers 400 and returns false if it is not a number. */
-static bool read_attempt(struct hive_request *request, uint32_t *attempt)
-{
-    const char *text = hive_request_query(request, "attempt");
-    char *end = NULL;
-    unsigned long long number = text ? strtoull(text, &end, 10) : 1;
-    if (text && (*text < '0' || *text > '9' || *end || number < 1 || number > UINT32_MAX)) {
-        hive_request_reply_problem(request, 400, "bad-request", "attempt must be a number from 1 on");
-        return false;
-    }
-    *attempt = (uint32_t)number;
-    return true;
-}
-
-/* On a queen: the replicated state of the task. On a drone: the state of one attempt there. */
 void handle_get_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    const char *id = hive_request_segment(request, 0, NULL),
-               *cluster = hive_request_query(request, "cluster");
-    uint32_t attempt;
-    if (!node->drone)
+    if (node->drone)
+        drone_tasks_get(request, node);
+    else
         read_tasks(request, node, on_get);
-    else if (read_attempt(request, &attempt))
-        drone_find_task(node->drone, cluster ? cluster : "", id, attempt, hive_request_has_token(request),
-                        reply_outcome, new_pending(request, id));
 }
 
 void handle_stop_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
-    struct hive_error error;
-    int64_t attempt = 0;
-    struct task_order order = {.id = hive_request_segment(request, 0, NULL)};
-    if (!node->drone) {
+    if (node->drone)
+        drone_tasks_stop(request, node);
+    else
         propose(request, node, FSM_TASK_STOP);
-        return;
-    }
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
-    if (!json || hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, &error) ||
-        parse_leadership(json, &order, &error)) {
-        hive_request_reply_problem(request, 400, "bad-request",
-                                   "to stop a task, send this to a queen; a drone only takes its orders (%s)",
-                                   error.message);
-    } else {
-        order.attempt = (uint32_t)attempt;
-        drone_stop_task(node->drone, &order, reply_outcome, new_pending(request, order.id));
-    }
-    cJSON_Delete(json);
-}
-
-/* ---- output ---- */
-
-#define OUTPUT_BYTES (256 * 1024) /* maximum size of one answer */
-
-void handle_get_output(struct hive_request *request, void *context)
-{
-    struct node *node = context;
-    const char *id = hive_request_segment(request, 0, NULL), *from = hive_request_query(request, "from");
-    uint64_t offset = from ? strtoull(from, NULL, 10) : 0, end = 0;
-    uint32_t attempt;
-    struct hive_buffer json = {0}, data = {0};
-    if (!node->drone) {
-        hive_request_reply_problem(request, 400, "wrong-mode",
-                                   "the output of a task is on its drone: GET /tasks/ID has the address, and "
-                                   "'hive logs ID' shows it");
-        return;
-    }
-    if (!read_attempt(request, &attempt))
-        return;
-    /* Read the state first: a task that has ended writes no more output. */
-    enum fsm_task_state state = drone_task_state(node->drone, id, attempt);
-    int result = hive_is_name(id)
-                     ? drone_read_output(node->drone, id, attempt, &offset, OUTPUT_BYTES, &data, &end)
-                     : -ENOENT;
-    if (result) {
-        hive_request_reply_problem(request, 404, "not-found",
-                                   "this drone does not have the output of this task (any more): %s",
-                                   strerror(-result));
-    } else {
-        hive_buffer_format(
-            &json, "{\"state\":\"%s\",\"from\":%" PRIu64 ",\"next\":%" PRIu64 ",\"end\":%" PRIu64 ",",
-            fsm_task_state_name(state ? state : FSM_TASK_LOST), offset, offset + data.size, end);
-        answer_append_bytes(&json, "output", (struct fsm_bytes){data.data ? data.data : "", data.size});
-        hive_buffer_append_text(&json, "}");
-        hive_request_reply_json(request, 200, &json);
-    }
-    hive_buffer_finish(&data);
 }

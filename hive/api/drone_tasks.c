@@ -1,0 +1,239 @@
+/* A drone's API: the orders of the leader, and the state and output of attempts. */
+#include "api/drone_tasks.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "api/answer.h"
+#include "api/routes.h"
+#include "api/task_fields.h"
+#include "drone/drone.h"
+#include "hive/address.h"
+#include "hive/encoding.h"
+#include "hive/json.h"
+#include "hive/memory.h"
+
+/* POST /do_task: a queen assigns a task to this drone. The answer is sent when the task runs or has ended, so
+ * that the queen needs only one request. The connection is suspended until then. */
+
+/* A request that waits for its outcome. */
+struct do_task {
+    struct hive_request *request;
+    char id[HIVE_ID_BYTES];
+};
+
+/* Why a task was not started. */
+static const struct refusal {
+    int code;
+    unsigned status;
+    const char *type, *detail;
+} refusals[] = {
+    {-EBUSY, 503, "busy",
+     "this drone is at its capacity; assign the task to another one, or try again later"},
+    {-ESHUTDOWN, 503, "stopping", "this drone is stopping; assign the task to another one"},
+    {-ESTALE, 409, "conflict",
+     "this request is out of date: the drone has already received a later attempt of this task"},
+    {-EPERM, 409, "not-leader", "this drone takes orders from a newer leader, or belongs to another cluster"},
+    {-EAGAIN, 503, "busy", "this drone is not registered yet, and does not know who leads"},
+    {-EACCES, 403, "forbidden",
+     "this drone does not run such tasks: start it with --allow exec or --allow container"},
+    {-ENOENT, 404, "not-found", "this drone does not know this attempt of the task"},
+    {-EIO, 500, "cannot-start", NULL},
+};
+
+static void reply_refusal(struct hive_request *request, int code, const char *detail)
+{
+    const struct refusal *refusal = refusals;
+    while (refusal->code != code)
+        refusal++;
+    if (refusal->status == 503)
+        hive_request_set_header(request, "Retry-After", "1");
+    hive_request_reply_problem(request, refusal->status, refusal->type, "%s",
+                               refusal->detail ? refusal->detail : detail);
+}
+
+/* Called when the state of the task is known, on any thread. */
+static void reply_outcome(const struct task_answer *answer, void *context)
+{
+    struct do_task *pending = context;
+    if (answer->code) {
+        reply_refusal(pending->request, answer->code, answer->detail);
+    } else {
+        struct hive_buffer json = {0};
+        hive_buffer_append_text(&json, "{\"result\":\"OK\",\"id\":");
+        hive_json_append_string(&json, pending->id, strlen(pending->id));
+        hive_buffer_format(&json, ",\"state\":\"%s\"", fsm_task_state_name(answer->state));
+        if (answer->detail[0]) {
+            hive_buffer_append_text(&json, ",\"detail\":");
+            hive_json_append_string(&json, answer->detail, strlen(answer->detail));
+        }
+        if (answer->exit_code != FSM_NO_EXIT_CODE || answer->signal)
+            task_fields_append_exit(&json, answer->exit_code, answer->signal);
+        if (answer->ports[0])
+            task_fields_append_ports(&json, answer->ports);
+        if (answer->is_ending)
+            hive_buffer_append_text(&json, ",\"ending\":true");
+        hive_buffer_append_text(&json, "}");
+        hive_request_reply_json(pending->request, 200, &json);
+    }
+    free(pending);
+}
+
+/* Reads the term of the leader that has sent the order, if the order has it. */
+static int parse_leadership(const cJSON *json, struct task_order *order, struct hive_error *error)
+{
+    int64_t term = 0;
+    order->cluster = "";
+    if (hive_json_string(json, "cluster", &order->cluster, error) == -EINVAL ||
+        hive_json_int(json, "term", 0, INT64_MAX, &term, error) == -EINVAL)
+        return -EINVAL;
+    order->term = (uint64_t)term;
+    return 0;
+}
+
+/* Reads an order. Its strings belong to `json`, except for the specification, which is detached from it.
+ * Returns 0, or -EINVAL (-ENOENT) and a message. */
+static int parse_order(cJSON *json, struct task_order *order, struct hive_error *error)
+{
+    const cJSON *spec;
+    struct hive_address queen;
+    int64_t attempt = 0;
+    int code = driver_find(json, &order->driver, &spec, error);
+    if (code == 0)
+        code = hive_json_string(json, "id", &order->id, error);
+    if (code == 0 && (strlen(order->id) >= HIVE_ID_BYTES || !hive_is_name(order->id)))
+        code = hive_error_set(error, -EINVAL, "\"id\" must be a task's id such as \"task-12\"");
+    if (code == 0)
+        code = hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, error);
+    if (code == 0)
+        code = hive_json_string(json, "queen", &order->queen, error);
+    if (code == 0 && hive_address_parse(order->queen, &queen, error) != 0)
+        code = hive_error_prefix(error, -EINVAL, "\"queen\"");
+    if (code == 0 && queen.port == 0)
+        code = hive_error_set(error, -EINVAL, "\"queen\" must have a port to connect to, not 0");
+    if (code == 0)
+        code = parse_leadership(json, order, error);
+    if (code == 0 && hive_json_bool(json, "instance", &order->is_instance, error) == -EINVAL)
+        code = -EINVAL;
+    if (code == 0) {
+        order->attempt = (uint32_t)attempt;
+        order->spec = cJSON_DetachItemViaPointer(json, (cJSON *)spec);
+    }
+    return code;
+}
+
+void handle_do_task(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    if (!node->drone) {
+        hive_request_reply_problem(
+            request, 400, "wrong-mode",
+            "this node is a queen and does not run tasks; submit one with POST /submit_task");
+        return;
+    }
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    struct hive_error error;
+    struct task_order order = {0};
+    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    if (!json || task_fields_unseal(request, json, &error) || parse_order(json, &order, &error)) {
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    } else {
+        struct do_task *pending = hive_calloc(1, sizeof *pending);
+        pending->request = request;
+        snprintf(pending->id, sizeof pending->id, "%s", order.id);
+        drone_do_task(node->drone, &order, reply_outcome, pending);
+    }
+    cJSON_Delete(json);
+}
+
+static struct do_task *new_pending(struct hive_request *request, const char *id)
+{
+    struct do_task *pending = hive_calloc(1, sizeof *pending);
+    pending->request = request;
+    snprintf(pending->id, sizeof pending->id, "%s", id);
+    return pending;
+}
+
+/* Reads ?attempt. Answers 400 and returns false if it is not a number. */
+static bool read_attempt(struct hive_request *request, uint32_t *attempt)
+{
+    const char *text = hive_request_query(request, "attempt");
+    char *end = NULL;
+    unsigned long long number = text ? strtoull(text, &end, 10) : 1;
+    if (text && (*text < '0' || *text > '9' || *end || number < 1 || number > UINT32_MAX)) {
+        hive_request_reply_problem(request, 400, "bad-request", "attempt must be a number from 1 on");
+        return false;
+    }
+    *attempt = (uint32_t)number;
+    return true;
+}
+
+void drone_tasks_get(struct hive_request *request, struct node *node)
+{
+    const char *id = hive_request_segment(request, 0, NULL),
+               *cluster = hive_request_query(request, "cluster");
+    uint32_t attempt;
+    if (read_attempt(request, &attempt))
+        drone_find_task(node->drone, cluster ? cluster : "", id, attempt, hive_request_has_token(request),
+                        reply_outcome, new_pending(request, id));
+}
+
+void drone_tasks_stop(struct hive_request *request, struct node *node)
+{
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    struct hive_error error;
+    int64_t attempt = 0;
+    struct task_order order = {.id = hive_request_segment(request, 0, NULL)};
+    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    if (!json || hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, &error) ||
+        parse_leadership(json, &order, &error)) {
+        hive_request_reply_problem(request, 400, "bad-request",
+                                   "to stop a task, send this to a queen; a drone only takes its orders (%s)",
+                                   error.message);
+    } else {
+        order.attempt = (uint32_t)attempt;
+        drone_stop_task(node->drone, &order, reply_outcome, new_pending(request, order.id));
+    }
+    cJSON_Delete(json);
+}
+
+/* ---- output ---- */
+
+#define OUTPUT_BYTES (256 * 1024) /* maximum size of one answer */
+
+void handle_get_output(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    const char *id = hive_request_segment(request, 0, NULL), *from = hive_request_query(request, "from");
+    uint64_t offset = from ? strtoull(from, NULL, 10) : 0, end = 0;
+    uint32_t attempt;
+    struct hive_buffer json = {0}, data = {0};
+    if (!node->drone) {
+        hive_request_reply_problem(request, 400, "wrong-mode",
+                                   "the output of a task is on its drone: GET /tasks/ID has the address, and "
+                                   "'hive logs ID' shows it");
+        return;
+    }
+    if (!read_attempt(request, &attempt))
+        return;
+    /* Read the state first: a task that has ended writes no more output. */
+    enum fsm_task_state state = drone_task_state(node->drone, id, attempt);
+    int result = hive_is_name(id)
+                     ? drone_read_output(node->drone, id, attempt, &offset, OUTPUT_BYTES, &data, &end)
+                     : -ENOENT;
+    if (result) {
+        hive_request_reply_problem(request, 404, "not-found",
+                                   "this drone does not have the output of this task (any more): %s",
+                                   strerror(-result));
+    } else {
+        hive_buffer_format(
+            &json, "{\"state\":\"%s\",\"from\":%" PRIu64 ",\"next\":%" PRIu64 ",\"end\":%" PRIu64 ",",
+            fsm_task_state_name(state ? state : FSM_TASK_LOST), offset, offset + data.size, end);
+        answer_append_bytes(&json, "output", (struct fsm_bytes){data.data ? data.data : "", data.size});
+        hive_buffer_append_text(&json, "}");
+        hive_request_reply_json(request, 200, &json);
+    }
+    hive_buffer_finish(&data);
+}

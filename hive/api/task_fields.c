@@ -1,0 +1,57 @@
+/* The sealed program of a request, and the result and ports of an answer. */
+#include "api/task_fields.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "hive/json.h"
+#include "hive/signature.h"
+#include "state/state_machine.h"
+
+int task_fields_unseal(const struct hive_request *request, cJSON *json, struct hive_error *error)
+{
+    const char *sealed, *key = hive_request_key(request);
+    struct hive_buffer text = {0};
+    int code = hive_json_string(json, "sealed", &sealed, error);
+    if (code)
+        return code == -ENOENT ? 0 : code;
+    if (hive_unseal(key ? key : "", sealed, &text)) {
+        hive_buffer_finish(&text);
+        return hive_error_set(error, -EINVAL, "\"sealed\" was made with another key");
+    }
+    cJSON *program = hive_json_parse_body(text.data, text.size, error), *part;
+    hive_buffer_finish(&text);
+    if (!program)
+        return -EINVAL;
+    while ((part = cJSON_DetachItemFromArray(program, 0)))
+        cJSON_AddItemToObject(json, part->string, part);
+    cJSON_DeleteItemFromObjectCaseSensitive(json, "sealed");
+    cJSON_Delete(program);
+    return 0;
+}
+
+void task_fields_append_exit(struct hive_buffer *json, uint32_t exit_code, uint32_t signal_number)
+{
+    if (exit_code == FSM_NO_EXIT_CODE)
+        hive_buffer_append_text(json, ",\"exit_code\":null");
+    else
+        hive_buffer_format(json, ",\"exit_code\":%" PRIu32, exit_code);
+    if (signal_number)
+        hive_buffer_format(json, ",\"signal\":%" PRIu32, signal_number);
+    else
+        hive_buffer_append_text(json, ",\"signal\":null");
+}
+
+void task_fields_append_ports(struct hive_buffer *json, const char *ports)
+{
+    hive_buffer_append_text(json, ",\"ports\":{");
+    for (const char *at = ports; *at; at += strspn(at, " ")) {
+        size_t name = strcspn(at, "="), whole = strcspn(at, " ");
+        if (name >= whole)
+            break; /* a queen of an older version has taken it from a drone without a check */
+        hive_buffer_format(json, "%s\"%.*s\":%.*s", at == ports ? "" : ",", (int)name, at,
+                           (int)(whole - name - 1), at + name + 1);
+        at += whole;
+    }
+    hive_buffer_append_text(json, "}");
+}

@@ -1,0 +1,22 @@
+/* Fields of tasks that both queens and drones read or write. */
+#ifndef API_TASK_FIELDS_H
+#define API_TASK_FIELDS_H
+
+#include <cjson/cJSON.h>
+
+#include "hive/buffer.h"
+#include "hive/error.h"
+#include "hive/server.h"
+
+/* Programs and their environments can contain secrets. If a node has died, another program may listen on its
+ * port and receive its requests. So Hive encrypts these fields with the key that signs the request. This
+ * function decrypts "sealed", and replaces it by the field that it contains: "exec" or "container". */
+int task_fields_unseal(const struct hive_request *request, cJSON *json, struct hive_error *error);
+
+/* Appends the exit code and the signal of a program, or null. */
+void task_fields_append_exit(struct hive_buffer *json, uint32_t exit_code, uint32_t signal_number);
+
+/* "http=80 admin=81" as an object. */
+void task_fields_append_ports(struct hive_buffer *json, const char *ports);
+
+#endif
