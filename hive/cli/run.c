@@ -25,7 +25,10 @@ static const char *const placement_names[] = {"spread", "binpack", NULL};
 
 struct run {
     struct cli cli;
-    const char *name, *cwd, *user, *image, *rootfs, *network, *file, *check;
+    const char *name, *cwd, *user, *image, *rootfs, *network, *file;
+    const char *check, *check_http, *check_port;
+    bool check_tcp;
+    int64_t check_timeout_ms, start_timeout_ms; /* 0: not given */
     struct hive_strings env, volumes;
     struct hive_strings ports, labels;
     const char *cpus;
@@ -34,6 +37,28 @@ struct run {
     int restart, placement;       /* placement -1: not given */
     bool wait;
 };
+
+#define OPTION(option_name, option_type, member, value)                                                      \
+    .name = option_name, .type = HIVE_OPTION_##option_type, .offset = offsetof(struct run, member),          \
+    .argument = value
+
+/* clang-format off */
+#define CHECK_OPTIONS                                                                                        \
+    {OPTION("check", STRING, check, "COMMAND"), .group = "Health",                                           \
+     .help = "A shell command that succeeds while the program is healthy. The drone runs it every "          \
+             "second. The task is 'running' after the first success, and fails after three failures "        \
+             "in a row"},                                                                                    \
+    {OPTION("check-http", STRING, check_http, "PATH"), .group = "Health",                                    \
+     .help = "Instead of a command: a GET of this path must have a status below 400"},                       \
+    {OPTION("check-tcp", FLAG, check_tcp, NULL), .group = "Health",                                          \
+     .help = "Instead of a command: the program must accept connections"},                                   \
+    {OPTION("check-port", STRING, check_port, "PORT"), .group = "Health",                                    \
+     .help = "For these two: the name of a --port, or a number (default: the only one, or 'http')"},         \
+    {OPTION("check-timeout", MS, check_timeout_ms, "TIME"), .group = "Health", .min = 1,                     \
+     .max = TIMEOUT_MAX_MS, .help = "A check that takes longer has failed (10s)"},                           \
+    {OPTION("start-timeout", MS, start_timeout_ms, "TIME"), .group = "Health", .min = 1,                     \
+     .max = TIMEOUT_MAX_MS, .help = "The program fails if no check has succeeded by then (1m)"}
+/* clang-format on */
 
 const struct hive_option cli_run_options[] = {
     {.name = "wait",
@@ -91,19 +116,13 @@ const struct hive_option cli_run_options[] = {
      .argument = "USER",
      .help = "User on the drone, which must run as root for that, or in the container (default: the drone's, "
              "or the image's)"},
-    {.name = "check",
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, check),
-     .argument = "COMMAND",
-     .help = "A shell command that succeeds while the program is healthy. The drone runs it every second. "
-             "The task is 'running' after the first success, and fails after three failures in a row, or a "
-             "minute without success, or within seconds if its own program is missing"},
     {.name = "grace",
      .type = HIVE_OPTION_MS,
      .offset = offsetof(struct run, grace_ms),
      .argument = "TIME",
      .help = "When the program is stopped, the time from SIGTERM to SIGKILL (10s)",
      .max = GRACE_MAX_MS},
+    CHECK_OPTIONS,
     {.name = "image", /* no letter: with -i for --image, the -it of docker would be an image called "t" */
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct run, image),
@@ -182,10 +201,6 @@ const struct hive_option cli_run_options[] = {
     {0},
 };
 
-#define OPTION(option_name, option_type, member, value)                                                      \
-    .name = option_name, .type = HIVE_OPTION_##option_type, .offset = offsetof(struct run, member),          \
-    .argument = value
-
 /* clang-format off */
 const struct hive_option cli_update_options[] = {
     {OPTION("wait", FLAG, wait, NULL), .letter = 'w',
@@ -199,10 +214,9 @@ const struct hive_option cli_update_options[] = {
      .help = "Working directory on the drone, or in the container"},
     {OPTION("user", STRING, user, "USER"), .letter = 'u',
      .help = "User on the drone, which must run as root for that, or in the container"},
-    {OPTION("check", STRING, check, "COMMAND"),
-     .help = "A shell command that succeeds while an instance is healthy, as for 'hive run'"},
     {OPTION("grace", MS, grace_ms, "TIME"), .max = GRACE_MAX_MS,
      .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
+    CHECK_OPTIONS,
     {OPTION("image", STRING, image, "IMAGE"), .group = "Container",
      .help = "Run containers of this image"},
     {OPTION("rootfs", STRING, rootfs, "DIR"), .group = "Container",
@@ -296,6 +310,40 @@ static void drop_replaced_ports(const struct run *run, cJSON *exec)
             cJSON_DeleteItemFromArray(ports, i);
         free(variable);
     }
+}
+
+static void add_check(const struct run *run, cJSON *exec)
+{
+    const char *port = run->check_port;
+    if (run->check)
+        cJSON_AddStringToObject(exec, "check", run->check);
+    if (run->check_http)
+        cJSON_AddStringToObject(exec, "check_http", run->check_http);
+    if (run->check_tcp)
+        cJSON_AddTrueToObject(exec, "check_tcp");
+    if (port && port[strspn(port, "0123456789")])
+        cJSON_AddStringToObject(exec, "check_port", port);
+    else if (port)
+        cJSON_AddNumberToObject(exec, "check_port", (double)strtol(port, NULL, 10));
+    if (run->check_timeout_ms)
+        cJSON_AddNumberToObject(exec, "check_timeout_s", (double)run->check_timeout_ms / 1000);
+    if (run->start_timeout_ms)
+        cJSON_AddNumberToObject(exec, "start_timeout_s", (double)run->start_timeout_ms / 1000);
+}
+
+/* A program has one kind of health check. The one that an update gives replaces the one that it has kept. */
+static void drop_replaced_check(const struct run *run, cJSON *exec)
+{
+    if (!run->check && !run->check_http && !run->check_tcp)
+        return;
+    if (!run->check)
+        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check");
+    if (!run->check_http)
+        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check_http");
+    if (!run->check_tcp)
+        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check_tcp");
+    if (run->check && !run->check_port)
+        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check_port");
 }
 
 /* Adds what the program of a service has, and an update does not mention. Single variables and ports are
@@ -406,8 +454,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
         cJSON_AddStringToObject(exec, "cwd", run->cwd);
     if (run->user)
         cJSON_AddStringToObject(exec, "user", run->user);
-    if (run->check)
-        cJSON_AddStringToObject(exec, "check", run->check);
+    add_check(run, exec);
     if (run->timeout_ms)
         cJSON_AddNumberToObject(exec, "timeout_s", (double)run->timeout_ms / 1000);
     if (run->grace_ms >= 0)
@@ -447,6 +494,7 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
         cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
     keep_options(exec, old);
     drop_replaced_ports(run, exec);
+    drop_replaced_check(run, exec);
     if (run->replicas)
         cJSON_AddNumberToObject(json, "replicas", (double)run->replicas);
     bool is_restarted_always = run->restart == 0 || strcmp(restart_names[run->restart], "always") == 0;
@@ -475,8 +523,9 @@ static char *build_body(struct run *run, size_t first, const cJSON *service)
 static bool has_description(const struct run *run, size_t first)
 {
     return run->cli.arguments.count > first || run->env.count || run->volumes.count || run->ports.count ||
-           run->labels.count || run->name || run->cwd || run->user || run->check || run->image ||
-           run->rootfs || run->network || run->cpus || run->timeout_ms || run->grace_ms >= 0 ||
+           run->labels.count || run->name || run->cwd || run->user || run->check || run->check_http ||
+           run->check_tcp || run->check_port || run->check_timeout_ms || run->start_timeout_ms ||
+           run->image || run->rootfs || run->network || run->cpus || run->timeout_ms || run->grace_ms >= 0 ||
            run->memory_mb || run->replicas || run->restart || run->placement >= 0;
 }
 

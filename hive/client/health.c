@@ -8,6 +8,7 @@
 #include "hive/health_changes.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/drone_features.h"
 
 const char *const hive_mode_names[] = {"QUEEN", "DRONE", NULL};
 const char *const hive_raft_state_names[] = {"FOLLOWER", "CANDIDATE", "LEADER", "LEARNER", NULL};
@@ -112,6 +113,17 @@ static const struct hive_json_field allow_fields[] = {
     {"cpus", HIVE_JSON_INT, HEALTH(cpus)},
     {"memory_mb", HIVE_JSON_NUMBER, HEALTH(memory_mb)},
     {"labels", HIVE_JSON_TEXT, HEALTH(labels)},
+    {0},
+};
+
+static const struct hive_json_field allowed_feature_fields[] = {
+    {"protocol", HIVE_JSON_INT,  HIVE_JSON_AT(struct drone_features, protocol)},
+    {"store",    HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, store)},
+    {0},
+};
+
+static const struct hive_json_field feature_fields[] = {
+    {"allow", HIVE_JSON_OBJECT, .bytes = sizeof(struct drone_features), .fields = allowed_feature_fields},
     {0},
 };
 
@@ -245,12 +257,22 @@ static int read_health(const cJSON *json, struct hive_health *health, struct hiv
 
 int hive_health_parse(const char *json, size_t bytes, struct hive_health *health, struct hive_error *error)
 {
+    struct drone_features features;
+    return health_parse_with_features(json, bytes, health, &features, error);
+}
+
+int health_parse_with_features(const char *json, size_t bytes, struct hive_health *health,
+                               struct drone_features *features, struct hive_error *error)
+{
+    *features = (struct drone_features){0};
     *health = (struct hive_health){0};
     if (bytes > HIVE_HEALTH_BYTES)
         return hive_error_set(error, -EINVAL, "/healthz: the answer is larger than %ld bytes",
                               HIVE_HEALTH_BYTES);
     cJSON *document = hive_json_parse_object(json, bytes, error);
     int result = document ? read_health(document, health, error) : -EINVAL;
+    if (!result)
+        result = hive_json_read(document, feature_fields, features, error);
     cJSON_Delete(document);
     if (result) {
         hive_health_finish(health);
@@ -273,7 +295,7 @@ static bool has_field(const struct hive_json_field *field, const char *path)
 bool hive_health_has_field(const char *path)
 {
     return has_field(node_fields, path) || has_field(mode_fields[HIVE_MODE_QUEEN], path) ||
-           has_field(mode_fields[HIVE_MODE_DRONE], path) ||
+           has_field(mode_fields[HIVE_MODE_DRONE], path) || has_field(feature_fields, path) ||
            strcmp(path, "allow.container_problem") == 0; /* clients do not read it */
 }
 

@@ -1,4 +1,5 @@
-/* The oldest directories are deleted first: beyond a number, beyond a size, and if the disk is short of room. */
+/* The oldest directories are deleted first: beyond a number, beyond a size, and if the disk is short of
+ * room. */
 #include "drone/archive.h"
 
 #include <pthread.h>

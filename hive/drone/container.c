@@ -45,8 +45,7 @@ static void add_words(cJSON *argv, const char *words)
 /* An exec_spec.h with the fields that have the same meaning there. */
 static cJSON *begin_exec(const cJSON *spec)
 {
-    static const char *const same[] = {"timeout_s", "grace_s", "ports",     "cpus",
-                                       "memory_mb", "labels",  "placement", "check"};
+    static const char *const same[] = {EXEC_SPEC_SHARED_FIELDS};
     cJSON *exec = cJSON_CreateObject();
     for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
         const cJSON *field = cJSON_GetObjectItemCaseSensitive(spec, same[i]);
@@ -105,9 +104,8 @@ static int check_rest(const cJSON *spec, struct hive_error *error)
 
 int container_check(const cJSON *spec, struct hive_error *error)
 {
-    static const char *const known[] = {"image",     "rootfs",  "argv",      "env",     "cwd",   "user",
-                                        "mounts",    "network", "timeout_s", "grace_s", "ports", "cpus",
-                                        "memory_mb", "labels",  "placement", "check",   NULL};
+    static const char *const known[] = {
+        "image", "rootfs", "argv", "env", "cwd", "user", "mounts", "network", EXEC_SPEC_SHARED_FIELDS, NULL};
     const char *image = NULL, *rootfs = NULL, *network = "host";
     const cJSON *mount;
     if (!cJSON_IsObject(spec))
@@ -138,6 +136,11 @@ int container_check(const cJSON *spec, struct hive_error *error)
                                   "\"mounts\" must have full paths, such as /srv:/data, not '%.200s'",
                                   mount->valuestring);
     }
+    if (strcmp(network, "host") != 0 &&
+        (hive_json_find(spec, "check_http") || cJSON_IsTrue(hive_json_find(spec, "check_tcp"))))
+        return hive_error_set(
+            error, -EINVAL,
+            "\"check_http\" and \"check_tcp\" only reach containers in the \"network\" \"host\"");
     return check_rest(spec, error);
 }
 

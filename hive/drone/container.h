@@ -4,7 +4,7 @@
  *     {"image": "NAME", "argv": ["ARGUMENT"…], "env": {…}, "cwd": "/…", "user": "NAME",
  *      "mounts": ["/HOST/DIR:/DIR:ro"…], "network": "NAME"}
  *
- * and timeout_s, grace_s, ports, cpus, memory_mb, labels, placement and check as in exec_spec.h. Only the
+ * and the EXEC_SPEC_SHARED_FIELDS of exec_spec.h. Only the
  * image is required. "rootfs": "/DIR" with the container's files can replace it. The network is the drone's
  * own by default. The engine enforces cpus and memory_mb. Thread-safe. */
 #ifndef DRONE_CONTAINER_H

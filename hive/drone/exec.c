@@ -1,4 +1,5 @@
-/* Prepares the directory of each task for its supervisor, and ties together the drone's running programs (programs.h), ended ones (archive.h), and those of an earlier drone (adoption.h). */
+/* Prepares the directory of each task for its supervisor, and ties together the drone's running programs
+ * (programs.h), ended ones (archive.h), and those of an earlier drone (adoption.h). */
 #include "drone/exec.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* One thread watches the supervisors of all running programs. A supervisor closes a pipe once its program
  * runs, and ends once the result is in the task's directory.
  *
- * `lock` guards the list. The task runner calls programs_signal with its own lock held, so nothing here calls the
- * task runner with `lock` held. */
+ * `lock` guards the list. The task runner calls programs_signal with its own lock held, so nothing here calls
+ * the task runner with `lock` held. */
 #include "drone/programs.h"
 
 #include <errno.h>

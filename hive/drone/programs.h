@@ -1,4 +1,5 @@
-/* The programs that run on a drone: starts their supervisors, and reports to the task runner what becomes of them.
+/* The programs that run on a drone: starts their supervisors, and reports to the task runner what becomes of
+ * them.
  *
  * Threads: created, started, stopped and destroyed by the drone's owner; everything else by any. */
 #ifndef DRONE_PROGRAMS_H
@@ -19,10 +20,12 @@ void programs_stop(struct programs *programs, int64_t wait_ms);
 /* The programs continue. NULL is allowed. */
 void programs_destroy(struct programs *programs);
 
-/* Starts a supervisor in the task's directory. Returns 0 if the task is or will be reported, or a negative errno if nothing has begun. */
+/* Starts a supervisor in the task's directory. Returns 0 if the task is or will be reported, or a negative
+ * errno if nothing has begun. */
 int programs_spawn(struct programs *programs, struct task *task, const char *directory);
 
-/* Takes over a task of an earlier drone, before programs_start. Takes `end`, a pidfd of its supervisor or -1. */
+/* Takes over a task of an earlier drone, before programs_start. Takes `end`, a pidfd of its supervisor or
+ * -1. */
 void programs_adopt(struct programs *programs, struct task *task, const char *directory,
                     const struct task_status *status, int end);
 

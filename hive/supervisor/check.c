@@ -5,16 +5,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
+#include "supervisor/probe.h"
 
-#define READ_BYTES (64 * 1024)
-#define SAID_BYTES 160 /* of what a failed health check has printed */
-#define NOT_FOUND  127 /* what a shell returns for a missing program */
+#define READ_BYTES     (64 * 1024)
+#define SAID_BYTES     160 /* of what a failed health check has printed */
+#define NOT_FOUND      127 /* what a shell returns for a missing program */
+#define FIRST_PROBE_MS 50
 
 void check_read(struct check *check)
 {
@@ -34,14 +37,15 @@ void check_read(struct check *check)
 /* Such as "exit code 127: sh: 1: curl: not found", with the last line that the check has printed. */
 static char *describe_check(struct check *check, int status)
 {
-    char result[64];
+    const struct check_spec *spec = &check->launch->spec->check;
+    char result[64] = "";
     if (check->error)
         snprintf(result, sizeof result, "cannot start it: %s", strerror(check->error));
     else if (check->is_late)
-        snprintf(result, sizeof result, "it took more than %d s", HIVE_CHECK_MS / 1000);
+        snprintf(result, sizeof result, "it took more than %g s", (double)spec->timeout_ms / 1000);
     else if (WIFSIGNALED(status))
         launch_describe_signal(WTERMSIG(status), result, sizeof result);
-    else
+    else if (spec->kind == CHECK_COMMAND)
         snprintf(result, sizeof result, "exit code %d", WEXITSTATUS(status));
     if (check->pipe >= 0)
         check_read(check); /* a full pipe, at most */
@@ -58,9 +62,17 @@ static char *describe_check(struct check *check, int status)
     while ((*line & 0xc0) == 0x80) /* the rest of a character whose beginning was dropped */
         line++;
     bool is_text = *line && hive_is_utf8(line, strlen(line));
-    char *description = hive_format("%s%s%s", result, is_text ? ": " : "", is_text ? line : "");
+    char *description = hive_format("%s%s%s", result, is_text && *result ? ": " : "", is_text ? line : "");
     free(text);
     return description;
+}
+
+/* Until the next check. Probes are cheap, so they are more frequent while a program starts. */
+static int64_t pause_ms(const struct check *check, int64_t now_ms)
+{
+    int64_t early_ms = FIRST_PROBE_MS + (now_ms - check->began_ms) / 10;
+    bool is_early = check->began_ms && check->launch->spec->check.kind != CHECK_COMMAND;
+    return is_early && early_ms < HIVE_CHECK_EVERY_MS ? early_ms : HIVE_CHECK_EVERY_MS;
 }
 
 enum check_verdict check_take(struct check *check, int status)
@@ -71,8 +83,8 @@ enum check_verdict check_take(struct check *check, int status)
         return CHECK_UNCHANGED; /* the program has ended, or is being stopped */
     check->due_ms = now_ms + HIVE_CHECK_EVERY_MS;
     if (status == 0) {
-        bool is_first = check->start_ms != 0;
-        check->start_ms = check->failures = 0;
+        bool is_first = check->began_ms != 0;
+        check->began_ms = check->failures = 0;
         return is_first ? CHECK_READY : CHECK_UNCHANGED;
     }
     free(check->failure);
@@ -80,10 +92,38 @@ enum check_verdict check_take(struct check *check, int status)
     /* Until the first success, a check may fail. But if its own program is missing, there is nothing to wait
      * for. */
     bool is_missing = WIFEXITED(status) && WEXITSTATUS(status) == NOT_FOUND;
-    check->failures = check->start_ms && !is_missing ? 0 : check->failures + 1;
-    if (check->failures >= HIVE_CHECK_FAILURES || (check->start_ms && now_ms >= check->start_ms))
+    check->failures = check->began_ms && !is_missing ? 0 : check->failures + 1;
+    check->due_ms = now_ms + pause_ms(check, now_ms);
+    if (check->failures >= HIVE_CHECK_FAILURES)
         return CHECK_UNHEALTHY;
+    if (check->began_ms && now_ms - check->began_ms >= check->launch->spec->check.start_timeout_ms)
+        return CHECK_NEVER_READY;
     return CHECK_UNCHANGED;
+}
+
+static _Noreturn void become_command(const struct launch *launch, int output)
+{
+    char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(launch->spec->check.text), NULL};
+    struct exec_spec spec = *launch->spec;
+    struct launch checker = *launch;
+    spec.argv = argv;
+    checker.spec = &spec;
+    checker.is_container = false;
+    enum start_step step = launch_become(&checker, output);
+    dprintf(output, "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
+            strerror(errno));
+    _exit(NOT_FOUND);
+}
+
+static _Noreturn void become_probe(const struct launch *launch, int output)
+{
+    struct hive_error error;
+    setsid();
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (probe_run(&launch->spec->check, launch->ports, &error) == 0)
+        _exit(EXIT_SUCCESS);
+    dprintf(output, "%s\n", error.message);
+    _exit(EXIT_FAILURE);
 }
 
 enum check_verdict check_run(struct check *check, int64_t now_ms)
@@ -99,21 +139,13 @@ enum check_verdict check_run(struct check *check, int64_t now_ms)
         close(check->pipe);
     hive_buffer_clear(&check->said);
     check->is_late = false;
-    check->due_ms = now_ms + HIVE_CHECK_MS;
+    check->due_ms = now_ms + check->launch->spec->check.timeout_ms;
     check->process = pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
     check->error = check->process < 0 ? errno : 0;
-    if (check->process == 0) {
-        char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(check->launch->spec->check), NULL};
-        struct exec_spec spec = *check->launch->spec;
-        struct launch checker = *check->launch;
-        spec.argv = argv;
-        checker.spec = &spec;
-        checker.is_container = false;
-        enum start_step step = launch_become(&checker, output[1]);
-        dprintf(output[1], "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
-                strerror(errno));
-        _exit(NOT_FOUND);
-    }
+    if (check->process == 0 && check->launch->spec->check.kind == CHECK_COMMAND)
+        become_command(check->launch, output[1]);
+    if (check->process == 0)
+        become_probe(check->launch, output[1]);
     check->pipe = output[0];
     if (output[0] >= 0) {
         fcntl(output[0], F_SETFL, O_NONBLOCK);

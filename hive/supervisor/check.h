@@ -1,4 +1,5 @@
-/* The health check of a program. Each run of it is a child process of the supervisor, which polls `pipe`, reaps the child, and calls check_run at `due_ms`. Times are monotonic. */
+/* The health check of a program. Each run of it is a child process of the supervisor, which polls `pipe`,
+ * reaps the child, and calls check_run at `due_ms`. Times are monotonic. */
 #ifndef SUPERVISOR_CHECK_H
 #define SUPERVISOR_CHECK_H
 
@@ -9,7 +10,7 @@ struct check {
     pid_t process;           /* that runs it now, or 0 */
     int64_t due_ms;          /* when that is killed, or the next one begins; INT64_MAX: never */
     int failures;            /* in a row */
-    int64_t start_ms;        /* until when the first success is awaited; 0: there was one */
+    int64_t began_ms;        /* since when the first success is awaited; 0: there was one */
     int pipe;                /* its output; -1: closed */
     struct hive_buffer said; /* the end of that */
     bool is_late;            /* it was killed */
@@ -18,7 +19,7 @@ struct check {
     pid_t session;           /* of one that has ended, while it has processes; or 0 */
 };
 
-enum check_verdict { CHECK_UNCHANGED, CHECK_READY, CHECK_UNHEALTHY };
+enum check_verdict { CHECK_UNCHANGED, CHECK_READY, CHECK_UNHEALTHY, CHECK_NEVER_READY };
 
 /* Starts the check, or ends one that takes too long. */
 enum check_verdict check_run(struct check *check, int64_t now_ms);

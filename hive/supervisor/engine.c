@@ -1,4 +1,5 @@
-/* The drone has written the engine's commands to the task's directory. They run in the background, since an engine can hang. */
+/* The drone has written the engine's commands to the task's directory. They run in the background, since an
+ * engine can hang. */
 #include "supervisor/engine.h"
 
 #include <fcntl.h>

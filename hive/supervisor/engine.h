@@ -1,4 +1,5 @@
-/* What a supervisor needs of a container engine besides its client. All functions take the task's directory. */
+/* What a supervisor needs of a container engine besides its client. All functions take the task's
+ * directory. */
 #ifndef SUPERVISOR_ENGINE_H
 #define SUPERVISOR_ENGINE_H
 

@@ -135,22 +135,106 @@ static int check_port_variables(const struct exec_spec *spec, struct hive_error 
     return 0;
 }
 
+static bool has_word(const cJSON *words, const char *wanted)
+{
+    const cJSON *word;
+    cJSON_ArrayForEach(word, words) {
+        if (strcmp(word->valuestring, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* By default the only port, or the one called "http". */
+static int read_check_port(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *port = hive_json_find(json, "check_port");
+    struct check_spec *check = &spec->check;
+    if (check->kind != CHECK_HTTP && check->kind != CHECK_TCP)
+        return port ? hive_error_set(error, -EINVAL, "\"check_port\" needs \"check_http\" or \"check_tcp\"")
+                    : 0;
+    if (port && !cJSON_IsString(port))
+        return hive_json_int(json, "check_port", 1, UINT16_MAX, &check->port, error);
+    check->port_name = port                                   ? port->valuestring
+                       : cJSON_GetArraySize(spec->ports) == 1 ? spec->ports->child->valuestring
+                                                              : "http";
+    if (has_word(spec->ports, check->port_name))
+        return 0;
+    return hive_error_set(error, -EINVAL,
+                          "\"check_port\" (--check-port) must say which port to check: a number, or the name "
+                          "of one of \"ports\"");
+}
+
+static bool is_url_path(const char *text)
+{
+    for (const char *at = text; *at; at++)
+        if (*at <= ' ' || *at > '~')
+            return false;
+    return *text == '/';
+}
+
+static int read_check(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    struct check_spec *check = &spec->check;
+    const char *command = NULL, *path = NULL;
+    bool is_tcp = false;
+    *check = (struct check_spec){.timeout_ms = HIVE_CHECK_MS, .start_timeout_ms = HIVE_CHECK_START_MS};
+    if (hive_json_string(json, "check", &command, error) == -EINVAL ||
+        hive_json_string(json, "check_http", &path, error) == -EINVAL ||
+        hive_json_bool(json, "check_tcp", &is_tcp, error) == -EINVAL ||
+        read_seconds(json, "check_timeout_s", 0.001, &check->timeout_ms, error) ||
+        read_seconds(json, "start_timeout_s", 0.001, &check->start_timeout_ms, error))
+        return -EINVAL;
+    if ((command != NULL) + (path != NULL) + is_tcp > 1)
+        return hive_error_set(error, -EINVAL, "give only one of \"check\", \"check_http\" and \"check_tcp\"");
+    if (path && !is_url_path(path))
+        return hive_error_set(error, -EINVAL,
+                              "\"check_http\" must be a path such as /health, in ASCII and without blanks");
+    check->kind = command ? CHECK_COMMAND : path ? CHECK_HTTP : is_tcp ? CHECK_TCP : CHECK_NONE;
+    check->text = command ? command : path;
+    if (!check->kind && (hive_json_find(json, "start_timeout_s") || hive_json_find(json, "check_timeout_s")))
+        return hive_error_set(error, -EINVAL,
+                              "\"start_timeout_s\" and \"check_timeout_s\" need a health check: without one, "
+                              "a program is ready at its start");
+    return read_check_port(json, spec, error);
+}
+
+/* How the leader replaces the program. */
+static int check_policy(const cJSON *json, const struct exec_spec *spec, struct hive_error *error)
+{
+    const char *order = "stop-first";
+    bool has_data = false;
+    int64_t lost_after_ms;
+    if (hive_json_string(json, "order", &order, error) == -EINVAL ||
+        hive_json_bool(json, "data", &has_data, error) == -EINVAL ||
+        read_seconds(json, "lost_after_s", 0, &lost_after_ms, error))
+        return -EINVAL;
+    bool starts_first = strcmp(order, "start-first") == 0;
+    if (!starts_first && strcmp(order, "stop-first") != 0)
+        return hive_error_set(error, -EINVAL, "\"order\" must be \"start-first\" or \"stop-first\"");
+    if (has_data && starts_first)
+        return hive_error_set(
+            error, -EINVAL,
+            "with \"data\", \"order\" cannot be \"start-first\": two programs would use the same directory");
+    if (has_data && cJSON_GetObjectItemCaseSensitive(spec->env, "HIVE_DATA"))
+        return hive_error_set(error, -EINVAL,
+                              "\"data\" chooses the value of HIVE_DATA, so \"env\" cannot set it, too");
+    return 0;
+}
+
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
-    static const char *const known[] = {"argv",    "env",       "cwd",   "user", "timeout_s",
-                                        "grace_s", "ports",     "check", "cpus", "memory_mb",
-                                        "labels",  "placement", NULL};
+    static const char *const known[] = {"argv", "env", "cwd", "user", EXEC_SPEC_SHARED_FIELDS, NULL};
     *spec = (struct exec_spec){.grace_ms = GRACE_MS};
     if (!cJSON_IsObject(json))
         return hive_error_set(error, -EINVAL, "\"exec\" must be an object with \"argv\"");
     if (hive_json_check_names(json, "\"exec\"", known, error) || read_argv(json, spec, error) ||
         read_env(json, spec, error) || hive_json_string(json, "cwd", &spec->cwd, error) == -EINVAL ||
-        hive_json_string(json, "check", &spec->check, error) == -EINVAL ||
         hive_json_string(json, "user", &spec->user, error) == -EINVAL ||
         read_seconds(json, "timeout_s", 0.001, &spec->timeout_ms, error) ||
         read_seconds(json, "grace_s", 0, &spec->grace_ms, error) ||
         read_words(json, "ports", "_", HIVE_TASK_PORTS_BYTES / 2, &spec->ports, error) == -EINVAL ||
-        read_needs(json, spec, error))
+        read_needs(json, spec, error) || read_check(json, spec, error) || check_policy(json, spec, error))
         return -EINVAL;
     if (cJSON_GetArraySize(spec->ports) > PORTS_MAX)
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);

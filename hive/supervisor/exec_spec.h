@@ -1,11 +1,11 @@
 /* What a task of the kind "exec" runs, as JSON:
  *
  *     {"argv": ["PROGRAM", "ARGUMENT"…], "env": {"NAME": "VALUE"…}, "cwd": "/…", "user": "NAME",
- *      "timeout_s": N, "grace_s": N, "check": "COMMAND", "ports": ["NAME"…],
- *      "cpus": N, "memory_mb": N, "labels": ["NAME=VALUE"…], "placement": "spread" or "binpack"}
+ *      "timeout_s": N, "grace_s": N, "ports": ["NAME"…], "check": "COMMAND", …}
  *
- * Only argv is required. The last four choose the drone (scheduler/scheduler.h). Queens check it before they
- * accept a task, and drones before they run it. share/task.schema.json says the same. Thread-safe. */
+ * Only argv is required; share/task.schema.json describes all fields. Some are only checked here, since they
+ * are for the scheduler. Queens check it before they accept a task, and drones before they run it.
+ * Thread-safe. */
 #ifndef DRONE_EXEC_SPEC_H
 #define DRONE_EXEC_SPEC_H
 
@@ -14,6 +14,24 @@
 
 #include "hive/buffer.h"
 #include "hive/error.h"
+
+/* The fields that have the same meaning for a container. */
+#define EXEC_SPEC_SHARED_FIELDS                                                                              \
+    "timeout_s", "grace_s", "ports", "cpus", "memory_mb", "labels", "placement", "check", "check_http",      \
+        "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data", "lost_after_s"
+
+enum check_kind { CHECK_NONE, CHECK_COMMAND, CHECK_HTTP, CHECK_TCP };
+
+struct check_spec {
+    enum check_kind kind;
+    /* The shell command, or the path of the request. */
+    const char *text;
+    /* For HTTP and TCP: one of the task's ports, or if that is NULL, a fixed one. */
+    const char *port_name;
+    int64_t port;
+    /* For one check, and until the first success. */
+    int64_t timeout_ms, start_timeout_ms;
+};
 
 struct exec_spec {
     /* Ends with NULL. The array is owned, all texts are the document's. */
@@ -30,8 +48,7 @@ struct exec_spec {
     int64_t grace_ms;
     /* The names of ports that the drone chooses, as an array; or NULL. */
     const cJSON *ports;
-    /* A shell command that succeeds while the program is healthy; or NULL. */
-    const char *check;
+    struct check_spec check;
     /* Reserved on the drone, and the program's limits if the drone can set any; 0: none. */
     int64_t cpus_milli, memory_mb;
 };

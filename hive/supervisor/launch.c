@@ -1,4 +1,5 @@
-/* The supervisor has no threads, so its child may call any function. It reports a failure through a pipe that exec closes. */
+/* The supervisor has no threads, so its child may call any function. It reports a failure through a pipe that
+ * exec closes. */
 #include "supervisor/launch.h"
 
 #include <ctype.h>

@@ -25,7 +25,8 @@ enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER };
  * errno. */
 enum start_step launch_become(const struct launch *launch, int output);
 
-/* Starts the program. Returns its pid, and the read end of its output, which does not block. 0: it does not run, and the status says why. */
+/* Starts the program. Returns its pid, and the read end of its output, which does not block. 0: it does not
+ * run, and the status says why. */
 pid_t launch_program(const struct launch *launch, int *reader, struct task_status *status);
 
 /* Sets the status of a program that was not started: "cannot WHAT NAME: ERRNO HINT". */

@@ -1,4 +1,5 @@
-/* A program that is no task could take a chosen port before the task does, but the kernel gives out such ports in a random order. */
+/* A program that is no task could take a chosen port before the task does, but the kernel gives out such
+ * ports in a random order. */
 #include "supervisor/ports.h"
 
 #include <errno.h>
@@ -78,4 +79,15 @@ int ports_choose(const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES])
     if (used >= HIVE_TASK_PORTS_BYTES)
         result = -E2BIG;
     return result;
+}
+
+int ports_find(const char *ports, const char *name)
+{
+    size_t bytes = strlen(name);
+    for (const char *at = ports; *at; at += strspn(at, " ")) {
+        if (strncmp(at, name, bytes) == 0 && at[bytes] == '=')
+            return (int)strtol(at + bytes + 1, NULL, 10);
+        at += strcspn(at, " ");
+    }
+    return 0;
 }

@@ -6,7 +6,11 @@
 
 #include "hive/limits.h"
 
-/* Chooses a free port for each of the names, and reserves it until this process ends. 0 or a negative errno. */
+/* Chooses a free port for each of the names, and reserves it until this process ends. 0 or a negative
+ * errno. */
 int ports_choose(const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES]);
+
+/* The number of the port with this name; 0: there is none. */
+int ports_find(const char *ports, const char *name);
 
 #endif

@@ -45,6 +45,7 @@ enum reason {
     REASON_ENDED,
     REASON_TIMEOUT,
     REASON_UNHEALTHY,
+    REASON_NEVER_READY,
     REASON_STOPPED,
     REASON_DRONE_STOPPED,
     REASON_DRONE_GONE
@@ -115,6 +116,8 @@ static void take_verdict(struct supervisor *supervisor, enum check_verdict verdi
         announce(supervisor);
     else if (verdict == CHECK_UNHEALTHY)
         stop_task(supervisor, REASON_UNHEALTHY, supervisor->spec.grace_ms);
+    else if (verdict == CHECK_NEVER_READY)
+        stop_task(supervisor, REASON_NEVER_READY, supervisor->spec.grace_ms);
 }
 
 /* Without that, an update would stop the old instances of a service while images are pulled for the new
@@ -123,8 +126,8 @@ static void await_container(struct supervisor *supervisor, int64_t now_ms)
 {
     supervisor->awaits_container = !engine_has_container(supervisor->directory);
     supervisor->check.due_ms = now_ms + CONTAINER_MS;
-    supervisor->check.start_ms = now_ms + HIVE_CHECK_START_MS;
-    if (supervisor->awaits_container || supervisor->spec.check)
+    supervisor->check.began_ms = now_ms;
+    if (supervisor->awaits_container || supervisor->spec.check.kind)
         return;
     supervisor->check.due_ms = INT64_MAX;
     announce(supervisor);
@@ -242,7 +245,8 @@ static void take_signal(struct supervisor *supervisor)
  * up. */
 static void report_ending(struct supervisor *supervisor)
 {
-    bool is_ending = !supervisor->program || supervisor->reason == REASON_UNHEALTHY;
+    bool is_ending = !supervisor->program || supervisor->reason == REASON_UNHEALTHY ||
+                     supervisor->reason == REASON_NEVER_READY;
     if (!is_ending || supervisor->status.is_ending)
         return;
     supervisor->status.is_ending = true;
@@ -373,6 +377,12 @@ static void describe_end(struct supervisor *supervisor)
         snprintf(detail, sizeof detail, "stopped because its health check failed: %s",
                  supervisor->check.failure);
         break;
+    case REASON_NEVER_READY:
+        status->state = FSM_TASK_FAILED;
+        snprintf(detail, sizeof detail,
+                 "stopped because its health check failed for %g s (--start-timeout): %s",
+                 (double)supervisor->spec.check.start_timeout_ms / 1000, supervisor->check.failure);
+        break;
     case REASON_STOPPED:
         status->state = FSM_TASK_STOPPED;
         break;
@@ -476,7 +486,7 @@ static int run(struct supervisor *supervisor, mode_t mask)
         record_session(supervisor);
         check_limits(supervisor, &error);
         supervisor->awaits_container = supervisor->is_container;
-        supervisor->status.is_starting = supervisor->is_container || supervisor->spec.check;
+        supervisor->status.is_starting = supervisor->is_container || supervisor->spec.check.kind;
         if (supervisor->status.is_starting)
             task_status_write(supervisor->directory, &supervisor->status);
         else
@@ -488,11 +498,11 @@ static int run(struct supervisor *supervisor, mode_t mask)
     supervisor->kill_pause_ms = KILL_AGAIN_MS;
     supervisor->stop_ms = supervisor->spec.timeout_ms ? now_ms + supervisor->spec.timeout_ms : INT64_MAX;
     supervisor->check.due_ms = supervisor->status.is_starting ? now_ms : INT64_MAX;
-    supervisor->check.start_ms = now_ms + HIVE_CHECK_START_MS;
+    supervisor->check.began_ms = now_ms;
     if (is_running) {
         supervise(supervisor);
         report_ending(supervisor);
-        if (supervisor->is_container && supervisor->spec.check)
+        if (supervisor->is_container && supervisor->spec.check.kind)
             kill_marked(supervisor);
         cgroup_kill(supervisor->group);
         describe_end(supervisor);

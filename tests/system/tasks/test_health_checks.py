@@ -6,10 +6,11 @@ import os
 import pathlib
 import re
 import resource
+import sys
 import time
 
 import pytest
-from cluster import await_
+from cluster import await_, free_port
 from processes import is_alive
 from programs import STUBBORN, alive, run, start_with_drone, supervisor, verb
 
@@ -38,7 +39,7 @@ def test_what_a_health_check_has_started_ends_with_it(cluster, tmp_path):
 
 def test_a_health_check_that_takes_too_long_ends_with_its_other_process_groups(cluster, tmp_path):
     check = f"test -e {tmp_path}/pid || timeout 600 sh -c 'echo $$ > {tmp_path}/pid; exec sleep 600'; true"
-    identity, _ = run(cluster, "--check", check, "--", "sleep", "600")
+    identity, _ = run(cluster, "--check", check, "--check-timeout", "1s", "--", "sleep", "600")
     cluster.await_task(identity, "running")
     await_(lambda: not is_alive(int((tmp_path / "pid").read_text())), "the first check has ended")
 
@@ -129,3 +130,65 @@ def test_a_check_that_cannot_be_started_reports_the_cause(cluster):
         resource.prlimit(process, resource.RLIMIT_NOFILE, limits)
     reason = cluster.await_task(identity, "failed")["detail"]
     assert reason == "stopped because its health check failed: cannot start it: Too many open files"
+
+
+def file_server(directory, port="$PORT_web", host="127.0.0.1"):
+    return ["--", sys.executable, "-m", "http.server", "--bind", host, "--directory", str(directory), port]
+
+
+def test_an_http_check_needs_a_good_status_and_no_other_program(cluster, tmp_path):
+    identity, _ = run(cluster, "--check-http", "/up", "--env", "PATH=/nowhere", *file_server(tmp_path))
+    await_(lambda: verb(cluster, "logs", identity).stdout.count(b'"GET /up HTTP/1.1" 404') > 3, "checks fail")
+    assert cluster.task(identity)["state"] == "assigned"
+    (tmp_path / "up").mkdir()  # a redirect
+    port = cluster.await_task(identity, "running")["ports"]["web"]
+    (tmp_path / "up").rmdir()
+    assert cluster.await_task(identity, "failed")["detail"].endswith(f"failed: HTTP status 404 from port {port}")
+
+
+def test_a_check_finds_its_port(cluster, tmp_path):
+    fixed = str(free_port())
+    tasks = [
+        run(cluster, "--check-tcp", *file_server(tmp_path)),
+        run(cluster, "--check-tcp", "--port", "admin", *file_server(tmp_path, "$PORT_http")),
+        run(cluster, "--check-tcp", "--port", "http", "--check-port", "web", *file_server(tmp_path)),
+        run(cluster, "--check-http", "/", "--check-port", fixed, *file_server(tmp_path, fixed)),
+    ]
+    for identity, _ in tasks:
+        cluster.await_task(identity, "running")
+
+
+def test_a_check_reaches_a_server_that_only_has_ipv6(cluster, tmp_path):
+    addresses = pathlib.Path("/proc/net/if_inet6")
+    if not addresses.exists() or " lo" not in addresses.read_text(encoding="utf-8"):
+        pytest.skip("needs IPv6")
+    for check in ("--check-tcp", "--check-http=/"):
+        cluster.await_task(run(cluster, check, *file_server(tmp_path, host="::1"))[0], "running")
+
+
+def test_a_program_that_is_not_ready_within_its_start_timeout_fails(cluster):
+    result = verb(cluster, "run", "--wait", "--port", "db", "--check-tcp", "--start-timeout", "300ms", "sleep", "600")
+    assert result.returncode == 143
+    assert re.search(rb"for 0.3 s \(--start-timeout\): cannot connect to port \d+: Connection refused", result.stderr)
+
+
+def test_a_check_that_cannot_work_is_refused(cluster):
+    for options, message in [
+        (["--check-tcp"], b"which port to check"),
+        (["--check-tcp", "--port", "a", "--port", "b"], b"which port to check"),
+        (["--check-tcp", "--port", "a", "--check-port", "b"], b"which port to check"),
+        (["--check-tcp", "--check", "true"], b"only one of"),
+        (["--check-http", "http://localhost/"], b"a path such as /health"),
+        (["--check-port", "80"], b'needs "check_http"'),
+        (["--start-timeout", "2m"], b"need a health check"),
+        (["--check-tcp", "--port", "a", "--image", "box", "--network", "none"], b"only reach containers"),
+    ]:
+        result = verb(cluster, "run", *options, "--", "true")
+        assert result.returncode == 2 and message in result.stderr, result
+
+
+def test_an_update_replaces_one_kind_of_check_by_another(cluster):
+    identity, _ = run(cluster, "--replicas", "1", "--port", "a", "--check-tcp", "--check-port", "a", "sleep", "600")
+    for option, fields in [("--check-http=/", {"check_http", "check_port"}), ("--check=true", {"check"})]:
+        assert verb(cluster, "update", identity, option).returncode == 0
+        assert {name for name in cluster.task(identity)["exec"] if name.startswith("check")} == fields

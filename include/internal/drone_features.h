@@ -1,0 +1,22 @@
+/* What a drone reports in /healthz beyond struct hive_health, whose layout is fixed. */
+#ifndef INTERNAL_DRONE_FEATURES_H
+#define INTERNAL_DRONE_FEATURES_H
+
+#include "hive/api.h"
+
+/* The version of the leader's orders and of the answers to them. Version 1.0.0 sends none. */
+#define DRONE_PROTOCOL 2
+
+#define DRONE_STORE_BYTES 17 /* 16 hexadecimal digits */
+
+struct drone_features {
+    int protocol;
+    /* Identifies the directory with the data of its services; empty: it has none. */
+    char store[DRONE_STORE_BYTES];
+};
+
+/* hive_health_parse, which also fills `features`. */
+int health_parse_with_features(const char *json, size_t bytes, struct hive_health *health,
+                               struct drone_features *features, struct hive_error *error);
+
+#endif
