@@ -59,9 +59,9 @@ VERSION       = $(call once,VERSION,sed -n 's/.*HIVE_VERSION "\(.*\)"/\1/p' incl
 show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
 
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ alone.
-LIB_SOURCES      := $(wildcard $(foreach m,base options security client httpd history,hive/$(m)/*.c))
+COMMON_SOURCES   := $(wildcard $(foreach m,base options security client httpd history,hive/$(m)/*.c))
 EMBED_SOURCES    := hive/node/embedded.c
-CORE_SOURCES     := $(filter-out $(LIB_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
+CORE_SOURCES     := $(filter-out $(COMMON_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
 LAUNCHER_SOURCES := $(wildcard launcher/*.c launcher/*/*.c)
 UNIT_SOURCES     := $(wildcard tests/unit/*/*.c)
@@ -72,7 +72,7 @@ FUZZ_SOURCES     := $(wildcard tests/fuzz/*.c)
 
 objects = $(patsubst %.c,$(OBJ)/%.o,$(1))
 
-LIBHIVE   := $(BUILD)/lib/libhive.a
+COMMON    := $(BUILD)/lib/common.a
 COREHIVE  := $(BUILD)/lib/core.a
 TESTLIB   := $(BUILD)/lib/testlib.a
 TOPLIB    := $(BUILD)/lib/hivetop.a
@@ -86,8 +86,8 @@ FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-asan test-tsan check sim mutants fuzz fuzzers bench lint format docs install \
-        install-path install-target install-programs install-library static dist deb uninstall deps test-deps clean
+.PHONY: all programs libraries units benches help run test test-units test-debian test-asan test-tsan check sim mutants fuzz fuzzers bench lint format docs install \
+        install-path install-target install-programs install-manual install-library static dist deb uninstall deps test-deps clean
 .DELETE_ON_ERROR:
 .SECONDARY:
 
@@ -107,7 +107,7 @@ run: all ## Build, launch 5 queens and 3 drones, and open hivetop on them
 
 # ---- compiling ----
 
-$(OBJ)/hive/%.o: INCLUDES += -Ihive
+$(OBJ)/hive/%.o: INCLUDES += -Ihive -include include/internal/c_locale.h
 $(OBJ)/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
@@ -116,7 +116,7 @@ $(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
 # linked with gold if it is there, which takes half as long.
-$(OBJ)/tests/unit/%.o: OPTIMIZE := -O0 -g
+$(OBJ)/tests/unit/%.o: override OPTIMIZE := -O0 -g1
 $(OBJ)/tests/unit/%.o: FORTIFY :=
 $(BUILD)/unit/%: LINKER = $(if $(SANITIZE),,$(GOLD))
 GOLD = $(call once,GOLD,command -v ld.gold >/dev/null && echo -fuse-ld=gold)
@@ -127,31 +127,35 @@ $(OBJ)/%.o: %.c Makefile
 	@mkdir -p $(@D)
 	$(call show,CC,$<)$(COMPILE) -MMD -MP -c -o $@ $<
 
-$(LIBHIVE): $(call objects,$(LIB_SOURCES))
+$(COMMON): $(call objects,$(COMMON_SOURCES))
 $(COREHIVE): $(call objects,$(CORE_SOURCES))
 $(TESTLIB): $(call objects,$(TESTLIB_SOURCES))
 $(TOPLIB): $(call objects,$(filter-out %/main.c,$(HIVETOP_SOURCES)))
 $(LAUNCHLIB): $(call objects,$(filter-out %/main.c,$(LAUNCHER_SOURCES)))
 $(SIMLIB): $(call objects,tests/sim/random.c tests/sim/sim_disk.c)
-$(LIBHIVE) $(COREHIVE) $(TESTLIB) $(TOPLIB) $(LAUNCHLIB) $(SIMLIB):
+$(COMMON) $(COREHIVE) $(TESTLIB) $(TOPLIB) $(LAUNCHLIB) $(SIMLIB):
 	@mkdir -p $(@D)
 	@rm -f $@
 	$(call show,AR,$@)$(AR) rcs $@ $^
 
-$(BIN)/hive: $(OBJ)/hive/main.o $(COREHIVE) $(LIBHIVE)
+$(BIN)/hive: $(OBJ)/hive/main.o $(COREHIVE) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
-# The library for programs that embed a queen: everything of hive but its main function, with only the functions
-# named hive_* visible.
+# The library for programs that embed a queen: everything of hive but its main function, with only those names visible
+# that the installed headers have, and those that 1.0.0 exported without a header.
+HEADERS    := $(filter-out %/banned.h,$(wildcard include/hive/*.h))
+UNDECLARED := hive_join_name_parse hive_join_token_begins hive_join_token_format hive_join_token_parse \
+              hive_token_of_environment hive_token_read hive_token_take hive_utf8_character
 EMBED      := $(BUILD)/embed/libhive
 EMBED_ABI  := 0
 EMBED_LIBS := $(EMBED).a $(EMBED).so.$(EMBED_ABI) $(BUILD)/embed/hive.pc
 libraries: $(EMBED_LIBS)
 
-$(EMBED).o: $(call objects,$(EMBED_SOURCES) $(CORE_SOURCES) $(LIB_SOURCES))
+$(EMBED).o: $(call objects,$(EMBED_SOURCES) $(CORE_SOURCES) $(COMMON_SOURCES))
 	@mkdir -p $(@D)
-	$(call show,LD,$@)$(LD) -r -o $@ $^ && objcopy --wildcard --keep-global-symbol='hive_*' $@
+	@{ sed -zE 's,/\*([^*]|\*+[^*/])*\*+/,,g' $(HEADERS); echo $(UNDECLARED); } | grep -aow 'hive_\w*' > $(EMBED).symbols
+	$(call show,LD,$@)$(LD) -r -o $@ $^ && objcopy --keep-global-symbols=$(EMBED).symbols $@
 
 $(EMBED).a: $(EMBED).o
 	@rm -f $@
@@ -168,11 +172,11 @@ $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive' 'Libs.private: -lm -pthread' 'Requires: libuv' \
 	  'Requires.private: $(filter-out libuv,$(PACKAGES))' > $@
 
-$(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(LIBHIVE)
+$(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(SCREEN_LIBS) $(LIBS)
 
-$(BIN)/launcher: $(call objects,$(LAUNCHER_SOURCES)) $(LIBHIVE)
+$(BIN)/launcher: $(call objects,$(LAUNCHER_SOURCES)) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
@@ -185,18 +189,18 @@ SIM_WRAPPED := hive_clock_monotonic_ms hive_clock_boot_ms hive_clock_offset_ms h
                replica_snapshot_failed snapshots_have_room
 
 # Programs are tested apart: each may call its files and functions as it likes.
-$(BUILD)/unit/hivetop/%: $(OBJ)/tests/unit/hivetop/%.o $(TESTLIB) $(TOPLIB) $(LIBHIVE)
+$(BUILD)/unit/hivetop/%: $(OBJ)/tests/unit/hivetop/%.o $(TESTLIB) $(TOPLIB) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(SCREEN_LIBS) $(LIBS)
 
-$(BUILD)/unit/launcher/%: $(OBJ)/tests/unit/launcher/%.o $(TESTLIB) $(LAUNCHLIB) $(LIBHIVE)
+$(BUILD)/unit/launcher/%: $(OBJ)/tests/unit/launcher/%.o $(TESTLIB) $(LAUNCHLIB) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)
 
 $(BUILD)/unit/io/peers_test: LINKER = -Wl,--wrap=uv_getaddrinfo
 $(BUILD)/unit/replica/snapshot_test: LINKER = -Wl,--wrap=raft_entry_at
 $(BUILD)/unit/replica/replica_test: LINKER = -Wl,--wrap=fsm_entries_bytes
-$(BUILD)/unit/%: $(OBJ)/tests/unit/%.o $(TESTLIB) $(COREHIVE) $(SIMLIB) $(LIBHIVE)
+$(BUILD)/unit/%: $(OBJ)/tests/unit/%.o $(TESTLIB) $(COREHIVE) $(SIMLIB) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)
 
@@ -204,22 +208,22 @@ $(BUILD)/share/hive/lessons: # where launcher finds them, as if it were installe
 	@mkdir -p $(@D)
 	@ln -sfnr share/lessons $@
 
-$(CHECKER): $(OBJ)/tests/system/check_history.o $(LIBHIVE)
+$(CHECKER): $(OBJ)/tests/system/check_history.o $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
 $(SIM): LINKER = $(foreach f,$(SIM_WRAPPED),-Wl,--wrap=$(f))
-$(SIM): $(call objects,$(SIM_SOURCES) $(SIM_TESTED)) $(LIBHIVE)
+$(SIM): $(call objects,$(SIM_SOURCES) $(SIM_TESTED)) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
-$(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(LIBHIVE)
+$(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
 # libFuzzer has their main function. Other builds only link them, so that they stay in step with the code.
 $(BUILD)/fuzzers/%: LINKER = $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,-Xlinker --defsym=main=LLVMFuzzerTestOneInput)
-$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(COREHIVE) $(LIBHIVE)
+$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(COREHIVE) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
@@ -227,11 +231,24 @@ $(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(COREHIVE) $(LIBHIVE)
 
 # ---- testing ----
 
-test: test-deps ## Install what the tests need (if missing), build, and run every test
+RUN_TESTS = $(PYTHON) tests/run --build $(BUILD) $(ONLY:%=--only '%') $(TEST_JOBS:%=--jobs %)
+
+test: test-deps ## Install what the tests need (if missing), build, and run every test, or ONLY="raft keys"
 	@$(MAKE) --no-print-directory check
 
 check: programs libraries units docs fuzzers $(SIM)
-	@$(PYTHON) tests/run --build $(BUILD)
+	@$(RUN_TESTS)
+
+test-units: test-deps ## Only the unit tests; with VARIANT=asan, under AddressSanitizer and UBSan
+	@$(MAKE) --no-print-directory units
+	@$(RUN_TESTS) --units
+
+# Variables of the command line, such as ONLY or CFLAGS, also apply in the root.
+SUITE ?= trixie
+GOAL  ?= test
+test-debian: ## As root: 'make test' in a bare Debian, SUITE=trixie [UNPRIVILEGED=1] [ONLY=…] [GOAL=run] [ROOTS=DIR]
+	@share/tools/in-debian $(if $(ROOTS),--roots '$(ROOTS)') $(if $(UNPRIVILEGED),--unprivileged) $(SUITE) \
+	  make $(GOAL) $(MAKEOVERRIDES)
 
 test-asan: test-deps ## The tests under AddressSanitizer and UndefinedBehaviorSanitizer
 	@$(MAKE) --no-print-directory check VARIANT=asan
@@ -256,7 +273,7 @@ bench: test-deps ## Writes per second and latency, beside etcd's where it is ins
 	@$(MAKE) --no-print-directory programs benches
 	@$(PYTHON) tests/bench/run --build $(BUILD)
 
-lint: ## Layout, and the static checkers
+lint: ## Layout and static checks of the files added after 1.0.0
 	@share/tools/lint
 
 format: ## Lay the code out (clang-format)
@@ -291,10 +308,15 @@ install-target: install-path
 	@(umask 022; mkdir -p $(DESTDIR)$(PREFIX)/bin) 2>/dev/null && test -w $(DESTDIR)$(PREFIX)/bin || { echo "You may not write to $(DESTDIR)$(PREFIX):" \
 	  "run 'sudo make install', or 'make install PREFIX=\$$HOME/.local'" >&2; exit 1; }
 
-# Messages refer to these by their names.
-MANUALS := README.md SECURITY.md ARCHITECTURE.md $(wildcard docs/*.md docs/*.svg)
+# The documents, and the files that they link to. Messages and links need the paths that these have in the sources.
+MANUALS := README.md SECURITY.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LICENSE share/lessons/README share/task.schema.json \
+           $(wildcard docs/*.md docs/*.svg share/examples/*.* share/kubernetes/* share/systemd/*)
 
-install-programs: install-target programs docs
+install-manual: install-target
+	@$(foreach folder,$(sort $(dir $(MANUALS))),install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/hive/$(folder) \
+	  $(foreach file,$(MANUALS),$(if $(filter $(folder),$(dir $(file))),$(file))) &&) true
+
+install-programs: install-manual programs docs
 	@install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	@for file in $(DOCS:$(BUILD)/%=%); do install -D -m 644 $(BUILD)/$$file $(DESTDIR)$(PREFIX)/$$file || exit 1; done
@@ -303,7 +325,6 @@ install-programs: install-target programs docs
 	install -m 644 share/task.schema.json $(DESTDIR)$(PREFIX)/share/hive
 	@install -d $(DESTDIR)$(PREFIX)/share/hive/prometheus
 	install -m 644 share/prometheus/* $(DESTDIR)$(PREFIX)/share/hive/prometheus
-	@for file in $(MANUALS); do install -D -m 644 $$file $(DESTDIR)$(PREFIX)/share/doc/hive/$$file || exit 1; done
 
 install-library: install-target libraries
 	@install -d $(DESTDIR)$(PREFIX)/lib/pkgconfig $(DESTDIR)$(PREFIX)/include/hive
@@ -311,7 +332,7 @@ install-library: install-target libraries
 	@ln -sf libhive.so.$(EMBED_ABI) $(DESTDIR)$(PREFIX)/lib/libhive.so
 	@sed 's|^prefix=.*|prefix=$(PREFIX)|' $(BUILD)/embed/hive.pc > $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
 	@chmod 644 $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
-	@install -m 644 $(filter-out %/banned.h,$(wildcard include/hive/*.h)) $(DESTDIR)$(PREFIX)/include/hive
+	@install -m 644 $(HEADERS) $(DESTDIR)$(PREFIX)/include/hive
 
 static: all ## Pack the programs with all their libraries, for machines that lack these: build/static/hive.tar.gz
 	@CC="$(CC)" share/packaging/static/pack $(BUILD)
@@ -340,7 +361,7 @@ uninstall: install-path ## Remove what install put there
 	  $(patsubst share/%,%,$(wildcard share/lessons/* share/prometheus/*))) \
 	  $(addprefix $(DESTDIR)$(PREFIX)/,$(wildcard include/hive/*.h))
 	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/doc/hive/,$(MANUALS))
-	@rmdir $(addprefix $(DESTDIR)$(PREFIX)/share/doc/,hive/docs hive) 2>/dev/null || true
+	@find $(DESTDIR)$(PREFIX)/share/doc/hive -type d -empty -delete 2>/dev/null || true
 	@# In ~/.local, people keep lessons of their own there.
 	@rmdir $(addprefix $(DESTDIR)$(PREFIX)/,share/hive/lessons share/hive/prometheus share/hive include/hive) 2>/dev/null || true
 	@rm -f $(DESTDIR)$(PREFIX)/lib/libhive.* $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc

@@ -3,6 +3,7 @@
 
 #include "hive/buffer.h"
 #include "hive/memory.h"
+#include "internal/c_locale.h"
 
 void hive_buffer_finish(struct hive_buffer *buffer)
 {
@@ -51,11 +52,13 @@ void hive_buffer_vformat(struct hive_buffer *buffer, const char *format, va_list
     /* Usually there is enough room, and then nothing is formatted twice. */
     char *end = hive_buffer_reserve(buffer, buffer->capacity - buffer->size < 32 ? 64 : 0);
     size_t room = buffer->capacity - buffer->size;
+    locale_t before = uselocale(hive_c_locale());
     int bytes = vsnprintf(end, room, format, arguments);
     if (bytes >= 0 && (size_t)bytes >= room) {
         end = hive_buffer_reserve(buffer, (size_t)bytes);
         vsnprintf(end, (size_t)bytes + 1, format, again);
     }
+    uselocale(before);
     va_end(again);
     if (bytes > 0)
         buffer->size += (size_t)bytes;
@@ -131,7 +134,9 @@ char *hive_format(const char *format, ...)
     char *text;
     va_list arguments;
     va_start(arguments, format);
+    locale_t before = uselocale(hive_c_locale());
     int bytes = vasprintf(&text, format, arguments);
+    uselocale(before);
     va_end(arguments);
     return checked(bytes < 0 ? NULL : text, 0);
 }
