@@ -11,7 +11,7 @@
 
 #define SHA1_BYTES 20
 
-static const char alphabet[64] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 void hive_base64_append(struct hive_buffer *buffer, const void *data, size_t bytes)
 {
