@@ -19,7 +19,6 @@
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/error.h"
-#include "hive/file.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
 #include "hive/log.h"
@@ -31,13 +30,12 @@
 #include "hive/version.h"
 #include "node/hollow.h"
 #include "node/identity.h"
+#include "node/restore.h"
 #include "node/service_manager.h"
 #include "queen/force_new_cluster.h"
 #include "queen/queen.h"
-#include "queen/recover.h"
 #include "queen/state_program.h"
 #include "scheduler/controller.h"
-#include "store/store.h"
 
 /* How often to check that the data directory is still there. */
 #define CHECK_MS 1000
@@ -120,25 +118,6 @@ static int open_listener(struct node *node, bool *is_loopback, int *listener, st
     return 0;
 }
 
-/* Creates the data directory from a backup. */
-static int restore(const struct node *node, struct hive_error *error)
-{
-    const struct node_config *config = node->config;
-    struct raft_snapshot *content = hive_calloc(1, sizeof *content);
-    int code = hive_file_check_owner(config->restore, error); /* a backup contains programs */
-    if (!code)
-        code = queen_verify_backup(config->restore, content, error);
-    free(content);
-    if (!code)
-        code = store_restore(config->data_directory, config->restore, node->address, FSM_FORMAT, error);
-    if (code)
-        return hive_error_prefix(error, code, "cannot restore%s",
-                                 code == -EEXIST ? " (leave out --restore to continue with the existing data)"
-                                                 : "");
-    hive_log_info("restored", LOG_S("from", config->restore), LOG_S("to", config->data_directory));
-    return 0;
-}
-
 static int start_state_program(struct node *node, struct hive_error *error)
 {
     char *directory = hive_format("%s/state-machine", node->config->data_directory);
@@ -210,7 +189,7 @@ static int start_queen(struct node *node, struct hive_error *error)
     faults_attach(node->faults, node->client);
     struct queen_new_cluster new_cluster = {
         .directory = config->data_directory, .address = node->address, .force = config->force};
-    int code = config->restore             ? restore(node, error)
+    int code = config->restore ? node_restore(config->data_directory, config->restore, node->address, error)
                : config->force_new_cluster ? queen_force_new_cluster(&new_cluster, error)
                                            : 0;
     if (!code)

@@ -654,7 +654,7 @@ const struct hive_option cli_node_options[] = {
      .help = "Wait until this queen is added to a group with 'hive members add'"},
     {OPTION("restore", STRING, restore, "FILE"), .group = QUEENS,
      .help = "Start a new group of one queen from this backup (made with 'hive snapshot save'); --data-dir "
-             "must be empty",
+             "must be empty. Later starts with the same backup continue with the data",
      .completion = "file"},
     {OPTION("force-new-cluster", FLAG, force_new_cluster, NULL), .group = QUEENS,
      .help = "If the majority of the group is permanently lost: start a new group of this queen alone, with "

@@ -175,14 +175,18 @@ def test_a_restored_backup_is_a_group_of_one(start_cluster, tmp_path):
         assert list(members(restored)) == [queen.address]
         assert identity(queen) not in {identity(q) for q in cluster.queens}
         restored.put("b", b"2")
-        # The same command line again would discard all later writes, so it is rejected.
-        assert queen.terminate() == 0
-        queen.start()
-        assert queen.process.wait(PATIENCE_S) == 1
-        assert "leave out --restore" in queen.log_tail(1)
-        queen.arguments = queen.arguments[: queen.arguments.index("--restore")]
-        queen.start()
+        queen.restart()  # with --restore still among its options
         assert restored.get("b") == b"2"
+
+        cluster.put("a", b"other")
+        backup.write_bytes(cluster.request("GET", "/snapshot").body)
+        queen.restart()
+        assert queen.process.wait(PATIENCE_S) == 1, "another backup is neither restored over the data, nor ignored"
+        assert "leave out --restore" in queen.log_tail(1)
+
+        backup.unlink()
+        queen.start()
+        assert (restored.get("a"), restored.get("b")) == (b"1", b"2")
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,90 @@
+/* A restored directory records its origin in a file: a line with the index, term and checksum of the backup,
+ * then the backup's path. */
+#include "node/restore.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "hive/file.h"
+#include "hive/log.h"
+#include "hive/memory.h"
+#include "queen/recover.h"
+#include "store/crc32c.h"
+#include "store/directory.h"
+#include "store/store.h"
+
+#define ORIGIN_FILE  "restored-from"
+#define ORIGIN_BYTES 8192
+
+static int add_to_checksum(const void *slice, size_t bytes, void *context, struct hive_error *error)
+{
+    uint32_t *checksum = context;
+    (void)error;
+    *checksum = crc32c(*checksum, slice, bytes);
+    return 0;
+}
+
+/* Verifies the backup, and appends the line that identifies it. */
+static int identify(const char *backup, struct hive_buffer *line, struct hive_error *error)
+{
+    struct raft_snapshot *content = hive_calloc(1, sizeof *content);
+    uint32_t checksum = 0;
+    int code = hive_file_check_owner(backup, error); /* a backup contains programs */
+    if (!code)
+        code = queen_verify_backup(backup, content, error);
+    if (!code)
+        code = store_snapshot_each_slice(backup, add_to_checksum, &checksum, error);
+    if (!code)
+        hive_buffer_format(line, "%" PRIu64 " %" PRIu64 " %08" PRIx32 "\n", content->index, content->term,
+                           checksum);
+    free(content);
+    return code;
+}
+
+/* `line` is empty if the backup cannot be read. A deleted one is recognised by its path. */
+static bool is_origin(const char *origin_path, const char *backup, const struct hive_buffer *line)
+{
+    struct hive_buffer origin = {0};
+    bool is_same = false;
+    if (hive_file_read(origin_path, ORIGIN_BYTES, &origin, NULL) == 0 && origin.size) {
+        const char *end = strchr(origin.data, '\n');
+        is_same = line->size ? strncmp(origin.data, line->data, line->size) == 0
+                             : end && strcmp(end + 1, backup) == 0 && access(backup, F_OK) != 0;
+    }
+    hive_buffer_finish(&origin);
+    return is_same;
+}
+
+static bool has_queen(const char *directory)
+{
+    char *identity = hive_format("%s/" DIRECTORY_IDENTITY_NAME, directory);
+    bool exists = access(identity, F_OK) == 0;
+    free(identity);
+    return exists;
+}
+
+int node_restore(const char *directory, const char *backup, const char *address, struct hive_error *error)
+{
+    struct hive_buffer origin = {0};
+    char *origin_path = hive_format("%s/" ORIGIN_FILE, directory);
+    int code = identify(backup, &origin, error);
+    if (has_queen(directory) && is_origin(origin_path, backup, &origin)) {
+        hive_log_info("restored before: continuing with the existing data", LOG_S("from", backup),
+                      LOG_S("advice", "to return to the backup, start with an empty --data-dir"));
+        code = 0;
+    } else if (!code) {
+        hive_buffer_append_text(&origin, backup);
+        code = store_restore(directory, backup, address, FSM_FORMAT, error);
+        if (!code)
+            code = hive_file_write(origin_path, origin.data, origin.size, 0600, error);
+        if (!code)
+            hive_log_info("restored", LOG_S("from", backup), LOG_S("to", directory));
+    }
+    hive_buffer_finish(&origin);
+    free(origin_path);
+    if (code)
+        hive_error_prefix(error, code, "cannot restore%s",
+                          code == -EEXIST ? " (leave out --restore to continue with the existing data)" : "");
+    return code;
+}
