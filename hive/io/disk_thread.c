@@ -4,6 +4,7 @@
  * also halves the number of context switches. */
 #include "io/disk_thread.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <unistd.h>
@@ -30,6 +31,8 @@ struct log_writer {
     struct store *store;
     log_writer_durable *durable;
     void *context;
+    log_writer_failed *_Atomic failed;
+    void *failed_context;
     uv_timer_t settle;
     /* Records of the next write, and its number. */
     struct hive_buffer records;
@@ -42,7 +45,8 @@ struct log_writer {
     /* The running write. These fields belong to the thread meanwhile. */
     struct hive_buffer written;
     uint64_t written_write, written_ns;
-    bool is_running, is_writing, is_settling;
+    bool is_running, is_writing, is_settling, has_failed;
+    struct hive_error error;
     bool is_closing;
     /* Set to end the thread. */
     bool must_end;
@@ -53,14 +57,15 @@ struct log_writer {
     atomic_bool is_nearly_full;
 };
 
-/* Called on the thread. Ends the process at once: nothing may be sent that relies on
- * data that is not durable. */
-static void check(int code, const struct hive_error *error)
+/* Called on the thread. Nothing may be sent that relies on data that is not durable. */
+static void check(struct log_writer *writer, int code)
 {
     if (!code)
         return;
-    hive_log_error("stopping: the log cannot be written", LOG_S("error", error->message));
-    _exit(HIVE_EXIT_FAILED);
+    hive_log_error("stopping: the log cannot be written", LOG_S("error", writer->error.message));
+    if (!writer->failed)
+        _exit(HIVE_EXIT_FAILED);
+    writer->has_failed = true;
 }
 
 static void look_up_space(struct log_writer *writer)
@@ -73,7 +78,6 @@ static void look_up_space(struct log_writer *writer)
 static void run(void *context)
 {
     struct log_writer *writer = context;
-    struct hive_error error;
     uint64_t looked_ns = 0;
     for (;;) {
         uv_sem_wait(&writer->start);
@@ -82,10 +86,11 @@ static void run(void *context)
         uint64_t began_ns = uv_hrtime();
         bool must_look = !writer->is_settling && began_ns - looked_ns >= LOOK_NS;
         if (writer->is_writing)
-            check(store_write(writer->store, writer->written.data, writer->written.size, &error), &error);
+            check(writer,
+                  store_write(writer->store, writer->written.data, writer->written.size, &writer->error));
         writer->written_ns = uv_hrtime() - began_ns;
         if (writer->is_settling) {
-            check(store_settle(writer->store, &error), &error);
+            check(writer, store_settle(writer->store, &writer->error));
             look_up_space(writer); /* finish_write must know whether to look again later */
         }
         atomic_store(&writer->is_finished, true);
@@ -137,6 +142,11 @@ static void finish_write(uv_async_t *finished)
         return;
     bool was_write = writer->is_writing;
     writer->is_running = false;
+    if (writer->has_failed) {
+        if (!writer->is_closing)
+            writer->failed(writer->error.message, writer->failed_context);
+        return;
+    }
     if (was_write) {
         double seconds = (double)writer->written_ns / 1e9;
         count_time(&writer->times, seconds);
@@ -171,6 +181,13 @@ struct log_writer *log_writer_open(uv_loop_t *loop, struct store *store, log_wri
     return writer;
 }
 
+void log_writer_on_failure(struct log_writer *writer, log_writer_failed *failed, void *context)
+{
+    assert(failed);
+    writer->failed_context = context;
+    writer->failed = failed;
+}
+
 struct hive_buffer *log_writer_records(struct log_writer *writer)
 {
     return &writer->records;
@@ -186,6 +203,10 @@ void log_writer_flush(struct log_writer *writer)
 {
     if (writer->is_running || (!writer->has_records && !writer->must_settle))
         return;
+    if (writer->has_failed) {
+        hive_buffer_clear(&writer->records);
+        return;
+    }
     struct hive_buffer records = writer->records;
     writer->records = writer->written; /* reuses its memory */
     writer->written = records;

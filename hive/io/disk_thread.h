@@ -29,6 +29,11 @@ typedef void log_writer_durable(void *context, uint64_t write);
 struct log_writer *log_writer_open(uv_loop_t *loop, struct store *store, log_writer_durable *durable,
                                    void *context);
 
+/* From now on, a failed write calls `failed` once, instead of ending the process. Later records are discarded
+ * and never reported as durable, as with a disk that has stalled. */
+typedef void log_writer_failed(const char *message, void *context);
+void log_writer_on_failure(struct log_writer *writer, log_writer_failed *failed, void *context);
+
 /* The buffer to which the records of the next write are appended (store_encode_…). */
 struct hive_buffer *log_writer_records(struct log_writer *writer);
 

@@ -367,6 +367,11 @@ int hive_queen_start(uv_loop_t *loop, const char *const *options, struct hive_qu
     return 0;
 }
 
+void hive_queen_on_failure(struct hive_queen *queen, hive_queen_failed *failed, void *context)
+{
+    queen_on_failure(queen->node.queen, failed, context);
+}
+
 const char *hive_queen_address(const struct hive_queen *queen)
 {
     return queen->node.address;

@@ -1229,6 +1229,11 @@ void queen_destroy(struct queen *queen)
     free(queen);
 }
 
+void queen_on_failure(struct queen *queen, log_writer_failed *failed, void *context)
+{
+    log_writer_on_failure(queen->log_writer, failed, context);
+}
+
 /* ---- the group ---- */
 
 int queen_found(struct queen *queen, const struct raft_configuration *bootstrap, struct hive_error *error)

@@ -184,6 +184,9 @@ const struct trace *queen_trace(const struct queen *queen);
 const struct sync_times *queen_sync_times(const struct queen *queen);
 uint64_t queen_leader_changes(const struct queen *queen);
 
+/* See log_writer_on_failure. */
+void queen_on_failure(struct queen *queen, log_writer_failed *failed, void *context);
+
 /* The replicated state as it is applied here, for state_program.c. Valid until the loop runs. */
 struct fsm *queen_state(const struct queen *queen);
 

@@ -2,9 +2,7 @@
  * All queens replicate the same keys and values. The other queens can be embedded, too, or run as `hive
  * --queen`, and all commands of Hive work with the cluster.
  *
- * All functions and callbacks run on the thread of the loop. Callbacks must not block. Numbers need a decimal
- * point, and names of HTTP headers English letters ("if-match" is not "If-Match" in Turkish): after
- * setlocale(LC_ALL, ""), call setlocale(LC_NUMERIC, "C") and setlocale(LC_CTYPE, "C.UTF-8"). Link with
+ * All functions and callbacks run on the thread of the loop. Callbacks must not block. Link with
  * `pkg-config --libs hive`; share/examples/embedded.c is a complete program. */
 #ifndef HIVE_QUEEN_H
 #define HIVE_QUEEN_H
@@ -22,7 +20,7 @@ struct hive_queen;
  * …}. Returns 0, or a negative errno and a message. Recovering a large log can take long, and so can joining
  * a cluster with --token. With --state-machine, the process ignores SIGPIPE from then on, unless it handles
  * it. With --log-file, everything that the program writes to standard output and standard error goes there,
- * too. If the queen can no longer write its log, it ends the whole process with the status 1. */
+ * too. */
 int hive_queen_start(uv_loop_t *loop, const char *const *options, struct hive_queen **queen,
                      struct hive_error *error);
 
@@ -30,6 +28,12 @@ int hive_queen_start(uv_loop_t *loop, const char *const *options, struct hive_qu
  * callbacks make meanwhile are ignored. Runs the loop until nothing of the queen uses it any more, so it must
  * not be called from a callback. NULL is allowed. */
 void hive_queen_stop(struct hive_queen *queen);
+
+/* Calls `failed` (not NULL) once if the queen can no longer write its log. It then acknowledges no more
+ * writes, and the program should call hive_queen_stop after the callback has returned. Call this before the
+ * loop runs: without it, such a failure ends the whole process with the status 1. */
+typedef void hive_queen_failed(const char *message, void *context);
+void hive_queen_on_failure(struct hive_queen *queen, hive_queen_failed *failed, void *context);
 
 /* HOST:PORT at which other queens and commands reach this queen. */
 const char *hive_queen_address(const struct hive_queen *queen);

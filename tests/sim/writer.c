@@ -26,6 +26,14 @@ struct log_writer *log_writer_open(uv_loop_t *loop, struct store *store, log_wri
     return writer->node->writer = writer;
 }
 
+void log_writer_on_failure(struct log_writer *writer, log_writer_failed *failed, void *context)
+{
+    (void)writer;
+    (void)failed;
+    (void)context;
+    abort(); /* no simulated queen is embedded */
+}
+
 struct hive_buffer *log_writer_records(struct log_writer *writer)
 {
     return &writer->gathered;

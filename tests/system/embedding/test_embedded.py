@@ -1,10 +1,13 @@
 """Queens inside other programs: the example is compiled with an installed Hive, as users do it, and runs."""
 
+import glob
 import os
+import re
+import resource
 import subprocess
 
 import pytest
-from cluster import BUILD, PATIENCE_S, ROOT, await_, free_ports
+from cluster import BUILD, PATIENCE_S, ROOT, Node, await_, free_ports
 from hosts import Network
 from security.test_joining import Machine, commands, needs_hosts
 
@@ -138,6 +141,52 @@ def test_a_watch_reports_the_keys_of_the_snapshot_after_a_restart(prefix, tmp_pa
     keys = [f"key{number:02}" for number in range(25)]
     assert run(keys) == keys
     assert run(["last"]) == [*keys, "last"]
+
+
+def start_embedded(prefix, directory, *options, **environment):
+    program, address = str(directory / "program"), f"127.0.0.1:{free_ports(1)}"
+    compile_program(prefix, "shared", "tests/system/embedding/embedded_queen.c", program)
+    arguments = ["--listen", address, "--data-dir", str(directory / "data"), *options]
+    queen = Node("q1", "queen", address, arguments, directory, {**os.environ, **environment}, program)
+    queen.start()
+    await_(lambda: queen.call("PUT", "/kv/a", b"1", token=None).status < 300, "it accepts writes")
+    return queen
+
+
+def test_the_locale_of_the_program_does_not_matter(prefix, tmp_path):
+    """Turkish has a decimal comma, and its lower case of I is not i."""
+    subprocess.run(["localedef", "-i", "tr_TR", "-f", "ISO-8859-9", tmp_path / "tr_TR"], check=True)
+    queen = start_embedded(prefix, tmp_path, LOCPATH=str(tmp_path), LC_ALL="tr_TR")
+    assert queen.call("PUT", "/kv/a", b"2", headers={"if-match": '"999"'}, token=None).status == 412
+    assert queen.call("PUT", "/kv/b?ttl_s=60.5", b"2", token=None).status == 201
+    assert queen.call("POST", "/leases", {"ttl_s": 60.5}, token=None).json()["ttl_s"] == 60.5
+    assert b'le="0.001"' in queen.call("GET", "/metrics", token=None).body
+    queen.terminate()
+    assert queen.printed()[-1] == "a half in its own locale: 0,5"
+
+
+def test_a_program_survives_the_failure_of_its_disk(prefix, tmp_path):
+    queen = start_embedded(prefix, tmp_path, "--request-timeout", "1s")
+    resource.prlimit(queen.process.pid, resource.RLIMIT_FSIZE, (50_000, 50_000))
+    assert queen.call("PUT", "/kv/large", 100_000 * b"x", token=None).status in (503, 504)
+    await_(lambda: "File too large" in queen.printed()[-1], "the program has the reason")
+    assert queen.call("PUT", "/kv/small", b"x", token=None).status in (503, 504)
+    assert queen.terminate() == 0
+    assert sum(line.startswith("failed: ") for line in queen.printed()) == 1
+    queen.start()
+    await_(lambda: queen.call("GET", "/kv/a", token=None).body == b"1", "what was acknowledged is there")
+
+
+def test_nothing_internal_is_installed_or_exported(prefix):
+    def output_of(*command):
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+    flags = output_of("pkg-config", "--cflags", *LINKS["static"][1:]).split()
+    output_of("cc", "-D_GNU_SOURCE", "-M", f"-I{prefix}/include", *flags, *glob.glob(f"{prefix}/include/hive/*.h"))
+    assert os.listdir(f"{prefix}/include") == ["hive"]
+    for library in ("libhive.a", "libhive.so"):
+        kinds = {name: kind for kind, name in re.findall(r" (\w) (\w+)\n", output_of("nm", f"{prefix}/lib/{library}"))}
+        assert (kinds["hive_queen_start"], kinds["hive_c_locale"], kinds["raft_step"]) == ("T", "t", "t")
 
 
 @needs_hosts
