@@ -204,6 +204,32 @@ void handle_add_member(struct hive_request *request, void *context)
     }
 }
 
+/* ---- POST /init ---- */
+
+void handle_init_members(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    struct hive_buffer json = {0};
+    if (answer_if_drone(request, node))
+        return;
+    struct queen_status *status = hive_malloc(sizeof *status);
+    queen_status(node->queen, status);
+    if (status->standing != RAFT_STATUS_NONE) {
+        hive_buffer_append_text(&json, "{\"formed\":true,\"reason\":null}");
+        hive_request_reply_json(request, 200, &json);
+    } else if (queen_allow_forming(node->queen)) {
+        hive_buffer_append_text(&json, "{\"formed\":false,\"reason\":");
+        hive_json_append_string(&json, status->reason, strlen(status->reason));
+        hive_buffer_append_text(&json, "}");
+        hive_request_reply_json(request, 200, &json);
+    } else {
+        hive_request_reply_problem(request, 409, "must-join",
+                                   "this queen waits for an existing cluster, as it has --standby or that "
+                                   "cluster's certificates: it forms no new one");
+    }
+    free(status);
+}
+
 /* ---- POST /members/ID/promote, DELETE /members/ID ---- */
 
 static void change_named(struct hive_request *request, struct node *node, enum raft_change_type type)

@@ -83,6 +83,7 @@ const struct api_document api_documents[] = {
     {"Member", .fields = "id text, address text, kind MemberKind, match_index? int, last_ack_ms? int"},
     {"NewMember", .fields = "id text, address text, kind? MemberKind, format? int"},
     {"MemberChanged", .fields = "result text, id text, index int"},
+    {"Formed", .fields = "formed flag, reason text|null"},
     {"Transferred", .fields = "result text, leader text|null"},
 
     {"NewJoinTokens", .fields = "replace? flag"},
@@ -236,6 +237,7 @@ const struct api_meaning api_meanings[] = {
     {"finished_at_ms", "When the leader got the report of its end. 0: not yet"},
     {"first", "The first entry that is kept"},
     {"format", "The newest format of entries that the queen can read"},
+    {"formed", "Whether this queen has a cluster"},
     {"founding", "The members of a cluster that is about to be formed"},
     {"from", "The first entry, or byte"},
     {"group", "Identifies the log: queens of one cluster have the same"},
@@ -476,6 +478,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(list_members), .answer = "Members"},
     {OPERATION(add_member), .parameters = "forward", .body = "NewMember", .answer = "MemberChanged",
      .problems = "307 409 503 504"},
+    {OPERATION(init_members), .answer = "Formed", .problems = "409"},
     {OPERATION(promote_member), .parameters = "forward", .answer = "MemberChanged",
      .problems = "307 404 409 503 504"},
     {OPERATION(remove_member), .parameters = "forward", .answer = "MemberChanged",

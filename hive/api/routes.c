@@ -29,6 +29,8 @@ const struct hive_route node_routes[] = {
     {"GET", "/members", handle_list_members, HIVE_ACCESS_PUBLIC, 0,
      "This queen, and the members of its group"},
     {"POST", "/members", handle_add_member, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES, "Adds a queen to the group"},
+    {"POST", "/init", handle_init_members, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
+     "Forms a new cluster of this queen and those of its --join"},
     {"POST", "/members/ID/promote", handle_promote_member, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Makes a member a voter"},
     {"POST", "/members/ID/transfer", handle_transfer_leadership, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,

@@ -18,6 +18,7 @@ void handle_stream(struct hive_request *request, void *context);
 
 void handle_list_members(struct hive_request *request, void *context);
 void handle_add_member(struct hive_request *request, void *context);
+void handle_init_members(struct hive_request *request, void *context);
 void handle_promote_member(struct hive_request *request, void *context);
 void handle_transfer_leadership(struct hive_request *request, void *context);
 void handle_remove_member(struct hive_request *request, void *context);

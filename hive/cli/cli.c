@@ -126,19 +126,22 @@ const struct hive_command cli_verbs[] = {
      .arguments_min = 1, .arguments_max = 1,
      .examples = "hive logs -f -n 20 web\n    The last 20 lines, and then new ones until the task ends\n"},
     {VERB(members), .summary = "List, add, promote or remove queens, or transfer leadership",
-     .synopsis = "[add ADDRESS | promote ID | remove ID | transfer [ID]]",
+     .synopsis = "[add ADDRESS | promote ID | remove ID | transfer [ID] | init]",
      .description =
          "Without arguments, lists the members of the Raft group. BEHIND is the number of log entries that a "
          "member has not acknowledged, SEEN the time since the leader last heard from it.\n\n'add' adds the "
          "queen at ADDRESS. It must be running and not belong to a group: start it with 'hive --queen "
          "--standby'. (A queen started with --join adds itself.) It becomes a voter once it has caught up "
          "or, with --learner, once it is promoted. 'remove' removes a member, running or not. 'transfer' "
-         "makes another queen the leader: the given one, or the most up-to-date one.\n\nA member is given by "
+         "makes another queen the leader: the given one, or the most up-to-date one.\n\n'init' forms a "
+         "new cluster of queens that were all started with --join and each other's addresses. Unlike with "
+         "--queen-list, they never form one by themselves, even if all their disks are lost. It changes "
+         "nothing if the cluster exists.\n\nA member is given by "
          "its id or address, or in a local cluster its name, such as q2. Changes are made one at a time. "
          "Exit status 4 means that the answer was lost: "
          "check with 'hive members' before you repeat the change.",
      .arguments_max = 2,
-     .completion = "add|promote|remove|transfer promote:member|remove:member|transfer:member -",
+     .completion = "add|init|promote|remove|transfer promote:member|remove:member|transfer:member -",
      .examples = "hive members\n    List the members\nhive members add --wait 10.0.0.4:8080\n    Add a "
                  "queen, and wait until it has a vote\nhive members remove 10.0.0.2:8080\n    Remove a "
                  "queen, running or not\nhive members transfer\n    Make another queen the leader\n"},

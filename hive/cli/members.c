@@ -234,6 +234,30 @@ static enum hive_exit transfer(const struct members *members, const char *name)
     return exit_status;
 }
 
+static enum hive_exit init(const struct members *members, const char *name)
+{
+    const struct hive_call call = {.method = "POST", .path = "/init", .is_idempotent = true};
+    int64_t end_ms = hive_clock_monotonic_ms() + members->cli.timeout_ms;
+    enum hive_exit exit_status;
+    cJSON *json;
+    (void)name;
+    while ((json = cli_call_json(&members->cli, call, NULL, &exit_status))) {
+        const char *reason = "";
+        if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "formed"))) {
+            print_done(members, json, "the cluster is formed");
+            break;
+        }
+        hive_json_string(json, "reason", &reason, NULL);
+        if (hive_clock_monotonic_ms() >= end_ms)
+            exit_status = cli_fail(HIVE_EXIT_PENDING, "the cluster is not formed yet: %s", reason);
+        cJSON_Delete(json);
+        if (exit_status != HIVE_EXIT_OK)
+            break;
+        cli_pause(RETRY_MS);
+    }
+    return exit_status;
+}
+
 /* ---- add ---- */
 
 /* Gets the identity of the queen at `address`, which may just be starting. */
@@ -421,9 +445,8 @@ static const struct {
     size_t arguments_min, arguments_max;
     enum hive_exit (*run)(const struct members *members, const char *argument);
 } actions[] = {
-    {"add", 1, 1, add},
-    {"promote", 1, 1, promote},
-    {"remove", 1, 1, remove_member},
+    {"add", 1, 1, add},           {"init", 0, 0, init},
+    {"promote", 1, 1, promote},   {"remove", 1, 1, remove_member},
     {"transfer", 0, 1, transfer},
 };
 
@@ -459,16 +482,17 @@ static enum hive_exit run(const struct members *members)
             continue;
         if (count < actions[i].arguments_min || count > actions[i].arguments_max)
             return cli_fail(HIVE_EXIT_USAGE, "'hive members %s' needs %s: see 'hive members --help'", name,
-                            is_add                     ? "the address of the new queen"
-                            : actions[i].arguments_min ? "the id, address or name of one member"
+                            is_add                      ? "the address of the new queen"
+                            : !actions[i].arguments_max ? "no argument"
+                            : actions[i].arguments_min  ? "the id, address or name of one member"
                                                        : "the id, address or name of one member, or nothing");
         char named[HIVE_ADDRESS_BYTES], address[HIVE_ADDRESS_BYTES];
         const char *word = resolve_name(&members->cli, count ? arguments->items[1] : NULL, named);
         return actions[i].run(members, hive_address_normalize(word, address));
     }
-    return cli_fail(HIVE_EXIT_USAGE,
-                    "unknown action '%s': use add, promote, remove or transfer, or none to list the members",
-                    name);
+    return cli_fail(
+        HIVE_EXIT_USAGE,
+        "unknown action '%s': use add, init, promote, remove or transfer, or none to list the members", name);
 }
 
 int cli_members(const struct hive_command *command, int argc, char **argv)

@@ -563,6 +563,17 @@ struct bootstrap *bootstrap_start(const struct bootstrap_config *config)
     return bootstrap;
 }
 
+bool bootstrap_allow_forming(struct bootstrap *bootstrap)
+{
+    if (bootstrap->config.standby || bootstrap->config.must_join)
+        return false;
+    if (bootstrap->queens.count == 0) {
+        bootstrap->queens = bootstrap->joins;
+        bootstrap->joins = (struct hive_strings){0};
+    }
+    return true;
+}
+
 void bootstrap_stop(struct bootstrap *bootstrap)
 {
     if (bootstrap && bootstrap->is_running)

@@ -47,6 +47,10 @@ struct bootstrap_config {
 /* Never returns NULL. Does nothing if the queen is a member already. */
 struct bootstrap *bootstrap_start(const struct bootstrap_config *config);
 
+/* Lets a queen without a group take those of `join` as the first queens of a new one. If one of them has a
+ * group, it still joins that. False: this queen is meant for an existing group, and forms none. */
+bool bootstrap_allow_forming(struct bootstrap *bootstrap);
+
 /* Ends all activity. The handles are closed when the loop has run again. NULL is allowed. */
 void bootstrap_stop(struct bootstrap *bootstrap);
 

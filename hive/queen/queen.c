@@ -1236,6 +1236,11 @@ void queen_on_failure(struct queen *queen, log_writer_failed *failed, void *cont
 
 /* ---- the group ---- */
 
+bool queen_allow_forming(struct queen *queen)
+{
+    return bootstrap_allow_forming(queen->bootstrap);
+}
+
 int queen_found(struct queen *queen, const struct raft_configuration *bootstrap, struct hive_error *error)
 {
     int code = store_set_bootstrap(queen->store, bootstrap, error);

@@ -131,6 +131,9 @@ bool queen_was_removed(const struct queen *queen);
 /* For bootstrap.c: sets the first members of the group. They are durable when this returns. */
 int queen_found(struct queen *queen, const struct raft_configuration *bootstrap, struct hive_error *error);
 
+/* See bootstrap_allow_forming. */
+bool queen_allow_forming(struct queen *queen);
+
 /* For bootstrap.c. queen_joined: log entry `index` has added this queen; recorded durably before this
  * returns. queen_removed: other queens report that this one was removed. */
 int queen_joined(struct queen *queen, raft_index index, struct hive_error *error);

@@ -24,7 +24,8 @@ spec:
       containers:
         - name: hive
           # Programs need what this image has: see docs/kubernetes.md for one of your own.
-          image: hive
+          image: hive:VERSION
+          imagePullPolicy: IfNotPresent
           command: [hive]
           args:
             - --queen-host=hive-queen-0.hive-queens:8080

@@ -62,7 +62,8 @@ spec:
       # removed, so that the one in the secret applies even if it was changed.
       initContainers:
         - name: authority
-          image: hive
+          image: hive:VERSION
+          imagePullPolicy: IfNotPresent
           command: [sh, -c, "umask 077; mkdir -p /data/queen/tls; cp -fL /authority/ca.pem /authority/ca-key.pem /data/queen/tls && rm -f /data/queen/tls/token"]
           securityContext:
             allowPrivilegeEscalation: false
@@ -73,16 +74,17 @@ spec:
             - {name: authority, mountPath: /authority}
       containers:
         - name: hive
-          image: hive
+          image: hive:VERSION
+          imagePullPolicy: IfNotPresent
           command: [hive]
           args:
             - --queen
             - --listen=0.0.0.0:8080
             - --advertise=$(POD).hive-queens:8080
-            # The first members. Once they have formed the cluster, replace --queen-list by --join.
-            - --queen-list=hive-queen-0.hive-queens:8080
-            - --queen-list=hive-queen-1.hive-queens:8080
-            - --queen-list=hive-queen-2.hive-queens:8080
+            # `hive members init` forms the cluster, once. Queens with empty disks never form another one.
+            - --join=hive-queen-0.hive-queens:8080
+            - --join=hive-queen-1.hive-queens:8080
+            - --join=hive-queen-2.hive-queens:8080
             - --data-dir=/data/queen
             # Pods share processors with others, so a short pause must not cause an election.
             - --election-timeout=500-1000ms

@@ -309,6 +309,12 @@ struct bootstrap *bootstrap_start(const struct bootstrap_config *config)
     return NULL;
 }
 
+bool bootstrap_allow_forming(struct bootstrap *bootstrap)
+{
+    (void)bootstrap;
+    return false; /* the simulator decides which queens form the group */
+}
+
 void bootstrap_stop(struct bootstrap *bootstrap)
 {
     (void)bootstrap; /* its event is dropped when the process has ended */

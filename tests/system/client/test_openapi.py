@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -126,8 +127,11 @@ class Api:
 
 
 def test_the_document_is_valid():
-    validator = pytest.importorskip("openapi_spec_validator", reason="needs python3-openapi-spec-validator")
-    validator.validate(DESCRIPTION)
+    validator = shutil.which("openapi-spec-validator", path=f"{ROOT}/build/openapi/bin:{os.environ['PATH']}")
+    if not validator:
+        pytest.skip("needs openapi-spec-validator (share/tools/install-dependencies openapi)")
+    result = subprocess.run([validator, "-"], input=json.dumps(DESCRIPTION), capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 def test_every_name_is_explained_and_every_reference_leads_somewhere():
@@ -320,6 +324,7 @@ def members(api, cluster, leader):
     await_(lambda: new.health()["standing"] == "learner", "the new queen is a member")
     cluster.await_caught_up(new)
     api.call(leader, "GET", "/members")
+    api.call(leader, "POST", "/init")
     api.call(leader, "POST", f"/members/{identity}/promote")
     api.call(leader, "DELETE", f"/members/{identity}")
     api.call(leader, "DELETE", "/members/4711", status=404)

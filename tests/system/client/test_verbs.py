@@ -592,7 +592,7 @@ def test_shells_can_complete_keys_tasks_and_words(shared, run):
     assert run("stop", service, waiting)[0] == OK
     assert offers("lock", "deploy", "--", "") == offers("lock", "deploy", "") == offers("run", "--", "") == [":command"]
     assert offers("lock", "deploy", "--", "ls", "-") == offers("run", "ls", "-") == [":file"]
-    assert offers("members", "") == ["add", "promote", "remove", "transfer"]
+    assert offers("members", "") == ["add", "init", "promote", "remove", "transfer"]
     members, drones = {queen.address for queen in shared.queens}, {drone.address for drone in shared.drones}
     assert set(offers("members", "remove", "")) == members and offers("members", "add", "") == []
     assert drones < set(offers("drain", "")) and not members & set(offers("drain", ""))

@@ -84,6 +84,7 @@ class Pod(Node):
 
     def __init__(self, name, template, host, directory, names, secrets):
         [container] = template["spec"]["containers"]
+        assert container["imagePullPolicy"] == "IfNotPresent", "a restart must not need the registry"
         fields = {"metadata.name": name, "status.podIP": host.ip}
         variables = {"XDG_STATE_HOME": f"{directory}/{name}/state"}
         self.volume = f"{directory}/{name}/data"
@@ -149,14 +150,12 @@ def test_the_pods_form_a_cluster_that_can_grow(kubectl, tmp_path):
             await_(lambda: all(pod.passes(probe) for probe in pod.probes), f"{pod} is ready")
 
         queens = [start(f"hive-queen-{n}", "hive-queen", network.hosts[n]) for n in range(3)]
+        run(queens[0], "members", "init", "--timeout", f"{PATIENCE_S}s")
         for queen in queens:
             await_ready(queen)
         (secrets / "hive-drone" / "token").write_text(json.loads(run(queens[0], "token", "--json"))["drone"])
         await_ready(start("hive-drone-x", "hive-drone", network.hosts[4]))
         assert run(queens[0], "run", "-w", "--", "echo", "hello") == "hello\n"
-        [container] = templates["hive-queen"]["spec"]["containers"]
-        for arguments in (container["args"], *(queen.arguments for queen in queens)):  # as the document says
-            arguments[:] = [word.replace("--queen-list=", "--join=") for word in arguments]
         for queen in queens:
             queen.terminate()
             queen.start()
