@@ -12,7 +12,7 @@
 #include <errno.h>
 
 #include "api/answer.h"
-#include "api/watch.h"
+#include "api/watch_feed.h"
 #include "cli/watch.h"
 #include "hive/memory.h"
 

@@ -1,8 +1,8 @@
 /* The server-sent events for one watcher: changes of keys, and, if old changes are not available
  * any more, a listing of all keys, read in pages while changes continue. No threads, clocks or
  * sockets. One thread at a time. */
-#ifndef API_WATCH_H
-#define API_WATCH_H
+#ifndef API_WATCH_FEED_H
+#define API_WATCH_FEED_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,6 +10,9 @@
 
 #include "hive/buffer.h"
 #include "queen/watch.h"
+
+/* Size of a page of a listing, which is made in one turn of the loop; at least one key. */
+#define WATCH_PAGE_BYTES (128 * 1024)
 
 /* What the feed needs next. */
 enum watch_feed_need {
