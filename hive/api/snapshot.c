@@ -5,8 +5,8 @@
 #include <inttypes.h>
 
 #include "api/answer.h"
+#include "api/catch_up.h"
 #include "api/routes.h"
-#include "hive/http_client.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "store/store.h"
@@ -86,13 +86,14 @@ static void make_backup(struct hive_request *request, uint64_t applied)
     hive_request_reply(request, 200, "application/octet-stream", NULL, 0);
 }
 
-static void on_caught_up(const struct queen_answer *answer, void *context)
+static void on_caught_up(struct hive_request *request, const struct catch_up_result *result)
 {
-    struct hive_request *request = context;
-    if (answer->outcome == QUEEN_DONE) {
-        make_backup(request, answer->index);
-    } else if (answer->outcome == QUEEN_STOPPING) {
-        answer_unless_done(request, answer);
+    if (result->outcome == CATCH_UP_DONE) {
+        make_backup(request, result->applied);
+    } else if (result->outcome == CATCH_UP_OLD_LEADER) {
+        redirect_to_leader(request);
+    } else if (result->outcome == CATCH_UP_NO_INDEX) {
+        answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_UNCONFIRMED});
     } else {
         hive_request_set_header(request, "Retry-After", "1");
         hive_request_reply_problem(
@@ -102,31 +103,8 @@ static void on_caught_up(const struct queen_answer *answer, void *context)
     }
 }
 
-static void on_confirmed(struct hive_http_response *response, void *context)
-{
-    struct hive_request *request = context;
-    const struct node *node = hive_request_context(request);
-    uint64_t index;
-    if (response->status == 200 && answer_read_etag(response->etag, &index))
-        queen_read_after(node->queen, index, on_caught_up, request);
-    else if (response->status == 200 || response->status == 401) /* the leader is of version 0.3.0 */
-        redirect_to_leader(request);
-    else
-        answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_UNCONFIRMED});
-}
-
-/* Signed with the client's own key, like all forwarded requests (forward.c). */
-static void ask_leader(struct hive_request *request, const char *leader)
-{
-    const struct node *node = hive_request_context(request);
-    char *url = hive_format("http://%s/snapshot?forward=0", leader);
-    struct hive_http_request question = {.method = "HEAD",
-                                         .url = url,
-                                         .token = hive_request_key(request),
-                                         .timeout_ms = forward_timeout_ms(node, CONFIRM_MS)};
-    hive_http_client_start(node->client, &question, on_confirmed, request);
-    free(url);
-}
+static const struct catch_up_query index_query = {
+    .method = "HEAD", .target = "/snapshot?forward=0", .timeout_ms = CONFIRM_MS, .done = on_caught_up};
 
 static void on_read(const struct queen_answer *answer, void *context)
 {
@@ -135,7 +113,7 @@ static void on_read(const struct queen_answer *answer, void *context)
     if (!answer_flag(request, "forward", &may_forward))
         return;
     if (answer->outcome == QUEEN_NOT_LEADER && answer->leader && may_forward)
-        ask_leader(request, answer->leader);
+        catch_up(request, answer->leader, &index_query);
     else if (!answer_unless_done(request, answer))
         make_backup(request, answer->index);
 }

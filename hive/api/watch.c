@@ -6,11 +6,11 @@
 #include <stdint.h>
 
 #include "api/answer.h"
+#include "api/catch_up.h"
 #include "api/routes.h"
 #include "api/watch_feed.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
-#include "hive/http_client.h"
 #include "hive/memory.h"
 #include "queen/watch.h"
 
@@ -249,51 +249,27 @@ static void refuse(struct hive_request *request, const char *type, const char *w
     hive_request_reply_problem(request, 503, type, "this queen %s: try again, or watch another one", why);
 }
 
-/* A watch on a follower that waits until the entry with the leader's index is applied. */
-struct opening {
-    struct hive_request *request;
-    uint64_t index;
-};
-
-static void on_caught_up(const struct queen_answer *answer, void *context)
+static void on_caught_up(struct hive_request *request, const struct catch_up_result *result)
 {
-    struct opening *opening = context;
-    if (answer->outcome == QUEEN_DONE)
-        begin(opening->request, opening->index);
-    else if (answer->outcome == QUEEN_STOPPING)
-        answer_unless_done(opening->request, answer);
-    else
-        refuse(opening->request, "no-quorum", "is behind the leader");
-    free(opening);
-}
-
-static void on_leaders_index(struct hive_http_response *response, void *context)
-{
-    struct hive_request *request = context;
     const struct node *node = hive_request_context(request);
-    uint64_t index;
-    if (response->status == 200 && answer_read_etag(response->etag, &index)) {
-        struct opening *opening = hive_malloc(sizeof *opening);
-        *opening = (struct opening){.request = request, .index = index};
-        queen_read_after(node->queen, index, on_caught_up, opening);
-    } else if (response->status == 200 || response->status == 401) { /* the leader is of version 0.3.0 */
+    if (result->outcome == CATCH_UP_DONE)
+        begin(request, result->leader_index);
+    else if (result->outcome == CATCH_UP_OLD_LEADER)
         begin(request, watch_hub_index(queen_watch_hub(node->queen)));
-    } else {
+    else if (result->outcome == CATCH_UP_NO_INDEX)
         refuse(request, "no-quorum", "did not get the current index from the leader");
-    }
+    else
+        refuse(request, "no-quorum", "is behind the leader");
 }
 
 static void ask_leader(struct hive_request *request, const char *leader)
 {
     const struct node *node = hive_request_context(request);
-    char *url = hive_format("http://%s/kv?forward=0&limit=1&values=0", leader);
-    struct hive_http_request question = {.method = "GET",
-                                         .url = url,
-                                         .token = hive_request_key(request),
-                                         .timeout_ms =
-                                             forward_timeout_ms(node, node->config->request_timeout_ms)};
-    hive_http_client_start(node->client, &question, on_leaders_index, request);
-    free(url);
+    struct catch_up_query query = {.method = "GET",
+                                   .target = "/kv?forward=0&limit=1&values=0",
+                                   .timeout_ms = node->config->request_timeout_ms,
+                                   .done = on_caught_up};
+    catch_up(request, leader, &query);
 }
 
 static void on_read(const struct queen_answer *answer, void *context)
