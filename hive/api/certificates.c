@@ -15,7 +15,7 @@
 #include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "node/identity.h"
+#include "security/authority.h"
 
 #define KEY_VALUE "The tokens of 'hive token' are good while this key has its index"
 #define CA_BYTES  ((size_t)1024 * 1024)

@@ -1,5 +1,4 @@
-/* The token of a joining machine has the digest of the authority's certificate. So the machine can get this
- * certificate over an untrusted connection and check it. From then on, it trusts only this authority. */
+/* Checks the certificates of a node at its start, creates those of a new cluster, and renews them. */
 #include "node/identity.h"
 
 #include <errno.h>
@@ -15,42 +14,21 @@
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/file.h"
-#include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "node/join.h"
 #include "queen/queen.h"
 #include "store/directory.h"
 
-#define PEM_BYTES    ((size_t)64 * 1024)
 #define TOKEN_DIGITS 32
-/* Timeouts for all attempts to join together, and for one of them. */
-#define JOIN_MS    15000
-#define ATTEMPT_MS 3000
-#define PAUSE_MS   200
+/* The interval between checks whether the first queen leads. */
+#define PAUSE_MS 200
 /* The interval between attempts to renew a certificate, and between checks whether it has to be renewed. */
 #define RETRY_MS 10000
 #define CHECK_S  60
 
 /* ---- files ---- */
-
-/* The caller owns the text, which is never NULL. */
-static int load(const char *path, char **text, struct hive_error *error)
-{
-    struct hive_buffer content = {0};
-    int result = hive_file_read(path, PEM_BYTES, &content, error);
-    *text = hive_buffer_take(&content);
-    return result;
-}
-
-/* Without a change nothing is written, so that a node can start again on a full disk. */
-static int save(const char *path, const char *text, struct hive_error *error)
-{
-    char *old;
-    bool is_same = load(path, &old, NULL) == 0 && strcmp(old, text) == 0;
-    free(old);
-    return is_same ? 0 : hive_file_write(path, text, strlen(text), 0600, error);
-}
 
 /* With this link, `hive` finds the cluster that this machine belongs to. An error is ignored. A drone does
  * not replace the link of a queen, which has more rights. */
@@ -82,7 +60,7 @@ static int save_addresses(const struct identity *identity, const struct node_con
     for (size_t i = 0; i < 2; i++)
         for (size_t j = 0; j < lists[i]->count; j++)
             hive_buffer_format(&text, "%s\n", lists[i]->items[j]);
-    int result = save(identity->connect, text.data, error);
+    int result = identity_save(identity->connect, text.data, error);
     hive_buffer_finish(&text);
     return result;
 }
@@ -99,41 +77,11 @@ static void save_members(const struct identity *identity, const struct node *nod
     for (size_t i = 0; i < members.count; i++)
         if (strcmp(members.members[i].address, node->address) != 0)
             hive_buffer_format(&text, "%s\n", members.members[i].address);
-    save(identity->connect, text.data, NULL);
+    identity_save(identity->connect, text.data, NULL);
     hive_buffer_finish(&text);
 }
 
 /* ---- certificates ---- */
-
-int identity_issue(const struct identity *identity, const char *request, const char *const *hosts,
-                   bool is_drone, struct hive_buffer *certificate, struct hive_error *error)
-{
-    char *authority, *key = NULL;
-    int result = load(identity->authority, &authority, error);
-    if (!result)
-        result = load(identity->authority_key, &key, error);
-    struct hive_certificate_order order = {.authority = authority,
-                                           .authority_key = key,
-                                           .request = request,
-                                           .hosts = hosts,
-                                           .is_drone = is_drone,
-                                           .lifetime_s = identity->lifetime_s};
-    if (!result)
-        result = hive_certificate_issue(&order, certificate, error);
-    if (key)
-        explicit_bzero(key, strlen(key));
-    free(key);
-    free(authority);
-    return result;
-}
-
-static void own_host(const struct node_config *config, char host[HIVE_ADDRESS_BYTES])
-{
-    struct hive_address address = config->listen;
-    if (config->address[0])
-        hive_address_parse(config->address, &address, NULL);
-    snprintf(host, HIVE_ADDRESS_BYTES, "%s", address.host);
-}
 
 /* A queen signs its own certificate. */
 static int issue_own(const struct identity *identity, const struct node_config *config,
@@ -141,27 +89,18 @@ static int issue_own(const struct identity *identity, const struct node_config *
 {
     struct hive_buffer request = {0}, certificate = {0};
     char host[HIVE_ADDRESS_BYTES], *key;
-    own_host(config, host);
-    int result = load(identity->key, &key, error);
+    join_own_host(config, host);
+    int result = identity_load(identity->key, &key, error);
     if (!result)
         result = hive_certificate_request(key, &request, error);
     if (!result)
         result = identity_issue(identity, request.data, (const char *const[]){IDENTITY_QUEEN_HOSTS(host)},
                                 false, &certificate, error);
     if (!result)
-        result = save(identity->certificate, certificate.data, error);
+        result = identity_save(identity->certificate, certificate.data, error);
     hive_buffer_finish(&request);
     hive_buffer_finish(&certificate);
     free(key);
-    return result;
-}
-
-static int create_key(const char *path, struct hive_error *error)
-{
-    struct hive_buffer key = {0};
-    hive_key_create(&key);
-    int result = save(path, key.data, error);
-    hive_buffer_finish(&key);
     return result;
 }
 
@@ -173,19 +112,19 @@ static int create_cluster(struct identity *identity, const struct node_config *c
     struct hive_buffer authority = {0};
     char *key = NULL;
     unlink(identity->joined); /* of an attempt that was refused */
-    int result = create_key(identity->authority_key, error);
+    int result = identity_create_key(identity->authority_key, error);
     if (!result)
-        result = load(identity->authority_key, &key, error);
+        result = identity_load(identity->authority_key, &key, error);
     if (!result) {
         hive_authority_create(key, &authority);
-        result = save(identity->authority, authority.data, error);
+        result = identity_save(identity->authority, authority.data, error);
     }
     if (!*config->token)
         hive_random_hex(config->token, TOKEN_DIGITS);
     if (!result)
-        result = save(identity->token, config->token, error);
+        result = identity_save(identity->token, config->token, error);
     if (!result)
-        result = create_key(identity->key, error);
+        result = identity_create_key(identity->key, error);
     if (!result)
         result = issue_own(identity, config, error);
     identity->is_first = !result;
@@ -203,176 +142,6 @@ static bool has_authority(const struct identity *identity, const struct node_con
            access(identity->authority, R_OK) == 0 && access(identity->authority_key, R_OK) == 0;
 }
 
-/* ---- joining ---- */
-
-/* Gets the authority's certificate from one of the queens. Only the certificate whose digest was compared is
- * saved: this node will trust all that are in the file. -EACCES: it belongs to another cluster. */
-static int fetch_authority(const struct identity *identity, const char *address, struct hive_error *error)
-{
-    struct hive_http_response response;
-    struct hive_problem problem;
-    struct hive_buffer authority = {0};
-    char digest[HIVE_DIGEST_BYTES], *url = hive_format("https://%s/ca", address);
-    struct hive_http_request request = {.method = "GET",
-                                        .url = url,
-                                        .is_unverified = true,
-                                        .timeout_ms = ATTEMPT_MS,
-                                        .response_bytes = PEM_BYTES};
-    int result = hive_http_call(&request, &response, error);
-    free(url);
-    if (!result && response.status != 200) {
-        hive_problem_read(&response, &problem);
-        result = hive_error_set(error, -EPROTO, "%s: %s", address, problem.detail);
-    }
-    if (!result)
-        result = hive_certificate_first(response.body.data ? response.body.data : "", &authority, error);
-    if (!result)
-        result = hive_certificate_digest(authority.data, digest, error);
-    if (!result && strcmp(digest, identity->joining->authority) != 0)
-        result = hive_error_set(error, -EACCES, "the token is for another cluster than that of %s", address);
-    if (!result)
-        result = save(identity->authority, authority.data, error);
-    hive_buffer_finish(&authority);
-    hive_http_response_finish(&response);
-    return result;
-}
-
-static const struct hive_strings *queens_of(const struct node_config *config)
-{
-    return config->mode == HIVE_MODE_QUEEN ? &config->join : &config->queens;
-}
-
-/* The queens may be starting, too. */
-static int find_authority(const struct identity *identity, const struct node_config *config,
-                          struct hive_error *error)
-{
-    const struct hive_strings *queens = queens_of(config);
-    int64_t end_ms = hive_clock_monotonic_ms() + JOIN_MS;
-    int result = -ENOENT;
-    while (result && result != -EACCES && hive_clock_monotonic_ms() < end_ms) {
-        struct hive_error foreign = {{0}};
-        result = -ENOENT;
-        for (size_t i = 0; i < queens->count && result; i++)
-            if ((result = fetch_authority(identity, queens->items[i], error)) == -EACCES)
-                foreign = *error;
-        if (result && *foreign.message)
-            result = hive_error_set(error, -EACCES, "%s", foreign.message);
-        else if (result)
-            usleep(PAUSE_MS * 1000);
-    }
-    return result;
-}
-
-/* Saves a string of the answer in a file. */
-static int save_field(const cJSON *json, const char *name, const char *path, struct hive_error *error)
-{
-    const char *text;
-    int result = hive_json_string(json, name, &text, error);
-    return result ? result : save(path, text, error);
-}
-
-/* The body of POST /certificates, which the caller owns; NULL if the node's key cannot be read. */
-static char *compose_request(const struct identity *identity, const struct node_config *config,
-                             struct hive_error *error)
-{
-    struct hive_buffer request = {0};
-    char host[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES], *key;
-    int result = load(identity->key, &key, error);
-    if (!result)
-        result = hive_certificate_request(key, &request, error);
-    free(key);
-    if (result)
-        return NULL;
-    own_host(config, host);
-    char random[HIVE_NAME_BYTES];
-    hive_random_hex(random, 32); /* with --port 0, there is no address yet */
-    hive_drone_name(*config->address ? config->address : random, name);
-    cJSON *json = cJSON_CreateObject();
-    cJSON_AddStringToObject(json, "request", request.data);
-    cJSON_AddStringToObject(json, "host", host);
-    cJSON_AddStringToObject(json, "name", config->name ? config->name : name);
-    hive_buffer_finish(&request);
-    return hive_json_print_and_delete(json);
-}
-
-/* While the cluster's token is being changed, clients may have either of two, and a drone a key of each. */
-static int save_second_key(const struct identity *identity, const cJSON *json, struct hive_error *error)
-{
-    if (hive_json_has(json, "second_token"))
-        return save_field(json, "second_token", identity->second_token, error);
-    unlink(identity->second_token);
-    return 0;
-}
-
-/* The certificate is written last: if it is missing, the node joins again. */
-static int save_answer(const struct identity *identity, bool is_queen, const struct hive_answer *answer,
-                       struct hive_error *error)
-{
-    cJSON *json = hive_json_parse_object(answer->body.data, answer->body.size, error);
-    int result = json ? 0 : -EPROTO;
-    if (!result && is_queen)
-        result = save_field(json, "authority_key", identity->authority_key, error);
-    if (!result)
-        result = save_field(json, "token", identity->token, error);
-    if (!result)
-        result = save_second_key(identity, json, error);
-    if (!result)
-        result = save_field(json, "certificate", identity->certificate, error);
-    cJSON_Delete(json);
-    return result;
-}
-
-/* Requests a certificate from the leader. `key` signs the request, and determines which certificate this node
- * may get. */
-static int ask_for_certificate(const struct identity *identity, const struct node_config *config,
-                               const char *key, struct hive_error *error)
-{
-    const struct hive_strings *queens = queens_of(config);
-    char *body = compose_request(identity, config, error);
-    if (!body)
-        return -EINVAL;
-    struct hive_target target = {.addresses = hive_calloc(queens->count + 1, sizeof *target.addresses)};
-    if (*identity->queen)
-        memcpy(target.addresses[target.count++], identity->queen, sizeof identity->queen);
-    for (size_t i = 0; i < queens->count; i++)
-        snprintf(target.addresses[target.count++], sizeof *target.addresses, "%s", queens->items[i]);
-    snprintf(target.token, sizeof target.token, "%s", key);
-    struct hive_call call = {.method = "POST",
-                             .path = "/certificates",
-                             .content_type = "application/json",
-                             .body = body,
-                             .body_bytes = strlen(body),
-                             .timeout_ms = JOIN_MS,
-                             .option = config->mode == HIVE_MODE_QUEEN ? "--join A B" : "--queen-host A B",
-                             .is_anonymous = true}; /* the old certificate may have expired */
-    struct hive_answer answer;
-    struct hive_http_client *client = hive_http_client_create();
-    int result = hive_call_on(client, &identity->is_stopping, &target, &call, &answer, error) == HIVE_EXIT_OK
-                     ? save_answer(identity, config->mode == HIVE_MODE_QUEEN, &answer, error)
-                     : -EIO;
-    hive_http_client_destroy(client);
-    hive_answer_finish(&answer);
-    hive_target_finish(&target);
-    free(body);
-    return result;
-}
-
-static int join_cluster(struct identity *identity, const struct node_config *config, struct hive_error *error)
-{
-    hive_log_info("joining", LOG_S("queen", queens_of(config)->items[0]));
-    int result = find_authority(identity, config, error);
-    if (!result && config->mode == HIVE_MODE_QUEEN)
-        result = save(identity->joined, "", error);
-    if (!result)
-        result = create_key(identity->key, error);
-    if (!result)
-        result = hive_tls_use(&(struct hive_tls_files){.ca = identity->authority}, error);
-    if (!result)
-        result = ask_for_certificate(identity, config, identity->joining->key, error);
-    identity->has_asked = !result;
-    return result ? hive_error_prefix(error, result, "cannot join the cluster") : 0;
-}
-
 /* ---- the start ---- */
 
 static struct hive_tls_files files_of(const struct identity *identity)
@@ -385,8 +154,8 @@ static int64_t fresh_s_of(const struct identity *identity, const struct node_con
                           struct hive_error *error)
 {
     char *certificate, host[HIVE_ADDRESS_BYTES];
-    own_host(config, host);
-    int result = load(identity->certificate, &certificate, error);
+    join_own_host(config, host);
+    int result = identity_load(identity->certificate, &certificate, error);
     int64_t fresh_s = result ? result : hive_certificate_fresh_s(certificate, host);
     free(certificate);
     return fresh_s;
@@ -402,7 +171,7 @@ static int64_t renew(const struct identity *identity, const struct node_config *
         return fresh_s;
     int result = config->mode == HIVE_MODE_QUEEN
                      ? issue_own(identity, config, error)
-                     : ask_for_certificate(identity, config, config->token, error);
+                     : join_ask_for_certificate(identity, config, config->token, error);
     const struct hive_tls_files files = files_of(identity);
     if (!result)
         result = hive_tls_use(&files, error);
@@ -438,7 +207,7 @@ static int renew_at_start(struct identity *identity, const struct node_config *c
         identity->has_asked = true;
         return hive_token_read(identity->token, config->token, error);
     }
-    if (fresh_s >= 0 || load(identity->certificate, &certificate, NULL))
+    if (fresh_s >= 0 || identity_load(identity->certificate, &certificate, NULL))
         return fresh_s < 0 ? (int)fresh_s : 0;
     bool has_expired = hive_certificate_has_expired(certificate);
     free(certificate);
@@ -453,7 +222,7 @@ static int check_cluster(const struct identity *identity, const struct node_conf
                          struct hive_error *error)
 {
     char *authority, digest[HIVE_DIGEST_BYTES];
-    int result = load(identity->authority, &authority, error);
+    int result = identity_load(identity->authority, &authority, error);
     if (!result)
         result = hive_certificate_digest(authority, digest, error);
     free(authority);
@@ -510,7 +279,7 @@ static bool is_damaged_private_key(const char *path)
 {
     char *key;
     struct hive_buffer request = {0};
-    int result = load(path, &key, NULL);
+    int result = identity_load(path, &key, NULL);
     bool is_damaged = result ? result == -ENOENT : hive_certificate_request(key, &request, NULL) != 0;
     explicit_bzero(key, strlen(key));
     hive_buffer_finish(&request);
@@ -521,7 +290,7 @@ static bool is_damaged_private_key(const char *path)
 static bool is_damaged_certificate(const char *path)
 {
     char *certificate, digest[HIVE_DIGEST_BYTES];
-    int result = load(path, &certificate, NULL);
+    int result = identity_load(path, &certificate, NULL);
     bool is_damaged = result ? result == -ENOENT : hive_certificate_digest(certificate, digest, NULL) != 0;
     free(certificate);
     return is_damaged;
@@ -550,8 +319,8 @@ static int check_drone_files(const struct identity *identity, struct hive_error 
 static bool has_wrong_authority_key(const struct identity *identity)
 {
     char *authority, *key;
-    int result = load(identity->authority, &authority, NULL),
-        key_result = load(identity->authority_key, &key, NULL);
+    int result = identity_load(identity->authority, &authority, NULL),
+        key_result = identity_load(identity->authority_key, &key, NULL);
     bool is_wrong = !result && !key_result && !hive_certificate_has_key(authority, key);
     explicit_bzero(key, strlen(key));
     free(key);
@@ -602,7 +371,7 @@ static int certify_itself(const struct identity *identity, const struct node_con
     if (!result)
         result = check_cluster(identity, config, error);
     if (!result)
-        result = create_key(identity->key, error);
+        result = identity_create_key(identity->key, error);
     return result ? result : issue_own(identity, config, error);
 }
 
@@ -633,7 +402,7 @@ static int find_origin(struct identity *identity, const struct node_config *conf
     if (identity->joining && !is_queen && !identity->joining->is_drone)
         return hive_error_set(
             error, -EINVAL, "this token is for queens: a drone needs the other one that 'hive token' prints");
-    if (identity->joining && !queens_of(config)->count)
+    if (identity->joining && !join_queens(config)->count)
         return hive_error_set(error, -EINVAL, "--token needs the address of a queen: --join HOST:PORT");
     if (identity->joining)
         return join_cluster(identity, config, error);
@@ -775,7 +544,7 @@ int identity_start(struct identity *identity, struct node *node, struct hive_err
         result = lock_directory(identity, error);
     }
     if (!result && is_queen)
-        result = save(identity->token, node->config->token, error); /* it may have changed */
+        result = identity_save(identity->token, node->config->token, error); /* it may have changed */
     if (result)
         return result;
     link_for_clients(identity, is_queen);
