@@ -1,0 +1,48 @@
+/* What the parser, the help and the completion share: they all read the same tables. Main thread only. */
+#ifndef OPTIONS_COMMAND_H
+#define OPTIONS_COMMAND_H
+
+#include "hive/options.h"
+
+struct options_common {
+    bool help, version, generate_man;
+    int generate_completion; /* index into shells, or -1 */
+};
+
+/* Options of every command. Those without a help text are for the Makefile: help and completion leave them
+ * out, and their names cannot be abbreviated. */
+extern const struct hive_option options_common[];
+
+/* For messages: the program whose verb was looked up last, as in "hive put"; or the one without a verb. */
+extern const struct hive_command *options_program;
+
+/* See hive_options_want_json. */
+extern bool options_wants_json;
+
+/* "hive put". Valid until the next call. */
+const char *options_full_name(const struct hive_command *command);
+
+/* The command's own options, followed by the common ones. The last has no name. */
+const struct hive_option *options_at(const struct hive_command *command, size_t index);
+
+/* The choices of an option, joined. Valid until the next call. */
+const char *options_join_choices(const struct hive_option *option, const char *separator);
+
+/* How the value is written: "PORT", "HOST:PORT..." or "text|json"; "" for a flag. The dots mean that several
+ * words may follow. Valid until the next call. */
+const char *options_value_form(const struct hive_option *option);
+
+/* Sets the option's field from the text; a list grows by it. */
+int options_set_value(const struct hive_option *option, const char *text, void *field,
+                      struct hive_error *error);
+
+/* Prints the help, or the man page. */
+void options_print_page(const struct hive_command *command, bool is_man);
+
+/* Prints the completion script for one of the choices of --generate-completion. */
+void options_print_script(const struct hive_command *command, int shell);
+
+/* Answers a completion script. The shell picks the candidates that match the word at the cursor. */
+void options_print_candidates(const struct hive_command *command, char **words, int count);
+
+#endif
