@@ -1,6 +1,6 @@
 /* Parser of server-sent events. Pure. */
-#ifndef CLI_WATCH_H
-#define CLI_WATCH_H
+#ifndef INTERNAL_EVENT_STREAM_H
+#define INTERNAL_EVENT_STREAM_H
 
 #include <stdbool.h>
 #include <stddef.h>
