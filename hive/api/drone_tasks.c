@@ -29,7 +29,7 @@ static const struct refusal {
     const char *type, *detail;
 } refusals[] = {
     {-EBUSY, 503, "busy",
-     "this drone is at its capacity; assign the task to another one, or try again later"},
+     "this drone is at its capacity, or the data is in use; use another drone, or try again later"},
     {-ESHUTDOWN, 503, "stopping", "this drone is stopping; assign the task to another one"},
     {-ESTALE, 409, "conflict",
      "this request is out of date: the drone has already received a later attempt of this task"},
@@ -71,6 +71,10 @@ static void reply_outcome(const struct task_answer *answer, void *context)
             task_fields_append_exit(&json, answer->exit_code, answer->signal);
         if (answer->ports[0])
             task_fields_append_ports(&json, answer->ports);
+        if (answer->state == FSM_TASK_RUNNING && answer->is_starting)
+            hive_buffer_append_text(&json, ",\"ready\":false");
+        if (answer->restarts)
+            hive_buffer_format(&json, ",\"restarts\":%d", answer->restarts);
         if (answer->is_ending)
             hive_buffer_append_text(&json, ",\"ending\":true");
         hive_buffer_append_text(&json, "}");
@@ -115,6 +119,8 @@ static int parse_order(cJSON *json, struct task_order *order, struct hive_error 
         code = parse_leadership(json, order, error);
     if (code == 0 && hive_json_bool(json, "instance", &order->is_instance, error) == -EINVAL)
         code = -EINVAL;
+    if (code == 0)
+        code = task_terms_parse(json, &order->terms, error);
     if (code == 0) {
         order->attempt = (uint32_t)attempt;
         order->spec = cJSON_DetachItemViaPointer(json, (cJSON *)spec);
@@ -199,6 +205,36 @@ void drone_tasks_stop(struct hive_request *request, struct node *node)
     cJSON_Delete(json);
 }
 
+void drone_tasks_delete_data(struct hive_request *request, struct node *node)
+{
+    const char *name = hive_request_segment(request, 0, NULL), *term = hive_request_query(request, "term");
+    struct task_order order = {.cluster = hive_request_query(request, "cluster")};
+    struct hive_error error = {{0}};
+    if (!order.cluster || !term || term[strspn(term, "0123456789")] || !task_terms_is_data_name(name)) {
+        hive_request_reply_problem(request, 400, "bad-request",
+                                   "to delete data, send this to a queen; a drone only takes its orders");
+        return;
+    }
+    order.term = strtoull(term, NULL, 10);
+    int code = drone_delete_data(node->drone, &order, name, &error);
+    if (code) {
+        reply_refusal(request, code, error.message);
+        return;
+    }
+    struct hive_buffer json = {0};
+    hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
+    hive_request_reply_json(request, 200, &json);
+}
+
+void handle_delete_data(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    if (node->drone)
+        drone_tasks_delete_data(request, node);
+    else
+        hive_request_reply_problem(request, 400, "wrong-mode", "the data of services is on drones");
+}
+
 /* ---- output ---- */
 
 #define OUTPUT_BYTES (256 * 1024) /* maximum size of one answer */
@@ -207,6 +243,7 @@ void handle_get_output(struct hive_request *request, void *context)
 {
     struct node *node = context;
     const char *id = hive_request_segment(request, 0, NULL), *from = hive_request_query(request, "from");
+    const char *cluster = hive_request_query(request, "cluster");
     uint64_t offset = from ? strtoull(from, NULL, 10) : 0, end = 0;
     uint32_t attempt;
     struct hive_buffer json = {0}, data = {0};
@@ -220,9 +257,9 @@ void handle_get_output(struct hive_request *request, void *context)
         return;
     /* Read the state first: a task that has ended writes no more output. */
     enum fsm_task_state state = drone_task_state(node->drone, id, attempt);
-    int result = hive_is_name(id)
-                     ? drone_read_output(node->drone, id, attempt, &offset, OUTPUT_BYTES, &data, &end)
-                     : -ENOENT;
+    int result = hive_is_name(id) ? drone_read_output(node->drone, cluster ? cluster : "", id, attempt,
+                                                      &offset, OUTPUT_BYTES, &data, &end)
+                                  : -ENOENT;
     if (result) {
         hive_request_reply_problem(request, 404, "not-found",
                                    "this drone does not have the output of this task (any more): %s",

@@ -11,4 +11,7 @@ void drone_tasks_get(struct hive_request *request, struct node *node);
 /* POST /tasks/ID/stop: an order of the leader. */
 void drone_tasks_stop(struct hive_request *request, struct node *node);
 
+/* DELETE /data/NAME: an order of the leader. */
+void drone_tasks_delete_data(struct hive_request *request, struct node *node);
+
 #endif

@@ -66,7 +66,8 @@ const struct api_document api_documents[] = {
                                "cpus_used? number, memory_used_mb? int, warnings? [Warning]"},
     {"Allowed",
      .fields =
-         "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text"},
+         "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text, "
+         "protocol? int, store? text"},
     {"RunningTask", .fields = "id text, state TaskState"},
 
     {"Fault", .fields = "to text, cut flag, delay_ms int, jitter_ms int, loss_percent number"},
@@ -108,7 +109,7 @@ const struct api_document api_documents[] = {
     {"TaskDetails",
      .fields = "now_ms int, " TASK
                "up? flag, running? int, waiting_for text|null, exec? task_exec, container? task_container, "
-               "events [TaskEvent]"},
+               "cluster text, events [TaskEvent]"},
     {"TaskEvent",
      .fields = "time_ms int, state TaskState, attempt int, drone text|null, drone_name text|null, " EXIT
                "detail text"},
@@ -118,10 +119,12 @@ const struct api_document api_documents[] = {
     {"Scale", .fields = "replicas int"},
     {"Order", .fields =
                   "id text, attempt int, queen text, cluster? text, term? int, instance? flag, text? text, "
+                  "protocol? int, keep_ms? int, restart? Restart, data? text, store? text, "
                   "exec? task_exec, container? task_container, sealed? text"},
     {"StopOrder", .fields = "attempt? int, cluster? text, term? int"},
-    {"Outcome",
-     .fields = "result text, id text, state TaskState, detail? text, " EXIT "ports? {int}, ending? flag"},
+    {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT
+                          "ports? {int}, ending? flag, "
+                          "ready? flag, restarts? int"},
     {"Output",
      .fields = "state TaskState, from int, next int, end int, output text, output_encoding? Encoding"},
 
@@ -203,7 +206,7 @@ const struct api_meaning api_meanings[] = {
     {"cpus_used", "Processors that tasks have reserved. Only from the leader"},
     {"created", "The key did not exist before"},
     {"cut", "All messages are dropped"},
-    {"data", "In base64"},
+    {"data", "In base64. Of a task: the name of its lasting directory"},
     {"delay_ms", "How much later messages arrive"},
     {"deleted", "There was such a key"},
     {"detail", "One sentence for people"},
@@ -312,6 +315,10 @@ const struct api_meaning api_meanings[] = {
     {"removed", "The candidate is no longer a member"},
     {"renew_ms", "The registration need not be renewed earlier"},
     {"replicas", "How many instances the service should have"},
+    {"protocol", "The version of orders and of their answers; missing in version 1.0.0"},
+    {"keep_ms", "How long the program runs without its drone; 0: for ever"},
+    {"store", "Identifies the directory with the data of services"},
+    {"ready", "False while the program has started, but is not ready"},
     {"restart", "When the program is run again after its end"},
     {"restarts", "How often the program has ended by itself and was restarted, since it last ran well"},
     {"restart_at_ms", "When it is run again. 0: at once, or not"},
@@ -404,6 +411,8 @@ const struct api_parameter api_parameters[] = {
     {"name", "query", "text", "Only tasks with this name"},
     {"state", "query", "text", "Only tasks in this state"},
     {"attempt", "query", "int", "Asks a drone about this attempt of the task"},
+    {"term", "query", "int", "In an order to a drone: the term of the leader"},
+    {"changed", "query", "text", "Tasks that have changed on the drone, separated by commas"},
     {"cluster", "query", "text", "Asks a drone only about the task of this cluster"},
     {"from", "query", "int",
      "The first entry, or byte of the output. Of a stream: the id of the queen that asks"},
@@ -495,7 +504,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(issue_certificate), .body = "NewCertificate", .answer = "Certificate",
      .problems = "307 409 503"},
 
-    {OPERATION(register), .parameters = WRITE, .body = "NewDrone", .answer = "Registered",
+    {OPERATION(register), .parameters = "changed " WRITE, .body = "NewDrone", .answer = "Registered",
      .problems = WRITE_PROBLEMS},
     {OPERATION(list_drones), .parameters = PAGE, .answer = "DronePage", .problems = READ_PROBLEMS},
     {OPERATION(drain_drone), .parameters = WRITE, .answer = "Done", .problems = "404 " WRITE_PROBLEMS},
@@ -507,7 +516,7 @@ const struct api_operation api_operations[] = {
      .problems = READ_PROBLEMS},
     {OPERATION(get_task), .parameters = "attempt cluster " READ, .answer = "TaskDetails|Outcome",
      .problems = "404 " READ_PROBLEMS},
-    {OPERATION(get_output), .parameters = "attempt from", .answer = "Output", .problems = "404"},
+    {OPERATION(get_output), .parameters = "attempt cluster from", .answer = "Output", .problems = "404"},
     {OPERATION(update_task), .parameters = WRITE, .body = "NewProgram", .answer = "TaskChanged",
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(scale_task), .parameters = WRITE, .body = "Scale", .answer = "TaskChanged",
@@ -518,6 +527,7 @@ const struct api_operation api_operations[] = {
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(release_task), .parameters = WRITE, .answer = "Released",
      .problems = "404 409 " WRITE_PROBLEMS},
+    {OPERATION(delete_data), .parameters = "cluster term", .answer = "Done", .problems = "409 503"},
     {OPERATION(do_task), .body = "Order", .answer = "Outcome", .problems = "404 409 503"},
 
     {OPERATION(list_keys), .parameters = "prefix values " PAGE, .answer = "KeyPage",

@@ -651,6 +651,7 @@ static void show_task(struct hive_request *request, const struct node *node, con
     /* Environment variables often contain secrets. */
     if (task.spec.size && hive_request_has_token(request))
         hive_buffer_format(&json, ",\"%s\":%.*s", task.kind, (int)task.spec.size, task.spec.data);
+    hive_buffer_format(&json, ",\"cluster\":\"%016" PRIx64 "\"", fsm_log_hash(fsm).group);
     hive_buffer_append_text(&json, ",\"events\":[");
     fsm_task_each_event(&task, append_event, &(struct events){&json, fsm, clock});
     hive_buffer_append_text(&json, "]}");

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <sys/pidfd.h>
+#include <unistd.h>
 
 #include "drone/leftovers.h"
 #include "hive/clock.h"
@@ -49,7 +50,13 @@ static int adopt(const struct adoption *adoption, const char *name, int64_t end_
     int result = find_status(directory, end_ms, &status), end = -1;
     if (!result && status.state == FSM_TASK_RUNNING && (end = pidfd_open(status.supervisor.pid, 0)) < 0)
         result = hive_error_is_shortage(-errno) ? -errno : 0;
+    struct task_terms terms;
+    int loaded = task_terms_read(directory, &terms);
+    if (!result && hive_error_is_shortage(loaded))
+        result = loaded;
     if (result) {
+        if (end >= 0)
+            close(end);
         free(cluster);
         free(directory);
         return result;
@@ -57,6 +64,7 @@ static int adopt(const struct adoption *adoption, const char *name, int64_t end_
     struct task *task =
         task_runner_adopt(adoption->task_runner, adoption->driver, id, attempt, cluster, status.state);
     free(cluster);
+    task_set_terms(task, &terms);
     programs_adopt(adoption->programs, task, directory, &status, end);
     free(directory);
     return 0;

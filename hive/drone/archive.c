@@ -13,7 +13,7 @@
 #include "supervisor/task_directory.h"
 
 /* The disk blocks of an ended task's directory and its small files. */
-#define SMALL_FILES_BYTES ((uint64_t)24 * 1024)
+#define SMALL_FILES_BYTES ((uint64_t)28 * 1024)
 
 /* The directory of a program that has ended. */
 struct remains {
@@ -49,7 +49,7 @@ static void delete_remains(struct remains *remains)
     free(remains);
 }
 
-#define REMAINS_INODES 8 /* about as many files and directories stay of a task */
+#define REMAINS_INODES 9 /* about as many files and directories stay of a task */
 
 /* On a small disk, the outputs leave as many bytes and inodes as they take. Call with the lock held. */
 static bool has_too_many_remains(const struct archive *archive)
@@ -143,22 +143,31 @@ void archive_add(struct archive *archive, char *directory)
     delete_oldest_remains(archive);
 }
 
-bool archive_forget_other_cluster(struct archive *archive, const char *directory, const char *cluster)
+bool archive_take(struct archive *archive, const char *directory)
 {
-    struct remains *remains;
-    char *other = task_directory_read(directory, TASK_CLUSTER_FILE);
-    bool is_other = *other && *cluster && strcmp(other, cluster) != 0;
-    free(other);
     pthread_mutex_lock(&archive->lock);
-    remains = is_other ? TAILQ_FIRST(&archive->ended) : NULL;
+    struct remains *remains = TAILQ_FIRST(&archive->ended);
     while (remains && strcmp(remains->directory, directory) != 0)
         remains = TAILQ_NEXT(remains, link);
     if (remains)
         take_remains(archive, remains);
     pthread_mutex_unlock(&archive->lock);
-    bool has_ended = remains;
-    delete_remains(remains);
-    return has_ended;
+    if (!remains)
+        return false;
+    free(remains->directory);
+    free(remains);
+    return true;
+}
+
+bool archive_forget_other_cluster(struct archive *archive, const char *directory, const char *cluster)
+{
+    char *other = task_directory_read(directory, TASK_CLUSTER_FILE);
+    bool is_other = *other && *cluster && strcmp(other, cluster) != 0;
+    free(other);
+    if (!is_other || !archive_take(archive, directory))
+        return false;
+    hive_file_remove_tree(directory, NULL);
+    return true;
 }
 
 bool archive_make_room(struct archive *archive)

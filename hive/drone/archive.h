@@ -14,6 +14,9 @@ void archive_destroy(struct archive *archive);
 /* Adds the directory of a task that has ended, and takes the text. */
 void archive_add(struct archive *archive, char *directory);
 
+/* The directory is no longer part of the archive. Returns false if it was not. */
+bool archive_take(struct archive *archive, const char *directory);
+
 /* Deletes as much as a new task needs. False: the disk is too full nevertheless. */
 bool archive_make_room(struct archive *archive);
 

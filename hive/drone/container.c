@@ -22,6 +22,9 @@
 
 #define ENGINE_MS 5000 /* for an engine to show its version */
 
+/* Where a container finds its lasting directory. */
+#define DATA_MOUNT "/hive-data"
+
 static void add_word(cJSON *argv, const char *word)
 {
     cJSON_AddItemToArray(argv, cJSON_CreateString(word));
@@ -162,13 +165,22 @@ void container_command_line(const char *json, size_t bytes, struct hive_buffer *
     cJSON_Delete(spec);
 }
 
-static int write_environment(const cJSON *env, const char *directory)
+/* An argument or the value of a variable, as the container gets it. Owned by the caller. */
+static char *expand(const cJSON *text, bool has_data)
+{
+    return has_data ? exec_spec_expand(text->valuestring, EXEC_SPEC_DATA, DATA_MOUNT)
+                    : hive_strdup(text->valuestring);
+}
+
+static int write_environment(const cJSON *env, bool has_data, const char *directory)
 {
     struct hive_buffer lines = {0};
     const cJSON *variable;
-    hive_buffer_append_text(&lines, "");
+    hive_buffer_append_text(&lines, has_data ? EXEC_SPEC_DATA "=" DATA_MOUNT "\n" : "");
     cJSON_ArrayForEach(variable, env) {
-        hive_buffer_format(&lines, "%s=%s\n", variable->string, variable->valuestring);
+        char *value = expand(variable, has_data);
+        hive_buffer_format(&lines, "%s=%s\n", variable->string, value);
+        free(value);
     }
     int result = task_directory_write(directory, "env", lines.data, lines.size);
     hive_buffer_finish(&lines);
@@ -199,7 +211,8 @@ static void add_limits(cJSON *argv, const cJSON *spec)
     }
 }
 
-int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *directory)
+int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *data,
+                    const char *directory)
 {
     const char *cwd = NULL, *user = NULL, *network = "host", *image = NULL,
                *base = strrchr(directory, '/') + 1;
@@ -229,6 +242,11 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(spec, "mounts")) {
         add_option(argv, "--volume", item->valuestring);
     }
+    if (data) {
+        char *mount = hive_format("%s:" DATA_MOUNT ":z", data); /* z: labelled for SELinux */
+        add_option(argv, "--volume", mount);
+        free(mount);
+    }
     if (hive_json_string(spec, "cwd", &cwd, NULL) == 0)
         add_option(argv, "--workdir", cwd);
     if (hive_json_string(spec, "user", &user, NULL) == 0)
@@ -240,7 +258,9 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     else
         add_option(argv, "--rootfs", cJSON_GetObjectItemCaseSensitive(spec, "rootfs")->valuestring);
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(spec, "argv")) {
-        add_word(argv, item->valuestring);
+        char *word = expand(item, data != NULL);
+        add_word(argv, word);
+        free(word);
     }
 
     /* Docker's daemon may be restarting, and can keep its containers then. By itself, "podman rm" waits for
@@ -252,7 +272,7 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     add_option(remove_argv, remove, name);
     free(remove);
 
-    int result = write_environment(cJSON_GetObjectItemCaseSensitive(spec, "env"), directory);
+    int result = write_environment(cJSON_GetObjectItemCaseSensitive(spec, "env"), data != NULL, directory);
     int removal_result = write_and_delete(removal, directory, SUPERVISOR_REMOVAL_FILE);
     int exec_result = write_and_delete(exec, directory, "spec");
     free(name);

@@ -22,8 +22,10 @@ int container_check(const cJSON *spec, struct hive_error *error);
 void container_command_line(const char *json, size_t bytes, struct hive_buffer *text);
 
 /* Writes what the supervisor of the container needs to `directory`: how to start it, how to remove it, and
- * its environment. `engine` and `run_arguments` are words separated by blanks. 0 or a negative errno. */
-int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *directory);
+ * its environment. `engine` and `run_arguments` are words separated by blanks. `data` is its lasting
+ * directory, or NULL. 0 or a negative errno. */
+int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *data,
+                    const char *directory);
 
 /* Finds podman or docker, whichever is installed and works; `engine` is the user's choice, or NULL. Returns a
  * word or several that the caller owns, or NULL and an error. Can take seconds, but gives up when the

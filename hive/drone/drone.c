@@ -11,6 +11,7 @@
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "hive/signature.h"
 #include "hive/tls.h"
 
 /* Finished tasks that a hollow drone remembers: fewer than HIVE_DRONE_OUTCOMES, for there are thousands of
@@ -35,12 +36,13 @@ struct drone {
     char labels[HIVE_LABELS_BYTES];
     struct exec *exec;     /* NULL: it runs no programs, or was not started */
     struct hollow *hollow; /* or NULL */
+    char hollow_store[HIVE_DIGEST_BYTES];
 };
 
-static void give_up_programs(void *context)
+static void give_up_programs(void *context, int64_t refused_ms, int64_t lost_ms)
 {
     struct drone *drone = context;
-    if (exec_give_up_programs(drone->exec))
+    if (exec_give_up_programs(drone->exec, refused_ms, lost_ms))
         hive_log_warning(
             "the programs of this drone are stopped: the queens refuse it, and may have given them "
             "to others");
@@ -51,6 +53,12 @@ static void on_joined(void *context, const char *cluster)
     struct drone *drone = context;
     if (drone->exec)
         task_runner_stop_other_clusters(drone->task_runner, cluster);
+}
+
+static void on_task_changed(void *context, const char *id)
+{
+    const struct drone *drone = context;
+    registration_report_change(drone->registration, id);
 }
 
 struct drone *drone_create(const struct drone_config *config)
@@ -83,6 +91,10 @@ struct drone *drone_create(const struct drone_config *config)
         .joined = on_joined,
         .context = drone,
     });
+    if (drone->hollow)
+        hive_digest(drone->name, strlen(drone->name), drone->hollow_store);
+    else
+        task_runner_observe(drone->task_runner, on_task_changed, drone);
     return drone;
 }
 
@@ -92,6 +104,7 @@ int drone_start(struct drone *drone, struct hive_error *error)
     if (drone->program_directory)
         code = exec_start(&(struct exec_config){.directory = drone->program_directory,
                                                 .task_runner = drone->task_runner,
+                                                .registration = drone->registration,
                                                 .capacity = drone->capacity,
                                                 .allow_exec = drone->allow_exec,
                                                 .allow_container = drone->allow_container,
@@ -141,8 +154,10 @@ void drone_destroy(struct drone *drone)
 {
     if (!drone)
         return;
-    registration_destroy(drone->registration);
+    /* The threads of each of them use the others. */
+    drone_stop(drone);
     exec_destroy(drone->exec);
+    registration_destroy(drone->registration);
     hollow_destroy(drone->hollow);
     task_runner_destroy(drone->task_runner);
     free(drone->program_directory);
@@ -226,6 +241,11 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
     if (drone->program_directory || drone->hollow)
         hive_buffer_format(json, ",\"cpus\":%d,\"memory_mb\":%lld,\"labels\":\"%s\"", drone->cpus,
                            (long long)drone->memory_mb, drone->labels);
+    const char *store = drone->exec ? exec_data(drone->exec)->id : drone->hollow_store;
+    if (drone->exec || drone->hollow)
+        hive_buffer_format(json, ",\"protocol\":%d", DRONE_PROTOCOL);
+    if (*store)
+        hive_buffer_format(json, ",\"store\":\"%.*s\"", DRONE_STORE_BYTES - 1, store);
     hive_buffer_append_text(json, "},\"warnings\":");
     struct hive_warning warnings[DRONE_WARNINGS];
     hive_warnings_append(json, warnings, drone_warnings(drone, warnings));
@@ -275,6 +295,17 @@ void drone_stop_task(struct drone *drone, const struct task_order *order, task_r
         task_runner_stop_task(drone->task_runner, order, reply, context);
 }
 
+int drone_delete_data(struct drone *drone, const struct task_order *order, const char *name,
+                      struct hive_error *error)
+{
+    int code = drone->exec || drone->hollow ? check_order(drone, order) : -EACCES;
+    if (code)
+        return code;
+    if (task_runner_uses_data(drone->task_runner, name))
+        return -EBUSY;
+    return drone->exec && data_store_delete(exec_data(drone->exec), name, error) ? -EIO : 0;
+}
+
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
                      bool is_queen, task_reply *reply, void *context)
 {
@@ -287,14 +318,15 @@ enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32
     return state || !drone->exec || !hive_is_name(id) ? state : exec_read_end(drone->exec, id, attempt);
 }
 
-int drone_read_output(struct drone *drone, const char *id, uint32_t attempt, uint64_t *offset, size_t most,
-                      struct hive_buffer *data, uint64_t *end)
+int drone_read_output(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
+                      uint64_t *offset, size_t most, struct hive_buffer *data, uint64_t *end)
 {
     if (!drone->exec)
         return -ENOENT;
     /* The drone may not have received the task yet, and have one with the same id from an earlier cluster. */
-    char *cluster = exec_read_cluster(drone->exec, id, attempt);
-    bool is_other = registration_is_other_cluster(drone->registration, cluster);
-    free(cluster);
+    char *owner = exec_read_cluster(drone->exec, id, attempt);
+    bool is_other = *cluster ? *owner && strcmp(owner, cluster) != 0
+                             : registration_is_other_cluster(drone->registration, owner);
+    free(owner);
     return is_other ? -ENOENT : exec_read_output(drone->exec, id, attempt, offset, most, data, end);
 }

@@ -87,6 +87,11 @@ void drone_do_task(struct drone *drone, struct task_order *order, task_reply *re
 /* The same for task_runner_stop_task. Of the order, only id, attempt, cluster and term are used. */
 void drone_stop_task(struct drone *drone, const struct task_order *order, task_reply *reply, void *context);
 
+/* Deletes a lasting directory. Of the order, only cluster and term are used. Returns a code of struct
+ * task_answer; -EIO comes with a message. Call it on the same thread as drone_do_task. */
+int drone_delete_data(struct drone *drone, const struct task_order *order, const char *name,
+                      struct hive_error *error);
+
 /* See task_runner_find. */
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
                      bool is_queen, task_reply *reply, void *context);
@@ -94,8 +99,9 @@ void drone_find_task(struct drone *drone, const char *cluster, const char *id, u
 /* See task_runner_state. A program's end is known for as long as its output is kept. */
 enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32_t attempt);
 
-/* See exec_read_output. -ENOENT also if this drone runs no programs. */
-int drone_read_output(struct drone *drone, const char *id, uint32_t attempt, uint64_t *offset, size_t most,
-                      struct hive_buffer *data, uint64_t *end);
+/* See exec_read_output. -ENOENT also if this drone runs no programs, or the task is not of `cluster` (empty:
+ * the drone's own). */
+int drone_read_output(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
+                      uint64_t *offset, size_t most, struct hive_buffer *data, uint64_t *end);
 
 #endif

@@ -41,7 +41,9 @@ struct exec {
     int64_t end_again_ms; /* monotonic: when to tell the programs to end again; 0: they were not told yet */
     int drone_lock;       /* no two drones use the same directory */
     struct archive *archive;
+    struct restarts *restarts;
     struct programs *programs;
+    struct data_store data;
 };
 
 /* ---- the driver ---- */
@@ -61,6 +63,32 @@ static int write_spec(const struct exec *exec, const cJSON *spec, const char *di
     return result;
 }
 
+/* Writes all that the supervisor needs. 0 or a negative errno. */
+static int write_files(struct exec *exec, const struct task *task, const char *directory)
+{
+    const struct task_terms *terms = task_terms(task);
+    const cJSON *spec = task_spec(task);
+    bool is_container = task_driver(task) == &exec->container;
+    enum data_user user = is_container                   ? DATA_FOR_CONTAINER
+                          : hive_json_find(spec, "user") ? DATA_FOR_OTHER_USER
+                                                         : DATA_FOR_DRONE_USER;
+    char *data = NULL;
+    int result =
+        task_directory_write(directory, TASK_CLUSTER_FILE, task_cluster(task), strlen(task_cluster(task)));
+    if (!result)
+        result = task_terms_write(directory, terms);
+    if (!result && *terms->data)
+        result = data_store_provide(&exec->data, terms->data, user, &data);
+    if (data)
+        result = task_directory_write(directory, TASK_DATA_FILE, data, strlen(data));
+    if (!result)
+        result = is_container ? container_write(spec, machine_engine(exec->machine), exec->run_arguments,
+                                                data, directory)
+                              : write_spec(exec, spec, directory);
+    free(data);
+    return result;
+}
+
 /* Another drone can start it. The same reason is logged once. */
 static void refuse(struct exec *exec, struct task *task, int result)
 {
@@ -75,6 +103,11 @@ static void refuse(struct exec *exec, struct task *task, int result)
 static void start(struct task *task)
 {
     struct exec *exec = task_driver(task)->context;
+    const char *store = task_terms(task)->store;
+    if (*store && strcmp(store, exec->data.id) != 0) {
+        task_refuse(task, "its data is in another --data-dir than the one that this drone has now");
+        return;
+    }
     char *directory = task_directory_path(exec->directory, task_id(task), task_attempt(task));
     const char *cluster = task_cluster(task);
     bool has_room = archive_make_room(exec->archive);
@@ -84,12 +117,7 @@ static void start(struct task *task)
     if (!result && !has_room)
         result = -ENOSPC;
     if (!result)
-        result = task_directory_write(directory, TASK_CLUSTER_FILE, cluster, strlen(cluster));
-    if (!result && task_driver(task) == &exec->container)
-        result =
-            container_write(task_spec(task), machine_engine(exec->machine), exec->run_arguments, directory);
-    else if (!result)
-        result = write_spec(exec, task_spec(task), directory);
+        result = write_files(exec, task, directory);
     if (!result)
         result = programs_spawn(exec->programs, task, directory);
     if (!result) {
@@ -166,7 +194,12 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     exec->drone_lock = -1;
     int result = prepare(exec, error);
     exec->archive = archive_create(exec->directory, config->capacity);
-    exec->programs = programs_create(exec->archive);
+    exec->restarts = restarts_create(config->task_runner, config->registration, exec->archive);
+    exec->programs = programs_create(exec->archive, exec->restarts);
+    struct hive_error problem;
+    if (!result &&
+        data_store_open(&exec->data, config->directory, &problem)) /* a full disk must not prevent a start */
+        hive_log_error("this drone runs no services with data", LOG_S("reason", problem.message));
     struct adoption adoption = {exec->directory, config->task_runner, &exec->exec, exec->programs};
     if (!result)
         result =
@@ -185,12 +218,9 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     return 0;
 }
 
-bool exec_give_up_programs(struct exec *exec)
+bool exec_give_up_programs(struct exec *exec, int64_t refused_ms, int64_t lost_ms)
 {
-    if (!exec || !programs_has_any(exec->programs))
-        return false;
-    programs_signal(exec->programs, NULL, 0, SIGUSR2);
-    return true;
+    return exec && programs_give_up(exec->programs, refused_ms, lost_ms);
 }
 
 bool exec_end_programs(struct exec *exec)
@@ -219,6 +249,8 @@ void exec_destroy(struct exec *exec)
         return;
     exec_stop(exec);
     programs_destroy(exec->programs);
+    restarts_destroy(exec->restarts);
+    data_store_finish(&exec->data);
     archive_destroy(exec->archive);
     machine_destroy(exec->machine);
     if (exec->drone_lock >= 0)
@@ -234,6 +266,11 @@ const struct driver *exec_driver(const struct exec *exec, const struct driver *d
     if (driver == &driver_container)
         return machine_engine(exec->machine) ? &exec->container : NULL;
     return exec->allow_exec ? &exec->exec : NULL;
+}
+
+const struct data_store *exec_data(const struct exec *exec)
+{
+    return &exec->data;
 }
 
 void exec_problems(const struct exec *exec, struct machine_problems *problems)

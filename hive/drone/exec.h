@@ -5,7 +5,9 @@
 #ifndef DRONE_EXEC_H
 #define DRONE_EXEC_H
 
+#include "drone/data.h"
 #include "drone/machine.h"
+#include "drone/registration.h"
 #include "drone/task_runner.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
@@ -16,12 +18,13 @@ struct exec_config {
     /* Of the drone: the tasks are in its folder "tasks". */
     const char *directory;
     struct task_runner *task_runner;
+    struct registration *registration;
     int capacity;
     /* Which kinds it runs: programs by themselves, and in containers. */
     bool allow_exec, allow_container;
     /* For containers: see container.h. Or NULL. */
     const char *engine, *run_arguments;
-    /* Programs continue for HIVE_TASK_ORPHAN_MS when the drone stops. */
+    /* Programs continue when the drone stops, for as long as their terms allow. */
     bool keep;
     /* The longest grace period of programs when the drone stops. */
     int64_t max_grace_ms;
@@ -30,9 +33,8 @@ struct exec_config {
 /* Finds the tasks of an earlier drone, and gives them to the task runner. 0 or a negative errno. */
 int exec_start(const struct exec_config *config, struct exec **exec, struct hive_error *error);
 
-/* Begins to stop the programs, because the queens may have given them to other drones. Returns false if there
- * are none. NULL is allowed. */
-bool exec_give_up_programs(struct exec *exec);
+/* See programs_give_up. NULL is allowed. */
+bool exec_give_up_programs(struct exec *exec, int64_t refused_ms, int64_t lost_ms);
 /* Begins to stop the programs, unless they are kept. Call it after task_runner_stop, and again until it
  * returns false: then none is left. NULL is allowed. */
 bool exec_end_programs(struct exec *exec);
@@ -44,6 +46,8 @@ void exec_destroy(struct exec *exec);
 /* The driver for tasks that `driver` (driver_exec or driver_container) has checked; NULL: this drone does not
  * run them. */
 const struct driver *exec_driver(const struct exec *exec, const struct driver *driver);
+
+const struct data_store *exec_data(const struct exec *exec);
 
 /* See machine.h. */
 void exec_problems(const struct exec *exec, struct machine_problems *problems);

@@ -28,7 +28,8 @@ size_t leftovers_kill_session(const char *directory)
 
 void leftovers_write_lost(const char *directory, struct task_status *status, const char *why)
 {
-    *status = (struct task_status){.state = FSM_TASK_LOST, .exit_code = FSM_NO_EXIT_CODE};
+    *status = (struct task_status){
+        .state = FSM_TASK_LOST, .restarts = status->restarts, .exit_code = FSM_NO_EXIT_CODE};
     snprintf(status->detail, sizeof status->detail, "%s", why);
     task_status_write(directory, status);
 }

@@ -1,5 +1,5 @@
 /* One thread watches the supervisors of all running programs. A supervisor closes a pipe once its program
- * runs, and ends once the result is in the task's directory.
+ * is ready, and ends once the result is in the task's directory.
  *
  * `lock` guards the list. The task runner calls programs_signal with its own lock held, so nothing here calls
  * the task runner with `lock` held. */
@@ -23,6 +23,7 @@
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "internal/drone_features.h"
 #include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
 
@@ -40,10 +41,14 @@ struct program {
     char id[HIVE_ID_BYTES];
     uint32_t attempt;
     char *directory;
+    struct task_terms terms;
+    /* Monotonic: its start, or its adoption. */
+    int64_t began_ms;
+    bool is_start_reported, is_given_up;
     struct hive_process supervisor;
     /* Readable when the supervisor has ended. If it was killed: once the container is removed; -1: it is. */
     int end;
-    /* Readable when the program runs; -1: it does, or an earlier drone had the pipe. */
+    /* Readable when the program has started, or is ready; -1: it is, or an earlier drone had the pipe. */
     int begin;
     /* Its status is read until it is healthy: an earlier drone has started it, or a read has failed. */
     bool is_starting;
@@ -58,6 +63,7 @@ struct program {
 
 struct programs {
     struct archive *archive;
+    struct restarts *restarts;
     int wake;
     pthread_t thread;
     bool is_started, is_stopping;
@@ -83,18 +89,6 @@ static void add_program(struct programs *programs, struct program *program)
     TAILQ_INSERT_TAIL(&programs->running, program, link);
     pthread_mutex_unlock(&programs->lock);
     eventfd_write(programs->wake, 1);
-}
-
-static void report(struct task *task, const struct task_status *status)
-{
-    struct task_answer result = {.state = status->state,
-                                 .detail = status->detail,
-                                 .exit_code = status->exit_code,
-                                 .signal = status->signal,
-                                 .is_ending = status->is_ending};
-    if (status->state == FSM_TASK_RUNNING)
-        memcpy(result.ports, status->ports, sizeof result.ports);
-    task_report_result(task, &result);
 }
 
 /* For a program whose supervisor was killed. */
@@ -126,23 +120,41 @@ static bool is_gone(struct program *program)
     return left == 0;
 }
 
-static void take_begin(struct program *program)
+/* Reads the next byte of the supervisor. Returns true if the program is ready. */
+static bool read_begin(struct program *program)
+{
+    char event = 0;
+    bool has_event = read(program->begin, &event, 1) == 1; /* else the supervisor has ended */
+    if (event == SUPERVISOR_STARTED)
+        return false;
+    close(program->begin);
+    program->begin = -1;
+    return has_event;
+}
+
+/* Reports that the program is ready, or has started if the leader can tell these apart. */
+static void report_running(struct program *program, const struct task_status *status)
+{
+    if (!status->is_starting || (!program->is_start_reported && program->terms.protocol >= DRONE_PROTOCOL))
+        task_report_status(program->task, status);
+    program->is_start_reported = true;
+}
+
+static void take_begin(struct program *program, bool is_announced)
 {
     struct task_status status;
-    /* The status can be older if the disk is full. Without the byte, the supervisor has ended. */
-    bool is_announced = program->begin >= 0 && read(program->begin, &(char){0}, 1) == 1;
-    if (program->begin >= 0)
-        close(program->begin);
-    program->begin = -1;
     int result = task_status_read(program->directory, &status, NULL);
     bool is_running = result == 0 && status.state == FSM_TASK_RUNNING;
-    if (is_running && (is_announced || !status.is_starting)) {
-        report(program->task, &status);
+    if (is_announced)
+        status.is_starting = false; /* the status can be older if the disk is full */
+    if (is_running)
+        report_running(program, &status);
+    if (is_running && !status.is_starting) {
         program->look_ms = hive_clock_monotonic_ms() + LOOK_MS / 2;
         program->young_until_ms = hive_clock_monotonic_ms() + HIVE_UPDATE_UP_MS;
     }
     program->is_starting =
-        hive_error_is_shortage(result) || (!is_announced && is_running && status.is_starting);
+        hive_error_is_shortage(result) || (program->begin < 0 && is_running && status.is_starting);
 }
 
 static void look_for_ending(struct program *program)
@@ -153,7 +165,7 @@ static void look_for_ending(struct program *program)
         return;
     bool is_ending = task_status_read(program->directory, &status, NULL) == 0 && status.is_ending;
     if (is_ending)
-        report(program->task, &status);
+        task_report_status(program->task, &status);
     program->look_ms =
         is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
@@ -191,7 +203,10 @@ static void take_end(struct programs *programs, struct program *program)
                                          : "its supervisor was killed, or the machine was restarted");
         }
         archive_add(programs->archive, hive_strdup(program->directory));
-        report(program->task, &status);
+        int64_t now_ms = hive_clock_monotonic_ms();
+        restarts_add(programs->restarts, program->task, program->directory, &status,
+                     now_ms - program->began_ms, now_ms);
+        task_report_status(program->task, &status);
     }
     pthread_mutex_lock(&programs->lock);
     TAILQ_REMOVE(&programs->running, program, link);
@@ -218,7 +233,8 @@ static bool watch_once(struct programs *programs)
 {
     struct program *program, *next;
     size_t count = 0;
-    int64_t now_ms = hive_clock_monotonic_ms(), pause_ms = -1;
+    int64_t now_ms = hive_clock_monotonic_ms(),
+            pause_ms = restarts_are_pending(programs->restarts) ? LOOK_MS : -1;
     eventfd_t ignored;
     pthread_mutex_lock(&programs->lock);
     TAILQ_FOREACH(program, &programs->running, link) {
@@ -251,7 +267,7 @@ static bool watch_once(struct programs *programs)
             bool has_begun = take_event(&happened, program->begin),
                  has_ended = take_event(&happened, program->end);
             if (has_begun || program->is_starting)
-                take_begin(program);
+                take_begin(program, has_begun && read_begin(program));
             look_for_ending(program);
             if (has_ended || program->clean_up_ms || program->is_unread)
                 take_end(programs, program);
@@ -261,10 +277,16 @@ static bool watch_once(struct programs *programs)
     return !is_over;
 }
 
+static int respawn(void *programs, struct task *task, const char *directory)
+{
+    return programs_spawn(programs, task, directory);
+}
+
 static void *watch(void *argument)
 {
-    while (watch_once(argument))
-        ;
+    struct programs *programs = argument;
+    while (watch_once(programs))
+        restarts_run(programs->restarts, hive_clock_monotonic_ms(), respawn, programs);
     return NULL;
 }
 
@@ -314,6 +336,8 @@ static struct program *new_program(struct task *task, const char *directory)
     *program = (struct program){.task = task,
                                 .attempt = task_attempt(task),
                                 .directory = hive_strdup(directory),
+                                .terms = *task_terms(task),
+                                .began_ms = hive_clock_monotonic_ms(),
                                 .end = -1,
                                 .begin = -1};
     snprintf(program->id, sizeof program->id, "%s", task_id(task));
@@ -341,7 +365,7 @@ void programs_adopt(struct programs *programs, struct task *task, const char *di
 {
     if (status->state != FSM_TASK_RUNNING) {
         archive_add(programs->archive, hive_strdup(directory));
-        report(task, status);
+        task_report_status(task, status);
         return;
     }
     struct program *program = new_program(task, directory);
@@ -355,8 +379,14 @@ void programs_adopt(struct programs *programs, struct task *task, const char *di
         return;
     }
     hive_log_info("task goes on", LOG_S("id", program->id), LOG_N("attempt", program->attempt));
-    if (!status->is_starting)
-        report(task, status);
+    report_running(program, status);
+}
+
+static void signal_supervisor(const struct program *program, int number)
+{
+    hive_process_signal(program->supervisor, number);
+    if (hive_process_is_stopped(program->supervisor)) /* perhaps by its program */
+        hive_process_signal(program->supervisor, SIGCONT);
 }
 
 void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number)
@@ -364,12 +394,23 @@ void programs_signal(struct programs *programs, const char *id, uint32_t attempt
     struct program *program;
     pthread_mutex_lock(&programs->lock);
     TAILQ_FOREACH(program, &programs->running, link)
-        if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0)) {
-            hive_process_signal(program->supervisor, number);
-            if (hive_process_is_stopped(program->supervisor)) /* perhaps by its program */
-                hive_process_signal(program->supervisor, SIGCONT);
+        if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0))
+            signal_supervisor(program, number);
+    pthread_mutex_unlock(&programs->lock);
+}
+
+bool programs_give_up(struct programs *programs, int64_t refused_ms, int64_t lost_ms)
+{
+    struct program *program;
+    bool has_further = false;
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_FOREACH(program, &programs->running, link)
+        if (!program->is_given_up && refused_ms >= task_terms_keep_ms(&program->terms, lost_ms)) {
+            signal_supervisor(program, SIGUSR2);
+            program->is_given_up = has_further = true;
         }
     pthread_mutex_unlock(&programs->lock);
+    return has_further;
 }
 
 bool programs_has_any(struct programs *programs)
@@ -380,10 +421,11 @@ bool programs_has_any(struct programs *programs)
     return has_any;
 }
 
-struct programs *programs_create(struct archive *archive)
+struct programs *programs_create(struct archive *archive, struct restarts *restarts)
 {
     struct programs *programs = hive_calloc(1, sizeof *programs);
     programs->archive = archive;
+    programs->restarts = restarts;
     programs->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_mutex_init(&programs->lock, NULL);
     TAILQ_INIT(&programs->running);

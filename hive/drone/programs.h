@@ -6,13 +6,14 @@
 #define DRONE_PROGRAMS_H
 
 #include "drone/archive.h"
+#include "drone/restarts.h"
 #include "drone/task_runner.h"
 #include "supervisor/task_directory.h"
 
 struct programs;
 
-/* The archive gets the directories of those that end. */
-struct programs *programs_create(struct archive *archive);
+/* Those that end are added to both. */
+struct programs *programs_create(struct archive *archive, struct restarts *restarts);
 /* Starts the thread that watches them. 0 or a negative errno. */
 int programs_start(struct programs *programs, struct hive_error *error);
 /* Ends that thread once no program is left, or after `wait_ms`. Allowed without a start, and repeatedly. */
@@ -31,6 +32,10 @@ void programs_adopt(struct programs *programs, struct task *task, const char *di
 
 /* Sends a signal to the supervisors of one task, or of all if `id` is NULL. */
 void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number);
+
+/* The queens have refused the drone for `refused_ms`: stops the programs that may not run for so long, by
+ * their terms or else by `lost_ms`. Returns true if there were further ones. */
+bool programs_give_up(struct programs *programs, int64_t refused_ms, int64_t lost_ms);
 
 bool programs_has_any(struct programs *programs);
 

@@ -37,6 +37,9 @@
  * leader for this time. */
 #define OTHER_CLUSTER_MS 5000
 
+/* Of the ids of changed tasks in one request. */
+#define CHANGED_BYTES 512
+
 /* A thread that registers one or more drones. */
 struct registrar {
     pthread_t thread;
@@ -53,7 +56,7 @@ struct registration {
     char *body;
     int64_t register_ms;
     struct faults *faults; /* or NULL */
-    void (*refused)(void *context);
+    void (*refused)(void *context, int64_t refused_ms, int64_t lost_ms);
     void (*joined)(void *context, const char *cluster);
     void *context;
     struct registrar *registrar; /* NULL: not started */
@@ -65,9 +68,8 @@ struct registration {
     /* Of the thread: since when the drone's cluster has had no leader (monotonic); 0: it has one. */
     int64_t leaderless_ms;
     /* Of the thread: since when the queens refuse the drone (monotonic), 0: they do not; after what time it
-     * is lost, and whether that was reported. */
+     * is lost. */
     int64_t refused_ms, lost_ms;
-    bool is_lost;
     /* Of the thread: the first address is that of the last leader, or empty. */
     struct hive_target queens;
     /* The idempotency key of the registration that has no result yet; empty: none. */
@@ -84,6 +86,12 @@ struct registration {
     char failure[HIVE_ERROR_BYTES];
     char cluster[HIVE_CLUSTER_ID_BYTES];
     uint64_t term;
+    uint64_t renewals;
+    /* The tasks that have changed, as "ID,ID,", and how many of these bytes the present round sends. */
+    struct hive_buffer changed;
+    size_t sent_bytes;
+    /* That of the registrar while it runs; else NULL. */
+    struct hive_http_client *client;
 };
 
 /* The answer to a registration. */
@@ -142,6 +150,7 @@ void registration_destroy(struct registration *registration)
     registration_stop(registration);
     hive_target_finish(&registration->queens);
     free(registration->body);
+    hive_buffer_finish(&registration->changed);
     pthread_mutex_destroy(&registration->lock);
     free(registration);
 }
@@ -211,6 +220,69 @@ bool registration_is_other_cluster(struct registration *registration, const char
     return is_other;
 }
 
+uint64_t registration_renewals(struct registration *registration)
+{
+    pthread_mutex_lock(&registration->lock);
+    uint64_t renewals = registration->renewals;
+    pthread_mutex_unlock(&registration->lock);
+    return renewals;
+}
+
+void registration_report_change(struct registration *registration, const char *id)
+{
+    struct hive_buffer *changed = &registration->changed;
+    char *entry = hive_format("%s,", id);
+    pthread_mutex_lock(&registration->lock);
+    if (!changed->size || !memmem(changed->data + registration->sent_bytes,
+                                  changed->size - registration->sent_bytes, entry, strlen(entry)))
+        hive_buffer_append_text(changed, entry);
+    if (registration->client)
+        hive_http_client_wake(registration->client);
+    pthread_mutex_unlock(&registration->lock);
+    free(entry);
+}
+
+/* True if there are changes, and a leader to report them to. */
+static bool is_urgent(struct registration *registration)
+{
+    pthread_mutex_lock(&registration->lock);
+    bool result = registration->changed.size && *registration->queen;
+    pthread_mutex_unlock(&registration->lock);
+    return result;
+}
+
+/* Returns the path of the round's request, which the caller owns. */
+static char *begin_round(struct registration *registration)
+{
+    const struct hive_buffer *changed = &registration->changed;
+    pthread_mutex_lock(&registration->lock);
+    size_t bytes = changed->size < CHANGED_BYTES ? changed->size : CHANGED_BYTES;
+    while (bytes && changed->data[bytes - 1] != ',')
+        bytes--;
+    registration->sent_bytes = bytes;
+    char *path = bytes ? hive_format("/register?changed=%.*s", (int)bytes - 1, changed->data)
+                       : hive_strdup("/register");
+    pthread_mutex_unlock(&registration->lock);
+    return path;
+}
+
+static void end_round(struct registration *registration, bool is_registered)
+{
+    pthread_mutex_lock(&registration->lock);
+    if (is_registered && registration->sent_bytes)
+        hive_buffer_consume(&registration->changed, registration->sent_bytes);
+    registration->renewals += is_registered;
+    registration->sent_bytes = 0;
+    pthread_mutex_unlock(&registration->lock);
+}
+
+static void set_client(struct registration *registration, struct hive_http_client *client)
+{
+    pthread_mutex_lock(&registration->lock);
+    registration->client = client;
+    pthread_mutex_unlock(&registration->lock);
+}
+
 /* The next round begins with another queen: this one may not be a queen at all. */
 static void rotate_queens(struct hive_target *queens)
 {
@@ -227,13 +299,11 @@ static void take_refusal(struct registration *registration, bool is_refused)
     int64_t now_ms = hive_clock_monotonic_ms();
     if (!is_refused) {
         registration->refused_ms = 0;
-        registration->is_lost = false;
     } else if (!registration->refused_ms) {
         registration->refused_ms = now_ms;
-    } else if (!registration->is_lost && now_ms - registration->refused_ms >= registration->lost_ms) {
-        registration->is_lost = true;
-        if (registration->refused)
-            registration->refused(registration->context);
+    } else if (registration->refused && now_ms - registration->refused_ms >= registration->lost_ms) {
+        registration->refused(registration->context, now_ms - registration->refused_ms,
+                              registration->lost_ms);
     }
 }
 
@@ -249,8 +319,9 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
         hive_random_hex(registration->key, KEY_DIGITS);
     int slowness = faults_slowness(registration->faults);
     int64_t attempt_ms = ATTEMPT_MS + (slowness > 1 ? SLOW_MESSAGES * HIVE_SLOW_MESSAGE_MS * slowness : 0);
+    char *path = begin_round(registration);
     struct hive_call call = {.method = "POST",
-                             .path = "/register",
+                             .path = path,
                              .content_type = "application/json",
                              .body = registration->body,
                              .body_bytes = strlen(registration->body),
@@ -266,10 +337,10 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
         hive_call_on(registrar->client, &registrar->is_stopping, &queens, &call, &answer, error);
     if (exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_FAILED)
         registration->key[0] = '\0';
-    /* Also if only some queens answer, and refuse the drone's key. But 429 is about the load of the
+    /* Anybody at the port of a queen can send 401 and 421, which are not signed. 429 is about the load of the
      * queens. */
-    take_refusal(registration,
-                 (exit_status == HIVE_EXIT_FAILED && answer.status != 429) || answer.status == 401);
+    take_refusal(registration, exit_status == HIVE_EXIT_FAILED && answer.status != 401 &&
+                                   answer.status != 421 && answer.status != 429);
 
     struct registered registered = {0};
     char before[HIVE_ADDRESS_BYTES];
@@ -304,6 +375,8 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
         hive_error_set(error, 0, "no leader was reached (HTTP %d from %s)", answer.status, answer.from);
     }
     hive_answer_finish(&answer);
+    end_round(registration, exit_status == HIVE_EXIT_OK);
+    free(path);
     return exit_status;
 }
 
@@ -369,7 +442,7 @@ static void *run(void *argument)
             if (registrar->registrations[i]->due_ms < next->due_ms)
                 next = registrar->registrations[i];
         int64_t wait_ms = next->due_ms - hive_clock_monotonic_ms();
-        if (wait_ms > 0)
+        if (wait_ms > 0 && !is_urgent(next))
             hive_http_client_wait(registrar->client, NULL, 0, (int)(wait_ms < SLOW_MS ? wait_ms : SLOW_MS));
         else
             next->due_ms = run_round(next) + hive_clock_monotonic_ms();
@@ -395,10 +468,13 @@ int registrations_start(struct registration *const *registrations, size_t count,
     faults_attach(registrations[0]->faults, registrar->client);
     for (size_t i = 0; i < count; i++)
         registrations[i]->registrar = registrar;
+    if (count == 1)
+        set_client(registrations[0], registrar->client);
     int code = pthread_create(&registrar->thread, NULL, run, registrar);
     registrar->is_started = !code;
     if (!code)
         return 0;
+    set_client(registrations[0], NULL);
     hive_http_client_destroy(registrar->client);
     return hive_error_set(error, -code, "cannot start the thread that registers the drone: %s",
                           strerror(code));
@@ -414,6 +490,7 @@ void registration_stop(struct registration *registration)
     struct registrar *registrar = registration->registrar;
     if (!registrar)
         return;
+    set_client(registration, NULL);
     if (registrar->is_started) {
         registrar->is_stopping = true;
         hive_http_client_wake(registrar->client);

@@ -26,9 +26,9 @@ struct registration_config {
     int64_t register_ms;
     /* Or NULL. Must outlive the registration. */
     struct faults *faults;
-    /* Called once all queens that answer have refused the drone for so long that its tasks may have been
-     * given to others. By the thread that registers it. */
-    void (*refused)(void *context);
+    /* Called after each round once the queens have refused the drone for `lost_ms`, so that its tasks may
+     * have been given to others. By the thread that registers it. */
+    void (*refused)(void *context, int64_t refused_ms, int64_t lost_ms);
     /* Called by the same thread after the first registration with a cluster. May be NULL. */
     void (*joined)(void *context, const char *cluster);
     void *context;
@@ -49,6 +49,13 @@ void registration_destroy(struct registration *registration);
 /* Copies the address of the queen that the drone is registered with; false and an empty text if there is
  * none. */
 bool registration_queen(struct registration *registration, char queen[HIVE_ADDRESS_BYTES]);
+
+/* How often a leader has accepted the registration. */
+uint64_t registration_renewals(struct registration *registration);
+
+/* Renews the registration at once, and names this task in it until a leader has answered. The leader then
+ * requests its state. Not for drones that share a thread. */
+void registration_report_change(struct registration *registration, const char *id);
 
 /* Copies why no queen registers the drone. Empty: one does, or an election may be under way. */
 void registration_failure(struct registration *registration, char failure[HIVE_ERROR_BYTES]);

@@ -28,6 +28,7 @@
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "internal/drone_features.h"
 #include "state/state_machine.h"
 
 /* Requests for one task that wait at once. A queen that repeats a request has given up the previous one,
@@ -60,11 +61,13 @@ struct task {
     char *cluster; /* that it belongs to; empty: not known */
     const struct driver *driver;
     bool is_instance;
+    struct task_terms terms;
     cJSON *spec;               /* NULL once finished */
     enum fsm_task_state state; /* ASSIGNED while queued */
     /* By the driver: a repeated request is answered with `state`. */
     bool is_reported;
-    bool is_ending;   /* see struct task_answer */
+    bool is_starting, is_ending; /* see struct task_answer */
+    int restarts;
     bool was_stopped; /* the driver was asked to stop it */
     /* Monotonic: when it finished. 0: it has not, or a queen has the result. */
     int64_t news_ms;
@@ -92,6 +95,8 @@ struct task_runner {
     int capacity, unfinished; /* queued + begun */
     /* Finished since the start; those of them that failed. */
     int64_t done, failed;
+    void (*changed)(void *context, const char *id); /* or NULL */
+    void *context;
 };
 
 static int compare(const struct task *a, const struct task *b)
@@ -142,6 +147,13 @@ struct task_runner *task_runner_create(int capacity, size_t remembered)
     task_runner->capacity = capacity;
     task_runner->remembered = remembered;
     return task_runner;
+}
+
+void task_runner_observe(struct task_runner *task_runner, void (*changed)(void *context, const char *id),
+                         void *context)
+{
+    task_runner->changed = changed;
+    task_runner->context = context;
 }
 
 void task_runner_destroy(struct task_runner *task_runner)
@@ -301,6 +313,73 @@ struct task *task_runner_adopt(struct task_runner *task_runner, const struct dri
     return task;
 }
 
+void task_set_terms(struct task *task, const struct task_terms *terms)
+{
+    pthread_mutex_lock(&task->task_runner->lock);
+    task->terms = *terms;
+    pthread_mutex_unlock(&task->task_runner->lock);
+}
+
+static bool has_data(const struct task_list *list, const char *name)
+{
+    const struct task *task;
+    TAILQ_FOREACH(task, list, link)
+        if (strcmp(task->terms.data, name) == 0)
+            return true;
+    return false;
+}
+
+/* Call with the lock held. */
+static bool uses_data(const struct task_runner *task_runner, const char *name)
+{
+    return *name && (has_data(&task_runner->begun, name) || has_data(&task_runner->queued, name));
+}
+
+bool task_runner_uses_data(struct task_runner *task_runner, const char *name)
+{
+    pthread_mutex_lock(&task_runner->lock);
+    bool result = uses_data(task_runner, name);
+    pthread_mutex_unlock(&task_runner->lock);
+    return result;
+}
+
+struct task *task_runner_resume(struct task_runner *task_runner, const char *id, uint32_t attempt)
+{
+    pthread_mutex_lock(&task_runner->lock);
+    struct task *task = find_from(task_runner, id, attempt);
+    bool may_resume = task && task->attempt == attempt && task->news_ms && !task->was_stopped &&
+                      !find_from(task_runner, id, attempt + 1) && !task_runner->is_stopping &&
+                      task_runner->unfinished < task_runner->capacity &&
+                      !uses_data(task_runner, task->terms.data);
+    if (may_resume) {
+        assert(fsm_task_is_finished(task->state));
+        TAILQ_REMOVE(&task_runner->finished, task, link);
+        TAILQ_INSERT_TAIL(&task_runner->begun, task, link);
+        task_runner->finished_count--;
+        task_runner->unfinished++;
+        task->state = FSM_TASK_RUNNING;
+        task->is_starting = true;
+        task->news_ms = task->signal = 0;
+        task->exit_code = FSM_NO_EXIT_CODE;
+    }
+    pthread_mutex_unlock(&task_runner->lock);
+    return may_resume ? task : NULL;
+}
+
+/* The state of the task, without its detail. Call with the lock held. */
+static struct task_answer answer_of(const struct task *task)
+{
+    struct task_answer answer = {.state = task->state,
+                                 .exit_code = task->exit_code,
+                                 .signal = task->signal,
+                                 .is_ending = task->is_ending,
+                                 .is_starting = task->is_starting || !task->is_reported,
+                                 .restarts = task->restarts};
+    if (task->state == FSM_TASK_RUNNING)
+        memcpy(answer.ports, task->ports, sizeof answer.ports);
+    return answer;
+}
+
 /* The leader repeats its request until the task has ended, so only the first one is logged. Call with the
  * lock held. */
 static void stop_running(struct task *task, const char *reason)
@@ -385,12 +464,13 @@ static int find_or_begin(struct task_runner *task_runner, struct task_order *ord
     if (is_stalled(task_runner))
         return -EIO;
     if (task_runner->unfinished >= task_runner->capacity ||
-        has_earlier(task_runner, order->id, order->attempt))
+        has_earlier(task_runner, order->id, order->attempt) || uses_data(task_runner, order->terms.data))
         return -EBUSY;
 
     task = add_task(task_runner, order->driver, order->id, order->attempt, order->cluster);
     task->queen = hive_strdup(order->queen);
     task->is_instance = order->is_instance;
+    task->terms = order->terms;
     task->spec = order->spec;
     order->spec = NULL;
     TAILQ_INSERT_TAIL(&task_runner->queued, task, link);
@@ -423,10 +503,7 @@ void task_runner_submit(struct task_runner *task_runner, struct task_order *orde
         }
     } else if (answer.code == 0) {
         task->news_ms = 0;
-        answer.state = task->state;
-        answer.exit_code = task->exit_code;
-        answer.signal = task->signal;
-        memcpy(answer.ports, task->ports, sizeof answer.ports);
+        answer = answer_of(task);
         detail = hive_strdup(task->detail);
     }
     pthread_mutex_unlock(&task_runner->lock);
@@ -472,6 +549,11 @@ const struct driver *task_driver(const struct task *task)
 const cJSON *task_spec(const struct task *task)
 {
     return task->spec;
+}
+
+const struct task_terms *task_terms(const struct task *task)
+{
+    return &task->terms;
 }
 
 bool task_is_instance(const struct task *task)
@@ -527,14 +609,22 @@ void task_report_result(struct task *task, const struct task_answer *result)
     pthread_mutex_lock(&task_runner->lock);
     STAILQ_CONCAT(&waiters, &task->waiters);
     task->waiter_count = 0;
+    /* The result that an adopted task already had is no change. */
+    bool must_notify = task_runner->changed && task->terms.protocol >= DRONE_PROTOCOL &&
+                       STAILQ_EMPTY(&waiters) && !fsm_task_is_finished(task->state);
+    char id[HIVE_ID_BYTES];
+    memcpy(id, task->id, sizeof id);
     task->state = state;
+    task->is_starting = result->is_starting;
+    task->restarts = result->restarts;
     task->is_reported = true;
     task->is_ending = result->is_ending;
     free(task->detail);
     task->detail = hive_strdup(detail);
     task->exit_code = result->exit_code;
     task->signal = result->signal;
-    memcpy(task->ports, result->ports, sizeof task->ports);
+    if (!is_end) /* a resumed task has the same */
+        memcpy(task->ports, result->ports, sizeof task->ports);
     struct task_answer answer = *result;
     answer.code = 0;
     answer.detail = hive_strdup(detail); /* `detail` may be the task's own, which can be gone below */
@@ -545,6 +635,22 @@ void task_report_result(struct task *task, const struct task_answer *result)
     pthread_mutex_unlock(&task_runner->lock);
     reply_all(&waiters, &answer);
     free((void *)answer.detail);
+    if (must_notify)
+        task_runner->changed(task_runner->context, id);
+}
+
+void task_report_status(struct task *task, const struct task_status *status)
+{
+    struct task_answer result = {.state = status->state,
+                                 .detail = status->detail,
+                                 .exit_code = status->exit_code,
+                                 .signal = status->signal,
+                                 .is_starting = status->is_starting,
+                                 .restarts = status->restarts,
+                                 .is_ending = status->is_ending};
+    if (status->state == FSM_TASK_RUNNING)
+        memcpy(result.ports, status->ports, sizeof result.ports);
+    task_report_result(task, &result);
 }
 
 void task_refuse(struct task *task, const char *reason)
@@ -572,11 +678,7 @@ void task_runner_find(struct task_runner *task_runner, const char *cluster, cons
     if (task && task->attempt == attempt && !is_of_other_cluster(task, cluster)) {
         task->news_ms = is_queen ? 0 : task->news_ms;
         detail = hive_strdup(task->detail);
-        answer = (struct task_answer){.state = task->state,
-                                      .exit_code = task->exit_code,
-                                      .signal = task->signal,
-                                      .is_ending = task->is_ending};
-        memcpy(answer.ports, task->ports, sizeof answer.ports);
+        answer = answer_of(task);
     }
     pthread_mutex_unlock(&task_runner->lock);
     answer.detail = detail ? detail : "";

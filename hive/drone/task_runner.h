@@ -14,6 +14,7 @@
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "state/state_machine.h"
+#include "supervisor/terms.h"
 
 struct task_runner;
 struct task;
@@ -39,6 +40,11 @@ struct driver {
 /* Up to `capacity` tasks at once. The results of the last `remembered` finished ones are kept. */
 struct task_runner *task_runner_create(int capacity, size_t remembered);
 
+/* From now on, `changed` is called, by any thread, when a task with DRONE_PROTOCOL changes and no request
+ * waits for that. Call it before there are tasks. */
+void task_runner_observe(struct task_runner *task_runner, void (*changed)(void *context, const char *id),
+                         void *context);
+
 /* Starts the task thread. 0 or a negative errno. */
 int task_runner_start(struct task_runner *task_runner, struct hive_error *error);
 
@@ -62,6 +68,16 @@ void task_runner_destroy(struct task_runner *task_runner);
 struct task *task_runner_adopt(struct task_runner *task_runner, const struct driver *driver, const char *id,
                                uint32_t attempt, const char *cluster, enum fsm_task_state state);
 
+/* Gives an adopted task the terms of its order. */
+void task_set_terms(struct task *task, const struct task_terms *terms);
+
+/* Makes a finished attempt a running one again, which its driver reports as usual. NULL: a queen has received
+ * the result or has ordered a stop, or another task has taken its place. */
+struct task *task_runner_resume(struct task_runner *task_runner, const char *id, uint32_t attempt);
+
+/* True if an unfinished task has this lasting directory. */
+bool task_runner_uses_data(struct task_runner *task_runner, const char *name);
+
 /* A queen's request. */
 struct task_order {
     const char *id;
@@ -74,16 +90,17 @@ struct task_order {
     uint64_t term;
     /* It is an instance of a service. */
     bool is_instance;
+    struct task_terms terms;
     const struct driver *driver;
     /* The driver's field, checked. Owned by the task runner after task_runner_submit. */
     cJSON *spec;
 };
 
 struct task_answer {
-    /* 0, or why the task was not started: -EBUSY (at capacity), -ESHUTDOWN (stopping), -ESTALE (a later
-     * attempt of the same task is known), -EIO (this drone cannot start it: see `detail`). From drone.h also:
-     * -EPERM (the queen no longer leads), -EAGAIN (the drone does not know yet who leads), -EACCES (this
-     * drone does not run programs). */
+    /* 0, or why the task was not started: -EBUSY (at capacity, or its data is in use), -ESHUTDOWN (stopping),
+     * -ESTALE (a later attempt of the same task is known), -EIO (this drone cannot start it: see `detail`).
+     * From drone.h also: -EPERM (the queen no longer leads), -EAGAIN (the drone does not know yet who leads),
+     * -EACCES (this drone does not run programs). */
     int code;
     /* If `code` is 0: RUNNING, or the result. */
     enum fsm_task_state state;
@@ -94,6 +111,10 @@ struct task_answer {
     char ports[HIVE_TASK_PORTS_BYTES];
     /* With RUNNING: the program has failed or ended soon after its start, and its rest is being stopped. */
     bool is_ending;
+    /* With RUNNING: it is not ready yet. */
+    bool is_starting;
+    /* By this drone: see restarts.h. */
+    int restarts;
 };
 typedef void task_reply(const struct task_answer *answer, void *context);
 
@@ -133,6 +154,7 @@ const char *task_cluster(const struct task *task);
 const struct driver *task_driver(const struct task *task);
 const cJSON *task_spec(const struct task *task);
 /* See struct task_order. */
+const struct task_terms *task_terms(const struct task *task);
 bool task_is_instance(const struct task *task);
 
 /* True once the drone is stopping: a driver that blocks must give up. */
@@ -148,5 +170,8 @@ void task_refuse(struct task *task, const char *reason);
 
 /* The same as task_report with the exit code or signal of a program. `code` is ignored. */
 void task_report_result(struct task *task, const struct task_answer *result);
+
+/* The same with what a supervisor has written. */
+void task_report_status(struct task *task, const struct task_status *status);
 
 #endif

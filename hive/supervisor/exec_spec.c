@@ -2,6 +2,7 @@
  * surprise. */
 #include "supervisor/exec_spec.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "hive/file.h"
@@ -216,7 +217,7 @@ static int check_policy(const cJSON *json, const struct exec_spec *spec, struct 
         return hive_error_set(
             error, -EINVAL,
             "with \"data\", \"order\" cannot be \"start-first\": two programs would use the same directory");
-    if (has_data && cJSON_GetObjectItemCaseSensitive(spec->env, "HIVE_DATA"))
+    if (has_data && cJSON_GetObjectItemCaseSensitive(spec->env, EXEC_SPEC_DATA))
         return hive_error_set(error, -EINVAL,
                               "\"data\" chooses the value of HIVE_DATA, so \"env\" cannot set it, too");
     return 0;
@@ -267,6 +268,19 @@ void exec_spec_finish(struct exec_spec *spec)
 {
     free(spec->argv);
     spec->argv = NULL;
+}
+
+char *exec_spec_expand(const char *text, const char *name, const char *value)
+{
+    struct hive_buffer expanded = {0};
+    size_t bytes = strlen(name);
+    while (*text) {
+        bool is_variable = *text == '$' && strncmp(text + 1, name, bytes) == 0 && text[1 + bytes] != '_' &&
+                           !isalnum((unsigned char)text[1 + bytes]);
+        hive_buffer_append(&expanded, is_variable ? value : text, is_variable ? strlen(value) : 1);
+        text += is_variable ? 1 + bytes : 1;
+    }
+    return hive_buffer_take(&expanded);
 }
 
 /* A shell reads the result as this word. */

@@ -20,6 +20,9 @@
     "timeout_s", "grace_s", "ports", "cpus", "memory_mb", "labels", "placement", "check", "check_http",      \
         "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data", "lost_after_s"
 
+/* The variable with the path of a lasting directory. */
+#define EXEC_SPEC_DATA "HIVE_DATA"
+
 enum check_kind { CHECK_NONE, CHECK_COMMAND, CHECK_HTTP, CHECK_TCP };
 
 struct check_spec {
@@ -59,6 +62,10 @@ void exec_spec_finish(struct exec_spec *spec);
 
 /* The same from a file of the directory, with any negative errno. The caller releases the document, too. */
 int exec_spec_load(const char *directory, const char *name, cJSON **document, struct exec_spec *spec);
+
+/* The text with each $NAME replaced by the value, since there is no shell that would do that. Owned by the
+ * caller. */
+char *exec_spec_expand(const char *text, const char *name, const char *value);
 
 /* Appends the program and its arguments, quoted as for a shell. Anything else than a
  * valid specification gives nothing. */

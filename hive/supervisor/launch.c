@@ -2,7 +2,6 @@
  * exec closes. */
 #include "supervisor/launch.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -19,29 +18,35 @@
 
 #define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
 
-/* Sets $PORT_NAME for each port, and replaces it in the arguments, since there is no shell that would do
- * that. */
+/* Sets the variable, and replaces it in the arguments. */
+static void pass_variable(const struct launch *launch, const char *name, const char *value)
+{
+    setenv(name, value, 1);
+    for (char **word = launch->spec->argv; *word; word++)
+        *word = exec_spec_expand(*word, name, value);
+}
+
 static void pass_ports(const struct launch *launch)
 {
     char ports[HIVE_TASK_PORTS_BYTES], *rest = ports;
     memcpy(ports, launch->ports, sizeof ports);
     for (char *port; *ports && (port = strsep(&rest, " "));) {
-        char *number = strchr(port, '=');
-        *number++ = '\0';
-        char *variable = hive_format("$PORT_%s", port);
-        size_t bytes = strlen(variable);
-        setenv(variable + 1, number, 1);
-        for (char **word = launch->spec->argv; *word; word++)
-            for (char *at = *word; (at = strstr(at, variable));) {
-                if (at[bytes] == '_' || isalnum((unsigned char)at[bytes])) { /* a longer name */
-                    at += bytes;
-                    continue;
-                }
-                char *whole = hive_format("%.*s%s%s", (int)(at - *word), *word, number, at + bytes);
-                at = whole + (at - *word);
-                *word = whole;
-            }
+        char *name = hive_format("PORT_%s", strsep(&port, "="));
+        pass_variable(launch, name, port);
+        free(name);
     }
+}
+
+/* Other variables can refer to it, as in PGDATA=$HIVE_DATA. */
+static void pass_data(const struct launch *launch)
+{
+    const cJSON *variable;
+    cJSON_ArrayForEach(variable, launch->spec->env) {
+        char *value = exec_spec_expand(variable->valuestring, EXEC_SPEC_DATA, launch->data);
+        setenv(variable->string, value, 1);
+        free(value);
+    }
+    pass_variable(launch, EXEC_SPEC_DATA, launch->data);
 }
 
 /* Becomes the user that the program wants. Its own directory is below one that only the drone's user can
@@ -62,7 +67,8 @@ static int become_user(const struct launch *launch)
     if (fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode) &&
         fchown(STDOUT_FILENO, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
         return -1;
-    if (chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
+    if ((*launch->data && chown(launch->data, user->pw_uid, user->pw_gid) < 0) ||
+        chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
         return -1;
     setenv("HOME", user->pw_dir, 1);
@@ -102,6 +108,10 @@ enum start_step launch_become(const struct launch *launch, int output)
         setenv(variable->string, variable->valuestring, 1);
     }
     pass_ports(launch);
+    if (*launch->data && spec->user && access(launch->data, W_OK) < 0)
+        return STEP_DATA;
+    if (*launch->data)
+        pass_data(launch);
     if (!launch->is_container) /* its engine may start processes that serve others, too */
         putenv(launch->mark);
     if (spec->cwd && chdir(spec->cwd) < 0)
@@ -172,6 +182,9 @@ pid_t launch_program(const struct launch *launch, int *reader, struct task_statu
                         failed.code, "");
         else if (failed.step == STEP_USER)
             launch_fail(status, 126, "become the user", spec->user, failed.code, "");
+        else if (failed.step == STEP_DATA)
+            launch_fail(status, 126, "write to", launch->data, failed.code,
+                        " (give the drone a --data-dir that this user can reach)");
         else /* the same codes as in a shell */
             launch_fail(status, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
                         failed.code == ENOENT ? explain_missing(spec, failed.step) : "");

@@ -12,6 +12,7 @@ struct launch {
     const struct exec_spec *spec;
     const char *work;  /* the task's own working directory */
     const char *group; /* its control group, or NULL */
+    const char *data;  /* its lasting directory, or empty */
     const char *ports; /* see ports.h */
     char *mark;        /* see supervisor_mark */
     bool is_container;
@@ -19,7 +20,7 @@ struct launch {
 };
 
 /* What can fail before the program runs. */
-enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER };
+enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA };
 
 /* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
  * errno. */

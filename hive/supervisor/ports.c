@@ -81,6 +81,12 @@ int ports_choose(const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES])
     return result;
 }
 
+void ports_reserve(const char *ports)
+{
+    for (const char *at = ports; (at = strchr(at, '=')); at++)
+        reserve_port((int)strtol(at + 1, NULL, 10));
+}
+
 int ports_find(const char *ports, const char *name)
 {
     size_t bytes = strlen(name);

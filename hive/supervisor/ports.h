@@ -10,6 +10,9 @@
  * errno. */
 int ports_choose(const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES]);
 
+/* Reserves ports that an earlier supervisor has chosen. */
+void ports_reserve(const char *ports);
+
 /* The number of the port with this name; 0: there is none. */
 int ports_find(const char *ports, const char *name);
 

@@ -23,11 +23,13 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "internal/drone_features.h"
 #include "supervisor/cgroup.h"
 #include "supervisor/check.h"
 #include "supervisor/engine.h"
 #include "supervisor/launch.h"
 #include "supervisor/ports.h"
+#include "supervisor/terms.h"
 
 #define CHECK_MS      1000 /* how often to check that the drone is there */
 #define CONTAINER_MS  50   /* how often to check that the engine has made the container */
@@ -55,6 +57,8 @@ struct supervisor {
     const char *directory;
     cJSON *document;
     struct exec_spec spec;
+    struct task_terms terms;
+    char *data; /* see struct launch */
     char *work; /* the program's directory; NULL: it has another one */
     bool is_container;
     bool is_removed;       /* its container */
@@ -96,13 +100,26 @@ static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t
 
 /* ---- health ---- */
 
-/* The drone reports that the program runs. */
+static void notify_drone(char event)
+{
+    ssize_t written = write(STDOUT_FILENO, &event, 1); /* fails if the drone has ended */
+    (void)written;
+}
+
+/* The program runs, but is not ready. A drone of version 1.0.0 would take any byte for readiness. */
+static void announce_start(struct supervisor *supervisor)
+{
+    task_status_write(supervisor->directory, &supervisor->status);
+    if (supervisor->terms.protocol >= DRONE_PROTOCOL)
+        notify_drone(SUPERVISOR_STARTED);
+}
+
+/* The program is ready. */
 static void announce(struct supervisor *supervisor)
 {
     supervisor->status.is_starting = false;
     task_status_write(supervisor->directory, &supervisor->status);
-    ssize_t written = write(STDOUT_FILENO, "", 1); /* fails if the drone has ended */
-    (void)written;
+    notify_drone('\0');
     int nothing = open("/dev/null", O_WRONLY | O_CLOEXEC);
     dup2(nothing, STDOUT_FILENO);
     close(nothing);
@@ -215,7 +232,7 @@ static bool is_drone_alive(const struct supervisor *supervisor)
     return hive_process_is_alive(drone) && !hive_process_is_stopped(drone);
 }
 
-/* A task whose drone does not return is given to another one, so it must not run on here. */
+/* A task whose drone does not return is given up by the leader, so it must not run on here. */
 static void check_drone(struct supervisor *supervisor, int64_t now_ms)
 {
     supervisor->check_ms = now_ms + CHECK_MS;
@@ -223,7 +240,8 @@ static void check_drone(struct supervisor *supervisor, int64_t now_ms)
         stop_task(supervisor, REASON_DRONE_GONE, 0); /* the drone's data was removed, as with its cluster */
     else if (is_drone_alive(supervisor))
         supervisor->drone_seen_ms = now_ms;
-    else if (now_ms - supervisor->drone_seen_ms >= HIVE_TASK_ORPHAN_MS)
+    else if (now_ms - supervisor->drone_seen_ms >=
+             task_terms_keep_ms(&supervisor->terms, HIVE_TASK_ORPHAN_MS))
         stop_task(supervisor, REASON_DRONE_GONE, supervisor->spec.grace_ms);
 }
 
@@ -451,11 +469,29 @@ static bool lacks_room(int result)
     return result == -ENOSPC || result == -EDQUOT || result == -EFBIG;
 }
 
+/* After a restart by the drone, the attempt continues with its ports and output. Returns like
+ * ports_choose. */
+static int begin_or_resume(struct supervisor *supervisor)
+{
+    struct task_status *status = &supervisor->status;
+    struct task_restarts restarts;
+    task_restarts_read(supervisor->directory, &restarts);
+    if (!restarts.count)
+        return ports_choose(supervisor->spec.ports, status->ports);
+    status->restarts = restarts.count;
+    snprintf(status->detail, sizeof status->detail, "restarted by its drone, which reached no leader: %.300s",
+             *restarts.detail ? restarts.detail : "exit code 0");
+    memcpy(status->ports, restarts.ports, sizeof status->ports);
+    ports_reserve(status->ports);
+    task_output_resume(&supervisor->output);
+    return 0;
+}
+
 /* Returns 0, or a negative errno if the program was not started because its directory or status cannot be
  * written. Without the status, a later drone could neither find the program nor stop it. */
 static int run(struct supervisor *supervisor, mode_t mask)
 {
-    int chosen = ports_choose(supervisor->spec.ports, supervisor->status.ports);
+    int chosen = begin_or_resume(supervisor);
     supervisor->status.state = FSM_TASK_RUNNING;
     supervisor->status.is_starting = true;
     supervisor->work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, supervisor->directory);
@@ -471,6 +507,7 @@ static int run(struct supervisor *supervisor, mode_t mask)
     supervisor->launch = (struct launch){.spec = &supervisor->spec,
                                          .work = supervisor->work,
                                          .group = supervisor->group,
+                                         .data = supervisor->data,
                                          .ports = supervisor->status.ports,
                                          .mark = supervisor_mark(supervisor->status.supervisor),
                                          .is_container = supervisor->is_container,
@@ -488,7 +525,7 @@ static int run(struct supervisor *supervisor, mode_t mask)
         supervisor->awaits_container = supervisor->is_container;
         supervisor->status.is_starting = supervisor->is_container || supervisor->spec.check.kind;
         if (supervisor->status.is_starting)
-            task_status_write(supervisor->directory, &supervisor->status);
+            announce_start(supervisor);
         else
             announce(supervisor);
     }
@@ -562,6 +599,9 @@ int supervisor_main(const char *directory)
     /* Without a valid specification there is nothing to report to: the directory is gone, or not the
      * drone's. */
     int result = exec_spec_load(directory, "spec", &supervisor.document, &supervisor.spec), started = 0;
+    if (!result)
+        result = task_terms_read(directory, &supervisor.terms);
+    supervisor.data = task_directory_read(directory, TASK_DATA_FILE);
     char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
     supervisor.is_container = access(removal, F_OK) == 0;
     free(removal);
@@ -571,6 +611,7 @@ int supervisor_main(const char *directory)
     else if (lacks_room(claimed))
         started = claimed;
     exec_spec_finish(&supervisor.spec);
+    free(supervisor.data);
     cJSON_Delete(supervisor.document);
     return result ? EXIT_FAILURE : -started;
 }

@@ -7,13 +7,15 @@
  *
  * It ignores the signals that mean something else to a node, since 'killall' sends them to both.
  *
- * Standard output must be a pipe: it gets one byte once the program runs, and is closed. */
+ * Standard output must be a pipe: it gets a NUL once the program is ready, and is closed. If that takes time,
+ * and the terms of the task allow it, SUPERVISOR_STARTED comes before. */
 #ifndef DRONE_SUPERVISOR_H
 #define DRONE_SUPERVISOR_H
 
 #include "hive/process.h"
 
-#define SUPERVISOR_VERB "supervise"
+#define SUPERVISOR_VERB    "supervise"
+#define SUPERVISOR_STARTED 's'
 
 /* In the parent of the task's directory: pid and start time of the drone, and the longest grace period
  * (in ms) that programs get when it stops. */

@@ -12,6 +12,7 @@
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "supervisor/supervisor.h"
 
 #define OUTPUT_PREFIX "output-"
 #define STATUS_BYTES  (16 * 1024)
@@ -81,6 +82,31 @@ char *task_directory_read(const char *directory, const char *name)
     return hive_buffer_take(&text);
 }
 
+int task_directory_write_json(const char *directory, const char *name, const struct hive_json_field *fields,
+                              const void *source)
+{
+    struct hive_buffer json = {0};
+    hive_buffer_append_text(&json, "{");
+    hive_json_append_fields(&json, fields, NULL, source);
+    hive_buffer_append_text(&json, "}\n");
+    int result = task_directory_write(directory, name, json.data, json.size);
+    hive_buffer_finish(&json);
+    return result;
+}
+
+int task_directory_read_json(const char *directory, const char *name, const struct hive_json_field *fields,
+                             void *target, struct hive_error *error)
+{
+    struct hive_buffer json = {0};
+    char *path = hive_format("%s/%s", directory, name);
+    int result = hive_file_read(path, STATUS_BYTES, &json, error);
+    if (!result)
+        result = hive_json_parse(json.data, json.size, fields, target, error);
+    hive_buffer_finish(&json);
+    free(path);
+    return result;
+}
+
 int64_t task_status_end_ns(const char *directory)
 {
     struct task_status status;
@@ -103,11 +129,23 @@ int task_directory_claim(const char *directory)
     return result;
 }
 
+void task_directory_reset(const char *directory)
+{
+    static const char *const names[] = {SUPERVISOR_CONTAINER_FILE, SUPERVISOR_SESSION_FILE, "status",
+                                        "claimed"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        char *path = hive_format("%s/%s", directory, names[i]);
+        unlink(path);
+        free(path);
+    }
+}
+
 /* ---- status ---- */
 
 struct status_file {
     char state[16], detail[HIVE_ERROR_BYTES], ports[HIVE_TASK_PORTS_BYTES];
     int64_t pid, started_at, exit_code, signal; /* exit_code -1: none */
+    int restarts;
     bool is_starting, is_ending;
 };
 
@@ -120,6 +158,7 @@ static const struct hive_json_field status_fields[] = {
     {"signal", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct status_file, signal), .is_required = true},
     {"starting", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_starting)},
     {"ending", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_ending)},
+    {"restarts", HIVE_JSON_INT, HIVE_JSON_AT(struct status_file, restarts)},
     {"detail", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, detail)},
     {"ports", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, ports)},
     {0},
@@ -134,31 +173,23 @@ int task_status_write(const char *directory, const struct task_status *status)
         .signal = status->signal,
         .is_starting = status->is_starting,
         .is_ending = status->is_ending,
+        .restarts = status->restarts,
     };
-    struct hive_buffer json = {0};
     snprintf(file.state, sizeof file.state, "%s", fsm_task_state_name(status->state));
     snprintf(file.detail, sizeof file.detail, "%s", status->detail);
     snprintf(file.ports, sizeof file.ports, "%s", status->ports);
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, status_fields, NULL, &file);
-    hive_buffer_append_text(&json, "}\n");
-    int result = task_directory_write(directory, "status", json.data, json.size);
-    hive_buffer_finish(&json);
-    return result;
+    return task_directory_write_json(directory, "status", status_fields, &file);
 }
 
 int task_status_read(const char *directory, struct task_status *status, struct hive_error *error)
 {
     struct status_file file = {0};
-    struct hive_buffer json = {0};
-    char *path = hive_format("%s/status", directory);
-    int result = hive_file_read(path, STATUS_BYTES, &json, error);
-    if (!result)
-        result = hive_json_parse(json.data, json.size, status_fields, &file, error);
+    int result = task_directory_read_json(directory, "status", status_fields, &file, error);
     *status = (struct task_status){
         .state = fsm_task_state_of(file.state),
         .is_starting = file.is_starting,
         .is_ending = file.is_ending,
+        .restarts = file.restarts,
         .supervisor = {.pid = (pid_t)file.pid, .started_at = (uint64_t)file.started_at},
         .exit_code = file.exit_code < 0 ? FSM_NO_EXIT_CODE : (uint32_t)file.exit_code,
         .signal = (uint32_t)file.signal,
@@ -166,9 +197,7 @@ int task_status_read(const char *directory, struct task_status *status, struct h
     snprintf(status->detail, sizeof status->detail, "%s", file.detail);
     snprintf(status->ports, sizeof status->ports, "%s", file.ports);
     if (!result && status->state < FSM_TASK_RUNNING)
-        result = hive_error_set(error, -EINVAL, "%s has an unknown state", path);
-    hive_buffer_finish(&json);
-    free(path);
+        result = hive_error_set(error, -EINVAL, "%s has an unknown state", directory);
     return result;
 }
 
@@ -244,6 +273,28 @@ static int each_output(const char *directory, void (*visit)(uint64_t start, uint
     }
     closedir(files);
     return 0;
+}
+
+static void find_ends(uint64_t start, uint64_t bytes, void *context)
+{
+    struct task_output *output = context;
+    if (start < output->previous)
+        output->previous = start;
+    if (start >= output->start) {
+        output->start = start;
+        output->bytes = start + bytes;
+    }
+}
+
+void task_output_resume(struct task_output *output)
+{
+    output->previous = UINT64_MAX;
+    each_output(output->directory, find_ends, output);
+    if (output->previous > output->start)
+        output->previous = output->start;
+    char *path = output_path(output->directory, output->start);
+    output->file = open(path, O_WRONLY | O_APPEND | O_CLOEXEC);
+    free(path);
 }
 
 /* The file that has the byte at `offset`, or the next one behind it. */

@@ -4,6 +4,9 @@
  *
  *     spec          what to run, as the queen sent it
  *     cluster       to which it belongs, as in the queen's order; missing if an older version has started it
+ *     terms         the rest of that order (terms.h); missing if an older version has started it
+ *     restarts      see terms.h; missing if there were none
+ *     data          the path of its lasting directory, if it has one
  *     cgroup        its control group, or why it has none
  *     claimed       exists once a supervisor has begun
  *     session       the name of the program's session
@@ -20,11 +23,13 @@
 
 #include "hive/buffer.h"
 #include "hive/error.h"
+#include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/process.h"
 #include "state/state_machine.h"
 
 #define TASK_CLUSTER_FILE "cluster"
+#define TASK_DATA_FILE    "data"
 
 struct task_status {
     enum fsm_task_state state;
@@ -32,6 +37,8 @@ struct task_status {
     bool is_starting;
     /* The program has ended or is unhealthy, and what is left of it is being stopped. */
     bool is_ending;
+    /* See struct task_restarts. */
+    int restarts;
     /* Unless it has ended. */
     struct hive_process supervisor;
     /* See struct fsm_command. */
@@ -52,6 +59,12 @@ int task_directory_write(const char *directory, const char *name, const void *da
 /* The text in a file of the directory, owned by the caller; empty if it is missing. */
 char *task_directory_read(const char *directory, const char *name);
 
+/* Both for a struct and the table of its fields. 0 or a negative errno. */
+int task_directory_write_json(const char *directory, const char *name, const struct hive_json_field *fields,
+                              const void *source);
+int task_directory_read_json(const char *directory, const char *name, const struct hive_json_field *fields,
+                             void *target, struct hive_error *error);
+
 int task_status_write(const char *directory, const struct task_status *status);
 /* -ENOENT if there is none yet. */
 int task_status_read(const char *directory, struct task_status *status, struct hive_error *error);
@@ -62,6 +75,9 @@ int64_t task_status_end_ns(const char *directory);
  * for later ones, or another negative errno. */
 int task_directory_claim(const char *directory);
 
+/* Removes what an ended supervisor has recorded, except for the output, so that another one can begin. */
+void task_directory_reset(const char *directory);
+
 /* Appends to the output. Starts a new file after `most` bytes, and removes the last but one. */
 struct task_output {
     const char *directory;
@@ -70,6 +86,8 @@ struct task_output {
     uint64_t bytes, start, previous;
     int file; /* -1: none */
 };
+/* Call before the first write to continue the output of an earlier supervisor. */
+void task_output_resume(struct task_output *output);
 /* 0, or a negative errno: then a part of the data is lost, and not counted in `bytes`. */
 int task_output_write(struct task_output *output, const void *data, size_t bytes);
 /* Call after the last write, so that readers notice if the file was removed or truncated since. */

@@ -21,6 +21,7 @@ SCHEMAS = DESCRIPTION["components"]["schemas"]
 # Fields that this test does not cause: tasks in containers need an engine, entries are dropped by chance, an
 # event has a `node` only in the launcher's own file, and only a program's drone and leader see that it is `ending`.
 UNSEEN = {("TaskDetails", "container"), ("Event", "node"), ("Event", "from"), ("Event", "to"), ("Outcome", "ending")}
+UNSEEN |= {("Outcome", "restarts")}  # only after a time without a leader
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.
 USUAL_HEADERS = {"allow", "cache-control", "connection", "content-disposition", "content-length", "content-type", "date",
@@ -295,6 +296,11 @@ def tasks(api, cluster, queen):
     api.call(drone, "POST", "/do_task", {**stranger, "container": container}, status=409)
     api.call(drone, "POST", "/do_task", {**stranger, "sealed": "c29tZXRoaW5n"}, status=400)
     api.call(drone, "POST", "/tasks/task-4711/stop", {"attempt": 1, "cluster": "", "term": 0}, status=409)
+    health, term = drone.health(), queen.health()["term"]
+    terms = {"protocol": 2, "keep_ms": 0, "restart": "always", "data": "db.1", "store": health["allow"]["store"]}
+    api.call(drone, "DELETE", f"/data/db.1?cluster={health['cluster']}&term={term}")
+    leaders = {**order, **terms, "id": "task-4712", "cluster": health["cluster"], "term": term}
+    api.call(drone, "POST", "/do_task", {**leaders, "exec": {"argv": ["sleep", "600"], "check": "false"}})
     api.call(drone, "GET", "/healthz")
     api.call(queen, "GET", "/healthz")
     for task in (running, service):

@@ -68,7 +68,7 @@ for _program, _folders in FOLDERS_BELOW.items():
 # Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
     "node": {"queen.h"},
-    "client": {"api.h", "health_changes.h"},
+    "client": {"api.h", "drone_features.h", "health_changes.h"},
 }
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.

@@ -1,6 +1,7 @@
 """What becomes of programs if their drone stops, freezes, restarts or moves to another cluster."""
 
 import http.server
+import http.server
 import json
 import os
 import pathlib
@@ -8,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import threading
+import time
 
 import pytest
 from cluster import PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
@@ -279,17 +281,23 @@ def test_a_frozen_drone_that_returns_stops_what_another_one_has_taken_over(clust
     cluster.await_drones()
 
 
-def test_a_drone_that_the_queens_refuse_stops_what_others_may_have_taken_over(cluster, tmp_path):
+def test_refusals_that_are_not_signed_do_not_end_programs(cluster):
+    """Any program can send them from the port of a queen that is down."""
     identity, mark = run(cluster, "sleep", "600")
     await_program(cluster, identity, mark)
-    token, [queen] = tmp_path / "token", cluster.queens
-    token.write_text("fedcba98" * 4)
-    token.chmod(0o600)
-    queen.terminate()
-    queen.arguments = [*queen.arguments, "--token-file", str(token)]
-    queen.start()
-    await_(lambda: not alive(mark), "the program was stopped")
-    assert "the queens refuse it" in cluster.drones[0].log_text()
+    [queen], refusals = cluster.queens, []
+
+    class Refuser(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            refusals.append(time.monotonic())
+            self.send_error(401)
+
+    queen.kill()
+    with http.server.HTTPServer(("127.0.0.1", int(queen.address.split(":")[1])), Refuser) as server:
+        while len(refusals) < 2 or refusals[-2] - refusals[0] < 1.5 * SLOWNESS:  # beyond --drone-lost
+            server.handle_request()
+    assert alive(mark)
 
 
 def test_the_data_directory_may_be_a_relative_path(start_cluster, tmp_path):

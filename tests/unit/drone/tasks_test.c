@@ -387,6 +387,29 @@ static void a_later_attempt_waits_until_the_earlier_one_has_ended(void **state)
     assert_int_equal(run(&stops, "task-1", 2).state, FSM_TASK_RUNNING);
 }
 
+static void an_attempt_is_resumed_only_if_no_queen_knows_its_end(void **state)
+{
+    (void)state;
+    run(&stops, "task-1", 1);
+    assert_null(task_runner_resume(task_runner, "task-1", 1));
+    task_report(running, FSM_TASK_FAILED, "");
+    assert_ptr_equal(task_runner_resume(task_runner, "task-1", 1), running);
+    assert_int_equal(ask("task-1", 1, false).state, FSM_TASK_RUNNING);
+    task_report(running, FSM_TASK_FAILED, "");
+    assert_int_equal(run(&stops, "task-1", 1).state, FSM_TASK_FAILED);
+    assert_null(task_runner_resume(task_runner, "task-1", 1));
+
+    run(&stops, "task-2", 1);
+    ask("task-2", 1, true);
+    task_report(running, FSM_TASK_FAILED, "");
+    assert_null(task_runner_resume(task_runner, "task-2", 1));
+
+    run(&stops, "task-3", 1);
+    task_report(running, FSM_TASK_FAILED, "");
+    run(&stops, "task-3", 2);
+    assert_null(task_runner_resume(task_runner, "task-3", 1));
+}
+
 static void a_failure_is_logged_once(void **state)
 {
     (void)state;
@@ -435,6 +458,7 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(each_attempt_runs_once),
+        TEST(an_attempt_is_resumed_only_if_no_queen_knows_its_end),
         TEST(a_failure_is_logged_once),
         TEST(repeated_requests_wait_for_the_result_but_only_the_last_ones),
         TEST(a_drone_at_capacity_is_busy_until_a_task_ends),

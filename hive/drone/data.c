@@ -1,0 +1,156 @@
+/* A directory is renamed before it is removed, so that no program ever finds a part of it. */
+#include "drone/data.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <pthread.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "hive/file.h"
+#include "hive/log.h"
+#include "hive/memory.h"
+#include "hive/random.h"
+
+#define DELETED   ".deleted-"
+#define ID_DIGITS (DRONE_STORE_BYTES - 1)
+
+static void *remove_tree(void *path)
+{
+    struct hive_error error;
+    if (hive_file_remove_tree(path, &error))
+        hive_log_warning("deleted data is not removed completely", LOG_S("reason", error.message));
+    free(path);
+    return NULL;
+}
+
+/* Takes the path. What is left is removed after the next start. */
+static void begin_removal(char *path)
+{
+    pthread_t thread;
+    if (pthread_create(&thread, NULL, remove_tree, path) == 0)
+        pthread_detach(thread);
+    else
+        free(path);
+}
+
+static void continue_removals(const char *directory)
+{
+    DIR *entries = opendir(directory);
+    if (!entries)
+        return;
+    for (const struct dirent *entry; (entry = readdir(entries));)
+        if (strncmp(entry->d_name, DELETED, strlen(DELETED)) == 0)
+            begin_removal(hive_format("%s/%s", directory, entry->d_name));
+    closedir(entries);
+}
+
+static int find_id(struct data_store *store, struct hive_error *error)
+{
+    struct hive_buffer text = {0};
+    char *path = hive_format("%s/.id", store->directory);
+    int result = hive_file_read(path, DRONE_STORE_BYTES, &text, error);
+    if (result == -ENOENT) {
+        hive_random_hex(store->id, ID_DIGITS);
+        result = hive_file_write(path, store->id, ID_DIGITS, 0600, error);
+        if (!result)
+            result = hive_file_sync_parent(store->directory, error);
+    } else if (!result && text.size && strspn(text.data, "0123456789abcdef") == ID_DIGITS) {
+        memcpy(store->id, text.data, ID_DIGITS);
+    } else if (!result) {
+        result = hive_error_set(error, -EINVAL, "%s is damaged: restore it from a backup", path);
+    }
+    hive_buffer_finish(&text);
+    free(path);
+    return result;
+}
+
+int data_store_open(struct data_store *store, const char *drone_directory, struct hive_error *error)
+{
+    char *path = hive_format("%s/service-data", drone_directory);
+    int result = hive_file_make_directories(path, 0700, error);
+    *store = (struct data_store){.directory = result ? NULL : realpath(path, NULL)};
+    if (store->directory) {
+        continue_removals(store->directory);
+        result = find_id(store, error);
+    } else if (!result) {
+        result = hive_error_set(error, -errno, "cannot find %s: %s", path, strerror(errno));
+    }
+    if (result)
+        data_store_finish(store);
+    free(path);
+    return result;
+}
+
+void data_store_finish(struct data_store *store)
+{
+    free(store->directory);
+    *store = (struct data_store){0};
+}
+
+static int make_directory(const char *path, mode_t mode)
+{
+    if (mkdir(path, mode) < 0)
+        return errno == EEXIST ? 0 : -errno;
+    return chmod(path, mode) < 0 ? -errno : hive_file_sync_parent(path, NULL);
+}
+
+/* If this fails, the supervisor reports that the user has no access. */
+static void change_mode(const char *directory, const char *name, mode_t added, mode_t removed)
+{
+    struct stat status;
+    char *path = hive_format("%s/%s", directory, name);
+    if (stat(path, &status) == 0)
+        chmod(path, (status.st_mode | added) & ALLPERMS & ~removed);
+    free(path);
+}
+
+/* The supervisor makes that user the owner of the files. The way to them can be passed, but not listed. */
+static void admit_other_user(const char *outer)
+{
+    change_mode(outer, "files", 0, S_IRWXG | S_IRWXO);
+    change_mode(outer, ".", S_IXGRP | S_IXOTH, 0);
+    change_mode(outer, "..", S_IXGRP | S_IXOTH, 0);
+    change_mode(outer, "../..", S_IXGRP | S_IXOTH, 0);
+}
+
+int data_store_provide(const struct data_store *store, const char *name, enum data_user user, char **path)
+{
+    *path = NULL;
+    if (!store->directory)
+        return -ENOENT;
+    char *outer = hive_format("%s/%s", store->directory, name), *files = hive_format("%s/files", outer);
+    int result = make_directory(outer, 0700);
+    /* Only the engine knows which user of this machine that of a container is. */
+    if (!result)
+        result = make_directory(files, user == DATA_FOR_CONTAINER ? 0777 : 0700);
+    if (!result && user == DATA_FOR_OTHER_USER && geteuid() == 0)
+        admit_other_user(outer);
+    free(outer);
+    if (result)
+        free(files);
+    else
+        *path = files;
+    return result;
+}
+
+int data_store_delete(const struct data_store *store, const char *name, struct hive_error *error)
+{
+    if (!store->directory)
+        return hive_error_set(error, -EIO, "this drone cannot open the data of its services: see its log");
+    char suffix[DRONE_STORE_BYTES];
+    hive_random_hex(suffix, ID_DIGITS);
+    char *path = hive_format("%s/%s", store->directory, name),
+         *deleted = hive_format("%s/" DELETED "%s", store->directory, suffix);
+    int result = 0;
+    if (rename(path, deleted) == 0) {
+        hive_log_info("data deleted", LOG_S("name", name));
+        result = hive_file_sync_directory(store->directory, error);
+        begin_removal(hive_strdup(deleted));
+    } else if (errno != ENOENT) {
+        result = hive_error_set(error, -errno, "cannot delete %s: %s", path, strerror(errno));
+    }
+    free(deleted);
+    free(path);
+    return result;
+}
