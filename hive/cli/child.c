@@ -1,4 +1,6 @@
 /* The program that `hive lock`, `hive elect` or `hive watch` runs. */
+#include "cli/child.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -8,7 +10,8 @@
 
 #include "cli/cli.h"
 #include "hive/memory.h"
-#include "hive/process.h"
+
+#define SUSPEND_MS 50 /* for programs that restore the terminal before they stop */
 
 char **cli_program(const struct cli *cli, size_t first)
 {
@@ -19,7 +22,8 @@ char **cli_program(const struct cli *cli, size_t first)
     return argv;
 }
 
-pid_t cli_start_program(char **argv, int input)
+/* Its orphans become children of this process, so hive_process_signal_descendants finds them. */
+static pid_t spawn(char **argv, int input)
 {
     const int tick_ms = 10; /* of the start times, which tell the program's processes from older children */
     if (waitid(P_ALL, 0, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT) == 0)
@@ -43,16 +47,73 @@ pid_t cli_start_program(char **argv, int input)
     _exit(code == ENOENT ? CLI_MISSING : CLI_CANNOT_RUN);
 }
 
-bool cli_has_program_ended(pid_t program, int *status)
+void cli_child_start(struct cli_child *child, char **argv, int input)
 {
-    bool has_ended = false;
-    int any_status;
-    for (pid_t ended; (ended = waitpid(-1, &any_status, WNOHANG)) > 0;) {
-        has_ended |= ended == program;
-        if (ended == program)
-            *status = any_status;
+    pid_t pid = spawn(argv, input);
+    if (pid > 0) {
+        *child = (struct cli_child){.process = {.pid = pid, .started_at = hive_process_of(pid).started_at}};
+        return;
     }
-    return has_ended;
+    fprintf(stderr, "hive: cannot run %s: %s\n", argv[0], strerror(errno));
+    *child = (struct cli_child){
+        .process.started_at = UINT64_MAX, .has_ended = true, .status = W_EXITCODE(CLI_CANNOT_RUN, 0)};
+}
+
+bool cli_child_has_ended(struct cli_child *child)
+{
+    int status;
+    for (pid_t ended; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
+        if (ended == child->process.pid && !child->has_ended) {
+            child->has_ended = true;
+            child->status = status;
+        }
+    }
+    return child->has_ended;
+}
+
+bool cli_child_is_left(struct cli_child *child, bool kills)
+{
+    cli_child_has_ended(child); /* zombies would count */
+    return hive_process_signal_descendants(child->process.started_at, kills ? SIGKILL : 0) > 0;
+}
+
+void cli_child_signal(const struct cli_child *child, int number)
+{
+    if (!child->has_ended) /* a process that it starts meanwhile would be missed */
+        hive_process_signal(child->process, SIGSTOP);
+    hive_process_signal_descendants(child->process.started_at, number);
+    if (!child->has_ended)
+        hive_process_signal(child->process, SIGCONT);
+    cli_child_wake(child);
+}
+
+void cli_child_wake(const struct cli_child *child)
+{
+    hive_process_continue_descendants(child->process.started_at);
+}
+
+/* Processes in other process groups get no signal from the terminal. */
+void cli_child_suspend(const struct cli_child *child, int number)
+{
+    sigset_t stop;
+    raise(number); /* it is blocked for now, and discarded if SIGCONT comes before the end of this function */
+    poll(NULL, 0, SUSPEND_MS);
+    hive_process_stop_descendants(child->process.started_at);
+    sigemptyset(&stop);
+    sigaddset(&stop, number);
+    sigprocmask(SIG_UNBLOCK, &stop, NULL);
+    sigprocmask(SIG_BLOCK, &stop, NULL);
+}
+
+void cli_child_resume(const struct cli_child *child)
+{
+    hive_process_signal_descendants(child->process.started_at, SIGCONT);
+}
+
+void cli_reap_orphans(void)
+{
+    while (waitpid(-1, NULL, WNOHANG) > 0)
+        continue;
 }
 
 void cli_add_ending_signals(sigset_t *signals)
@@ -72,12 +133,12 @@ void cli_add_ending_signals(sigset_t *signals)
     }
 }
 
-bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender)
+bool cli_child_has_received(const struct cli_child *child, int number, int code, pid_t sender)
 {
     /* A terminal sends signals to a process group, but its hangup only to the leader of the session.
      * Timers and limits are for this process alone. */
     if (code == SI_KERNEL && (number == SIGINT || number == SIGQUIT || number == SIGHUP))
-        return getpgid(program) == getpgrp() && !(number == SIGHUP && getsid(0) == getpid());
+        return getpgid(child->process.pid) == getpgrp() && !(number == SIGHUP && getsid(0) == getpid());
     const char *supervisor = getenv("HIVE_SUPERVISOR"); /* of a task: it signals all its processes */
     return supervisor && strtol(supervisor, NULL, 10) == sender;
 }

@@ -147,22 +147,10 @@ char *cli_path(const char *start, const char *name, const char *end);
 #define CLI_CANNOT_RUN 126
 #define CLI_MISSING    127
 
-/* Starts a program that a verb got as arguments, with `input` as its standard input (-1: the same). It is
- * killed if this program is. Returns its process, which ends with one of these statuses if it cannot be
- * run. Its orphans become children of this program, so hive_process_signal_descendants finds them. */
-pid_t cli_start_program(char **argv, int input);
-
-/* True, once, if that program has ended; `status` is as of waitpid. Also reaps its orphans. Never blocks. */
-bool cli_has_program_ended(pid_t program, int *status);
-
 /* Adds the signals that would end this program and can be blocked, except SIGPIPE. */
 void cli_add_ending_signals(sigset_t *signals);
 
-/* True if that program has got this signal, too, so that it must not be passed on. `code` and `sender` are
- * si_code and si_pid. */
-bool cli_has_reached_program(pid_t program, int number, int code, pid_t sender);
-
-/* The arguments from number `first` on, for this; the caller frees the array alone. */
+/* The arguments from number `first` on, as for execvp; the caller frees the array alone. */
 char **cli_program(const struct cli *cli, size_t first);
 
 /* The next pause while waiting for something: 20 ms after 0, then twice as long each time, up to 500 ms. */

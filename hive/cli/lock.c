@@ -10,11 +10,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/child.h"
 #include "cli/cli.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "hive/process.h"
 #include "hive/random.h"
 
 /* The exit status if COMMAND was ended because the lock was lost. */
@@ -23,7 +23,6 @@
 #define POLL_MAX_MS   200 /* until a released lock is noticed */
 #define REST_POLL_MS  20
 #define UNKILLABLE_MS (25 * REST_POLL_MS)
-#define SUSPEND_MS    50   /* for programs that restore the terminal before they stop */
 #define FIRST_CALL_MS 2000 /* see call_ms */
 
 static int64_t at_most(int64_t ms, int64_t most_ms)
@@ -153,8 +152,7 @@ static int await_signal(const struct lock *lock, int64_t wait_ms)
     const struct timespec wait = {.tv_sec = wait_ms / 1000, .tv_nsec = wait_ms % 1000 * 1000000};
     sigset_t ends = lock->signals;
     sigdelset(&ends, SIGCHLD);
-    while (waitpid(-1, NULL, WNOHANG) > 0)
-        ; /* what an earlier COMMAND, or the caller's shell, has left behind */
+    cli_reap_orphans(); /* what an earlier COMMAND, or the caller's shell, has left behind */
     return sigtimedwait(&ends, NULL, &wait);
 }
 
@@ -269,24 +267,16 @@ static bool release(const struct lock *lock)
 
 /* ---- the command ---- */
 
-/* Discards the status of COMMAND, if it is still there. Returns false if none of its processes is left. */
-static bool signal_rest(uint64_t since, int number)
-{
-    while (waitpid(-1, NULL, WNOHANG) > 0)
-        continue;
-    return hive_process_signal_descendants(since, number) > 0;
-}
-
 /* A signal has ended COMMAND, but perhaps not all that it has started: a shell ends without its programs. The
  * next holder must not begin beside them. They get `first_signal`, unless it is 0, and later SIGKILL. */
-static void end_rest(struct lock *lock, uint64_t since, int first_signal)
+static void end_rest(struct lock *lock, struct cli_child *child, int first_signal)
 {
-    if (!signal_rest(since, first_signal))
+    if (!cli_child_is_left(child, false))
         return;
-    hive_process_continue_descendants(since);
+    cli_child_signal(child, first_signal);
     renew(lock);
     int64_t kill_ms = lock->ends_at_ms - lock->ttl_ms / 3;
-    while (signal_rest(since, hive_clock_boot_ms() < kill_ms ? 0 : SIGKILL)) {
+    while (cli_child_is_left(child, hive_clock_boot_ms() >= kill_ms)) {
         /* What sudo has started cannot be killed, and keeps the lock. */
         if (hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms / 3)
             renew(lock);
@@ -296,9 +286,9 @@ static void end_rest(struct lock *lock, uint64_t since, int first_signal)
 
 /* After the loss of the lock: kills all processes of COMMAND. If that is not allowed, it waits, so that it
  * neither reports an end nor starts a second copy. */
-static void kill_rest(struct lock *lock, uint64_t since)
+static void kill_rest(struct lock *lock, struct cli_child *child)
 {
-    for (int waited_ms = 0; signal_rest(since, SIGKILL); waited_ms += REST_POLL_MS) {
+    for (int waited_ms = 0; cli_child_is_left(child, true); waited_ms += REST_POLL_MS) {
         if (waited_ms == UNKILLABLE_MS)
             cli_fail(
                 HIVE_EXIT_FAILED,
@@ -310,20 +300,6 @@ static void kill_rest(struct lock *lock, uint64_t since)
             return;
         }
     }
-}
-
-/* Ctrl-Z, or a background job has used the terminal; returns after fg. All processes of COMMAND must stop, as
- * the lease is not renewed meanwhile. Those in other process groups get no signal from the terminal. */
-static void suspend(uint64_t since, int number)
-{
-    sigset_t stop;
-    raise(number); /* it is blocked for now, and discarded if SIGCONT comes before the end of this function */
-    poll(NULL, 0, SUSPEND_MS);
-    hive_process_stop_descendants(since);
-    sigemptyset(&stop);
-    sigaddset(&stop, number);
-    sigprocmask(SIG_UNBLOCK, &stop, NULL);
-    sigprocmask(SIG_BLOCK, &stop, NULL);
 }
 
 /* The signals that have arrived while COMMAND ran. */
@@ -340,11 +316,9 @@ static void note_signal(struct lock *lock, struct signalled *signalled, int numb
 }
 
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
-static int watch_command(struct lock *lock, pid_t child)
+static int watch_command(struct lock *lock, struct cli_child *child)
 {
     int64_t margin_ms = lock->ttl_ms / 6;
-    uint64_t since = hive_process_of(child).started_at; /* the caller's shell may have left older children */
-    int status = 0;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
     bool is_lost = false, have_all_sigterm = false, was_suspended = false;
     struct signalled signalled = {0};
@@ -354,51 +328,49 @@ static int watch_command(struct lock *lock, pid_t child)
     sigaddset(&signals, SIGTTOU);
     sigprocmask(SIG_BLOCK, &signals, &before);
     /* After Ctrl-Z, the other processes of COMMAND must continue even if the first one has ended. */
-    while (sent != SIGKILL && (was_suspended || !cli_has_program_ended(child, &status))) {
+    while (sent != SIGKILL && (was_suspended || !cli_child_has_ended(child))) {
         if (!is_lost && hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms * 2 / 3)
             is_lost = !renew(lock);
         if (!is_lost && !was_suspended && hive_clock_boot_ms() < lock->ends_at_ms &&
-            cli_has_program_ended(child, &status))
+            cli_child_has_ended(child))
             break; /* it has ended in time, while a renewal got no answer */
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;
         int due = !is_lost ? 0 : hive_clock_boot_ms() < lock->ends_at_ms - margin_ms ? SIGTERM : SIGKILL;
-        if (due != sent) {
-            hive_process_signal_descendants(since, sent = due);
-            hive_process_continue_descendants(since);
-        }
+        if (due != sent)
+            cli_child_signal(child, sent = due);
         if (was_suspended) /* only now, since the lock may be lost */
-            hive_process_signal_descendants(since, SIGCONT);
+            cli_child_resume(child);
         siginfo_t signal;
         const struct timespec wait = {.tv_nsec = (margin_ms < 400 ? margin_ms / 4 : 100) * 1000000};
         int number = sigtimedwait(&signals, &signal, &wait);
         was_suspended = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
-        if (was_suspended)
-            suspend(since, number);
+        if (was_suspended) /* the lease is not renewed meanwhile */
+            cli_child_suspend(child, number);
         if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
         note_signal(lock, &signalled, number);
-        if (cli_has_reached_program(child, number, signal.si_code, signal.si_pid))
+        if (cli_child_has_received(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
         else
-            kill(child, number);
+            kill(child->process.pid, number);
         if (number == SIGTERM || number == SIGINT || number == SIGHUP || number == SIGQUIT)
-            hive_process_continue_descendants(since);
+            cli_child_wake(child);
     }
     /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
     for (siginfo_t late; sigtimedwait(&lock->signals, &late, &(struct timespec){0}) > 0;) {
         note_signal(lock, &signalled, late.si_signo);
         have_all_sigterm |=
-            late.si_signo == SIGTERM && cli_has_reached_program(child, SIGTERM, late.si_code, late.si_pid);
+            late.si_signo == SIGTERM && cli_child_has_received(child, SIGTERM, late.si_code, late.si_pid);
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
     /* A trap may have called exit. After SIGUSR1 and the like, COMMAND can still succeed. */
-    bool was_interrupted = signalled.is_interrupted || (signalled.is_any && status != 0);
+    bool was_interrupted = signalled.is_interrupted || (signalled.is_any && child->status != 0);
     lock->is_terminated |= is_lost && signalled.is_cancelled;
     if (is_lost)
-        kill_rest(lock, since);
-    else if (lock->is_terminated || was_interrupted || WIFSIGNALED(status))
-        end_rest(lock, since, have_all_sigterm ? 0 : SIGTERM);
-    return is_lost ? -1 : status;
+        kill_rest(lock, child);
+    else if (lock->is_terminated || was_interrupted || WIFSIGNALED(child->status))
+        end_rest(lock, child, have_all_sigterm ? 0 : SIGTERM);
+    return is_lost ? -1 : child->status;
 }
 
 static int run_command(struct lock *lock, bool *is_lost)
@@ -406,8 +378,9 @@ static int run_command(struct lock *lock, bool *is_lost)
     char **argv = cli_program(&lock->cli, 1), *fence = hive_format("%" PRIu64, lock->fence);
     setenv("HIVE_FENCE", fence, 1);
     free(fence);
-    pid_t child = cli_start_program(argv, -1);
-    int status = child > 0 ? watch_command(lock, child) : CLI_CANNOT_RUN << 8;
+    struct cli_child child;
+    cli_child_start(&child, argv, -1);
+    int status = watch_command(lock, &child);
     *is_lost = status < 0;
     if (*is_lost)
         cli_fail(HIVE_EXIT_FAILED, "lost %s: %s was ended", lock->key, argv[0]);

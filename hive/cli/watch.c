@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/child.h"
 #include "cli/cli.h"
 #include "cli/status.h"
 #include "hive/buffer.h"
@@ -23,7 +24,6 @@
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "hive/process.h"
 #include "hive/terminal.h"
 #include "internal/event_stream.h"
 
@@ -122,52 +122,41 @@ static bool is_interrupted(struct watch *watch, int wait_ms)
     return poll(ends, 2, wait_ms) > 0;
 }
 
-/* Signals all processes of the command, but not daemons that earlier runs have started. */
-static void signal_command(struct hive_process command, int number)
-{
-    hive_process_signal(command, SIGSTOP); /* a process that it starts meanwhile would be missed */
-    hive_process_signal_descendants(command.started_at, number);
-    hive_process_signal(command, SIGCONT);
-    hive_process_continue_descendants(command.started_at);
-}
-
 /* Waits for the end of the command. A signal ends both, and a second one kills it, with all its processes.
  * Returns its status as of waitpid. */
-static int wait_for_command(struct watch *watch, pid_t child)
+static int wait_for_command(struct watch *watch, struct cli_child *child)
 {
-    const struct hive_process command = hive_process_of(child);
-    int status = 0, sent = 0, ended = (int)syscall(SYS_pidfd_open, child, 0);
+    int sent = 0, ended = (int)syscall(SYS_pidfd_open, child->process.pid, 0);
     struct pollfd either[2] = {{.fd = ended, .events = POLLIN}, {.fd = watch->ends[0].fd, .events = POLLIN}};
-    bool has_ended = false, is_signalled = false;
+    bool is_signalled = false;
     do {
         struct signalfd_siginfo signal;
         poll(either, 2, COMMAND_LOOK_MS);
-        has_ended |= cli_has_program_ended(child, &status);
-        if (has_ended)
+        if (cli_child_has_ended(child))
             either[0].fd = -1;
         int due = sent;
         if (read(watch->ends[0].fd, &signal, sizeof signal) == sizeof signal) {
             int number = (int)signal.ssi_signo;
             if (is_signalled && number != SIGHUP) /* a shell repeats that one */
                 due = SIGKILL;
-            else if (!sent && (number == SIGHUP || !cli_has_reached_program(child, number, signal.ssi_code,
-                                                                            (pid_t)signal.ssi_pid)))
+            else if (!sent && (number == SIGHUP || !cli_child_has_received(child, number, signal.ssi_code,
+                                                                           (pid_t)signal.ssi_pid)))
                 due = SIGTERM;
             watch->exit_status = cli_ended_by(number);
             watch->is_over = is_signalled = true;
             if (!due) /* the command has received it, too */
-                hive_process_continue_descendants(command.started_at);
+                cli_child_wake(child);
         }
-        if (is_signalled && has_ended && !due) /* a shell ends without its programs in the background */
+        if (is_signalled && child->has_ended &&
+            !due) /* a shell ends without its programs in the background */
             due = SIGTERM;
         if (due != sent)
-            signal_command(command, sent = due);
-    } while (!has_ended ||
-             (sent && hive_process_signal_descendants(command.started_at, sent == SIGKILL ? SIGKILL : 0)));
+            cli_child_signal(child, sent = due);
+    } while (!child->has_ended || (sent && cli_child_is_left(child, sent == SIGKILL)));
     if (ended >= 0)
         close(ended);
     watch->is_over |= is_interrupted(watch, 0); /* the signal may have come with the end of the command */
-    return status;
+    return child->status;
 }
 
 /* Runs the command with the key in its environment, and the value as its standard input. Only after the last
@@ -190,12 +179,12 @@ static void run_command(struct watch *watch, const char *type, const cJSON *json
         fail(watch, cli_fail(HIVE_EXIT_FAILED, "cannot pass on the value: %s", strerror(errno)));
     } else {
         signal(SIGCHLD, SIG_DFL);
-        pid_t child = cli_start_program(watch->command, input);
-        int status = child > 0 ? wait_for_command(watch, child) : CLI_CANNOT_RUN << 8;
+        struct cli_child child;
+        cli_child_start(&child, watch->command, input);
+        int status = wait_for_command(watch, &child);
         /* Daemons of the command are children of this program now. They must not stay zombies. */
         signal(SIGCHLD, SIG_IGN);
-        while (waitpid(-1, NULL, WNOHANG) > 0)
-            ;
+        cli_reap_orphans();
         if (WIFEXITED(status) &&
             (WEXITSTATUS(status) == CLI_CANNOT_RUN || WEXITSTATUS(status) == CLI_MISSING)) {
             cli_fail(HIVE_EXIT_FAILED,
