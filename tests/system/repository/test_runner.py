@@ -31,3 +31,11 @@ def test_results_are_counted_and_daemons_of_a_test_are_killed(tmp_path):
     assert (status, lines[-1]) == (1, "2 passed, 2 failed")
     assert "not ok 1 - the reason" in lines
     assert not processes_with("HIVE_LEFT", os.getpid())
+
+
+def test_it_ends_with_a_line_for_each_reason_for_skipping(tmp_path):
+    def skipping(reason):
+        return f"echo 1..2; echo ok 1 - a; echo '# skipped: {reason}'; echo 'ok 2 # SKIP b'\n"
+
+    status, lines = run_unit_programs(tmp_path, a_probe=skipping("no IPv6"), b_probe=skipping("needs root"), c_probe=skipping("needs root"))
+    assert (status, lines[-3:]) == (0, ["   2 skipped: needs root", "   1 skipped: no IPv6", "3 passed, 0 failed, 3 skipped"])

@@ -302,7 +302,7 @@ static void a_disk_is_emptied_where_it_is_mounted(void **state)
     assert_int_equal(mkdir(in_folder("disk"), 0700), 0);
     if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
         mount("tmpfs", in_folder("disk"), "tmpfs", 0, NULL))
-        skip(); /* this needs root */
+        SKIP("needs root");
     assert_int_equal(hive_file_write(in_folder("disk/file"), "x", 1, 0600, NULL), 0);
     int result = hive_file_remove_tree(in_folder("disk"), &error);
     size_t left = count_entries(in_folder("disk"));
@@ -325,7 +325,7 @@ static void only_what_cannot_be_removed_is_left(void **state)
     }
     if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
         mount(in_folder("tree/7/file"), in_folder("tree/7/file"), NULL, MS_BIND, NULL))
-        skip(); /* this needs root */
+        SKIP("needs root");
     int result = hive_file_remove_tree(in_folder("tree"), &error);
     size_t left = count_entries(in_folder("tree")), inside = count_entries(in_folder("tree/7"));
     assert_int_equal(umount(in_folder("tree/7/file")), 0);
@@ -341,7 +341,7 @@ static void removing_a_tree_ends_if_a_directory_cannot_be_moved(void **state)
     const uid_t user = 65534;
     int status;
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     assert_int_equal(hive_file_make_directories(in_folder("tree/own/foreign/inner"), 0755, NULL), 0);
     assert_int_equal(chown(in_folder("tree"), user, user), 0);
     assert_int_equal(chown(in_folder("tree/own"), user, user), 0);
@@ -381,7 +381,7 @@ static void what_others_have_made_in_a_shared_directory_is_refused(void **state)
     assert_int_equal(hive_file_write(in_folder("shared/file"), "old", 3, 0600, NULL), 0);
     assert_int_equal(symlink(in_folder("victim"), in_folder("shared/link")), 0);
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     assert_int_equal(lchown(in_folder("shared/planted"), stranger, stranger), 0);
     assert_int_equal(lchown(in_folder("shared/file"), stranger, stranger), 0);
     assert_int_equal(lchown(in_folder("shared/link"), stranger, stranger), 0);
@@ -428,7 +428,7 @@ static void a_link_that_another_user_makes_meanwhile_is_not_followed(void **stat
 {
     (void)state;
     if (geteuid() != 0)
-        skip();
+        SKIP("needs root");
     assert_int_equal(hive_file_make_directories(in_folder("shared"), 0700, NULL), 0);
     assert_int_equal(chmod(in_folder("shared"), 01777), 0);
     pid_t attacker = fork();

@@ -92,7 +92,7 @@ static void a_session_of_zombies_is_empty(void **state)
     await_child(WSTOPPED);
     char *name = hive_process_session_name(child);
     if (!name)
-        skip(); /* a kernel without autogroups */
+        SKIP("a kernel without autogroups");
     assert_int_equal(hive_process_signal_session(name, SIGKILL), 1);
     await_child(WEXITED);
     assert_int_equal(hive_process_signal_session(name, SIGKILL), 0);
@@ -165,7 +165,7 @@ static void children_that_proc_hides_are_found(void **state)
         _exit(end_hidden_child());
     assert_int_equal(waitpid(parent, &status, 0), parent);
     if (WEXITSTATUS(status) == 2)
-        skip(); /* this needs root */
+        SKIP("needs root");
     assert_int_equal(status, 0);
 }
 

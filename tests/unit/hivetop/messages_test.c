@@ -696,7 +696,7 @@ SCREEN_TEST(combining_characters_are_shown_and_invisible_controls_are_not)
     struct cells cells;
     struct hive_buffer text = {0};
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
-        skip();
+        SKIP("needs the locale C.UTF-8");
     append("q1", "Jose\xcc\x81 a\xe2\x80\xae\xef\xb8\x8fz\xe8\x9c\x82\tx\n");
     turn(scene);
     render(&scene->model, &scene->ui, 80, 24, true, &cells);
@@ -930,7 +930,7 @@ SCREEN_TEST(wide_characters_are_wrapped_as_a_whole)
 {
     struct hive_buffer text = {0};
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
-        skip();
+        SKIP("needs the locale C.UTF-8");
     hive_buffer_append_text(&text, "info x");
     for (int i = 0; i < 100; i++)
         hive_buffer_append_text(&text, "\xe8\x9c\x82");

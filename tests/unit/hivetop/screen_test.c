@@ -106,7 +106,7 @@ TEST(wrong_clocks_of_nodes_change_nothing)
 TEST(unicode_is_used_if_the_locale_has_it)
 {
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
-        skip();
+        SKIP("needs the locale C.UTF-8");
     troubled_model(scene);
     compare_screen(scene, "unicode", 80, 24, true);
     compare_screen(scene, "unicode", 160, 45, true);
@@ -271,7 +271,7 @@ TEST(wide_characters_are_never_cut)
                                         "q\u8702\u306e\u5de3\u306e\u5973\u738b", "e\u0301clair", "\xff\xfe"};
     struct model *model = calm_model(scene, 5, 5);
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
-        skip();
+        SKIP("needs the locale C.UTF-8");
     press(scene, "j kk\r");
     snprintf(scene->ui.find, sizeof scene->ui.find, "\u8702");
     for (size_t i = 0; i < model->node_count; i++)
@@ -486,7 +486,7 @@ TEST(text_stays_in_its_field_without_control_characters)
               "e\xff\xc3g");
     assert_line(&cells, "a?[2Jb? c d?e??g\n");
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
-        skip();
+        SKIP("needs the locale C.UTF-8");
     cells_init(&cells, 10, 1, true);
     assert_int_equal(cells_width("\xe8\x9c\x82x"), 3);
     assert_int_equal(cells_put(&cells, 0, 0, 4, STYLE_NORMAL, "\xe8\x9c\x82\xe8\x9c\x82\xe8\x9c\x82"), 3);

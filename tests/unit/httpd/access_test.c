@@ -340,7 +340,7 @@ static void a_server_on_ipv6_takes_signatures_of_ipv4_clients(void **state)
     int listening = socket(AF_INET6, SOCK_STREAM, 0);
     (void)state;
     if (listening < 0 || bind(listening, (struct sockaddr *)&any, sizeof any) || listen(listening, 16))
-        skip(); /* this machine has no IPv6 */
+        SKIP("this machine has no IPv6");
     struct hive_server *server = start_server(listening, NULL, NULL);
     assert_int_equal(send_forgery(&good, &good), 200);
     hive_server_destroy(server);

@@ -227,7 +227,7 @@ TEST(saved_rows_are_freed_in_small_steps)
 {
     enum { KEYS = 2000, VALUE = 10000, LITTLE = 512 * 1024 };
     if (bytes_in_use() == 0)
-        skip(); /* the allocators of sanitizers have no such function */
+        SKIP("the allocators of sanitizers have no such function");
     for (int is_aborted = 0; is_aborted <= 1; is_aborted++) {
         struct hive_buffer piece = {0};
         begin();
