@@ -137,3 +137,9 @@ def test_promtool_accepts_metrics_and_queries(start_cluster, tmp_path):
 def test_the_page_says_what_to_do_about_each_alert():
     with open(os.path.join(ROOT, "docs", "alerts.md"), encoding="utf-8") as file:
         assert set(re.findall("^## (Hive.*)", file.read(), re.MULTILINE)) == set(TROUBLE)
+
+
+def test_the_dashboard_has_rates_with_the_default_scrape_interval():
+    """That is one minute, and a rate needs several samples."""
+    windows = [window for query in dashboard_queries() for window in re.findall(r"\[(\d+)([smh])\]", query)]
+    assert windows and min(int(number) * {"s": 1, "m": 60, "h": 3600}[unit] for number, unit in windows) >= 4 * 60

@@ -159,7 +159,8 @@ def test_the_locale_of_the_program_does_not_matter(prefix, tmp_path):
     queen = start_embedded(prefix, tmp_path, LOCPATH=str(tmp_path), LC_ALL="tr_TR")
     assert queen.call("PUT", "/kv/a", b"2", headers={"if-match": '"999"'}, token=None).status == 412
     assert queen.call("PUT", "/kv/b?ttl_s=60.5", b"2", token=None).status == 201
-    assert queen.call("POST", "/leases", {"ttl_s": 60.5}, token=None).json()["ttl_s"] == 60.5
+    lease = queen.call("POST", "/leases", {"ttl_s": 60.5}, token=None).json()["lease"]
+    assert queen.call("GET", f"/leases/{lease}", token=None).json()["ttl_s"] == 60.5
     assert b'le="0.001"' in queen.call("GET", "/metrics", token=None).body
     queen.terminate()
     assert queen.printed()[-1] == "a half in its own locale: 0,5"

@@ -98,6 +98,17 @@ def test_the_documents_that_messages_name_are_installed(tmp_path):
     assert named and [name for name in named if not (tmp_path / "share/doc/hive" / name.decode()).exists()] == []
 
 
+def check_links(documents):
+    links = [(page, link) for page in documents.rglob("*.md") for link in re.findall(r"\]\((?!http)([^)#]+)", page.read_text())]
+    assert len(links) > 50 and (documents / "CHANGELOG.md").exists()
+    assert [f"{page.name}: {link}" for page, link in links if not (page.parent / link).exists()] == []
+
+
+def test_links_work_in_the_installed_documents(tmp_path):
+    make("install-programs", f"PREFIX={tmp_path}")
+    check_links(tmp_path / "share/doc/hive")
+
+
 def test_uninstall_removes_what_was_installed_and_nothing_else(tmp_path):
     make("install", f"PREFIX={tmp_path}")
     own = tmp_path / "share/hive/lessons/mine.lesson"
