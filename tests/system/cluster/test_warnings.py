@@ -15,6 +15,7 @@ from datetime import datetime
 import pytest
 from bad_disk import bad_disk
 from cluster import ROOT, Cluster, await_, hive
+from virtual_clock import VirtualClock
 from programs import run
 
 TINY = ["--snapshot-entries", "50"]
@@ -368,16 +369,20 @@ def test_a_program_that_fails_again_and_again_is_named(start_cluster):
     await_(lambda: warnings(queen) == {"tasks-failing": "2 instances of web do not stay up"}, "it is one service")
 
 
-@pytest.mark.slow
-def test_the_task_that_waits_longest_is_named_after_a_failing_program(start_cluster):
-    cluster = start_cluster(queens=1)
-    cluster.add_drone("--allow", "exec")
-    cluster.await_drones()
+def test_the_task_that_waits_longest_is_named_after_a_failing_program(start_cluster, tmp_path):
+    cluster, clock = start_cluster(queens=1), VirtualClock(tmp_path, "hive")
     queen = cluster.await_leader()
+    queen.environment = {**queen.environment, **clock.environment}
+    queen.restart()
+    cluster.await_leader()
     for name in ("first", "second"):
         run(cluster, "--name", name, "--cpus", "1000", "--", "true")
+    assert "tasks-waiting" not in warnings(queen)
+    clock.skip(60)
+    cluster.add_drone("--allow", "exec")
+    cluster.await_drones()
     run(cluster, "--name", "crashy", "--restart", "always", "--", "false")
-    await_(lambda: len(warnings(queen)) == 2, "a minute has passed", seconds=90)
+    await_(lambda: set(warnings(queen)) == {"tasks-failing", "tasks-waiting"}, "both are reported")
     failing, waiting = warnings(queen).values()
     assert failing == "crashy does not stay up"
     assert re.fullmatch(r"first has been waiting for a drone for \d+ s", waiting)

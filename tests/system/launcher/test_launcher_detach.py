@@ -1,5 +1,6 @@
 """Clusters in the background: `launcher --detach`, and `launcher attach` without a node, which shows them again."""
 
+import contextlib
 import os
 import re
 import shutil
@@ -11,6 +12,7 @@ import pytest
 from cluster import PATIENCE_S, SLOWNESS, await_, hive
 from launched import LAUNCHER, STUBBORN
 from processes import free_ports, is_alive
+from virtual_clock import VirtualClock
 
 
 @pytest.fixture
@@ -80,15 +82,19 @@ def test_a_queen_that_is_no_longer_a_member_is_not_waited_for(background):
     assert re.search(r"q2 +is not ready: \w", said) and "runs in the background" in said
 
 
-@pytest.mark.slow
-def test_a_start_without_a_leader_fails_in_the_end(background):
-    state = background
+def test_a_start_without_a_leader_fails_in_the_end(background, tmp_path):
+    state, clock = background, VirtualClock(tmp_path, "launcher")
     state.order("--detach", "--name", "lab", "--queens", "3", "--drones", "0", "--port-queens", str(free_ports(3)))
     state.order("stop")
     for queen in ("q1", "q2"):
         shutil.rmtree(state.path("lab", "data", queen))
+    state.environment.update(clock.environment)
     launcher = state.start("--detach", "--name", "lab")
-    launcher.process.wait(30 + PATIENCE_S)
+    for _ in range(PATIENCE_S):
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            launcher.process.wait(1)
+            break
+        clock.skip(10)
     assert launcher.await_end() == 1 and "the queens elect no leader" in launcher.text
 
 
