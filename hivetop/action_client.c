@@ -17,8 +17,7 @@
 #include "ui/tasks.h"
 #include "ui/ui.h"
 
-/* The launcher takes up to this long to add a queen, which gets the state first. */
-#define ACTION_TIMEOUT_MS 30000
+#define TRANSFER_TIMEOUT_MS 30000
 /* Above the queens' own limit for a write. */
 #define TASK_TIMEOUT_MS 6000
 
@@ -156,15 +155,12 @@ static void finish_request(struct action_request *request, const struct result *
 
 static void take_launcher_answer(struct hive_http_response *response, void *context)
 {
-    struct hive_problem problem;
-    struct result result = {.is_done = response->status >= 200 && response->status < 300,
-                            .is_unknown = response->status ? response->status == 504 : response->was_sent,
+    struct hive_error error = {0};
+    enum hive_exit status = control_outcome(response, &error);
+    struct result result = {.is_done = status == HIVE_EXIT_OK,
+                            .is_unknown = status == HIVE_EXIT_UNKNOWN,
                             .body = &response->body};
-    if (!result.is_done) {
-        hive_problem_read(response, &problem);
-        snprintf(result.problem, sizeof result.problem, "%s%s",
-                 response->status ? "" : "the launcher does not answer: ", problem.detail);
-    }
+    snprintf(result.problem, sizeof result.problem, "%s", error.message);
     finish_request(context, &result);
 }
 
@@ -179,25 +175,6 @@ static void take_queen_answer(enum hive_exit exit_status, struct hive_answer *an
 }
 
 /* ---- requests ---- */
-
-static void ask_launcher(struct action_request *request)
-{
-    struct action_client *client = request->client;
-    struct hive_buffer url = {0}, body = {0};
-    hive_buffer_append_text(&url, "http://localhost");
-    const char *method = action_request(&request->action, &url, &body);
-    hive_http_client_start(client->http,
-                           &(struct hive_http_request){.method = method,
-                                                       .url = url.data,
-                                                       .unix_socket = client->source->control_socket,
-                                                       .content_type = "application/json",
-                                                       .body = body.data,
-                                                       .body_bytes = body.size,
-                                                       .timeout_ms = ACTION_TIMEOUT_MS},
-                           take_launcher_answer, request);
-    hive_buffer_finish(&url);
-    hive_buffer_finish(&body);
-}
 
 /* Starts with the leader. The others are only needed if it has changed: without a leader, the user learns
  * that at once. */
@@ -219,7 +196,7 @@ static void ask_queens(struct action_request *request, const struct node *leader
                                    .content_type = "application/json",
                                    .body = body->data,
                                    .body_bytes = body->size,
-                                   .attempt_ms = is_transfer ? ACTION_TIMEOUT_MS : TASK_TIMEOUT_MS,
+                                   .attempt_ms = is_transfer ? TRANSFER_TIMEOUT_MS : TASK_TIMEOUT_MS,
                                    .is_confined = true,
                                    .is_keyed = !is_transfer};
     request->call = hive_call_start(client->http, &target, &call, take_queen_answer, request);
@@ -237,12 +214,13 @@ void action_client_act(struct action_client *client, const struct action *action
     model_take_action(client->model, action);
     if (leader) {
         struct hive_buffer path = {0}, body = {0};
-        action_request(action, &path, &body);
+        action_path(action, &path);
         ask_queens(request, leader, path.data, &body);
         hive_buffer_finish(&path);
         hive_buffer_finish(&body);
     } else {
-        ask_launcher(request);
+        const struct control_request control = action_control(action);
+        control_post(client->http, client->source->control_socket, &control, take_launcher_answer, request);
     }
     poller_speed_up(client->poller, client->model->now_ms);
 }

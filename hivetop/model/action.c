@@ -1,16 +1,13 @@
 /* The texts of the actions, for dialogs, status line and events, and their requests. */
 #include "model/action.h"
 
-#include <inttypes.h>
+#include <assert.h>
 
 #include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
-#include "hive/json.h"
 #include "hive/process.h"
-
-#define SLOW_FACTOR 20 /* elections take 3 to 6 seconds then */
 
 const char *const action_names[] = {"none",      "kill",      "pause",        "resume",    "restart",
                                     "stop",      "cut",       "heal",         "transfer",  "add-queen",
@@ -81,72 +78,41 @@ void action_failure(const struct action *action, bool is_unknown, const char *re
              action_words[action->kind].done, reason);
 }
 
-static void append_process(const struct action *action, struct hive_buffer *body)
+struct control_request action_control(const struct action *action)
 {
-    if (action->process.pid > 0)
-        hive_buffer_format(body, "{\"pid\":%ld,\"started_at\":%" PRIu64 "}", (long)action->process.pid,
-                           action->process.started_at);
+    static const struct control_request requests[ACTION_COUNT] = {
+        [ACTION_KILL] = {.verb = CONTROL_KILL},
+        [ACTION_PAUSE] = {.verb = CONTROL_PAUSE},
+        [ACTION_RESUME] = {.verb = CONTROL_RESUME},
+        [ACTION_RESTART] = {.verb = CONTROL_RESTART},
+        [ACTION_STOP] = {.verb = CONTROL_STOP},
+        [ACTION_CUT] = {.verb = CONTROL_LINK, .change.kind = LINK_CUT},
+        [ACTION_PARTITION] = {.verb = CONTROL_LINK, .change.kind = LINK_CUT, .to = "others"},
+        [ACTION_HEAL] = {.verb = CONTROL_HEAL},
+        [ACTION_ADD_QUEEN] = {.verb = CONTROL_ADD, .role = HIVE_ROLE_QUEEN, .count = 1},
+        [ACTION_ADD_DRONE] = {.verb = CONTROL_ADD, .role = HIVE_ROLE_DRONE, .count = 1},
+        [ACTION_SLOW_DOWN] = {.verb = CONTROL_SLOW, .slow = SLOW_DEFAULT},
+        [ACTION_SPEED_UP] = {.verb = CONTROL_SLOW},
+    };
+    struct control_request request = requests[action->kind];
+    assert(request.verb != CONTROL_SHOW); /* the kind has a row */
+    request.process = action->process;
+    memcpy(action_is_on_process(action) ? request.node : request.from, action->node, sizeof action->node);
+    if (!*request.to)
+        memcpy(request.to, action->other, sizeof action->other);
+    return request;
 }
 
-static void append_field(struct hive_buffer *body, const char *name, const char *text)
+void action_path(const struct action *action, struct hive_buffer *path)
 {
-    hive_buffer_format(body, "\"%s\":", name);
-    hive_json_append_string(body, text, strlen(text));
-}
-
-const char *action_request(const struct action *action, struct hive_buffer *path, struct hive_buffer *body)
-{
-    switch (action->kind) {
-    case ACTION_CUT:
-        hive_buffer_append_text(path, "/links");
-        hive_buffer_append_text(body, "{\"kind\":\"cut\",");
-        append_field(body, "from", action->node);
-        hive_buffer_append_text(body, ",");
-        append_field(body, "to", action->other);
-        hive_buffer_append_text(body, "}");
-        return "POST";
-    case ACTION_PARTITION:
-        hive_buffer_append_text(path, "/links");
-        hive_buffer_append_text(body, "{\"kind\":\"cut\",");
-        append_field(body, "from", action->node);
-        hive_buffer_append_text(body, ",\"to\":\"others\"}");
-        return "POST";
-    case ACTION_HEAL:
-        hive_buffer_append_text(path, "/links");
-        if (!action->node[0])
-            return "DELETE";
-        hive_buffer_append_text(path, "?from=");
-        hive_path_append(path, action->node);
-        hive_buffer_append_text(path, "&to=");
-        hive_path_append(path, action->other);
-        return "DELETE";
-    case ACTION_SLOW_DOWN:
-    case ACTION_SPEED_UP:
-        hive_buffer_append_text(path, "/slow");
-        hive_buffer_format(body, "{\"factor\":%d}", action->kind == ACTION_SLOW_DOWN ? SLOW_FACTOR : 0);
-        return "POST";
-    case ACTION_TRANSFER:
+    if (action->kind == ACTION_TRANSFER) {
         hive_buffer_append_text(path, "/members/");
         hive_path_append(path, action->member);
         hive_buffer_append_text(path, "/transfer");
-        return "POST";
-    case ACTION_ADD_QUEEN:
-    case ACTION_ADD_DRONE:
-        hive_buffer_append_text(path, "/nodes");
-        hive_buffer_format(body, "{\"role\":\"%s\",\"count\":1}",
-                           action->kind == ACTION_ADD_QUEEN ? "queen" : "drone");
-        return "POST";
-    case ACTION_STOP_TASK:
-    case ACTION_RESTART_TASK:
+    } else {
+        assert(action_is_on_task(action));
         hive_buffer_format(path, "/tasks/%s/%s", action->node,
                            action->kind == ACTION_STOP_TASK ? "stop" : "restart");
-        return "POST";
-    default:
-        hive_buffer_append_text(path, "/nodes/");
-        hive_path_append(path, action->node);
-        hive_buffer_format(path, "/%s", action_names[action->kind]);
-        append_process(action, body);
-        return "POST";
     }
 }
 

@@ -6,6 +6,7 @@
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/process.h"
+#include "internal/control.h"
 
 enum action_kind {
     ACTION_NONE,
@@ -55,8 +56,7 @@ struct action_words {
 };
 extern const struct action_words action_words[ACTION_COUNT];
 
-/* "kill", "pause" ...: in recordings, and in the API of the launcher (POST /nodes/NODE/NAME). Ends with
- * NULL. */
+/* "kill", "pause" ...: in recordings. Ends with NULL. */
 extern const char *const action_names[];
 
 /* The action is done to the process of a node. */
@@ -71,9 +71,11 @@ void action_object(const struct action *action, char *text, size_t bytes);
 void action_failure(const struct action *action, bool is_unknown, const char *reason, char *text,
                     size_t bytes);
 
-/* The request to the launcher or, for a transfer and tasks, to the queens. Appends path and body, and
- * returns the method. The body names the process, so that the launcher checks it. */
-const char *action_request(const struct action *action, struct hive_buffer *path, struct hive_buffer *body);
+/* The request of an action for the launcher. It names the process, so that the launcher checks it. */
+struct control_request action_control(const struct action *action);
+
+/* Appends the path to POST to for an action of the queens: a transfer, or one on a task. */
+void action_path(const struct action *action, struct hive_buffer *path);
 
 /* The question of the dialog: "Kill q3 (pid 4711)?" */
 void action_question(const struct action *action, char *text, size_t bytes);

@@ -17,7 +17,7 @@
 #include "chaos/observer.h"
 #include "chaos/plan.h"
 #include "chaos/report.h"
-#include "control/control.h"
+#include "control/experiment.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"

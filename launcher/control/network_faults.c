@@ -19,9 +19,6 @@
 #include "hive/limits.h"
 #include "hive/memory.h"
 
-const char *const link_kind_names[] = {
-    [LINK_CUT] = "cut", [LINK_DELAY] = "delay", [LINK_LOSE] = "lose", [LINK_LOSE + 1] = NULL};
-
 /* What a node has to know of a rule, besides the address that it is for. */
 #define EFFECTS                                                                                              \
     {"cut", HIVE_JSON_FLAG, HIVE_JSON_AT(struct link, is_cut)},                                              \

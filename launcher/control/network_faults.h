@@ -12,21 +12,10 @@
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/limits.h"
+#include "internal/control.h"
 
 /* Enough for all links between 64 queens and 60 drones. */
 #define LINKS_MAX 8192
-
-#define LINK_DELAY_MAX_MS 60000
-
-enum link_kind { LINK_CUT, LINK_DELAY, LINK_LOSE };
-extern const char *const link_kind_names[]; /* "cut", "delay", "lose" */
-
-/* A change of a rule. A delay of 0 ms or a loss of 0 % removes that part of the rule. */
-struct link_change {
-    enum link_kind kind;
-    int64_t delay_ms, jitter_ms;
-    double loss_percent;
-};
 
 /* The faults in one direction of a link: on everything that `from` sends to `to`. */
 struct link {

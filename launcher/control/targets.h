@@ -9,11 +9,9 @@
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/limits.h"
+#include "internal/control.h"
 
 struct cluster_status;
-
-/* A target is the name of a node, one of the words, or several of them, separated by commas. */
-#define TARGET_BYTES 512
 
 /* It depends on the cluster status. */
 bool target_needs_status(const char *target);

@@ -21,7 +21,7 @@
 
 void answer_json(struct operation *operation, struct hive_buffer *json)
 {
-    hive_request_reply_json(operation->request->http, 200, json);
+    hive_request_reply_json(operation->call->http, 200, json);
     operation->phase = PHASE_ANSWERED;
 }
 
@@ -40,7 +40,7 @@ void answer_problem(struct operation *operation, unsigned status, const char *ty
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    hive_request_reply_problem(operation->request->http, status, type, "%s", text);
+    hive_request_reply_problem(operation->call->http, status, type, "%s", text);
     operation->phase = PHASE_ANSWERED;
 }
 

@@ -30,7 +30,8 @@ enum phase {
 struct operation {
     struct operations *all;
     struct nodes *nodes;
-    struct control_request *request; /* owned */
+    struct control_call *call;             /* owned */
+    const struct control_request *request; /* of the call */
     enum phase phase;
     int64_t begun_ms, deadline_ms; /* monotonic */
     /* When to continue although nothing has happened; INT64_MAX: never. */

@@ -117,7 +117,7 @@ static bool needs_status(const struct control_request *request)
 /* What it has begun before was undone, if it was an experiment. */
 static bool is_abandoned(const struct operation *operation)
 {
-    const struct hive_process sender = operation->request->sender;
+    const struct hive_process sender = operation->call->sender;
     return operation->phase <= PHASE_QUERYING && sender.pid && !hive_process_is_alive(sender);
 }
 
@@ -152,15 +152,15 @@ static void take_requests(struct operations *operations, int64_t now_ms)
     struct operation **last = &operations->first;
     while (*last)
         last = &(*last)->next;
-    for (struct control_request *request = control_take(operations->control), *next; request;
-         request = next) {
-        next = request->next;
+    for (struct control_call *call = control_take(operations->control); call; call = call->next) {
+        const struct control_request *request = &call->request;
         if (request->verb == CONTROL_END)
             report_event(operations->nodes->report, REPORT_PLAIN, "cluster",
                          "stopping, as requested over the control socket");
         struct operation *operation = *last = hive_calloc(1, sizeof *operation);
         *operation = (struct operation){.all = operations,
                                         .nodes = operations->nodes,
+                                        .call = call,
                                         .request = request,
                                         .begun_ms = now_ms,
                                         .deadline_ms = now_ms + handlers[request->verb].timeout_ms,
@@ -185,7 +185,7 @@ static void destroy(struct operation *operation)
     cluster_status_free(operation->status);
     free(operation->names);
     free(operation->removed_json);
-    free(operation->request);
+    free(operation->call);
     free(operation);
 }
 

@@ -23,7 +23,7 @@ struct control {
     /* An eventfd whose count is > 0 while `first` is set. */
     int event;
     pthread_mutex_t lock; /* for the rest */
-    struct control_request *first, **last;
+    struct control_call *first, **last;
     size_t waiting;
     bool is_closed;
 };
@@ -76,10 +76,9 @@ static struct hive_process read_sender(struct hive_request *http)
     return sender;
 }
 
-static int parse(struct control_request *request, struct hive_error *error)
+static int parse(const struct hive_request *http, struct control_request *request, struct hive_error *error)
 {
     size_t bytes;
-    const struct hive_request *http = request->http;
     const struct hive_json_field *fields = control_routes[request->verb].fields;
     const char *body = hive_request_body(http, &bytes), *force = hive_request_query(http, "force");
     request->count = 1;
@@ -100,31 +99,31 @@ static int parse(struct control_request *request, struct hive_error *error)
     return result;
 }
 
-static void refuse(struct control_request *request, bool is_closed)
+static void refuse(struct control_call *call, bool is_closed)
 {
-    hive_request_set_header(request->http, "Retry-After", "1");
+    hive_request_set_header(call->http, "Retry-After", "1");
     if (is_closed)
-        hive_request_reply_problem(request->http, 503, "stopping",
+        hive_request_reply_problem(call->http, 503, "stopping",
                                    "the cluster has ended: start it with launcher");
     else
-        hive_request_reply_problem(request->http, 503, "busy", "%d requests are already waiting: try again",
+        hive_request_reply_problem(call->http, 503, "busy", "%d requests are already waiting: try again",
                                    REQUESTS_MAX);
-    free(request);
+    free(call);
 }
 
-static void enqueue(struct control *control, struct control_request *request)
+static void enqueue(struct control *control, struct control_call *call)
 {
     pthread_mutex_lock(&control->lock);
     bool is_closed = control->is_closed, is_accepted = !is_closed && control->waiting < REQUESTS_MAX;
     if (is_accepted) {
-        *control->last = request;
-        control->last = &request->next;
+        *control->last = call;
+        control->last = &call->next;
         control->waiting++;
         eventfd_write(control->event, 1);
     }
     pthread_mutex_unlock(&control->lock);
     if (!is_accepted)
-        refuse(request, is_closed);
+        refuse(call, is_closed);
 }
 
 static void handle(struct hive_request *http, void *context)
@@ -138,16 +137,16 @@ static void handle(struct hive_request *http, void *context)
             hive_request_segment(http, 1, NULL));
         return;
     }
-    struct control_request *request = hive_calloc(1, sizeof *request);
-    request->http = http;
-    request->verb = verb;
-    request->sender = read_sender(http);
-    if (parse(request, &error) == 0) {
-        enqueue(context, request);
+    struct control_call *call = hive_calloc(1, sizeof *call);
+    call->http = http;
+    call->request.verb = verb;
+    call->sender = read_sender(http);
+    if (parse(http, &call->request, &error) == 0) {
+        enqueue(context, call);
         return;
     }
     hive_request_reply_problem(http, 400, "bad-request", "%s", error.message);
-    free(request);
+    free(call);
 }
 
 static const struct hive_route routes[] = {
@@ -200,12 +199,12 @@ int control_descriptor(const struct control *control)
     return control->event;
 }
 
-struct control_request *control_take(struct control *control)
+struct control_call *control_take(struct control *control)
 {
     eventfd_t count;
     pthread_mutex_lock(&control->lock);
     eventfd_read(control->event, &count);
-    struct control_request *taken = control->first;
+    struct control_call *taken = control->first;
     control->first = NULL;
     control->last = &control->first;
     control->waiting = 0;
@@ -220,9 +219,9 @@ void control_destroy(struct control *control)
     pthread_mutex_lock(&control->lock);
     control->is_closed = true;
     pthread_mutex_unlock(&control->lock);
-    for (struct control_request *request = control_take(control), *next; request; request = next) {
-        next = request->next;
-        refuse(request, true);
+    for (struct control_call *call = control_take(control), *next; call; call = next) {
+        next = call->next;
+        refuse(call, true);
     }
     if (control->server)
         hive_server_destroy(control->server);

@@ -2,8 +2,18 @@
 #ifndef DAEMON_SERVER_H
 #define DAEMON_SERVER_H
 
-#include "control/control.h"
 #include "hive/server.h"
+#include "internal/control.h"
+
+/* A request that was received. */
+struct control_call {
+    struct control_request request;
+    /* It is not begun once this process has ended. Zeroed: not known. */
+    struct hive_process sender;
+    /* To be answered exactly once. */
+    struct hive_request *http;
+    struct control_call *next;
+};
 
 struct control;
 
@@ -14,7 +24,7 @@ int control_start(const char *socket_path, struct control **control, struct hive
 int control_descriptor(const struct control *control);
 
 /* All requests that wait, oldest first; the caller frees each. NULL: none. */
-struct control_request *control_take(struct control *control);
+struct control_call *control_take(struct control *control);
 
 /* All requests that were taken must have been answered. */
 void control_destroy(struct control *control);

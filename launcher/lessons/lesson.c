@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "cluster/layout.h"
-#include "control/control.h"
+#include "control/experiment.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"

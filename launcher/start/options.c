@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "hive/log.h"
+#include "internal/control.h"
 #include "process/words.h"
-#include "verbs/verbs.h"
 
 #define AT(field) .offset = offsetof(struct start, field)
 #define NODES     "Nodes"

@@ -13,13 +13,13 @@
 #include <string.h>
 #include <time.h>
 
-#include "control/control.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/control.h"
 #include "verbs/verbs.h"
 
 struct options {

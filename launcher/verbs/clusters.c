@@ -13,7 +13,6 @@
 
 #include "cluster/cluster.h"
 #include "control/cluster_status.h"
-#include "control/control.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/file.h"
@@ -21,6 +20,7 @@
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "hosts/hosts.h"
+#include "internal/control.h"
 #include "verbs/verbs.h"
 
 /* ---- status ---- */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "cluster/layout.h"
-#include "control/control.h"
+#include "control/experiment.h"
 #include "control/network_faults.h"
 #include "control/targets.h"
 #include "hive/cluster_file.h"

@@ -36,8 +36,6 @@ int status_run(const struct hive_command *command, int argc, char **argv);
 int ps_run(const struct hive_command *command, int argc, char **argv);
 int prune_run(const struct hive_command *command, int argc, char **argv);
 
-/* Of slow motion. */
-#define SLOW_DEFAULT 20
 int slow_run(const struct hive_command *command, int argc, char **argv);
 
 /* In why.c. */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "control/cluster_status.h"
-#include "control/control.h"
+#include "control/experiment.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"

@@ -1,5 +1,5 @@
 /* Both ends of the control socket use the same table, so that a request is described once. */
-#include "control/control.h"
+#include "internal/control.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -14,6 +14,9 @@
 #include "hive/memory.h"
 
 /* ---- the requests ---- */
+
+const char *const link_kind_names[] = {
+    [LINK_CUT] = "cut", [LINK_DELAY] = "delay", [LINK_LOSE] = "lose", [LINK_LOSE + 1] = NULL};
 
 #define AT(member) HIVE_JSON_AT(struct control_request, member)
 
@@ -78,6 +81,9 @@ const struct control_route control_routes[CONTROL_VERBS] = {
 #define SEND_TIMEOUT_MS  30000 /* more than the launcher takes for any request */
 #define CHECK_TIMEOUT_MS 2000  /* for a request that it answers at once */
 
+/* The sender, for the programs that it starts: they can outlive it for a moment. */
+#define SENDER_VARIABLE "HIVE_SENDER"
+
 static enum hive_exit exit_of(int http_status)
 {
     switch (http_status) {
@@ -120,34 +126,84 @@ static void append_url(struct hive_buffer *url, const struct control_request *re
 /* The caller owns the text. */
 static char *describe_sender(void)
 {
-    const char *parent = getenv(CONTROL_SENDER_VARIABLE);
+    const char *parent = getenv(SENDER_VARIABLE);
     struct hive_process self = hive_process_of(getpid());
     return parent ? hive_strdup(parent) : hive_format("%d %" PRIu64, (int)self.pid, self.started_at);
+}
+
+void control_become_sender(void)
+{
+    unsetenv(SENDER_VARIABLE);
+    char *sender = describe_sender();
+    setenv(SENDER_VARIABLE, sender, 1);
+    free(sender);
+}
+
+/* Leaves out what the launcher takes as its default. */
+static void append_body(struct hive_buffer *body, const struct control_request *request)
+{
+    const struct hive_json_field *fields = control_routes[request->verb].fields;
+    const struct control_request defaults = {
+        .change.delay_ms = request->change.kind == LINK_DELAY ? -1 : 0,
+        .change.loss_percent = request->change.kind == LINK_LOSE ? -1 : 0,
+    };
+    if (!fields || (fields == control_process_fields && !request->process.pid))
+        return;
+    hive_buffer_append_text(body, "{");
+    hive_json_append_fields(body, fields, &defaults, request);
+    hive_buffer_append_text(body, "}");
+}
+
+/* The result points into `url` and `body`. */
+static struct hive_http_request encode(const char *socket_path, const struct control_request *request,
+                                       struct hive_buffer *url, struct hive_buffer *body)
+{
+    append_url(url, request);
+    append_body(body, request);
+    return (struct hive_http_request){
+        .method = control_routes[request->verb].method,
+        .url = url->data,
+        .unix_socket = socket_path,
+        .content_type = body->size ? "application/json" : NULL,
+        .body = body->data,
+        .body_bytes = body->size,
+        .timeout_ms = SEND_TIMEOUT_MS,
+    };
+}
+
+void control_post(struct hive_http_client *client, const char *socket_path,
+                  const struct control_request *request, hive_http_done *done, void *context)
+{
+    struct hive_buffer url = {0}, body = {0};
+    const struct hive_http_request http = encode(socket_path, request, &url, &body);
+    hive_http_client_start(client, &http, done, context);
+    hive_buffer_finish(&url);
+    hive_buffer_finish(&body);
+}
+
+enum hive_exit control_outcome(const struct hive_http_response *response, struct hive_error *error)
+{
+    struct hive_problem problem;
+    enum hive_exit status = response->status     ? exit_of(response->status)
+                            : response->was_sent ? HIVE_EXIT_UNKNOWN
+                                                 : HIVE_EXIT_UNAVAILABLE;
+    if (status != HIVE_EXIT_OK) {
+        hive_problem_read(response, &problem);
+        hive_error_set(error, -EIO, "%s%s",
+                       response->status ? "" : "the launcher does not answer: ", problem.detail);
+    }
+    return status;
 }
 
 static int exchange(const struct hive_cluster_file *cluster_file, const struct control_request *request,
                     int64_t timeout_ms, struct hive_http_response *reply, struct hive_error *error)
 {
-    const struct hive_json_field *fields = control_routes[request->verb].fields;
     char *socket_path = hive_cluster_file_path(cluster_file, "control.sock");
-    struct hive_buffer url = {0}, body = {0};
     char *sender = describe_sender(), *header = hive_format(CONTROL_SENDER_HEADER ": %s", sender);
-    append_url(&url, request);
-    if (fields) {
-        hive_buffer_append_text(&body, "{");
-        hive_json_append_fields(&body, fields, NULL, request);
-        hive_buffer_append_text(&body, "}");
-    }
-    const struct hive_http_request http = {
-        .method = control_routes[request->verb].method,
-        .url = url.data,
-        .unix_socket = socket_path,
-        .content_type = body.size ? "application/json" : NULL,
-        .headers = (const char *const[]){header, NULL},
-        .body = body.data,
-        .body_bytes = body.size,
-        .timeout_ms = timeout_ms,
-    };
+    struct hive_buffer url = {0}, body = {0};
+    struct hive_http_request http = encode(socket_path, request, &url, &body);
+    http.headers = (const char *const[]){header, NULL};
+    http.timeout_ms = timeout_ms;
     int result = hive_http_call(&http, reply, error);
     hive_buffer_finish(&url);
     hive_buffer_finish(&body);
@@ -182,19 +238,12 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
                             struct hive_error *error)
 {
     struct hive_http_response reply = {0};
-    struct hive_problem problem;
     if (check_launcher(cluster_file, error))
         return HIVE_EXIT_UNAVAILABLE;
-    int result = exchange(cluster_file, request, SEND_TIMEOUT_MS, &reply, error);
-    enum hive_exit status = !result          ? exit_of(reply.status)
-                            : reply.was_sent ? HIVE_EXIT_UNKNOWN
-                                             : HIVE_EXIT_UNAVAILABLE;
-    if (!result && status != HIVE_EXIT_OK) {
-        hive_problem_read(&reply, &problem);
-        hive_error_set(error, -EPERM, "%s", problem.detail);
-    } else if (!result && answer) {
+    exchange(cluster_file, request, SEND_TIMEOUT_MS, &reply, NULL);
+    enum hive_exit status = control_outcome(&reply, error);
+    if (status == HIVE_EXIT_OK && answer)
         hive_buffer_append(answer, reply.body.data, reply.body.size);
-    }
     hive_http_response_finish(&reply);
     return status;
 }
@@ -205,56 +254,4 @@ enum hive_exit control_send_to_node(const struct hive_cluster_file *cluster_file
     struct control_request request = {.verb = verb};
     snprintf(request.node, sizeof request.node, "%s", node);
     return control_send(cluster_file, &request, NULL, error);
-}
-
-static enum hive_exit send_for_this_process(const struct hive_cluster_file *cluster_file,
-                                            enum control_verb verb, struct hive_error *error)
-{
-    const struct control_request request = {.verb = verb, .process = hive_process_of(getpid())};
-    return control_send(cluster_file, &request, NULL, error);
-}
-
-static bool is_queen(const struct hive_cluster_file *cluster_file, const char *name)
-{
-    for (size_t i = 0; i < cluster_file->node_count; i++)
-        if (strcmp(cluster_file->nodes[i].name, name) == 0)
-            return cluster_file->nodes[i].role == HIVE_ROLE_QUEEN;
-    return false;
-}
-
-int control_check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error)
-{
-    const struct control_request request = {.verb = CONTROL_SHOW_LINKS};
-    struct hive_buffer answer = {0};
-    struct links links = {0};
-    struct hive_error ignored; /* the caller's next request reports it */
-    int result = 0;
-    if (control_send(cluster_file, &request, &answer, &ignored) == HIVE_EXIT_OK)
-        hive_json_parse(answer.data, answer.size, links_fields, &links, &ignored);
-    for (size_t i = 0; i < links.count && !result; i++) {
-        const struct link *link = &links.items[i];
-        char fault[96];
-        link_describe(link, fault, sizeof fault);
-        if (is_queen(cluster_file, link->from) && is_queen(cluster_file, link->to))
-            result = hive_error_set(error, -EBUSY,
-                                    "the link from %s to %s has a fault (%s): run 'launcher heal' first",
-                                    link->from, link->to, fault);
-    }
-    hive_json_finish(links_fields, &links);
-    hive_buffer_finish(&answer);
-    return result;
-}
-
-enum hive_exit control_begin(const struct hive_cluster_file *cluster_file, struct hive_error *error)
-{
-    unsetenv(CONTROL_SENDER_VARIABLE);
-    char *sender = describe_sender();
-    setenv(CONTROL_SENDER_VARIABLE, sender, 1);
-    free(sender);
-    return send_for_this_process(cluster_file, CONTROL_BEGIN, error);
-}
-
-enum hive_exit control_undo(const struct hive_cluster_file *cluster_file, struct hive_error *error)
-{
-    return send_for_this_process(cluster_file, CONTROL_UNDO, error);
 }

@@ -1,20 +1,33 @@
 /* Requests to a running launcher: HTTP over the cluster's control socket. */
-#ifndef CONTROL_H
-#define CONTROL_H
+#ifndef INTERNAL_CONTROL_H
+#define INTERNAL_CONTROL_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "control/network_faults.h"
-#include "control/targets.h"
 #include "hive/buffer.h"
 #include "hive/cluster_file.h"
-#include "hive/error.h"
-#include "hive/events.h"
-#include "hive/limits.h"
+#include "hive/http_client.h"
+#include "hive/json.h"
 #include "hive/options.h"
-#include "hive/process.h"
-#include "hive/server.h"
+
+/* A target is the name of a node, a word such as leader, or several of them, separated by commas. */
+#define TARGET_BYTES 512
+
+#define LINK_DELAY_MAX_MS 60000
+
+enum link_kind { LINK_CUT, LINK_DELAY, LINK_LOSE };
+extern const char *const link_kind_names[]; /* "cut", "delay", "lose" */
+
+/* A change of a rule. A delay of 0 ms or a loss of 0 % removes that part of the rule. */
+struct link_change {
+    enum link_kind kind;
+    int64_t delay_ms, jitter_ms;
+    double loss_percent;
+};
+
+/* The usual factor of slow motion: elections take 3 to 6 seconds. */
+#define SLOW_DEFAULT 20
 
 enum control_verb {
     CONTROL_SHOW,
@@ -32,7 +45,7 @@ enum control_verb {
     CONTROL_HEAL,
     CONTROL_SLOW,
     CONTROL_EVENT, /* of `launcher client` */
-    CONTROL_BEGIN, /* an experiment of `process`; see experiments.h */
+    CONTROL_BEGIN, /* an experiment of `process`; see launcher/daemon/experiments.h */
     CONTROL_UNDO,  /* it */
     CONTROL_VERBS
 };
@@ -49,7 +62,7 @@ struct control_request {
     /* For ADD. */
     enum hive_role role;
     int64_t count;
-    /* For LINK and HEAL: one or more nodes (see targets.h). Empty, for HEAL: all. */
+    /* For LINK and HEAL: one or more nodes. Empty, for HEAL: all. */
     char from[TARGET_BYTES], to[TARGET_BYTES];
     bool is_one_way;
     struct link_change change;
@@ -59,13 +72,6 @@ struct control_request {
     /* For EVENT: the same as in struct hive_event, of which `from` is the node. */
     int64_t number;
     char text[HIVE_EVENT_REASON_BYTES];
-
-    /* In the launcher that received it: the request is not begun once this process has ended. Zeroed: not
-     * known. */
-    struct hive_process sender;
-    /* The same: to be answered exactly once. */
-    struct hive_request *http;
-    struct control_request *next;
 };
 
 /* ---- client; any thread ---- */
@@ -80,22 +86,21 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
 enum hive_exit control_send_to_node(const struct hive_cluster_file *cluster_file, enum control_verb verb,
                                     const char *node, struct hive_error *error);
 
-/* 0, or -EBUSY and a message if a link between two queens has a fault. */
-int control_check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error);
+/* Sends the request without waiting. It is carried out even if this process ends meanwhile. */
+void control_post(struct hive_http_client *client, const char *socket_path,
+                  const struct control_request *request, hive_http_done *done, void *context);
 
-/* What happens to nodes and links from here on is undone by control_undo, or when this process ends. Call it
- * before other threads start, as it changes the environment. */
-enum hive_exit control_begin(const struct hive_cluster_file *cluster_file, struct hive_error *error);
+/* What the response means. If that is not HIVE_EXIT_OK, `error` has the reason. */
+enum hive_exit control_outcome(const struct hive_http_response *response, struct hive_error *error);
 
-/* Returns when the nodes are ready again. If that fails, it can be repeated. */
-enum hive_exit control_undo(const struct hive_cluster_file *cluster_file, struct hive_error *error);
+/* Requests of the programs that this process starts are no longer begun once it has ended. Call it before
+ * other threads start, as it changes the environment. */
+void control_become_sender(void);
 
 /* ---- for both ends ---- */
 
-/* "PID STARTED_AT" of the program for which a request is sent. A program that control_begin was called for
- * leaves it in this variable for the ones that it starts: they can outlive it for a moment. */
-#define CONTROL_SENDER_HEADER   "Hive-Sender"
-#define CONTROL_SENDER_VARIABLE "HIVE_SENDER"
+/* "PID STARTED_AT" of the program for which a request is sent. */
+#define CONTROL_SENDER_HEADER "Hive-Sender"
 
 #define CONTROL_NODE_PATH "/nodes/NAME"
 
