@@ -3,6 +3,7 @@
 #define CLI_STATUS_H
 
 #include "cli/cli.h"
+#include "internal/survey.h"
 
 #define CLI_REASON_BYTES 512
 
@@ -36,6 +37,13 @@ bool cli_seek_round(struct cli_seek *seek, enum cli_wanted wanted, int64_t until
  * another process may have the address of a queen, so they count only once all queens could have sent
  * them. */
 bool cli_seek_is_refused(struct cli_seek *seek, int status);
+
+/* survey_discover for commands that repeat it until `until_ms`. `*is_slow` is kept between the calls. */
+void cli_survey_again(const struct hive_target *target, int64_t until_ms, bool *is_slow,
+                      struct survey *status);
+
+/* Why there is no leader, or no queen. */
+void cli_survey_explain(const struct survey *status, char reason[CLI_REASON_BYTES]);
 
 /* Blocks the signals that end a verb. Returns a descriptor that is readable once one of them has arrived; the
  * caller closes it. */

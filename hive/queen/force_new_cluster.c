@@ -16,10 +16,10 @@
 
 #include "hive/api.h"
 #include "hive/file.h"
-#include "hive/http_client.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "internal/survey.h"
 #include "queen/recover.h"
 #include "raft/configuration.h"
 #include "replica/replica.h"
@@ -173,27 +173,11 @@ int queen_data_save(const struct queen_data *data, const char *path, struct hive
 
 /* ---- checking that the majority is lost ---- */
 
-struct poll {
-    const struct raft_member *member;
-    bool answers;
-};
-
-static void on_health(struct hive_http_response *response, void *context)
-{
-    struct poll *poll = context;
-    struct hive_health health = {0};
-    const char *body = response->body.data ? response->body.data : "";
-    if (response->status && hive_health_parse(body, response->body.size, &health, NULL) == 0)
-        /* A queen with an emptied directory has another id, and does not count. */
-        poll->answers = strtoull(health.id, NULL, 10) == poll->member->id;
-    hive_health_finish(&health);
-}
-
 static int check_others(const struct queen_data *data, struct hive_error *error)
 {
     const struct raft_configuration *members = &data->end.configuration;
-    struct hive_http_client *client = hive_http_client_create();
-    struct poll polls[HIVE_QUEENS];
+    struct survey survey = {.timeout_ms = ANSWER_MS};
+    const struct raft_member *others[HIVE_QUEENS];
     size_t voters = 0, count = 0, answers = 0;
     struct hive_buffer names = {0};
     for (size_t i = 0; i < members->count; i++) {
@@ -201,20 +185,17 @@ static int check_others(const struct queen_data *data, struct hive_error *error)
         voters += member->kind == RAFT_MEMBER_VOTER;
         if (member->kind != RAFT_MEMBER_VOTER || member->id == data->id)
             continue;
-        char *url = hive_format("http://%s/healthz?drones=0", member->address);
-        polls[count] = (struct poll){.member = member};
-        hive_http_client_start(
-            client, &(struct hive_http_request){.method = "GET", .url = url, .timeout_ms = ANSWER_MS},
-            on_health, &polls[count++]);
-        free(url);
+        others[count++] = member;
+        survey_add(&survey, member->address);
     }
-    while (hive_http_client_pending(client))
-        hive_http_client_wait(client, NULL, 0, ANSWER_MS);
-    hive_http_client_destroy(client);
+    survey_wait(&survey);
     for (size_t i = 0; i < count; i++) {
-        if (polls[i].answers)
-            hive_buffer_format(&names, "%s%s", answers++ ? ", " : "", polls[i].member->address);
+        const struct survey_node *queen = survey_find(&survey, others[i]->address);
+        /* A queen with an emptied directory has another id, and does not count. */
+        if (queen->is_answered && strtoull(queen->health.id, NULL, 10) == others[i]->id)
+            hive_buffer_format(&names, "%s%s", answers++ ? ", " : "", queen->address);
     }
+    survey_finish(&survey);
     int result = 0;
     bool is_voter = count < voters; /* all other voters were polled */
     if (answers > 0 && answers + is_voter >= voters / 2 + 1)

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "hive/api.h"
-#include "hive/memory.h"
 
 #define STATUS_TIMEOUT_MS 1000
 
@@ -21,77 +20,27 @@ void cluster_status_get_health(struct hive_http_client *client, const char *addr
     hive_http_client_start(client, &request, done, context);
 }
 
-static void take_health(struct queen_status *queen, const struct hive_health *health)
+struct survey cluster_status_start(const struct hive_cluster_file *cluster_file,
+                                   struct hive_http_client *client)
 {
-    queen->has_answered = true;
-    queen->term = health->term;
-    queen->is_leader = health->raft_state == HIVE_RAFT_LEADER;
-    queen->has_leader = *health->leader;
-    queen->is_voter = *health->standing ? strcmp(health->standing, "voter") == 0
-                                        : health->raft_state != HIVE_RAFT_LEARNER; /* version 0.2 or older */
-    queen->voters = queen->is_voter;
-    for (size_t i = 0; i < health->peer_count; i++)
-        queen->voters += !*health->peers[i].kind || strcmp(health->peers[i].kind, "voter") == 0;
-}
-
-static void take_answer(struct hive_http_response *response, void *context)
-{
-    struct queen_status *queen = context;
-    struct hive_health health;
-    queen->status->pending--;
-    if (response->status != 200 ||
-        hive_health_parse(response->body.data, response->body.size, &health, NULL) != 0)
-        return;
-    if (health.mode == HIVE_MODE_QUEEN && (!queen->pid || health.pid == queen->pid))
-        take_health(queen, &health);
-    hive_health_finish(&health);
-}
-
-struct cluster_status *cluster_status_start(const struct hive_cluster_file *cluster_file,
-                                            struct hive_http_client *client)
-{
-    struct cluster_status *status = hive_calloc(1, sizeof *status);
-    status->client = client;
-    status->queens = hive_calloc(cluster_file->node_count, sizeof *status->queens);
+    struct survey status = {.timeout_ms = STATUS_TIMEOUT_MS, .client = client};
     for (size_t i = 0; i < cluster_file->node_count; i++) {
         const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
         bool is_up = node->state == HIVE_NODE_RUNNING || node->state == HIVE_NODE_STARTING;
         if (node->role != HIVE_ROLE_QUEEN || !is_up)
             continue;
-        struct queen_status *queen = &status->queens[status->count++];
-        *queen = (struct queen_status){.status = status, .pid = node->host ? 0 : node->process.pid};
+        struct survey_node *queen = survey_add(&status, node->address);
+        queen->pid = node->host ? 0 : node->process.pid;
         memcpy(queen->name, node->name, sizeof queen->name);
-        memcpy(queen->address, node->address, sizeof queen->address);
-        status->pending++;
-        cluster_status_get_health(client, node->address, NULL, STATUS_TIMEOUT_MS, take_answer, queen);
     }
     return status;
 }
 
-void cluster_status_free(struct cluster_status *status)
-{
-    if (!status)
-        return;
-    for (size_t i = 0; i < status->count && status->pending > 0; i++)
-        hive_http_client_forget(status->client, &status->queens[i]);
-    free(status->queens);
-    free(status);
-}
-
-const struct queen_status *cluster_status_leader(const struct cluster_status *status)
-{
-    const struct queen_status *leader = NULL;
-    for (size_t i = 0; i < status->count; i++)
-        if (status->queens[i].is_leader && (!leader || status->queens[i].term > leader->term))
-            leader = &status->queens[i];
-    return leader;
-}
-
-const struct queen_status *cluster_status_find(const struct cluster_status *status, const char *name)
+const struct survey_node *cluster_status_find(const struct survey *status, const char *name)
 {
     for (size_t i = 0; i < status->count; i++)
-        if (strcmp(status->queens[i].name, name) == 0)
-            return &status->queens[i];
+        if (strcmp(status->nodes[i]->name, name) == 0)
+            return status->nodes[i];
     return NULL;
 }
 
@@ -99,9 +48,10 @@ const struct queen_status *cluster_status_find(const struct cluster_status *stat
 
 /* A queen that is cut off from the leader answers the launcher all the same. It may even have been
  * removed. */
-static bool is_live_voter(const struct queen_status *queen, const struct queen_status *leader)
+static bool is_live_voter(const struct survey_node *queen, const struct survey_node *leader)
 {
-    return queen->is_voter && (!leader || (queen->has_leader && queen->term == leader->term));
+    return survey_is_voter(queen) &&
+           (!leader || (*queen->health.leader && queen->health.term == leader->health.term));
 }
 
 bool quorum_survives(const struct quorum *quorum, bool is_removal)
@@ -110,17 +60,16 @@ bool quorum_survives(const struct quorum *quorum, bool is_removal)
     return !quorum->is_voter || (voters > 0 && quorum->live_voters - quorum->is_live > voters / 2);
 }
 
-struct quorum quorum_of(const struct cluster_status *status, const char *name)
+struct quorum quorum_of(const struct survey *status, const char *name)
 {
-    const struct queen_status *leader = cluster_status_leader(status),
-                              *queen = cluster_status_find(status, name);
-    struct quorum quorum = {.voters = leader ? leader->voters : 0};
+    const struct survey_node *leader = survey_leader(status), *queen = cluster_status_find(status, name);
+    struct quorum quorum = {.voters = leader ? survey_voters(leader) : 0};
     for (size_t i = 0; i < status->count; i++)
-        quorum.live_voters += is_live_voter(&status->queens[i], leader);
+        quorum.live_voters += is_live_voter(status->nodes[i], leader);
     for (size_t i = 0; i < status->count && !leader; i++)
-        if (status->queens[i].voters > quorum.voters)
-            quorum.voters = status->queens[i].voters;
+        if (survey_voters(status->nodes[i]) > quorum.voters)
+            quorum.voters = survey_voters(status->nodes[i]);
     quorum.is_live = queen && is_live_voter(queen, leader);
-    quorum.is_voter = !queen || !queen->has_answered || queen->is_voter;
+    quorum.is_voter = !queen || !queen->is_answered || survey_is_voter(queen);
     return quorum;
 }

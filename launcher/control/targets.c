@@ -94,13 +94,13 @@ static bool is_excluded(const struct target_query *query, size_t node)
 static bool matches(const struct target_query *query, enum word word, size_t i)
 {
     const struct hive_cluster_file_node *node = &query->cluster_file->nodes[i];
-    const struct queen_status *leader = query->status ? cluster_status_leader(query->status) : NULL;
-    const struct queen_status *queen = query->status ? cluster_status_find(query->status, node->name) : NULL;
+    const struct survey_node *leader = query->status ? survey_leader(query->status) : NULL;
+    const struct survey_node *queen = query->status ? cluster_status_find(query->status, node->name) : NULL;
     switch (word) {
     case LEADER:
         return queen && queen == leader;
     case FOLLOWER:
-        return queen && queen->is_voter && queen != leader && !queen->is_leader;
+        return queen && survey_is_voter(queen) && queen->health.raft_state != HIVE_RAFT_LEADER;
     case QUEENS:
         return node->role == HIVE_ROLE_QUEEN;
     case DRONES:

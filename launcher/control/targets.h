@@ -11,7 +11,7 @@
 #include "hive/limits.h"
 #include "internal/control.h"
 
-struct cluster_status;
+struct survey;
 
 /* It depends on the cluster status. */
 bool target_needs_status(const char *target);
@@ -28,7 +28,7 @@ bool target_means_many(const char *target);
 struct target_query {
     const struct hive_cluster_file *cluster_file;
     /* Required if target_needs_status. */
-    const struct cluster_status *status;
+    const struct survey *status;
     /* Limits the choice of leader, follower and random; NULL: no limit. */
     bool (*can_choose)(size_t node, void *context);
     void *context;

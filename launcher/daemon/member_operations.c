@@ -93,7 +93,7 @@ void advance_add(struct operation *operation, int64_t now_ms)
 static bool check_quorum(struct operation *operation, const char *name)
 {
     bool is_removal = operation->request->verb == CONTROL_REMOVE;
-    struct quorum quorum = quorum_of(operation->status, name);
+    struct quorum quorum = quorum_of(&operation->status, name);
     if (operation->request->is_forced || quorum_survives(&quorum, is_removal))
         return true;
     if (quorum.voters == 0)
@@ -197,7 +197,7 @@ static void retry_removal(struct operation *operation, int64_t now_ms)
 static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
-    const struct queen_status *leader = cluster_status_leader(operation->status);
+    const struct survey_node *leader = survey_leader(&operation->status);
     bool is_forced = operation->request->is_forced, is_late = now_ms >= operation->begun_ms + FORCE_AFTER_MS;
     if (leader && !(is_forced && is_late)) {
         send_removal(operation, leader->address, node->address, now_ms);

@@ -142,7 +142,7 @@ int find_targets(struct operation *operation, const char *target, bool allows_ma
 {
     const struct target_query query = {
         .cluster_file = operation->nodes->cluster_file,
-        .status = operation->status,
+        .status = &operation->status,
         .can_choose = can_choose,
         .context = operation,
         .allows_many = allows_many,

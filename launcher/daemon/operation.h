@@ -9,6 +9,7 @@
 #include "daemon/operations.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
+#include "internal/survey.h"
 
 /* Until a request is answered, even if its outcome is unknown. */
 #define NODE_TIMEOUT_MS   (NODES_GRACE_MS + 5000)
@@ -36,7 +37,7 @@ struct operation {
     int64_t begun_ms, deadline_ms; /* monotonic */
     /* When to continue although nothing has happened; INT64_MAX: never. */
     int64_t due_ms;
-    struct cluster_status *status; /* owned; or NULL */
+    struct survey status;
     /* Owned. The nodes that the operation is about. */
     char (*names)[HIVE_NAME_BYTES];
     size_t name_count;

@@ -124,7 +124,7 @@ static bool is_abandoned(const struct operation *operation)
 static void advance(struct operation *operation, int64_t now_ms)
 {
     struct nodes *nodes = operation->nodes;
-    bool is_querying = operation->status && operation->status->pending > 0;
+    bool is_querying = survey_is_pending(&operation->status);
     bool is_early =
         operation->phase == PHASE_NEW && operation->due_ms != INT64_MAX && now_ms < operation->due_ms;
     if (operation->phase >= PHASE_WAITING || is_querying || is_early)
@@ -139,7 +139,7 @@ static void advance(struct operation *operation, int64_t now_ms)
     } else if (operation->phase == PHASE_NEW && must_wait(operation)) {
         await_turn(operation, now_ms);
     } else if (operation->phase == PHASE_NEW && needs_status(operation->request)) {
-        cluster_status_free(operation->status);
+        survey_finish(&operation->status);
         operation->status = cluster_status_start(nodes->cluster_file, nodes->client);
         operation->phase = PHASE_QUERYING;
     } else {
@@ -182,7 +182,7 @@ void operations_advance(struct operations *operations)
 static void destroy(struct operation *operation)
 {
     hive_call_finish(operation->removal);
-    cluster_status_free(operation->status);
+    survey_finish(&operation->status);
     free(operation->names);
     free(operation->removed_json);
     free(operation->call);

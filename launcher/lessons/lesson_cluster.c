@@ -15,6 +15,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "internal/survey.h"
 
 #define POLL_MS       400  /* healthy nodes answer within a few milliseconds */
 #define WRITE_MS      1500 /* to one node only, which may be disconnected and never answer */
@@ -31,14 +32,8 @@ static void discard(struct lesson_cluster *cluster)
         cJSON_Delete(cluster->healths[i]);
     free(cluster->healths);
     cluster->healths = NULL;
+    cluster->leader[0] = '\0';
     hive_cluster_file_finish(&cluster->file);
-}
-
-static void take_health(struct hive_http_response *response, void *context)
-{
-    cJSON **health = context;
-    if (response->status == 200 && response->body.data)
-        *health = hive_json_parse_object(response->body.data, response->body.size, NULL);
 }
 
 static int load(struct lesson_cluster *cluster, struct hive_error *error)
@@ -74,20 +69,22 @@ bool lesson_cluster_refresh(struct lesson_cluster *cluster)
 {
     if (load(cluster, NULL))
         return false;
-    struct hive_http_client *client = hive_http_client_create();
+    struct survey survey = {.timeout_ms = POLL_MS, .with_drones = true};
     for (size_t i = 0; i < cluster->file.node_count; i++) {
         const struct hive_cluster_file_node *node = &cluster->file.nodes[i];
-        if (node->process.pid <= 0 || hive_process_is_stopped(node->process))
-            continue;
-        char url[HIVE_ADDRESS_BYTES + 32];
-        snprintf(url, sizeof url, "http://%s/healthz", node->address);
-        const struct hive_http_request request = {
-            .method = "GET", .url = url, .timeout_ms = POLL_MS, .response_bytes = HIVE_HEALTH_BYTES};
-        hive_http_client_start(client, &request, take_health, &cluster->healths[i]);
+        if (node->process.pid > 0 && !hive_process_is_stopped(node->process))
+            survey_add(&survey, node->address);
     }
-    while (hive_http_client_pending(client))
-        hive_http_client_wait(client, NULL, 0, POLL_MS);
-    hive_http_client_destroy(client);
+    survey_wait(&survey);
+    for (size_t i = 0; i < cluster->file.node_count; i++) {
+        const struct survey_node *node = survey_find(&survey, cluster->file.nodes[i].address);
+        if (!node || !node->is_answered)
+            continue;
+        cluster->healths[i] = hive_json_parse_object(node->json, strlen(node->json), NULL);
+        if (node == survey_leader(&survey))
+            memcpy(cluster->leader, cluster->file.nodes[i].name, sizeof cluster->leader);
+    }
+    survey_finish(&survey);
     return true;
 }
 
@@ -191,20 +188,6 @@ static bool has_value(const struct lesson_cluster *cluster, size_t i, const char
     return is_said;
 }
 
-static const char *leader(const struct lesson_cluster *cluster)
-{
-    const char *name = EMPTY;
-    double newest = -1;
-    for (size_t i = 0; i < cluster->file.node_count; i++) {
-        if (!is_queen(cluster, i) || !has_value(cluster, i, "raft_state", "LEADER") ||
-            number_of(cluster, i, "term") <= newest)
-            continue;
-        newest = number_of(cluster, i, "term");
-        name = cluster->file.nodes[i].name;
-    }
-    return name;
-}
-
 static size_t count_queens(const struct lesson_cluster *cluster, const char *path, const char *wanted)
 {
     size_t count = 0;
@@ -216,7 +199,7 @@ static size_t count_queens(const struct lesson_cluster *cluster, const char *pat
 /* Appends the name of the N-th queen that answers and is not leader. */
 static void append_follower(const struct lesson_cluster *cluster, long number, struct hive_buffer *value)
 {
-    const char *first = leader(cluster);
+    const char *first = cluster->leader;
     for (size_t i = 0; i < cluster->file.node_count; i++)
         if (is_queen(cluster, i) && strcmp(cluster->file.nodes[i].name, first) != 0 && --number == 0)
             hive_buffer_append_text(value, cluster->file.nodes[i].name);
@@ -313,7 +296,7 @@ static void append_from_node(const struct lesson_cluster *cluster, const struct 
 static bool append_of_node(struct lesson_cluster *cluster, const char *word, struct hive_buffer *value)
 {
     size_t bytes = strcspn(word, ".");
-    const char *name = strncmp(word, "leader.", 7) == 0 ? leader(cluster) : word, *field = word + bytes;
+    const char *name = strncmp(word, "leader.", 7) == 0 ? cluster->leader : word, *field = word + bytes;
     size_t name_bytes = name == word ? bytes : strlen(name);
     if (*field++ != '.')
         return false;
@@ -346,7 +329,7 @@ void lesson_cluster_value(struct lesson_cluster *cluster, const char *word, stru
             hive_buffer_append_text(value, whole);
         free(whole);
     } else if (strcmp(word, "leader") == 0) {
-        hive_buffer_append_text(value, leader(cluster));
+        hive_buffer_append_text(value, cluster->leader);
     } else if (strncmp(word, "follower.", 9) == 0) {
         append_follower(cluster, strtol(word + 9, NULL, 10), value);
     } else if (strcmp(word, "leaders") == 0) {

@@ -24,6 +24,7 @@ struct lesson_cluster {
     /* As of the last refresh: the cluster file, and /healthz of each node (owned; NULL: no answer). */
     struct hive_cluster_file file;
     cJSON **healths;
+    char leader[HIVE_NAME_BYTES];      /* or empty */
     struct lesson_variable *variables; /* owned */
     size_t variable_count;
 };

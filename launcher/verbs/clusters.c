@@ -59,32 +59,6 @@ static void replace_exit_status(const struct hive_cluster_file_node *node, cJSON
                                                            : cJSON_CreateNull());
 }
 
-#define ANSWERS_TIMEOUT_MS 1200 /* more than a queen has to answer */
-
-static void await_answers(struct hive_http_client *client)
-{
-    int64_t deadline_ms = hive_clock_monotonic_ms() + ANSWERS_TIMEOUT_MS, now_ms;
-    while (hive_http_client_pending(client) && (now_ms = hive_clock_monotonic_ms()) < deadline_ms)
-        hive_http_client_wait(client, NULL, 0, (int)(deadline_ms - now_ms));
-}
-
-/* Without a leader, its name is empty. */
-static struct queen_status find_leader(const struct hive_cluster_file *cluster_file)
-{
-    struct queen_status found = {0};
-    if (!hive_cluster_file_is_running(cluster_file) || hive_cluster_file_trust(cluster_file, NULL))
-        return found;
-    struct hive_http_client *client = hive_http_client_create();
-    struct cluster_status *status = cluster_status_start(cluster_file, client);
-    await_answers(client);
-    const struct queen_status *leader = cluster_status_leader(status);
-    if (leader)
-        found = *leader;
-    cluster_status_free(status);
-    hive_http_client_destroy(client);
-    return found;
-}
-
 /* The field "links" of 'launcher links --json'; null if the launcher does not answer. */
 static cJSON *link_faults_json(const struct hive_cluster_file *cluster_file)
 {
@@ -103,7 +77,7 @@ static cJSON *link_faults_json(const struct hive_cluster_file *cluster_file)
 }
 
 static void print_status_json(const struct hive_cluster_file *cluster_file, const enum hive_node_state *was,
-                              const struct queen_status *leader)
+                              const struct survey_node *leader)
 {
     char *text = hive_cluster_file_json(cluster_file);
     cJSON *json = hive_json_parse_object(text, strlen(text), NULL), *node;
@@ -119,7 +93,7 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
         i++;
     }
     cJSON_AddBoolToObject(json, "running", hive_cluster_file_is_running(cluster_file));
-    if (*leader->name) {
+    if (leader) {
         cJSON_AddStringToObject(json, "leader", leader->address);
         cJSON_AddStringToObject(json, "leader_name", leader->name);
     }
@@ -134,7 +108,7 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
 }
 
 static void print_status(const struct hive_cluster_file *cluster_file, const enum hive_node_state *was,
-                         const struct queen_status *leader)
+                         const struct survey_node *leader)
 {
     bool is_running = hive_cluster_file_is_running(cluster_file);
     if (is_running)
@@ -162,7 +136,7 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
         if (node->process.pid)
             snprintf(pid, sizeof pid, "%d", (int)node->process.pid);
         printf("%-6s %-6s %-12s %-22s %8s %8s %7d\n", node->name,
-               strcmp(node->name, leader->name) == 0 ? "leader" : hive_role_names[node->role],
+               leader && strcmp(node->name, leader->name) == 0 ? "leader" : hive_role_names[node->role],
                is_dead(cluster_file) && was[i] != node->state ? hive_node_state_names[was[i]]
                                                               : node_state_word(node),
                node->address, pid, age, node->starts);
@@ -194,8 +168,12 @@ int status_run(const struct hive_command *command, int argc, char **argv)
         if (!hive_cluster_file_is_running(&verb.cluster_file))
             status = HIVE_EXIT_UNAVAILABLE;
         correct_states(&verb.cluster_file, was);
-        struct queen_status leader = find_leader(&verb.cluster_file);
-        (verb.is_json ? print_status_json : print_status)(&verb.cluster_file, was, &leader);
+        struct survey queens = {0};
+        if (status == HIVE_EXIT_OK && !hive_cluster_file_trust(&verb.cluster_file, NULL))
+            queens = cluster_status_start(&verb.cluster_file, NULL);
+        survey_wait(&queens);
+        (verb.is_json ? print_status_json : print_status)(&verb.cluster_file, was, survey_leader(&queens));
+        survey_finish(&queens);
         warn_if_outdated(verb.cluster_file.directory);
         free(was);
     }
@@ -225,7 +203,7 @@ struct ps_row {
     bool has_leader;
     char leader[HIVE_NAME_BYTES], leader_address[HIVE_ADDRESS_BYTES];
     uint64_t term;
-    struct cluster_status *status; /* of a running cluster */
+    struct survey status; /* of a running cluster */
 };
 
 static const struct hive_json_field count_fields[] = {
@@ -282,14 +260,15 @@ static void read_cluster(struct ps_row *row, const char *name, struct hive_http_
 
 static void read_leader(struct ps_row *row)
 {
-    const struct queen_status *leader = row->status ? cluster_status_leader(row->status) : NULL;
+    survey_wait(&row->status);
+    const struct survey_node *leader = survey_leader(&row->status);
     if (leader) {
         row->has_leader = true;
         memcpy(row->leader, leader->name, sizeof row->leader);
         memcpy(row->leader_address, leader->address, sizeof row->leader_address);
-        row->term = leader->term;
+        row->term = leader->health.term;
     }
-    cluster_status_free(row->status);
+    survey_finish(&row->status);
 }
 
 static void print_row(const struct ps_row *row)
@@ -343,7 +322,6 @@ int ps_run(const struct hive_command *command, int argc, char **argv)
     struct ps_row *rows = hive_calloc(count, sizeof *rows);
     for (size_t i = 0; i < count; i++)
         read_cluster(&rows[i], names[i], client);
-    await_answers(client);
     for (size_t i = 0; i < count; i++)
         read_leader(&rows[i]);
     print_clusters(rows, count, verb.is_json);

@@ -175,14 +175,11 @@ static int finish(struct why *why, int status)
  * one again and again, which explains nothing to somebody who wonders about the leader. */
 static const struct hive_event *last_election(const struct why *why)
 {
-    struct hive_http_client *client = hive_http_client_create();
-    struct cluster_status *status = cluster_status_start(&why->verb.cluster_file, client);
-    while (status->pending)
-        hive_http_client_wait(client, NULL, 0, TIMEOUT_MS);
-    const struct queen_status *leader = cluster_status_leader(status);
-    const struct hive_event *event = leader ? hive_story_election(&why->story, leader->term) : NULL;
-    cluster_status_free(status);
-    hive_http_client_destroy(client);
+    struct survey status = cluster_status_start(&why->verb.cluster_file, NULL);
+    survey_wait(&status);
+    const struct survey_node *leader = survey_leader(&status);
+    const struct hive_event *event = leader ? hive_story_election(&why->story, leader->health.term) : NULL;
+    survey_finish(&status);
     return event ? event : hive_story_election(&why->story, 0);
 }
 

@@ -18,19 +18,23 @@ static struct hive_cluster_file_node nodes[] = {
 };
 static const struct hive_cluster_file cluster_file = {.name = "lab", .nodes = nodes, .node_count = 6};
 
+#define QUEEN(its_name, state, its_standing, its_term)                                                       \
+    &(struct survey_node)                                                                                    \
+    {                                                                                                        \
+        .name = its_name, .is_answered = true, .health = {                                                   \
+            .raft_state = HIVE_RAFT_##state,                                                                 \
+            .standing = its_standing,                                                                        \
+            .term = its_term                                                                                 \
+        }                                                                                                    \
+    }
+
 /* q1 still thinks that it is leader; q3 is paused; q4 is joining. */
-static struct queen_status queens[] = {
-    {.name = "q1", .has_answered = true, .is_leader = true, .is_voter = true, .term = 3},
-    {.name = "q2", .has_answered = true, .is_leader = true, .is_voter = true, .term = 4},
-    {.name = "q4", .has_answered = true, .term = 4},
-};
+static struct survey_node *queens[] = {QUEEN("q1", LEADER, "voter", 3), QUEEN("q2", LEADER, "voter", 4),
+                                       QUEEN("q4", LEARNER, "learner", 4)};
 /* The same after q1 has stepped down. */
-static struct queen_status followers[] = {
-    {.name = "q1", .has_answered = true, .is_voter = true, .term = 4},
-    {.name = "q2", .has_answered = true, .is_leader = true, .is_voter = true, .term = 4},
-};
-static const struct cluster_status two_leaders = {.queens = queens, .count = 3},
-                                   one_leader = {.queens = followers, .count = 2}, no_answers = {0};
+static struct survey_node *followers[] = {QUEEN("q1", FOLLOWER, "voter", 4), QUEEN("q2", LEADER, "voter", 4)};
+static const struct survey two_leaders = {.nodes = queens, .count = 3},
+                           one_leader = {.nodes = followers, .count = 2}, no_answers = {0};
 
 static bool is_even(size_t node, void *context)
 {
