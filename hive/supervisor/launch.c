@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -76,6 +78,18 @@ static int become_user(const struct launch *launch)
     return setenv("LOGNAME", user->pw_name, 1);
 }
 
+/* glibc's posix_spawn has left its own signals, 32 and 33, ignored, and its sigaction refuses to change
+ * them. */
+static void reset_signals(void)
+{
+    static const struct sigaction by_default; /* zeros mean the same in the kernel's smaller struct */
+    for (int number = 1; number < NSIG; number++)
+        syscall(SYS_rt_sigaction, number, &by_default, NULL, NSIG / CHAR_BIT);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+}
+
 enum start_step launch_become(const struct launch *launch, int output)
 {
     const struct exec_spec *spec = launch->spec;
@@ -89,11 +103,7 @@ enum start_step launch_become(const struct launch *launch, int output)
         return STEP_RUN;
     if (chdir(launch->work) < 0)
         return STEP_CWD;
-    for (int number = 1; number < NSIG; number++)
-        signal(number, SIG_DFL);
-    sigset_t none;
-    sigemptyset(&none);
-    sigprocmask(SIG_SETMASK, &none, NULL);
+    reset_signals();
     umask(launch->mask);
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur > DESCRIPTORS) {
         limit.rlim_cur = DESCRIPTORS;

@@ -429,3 +429,8 @@ def test_the_reason_for_a_program_that_is_looked_for_in_the_path_is_right(cluste
     assert b"interpreter" in verb(cluster, "run", "--wait", "--env", f"PATH={tmp_path}", "--", "script").stderr
     if os.geteuid() == 0:  # nobody may not look into this directory
         assert verb(cluster, "run", "--wait", "--user", "nobody", "--env", f"PATH={tmp_path}", "--", "none").returncode == 127
+
+
+def test_a_program_starts_with_no_signal_ignored_or_blocked(cluster):
+    masks = verb(cluster, "run", "--wait", "grep", "-E", "^Sig(Ign|Blk)", "/proc/self/status").stdout.split()[1::2]
+    assert [int(mask, 16) for mask in masks] == [0, 0]
