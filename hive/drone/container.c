@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -21,6 +22,10 @@
 #include "supervisor/task_directory.h"
 
 #define ENGINE_MS 5000 /* for an engine to show its version */
+
+/* Engines refuse lower limits, and docker also more CPUs than the machine has. */
+#define LEAST_MEMORY_MB 6
+#define LEAST_CPUS      0.01
 
 /* Where a container finds its lasting directory. */
 #define DATA_MOUNT "/hive-data"
@@ -201,14 +206,45 @@ static void add_limits(cJSON *argv, const cJSON *spec)
     const cJSON *memory = cJSON_GetObjectItemCaseSensitive(spec, "memory_mb");
     char text[64];
     if (cpus && cpus->valuedouble > 0) {
-        snprintf(text, sizeof text, "%g", cpus->valuedouble);
+        snprintf(text, sizeof text, "%g",
+                 MIN(MAX(cpus->valuedouble, LEAST_CPUS), (double)sysconf(_SC_NPROCESSORS_ONLN)));
         add_option(argv, "--cpus", text);
     }
     if (memory && memory->valuedouble > 0) {
-        snprintf(text, sizeof text, "%.0fm", memory->valuedouble);
+        snprintf(text, sizeof text, "%.0fm", MAX(memory->valuedouble, LEAST_MEMORY_MB));
         add_option(argv, "--memory", text);
         add_option(argv, "--memory-swap", text); /* the sum of both */
     }
+}
+
+/* Writes a shell script that gets the container's name as $0. */
+static int write_script(const char *script, const char *container, const char *directory, const char *file)
+{
+    cJSON *command = cJSON_CreateObject(), *argv = cJSON_AddArrayToObject(command, "argv");
+    add_option(argv, "sh", "-c");
+    add_option(argv, script, container);
+    return write_and_delete(command, directory, file);
+}
+
+static int write_scripts(const char *engine, const char *container, const char *directory)
+{
+    /* "ENGINE stop" would have a grace period of its own, and succeeds before the container has started. */
+    char *stop =
+        hive_format("signal=$(%s container inspect --format '{{.Config.StopSignal}}' \"$0\") || exit; "
+                    "case $signal in '' | 15 | SIGTERM) exit 1;; esac; "
+                    "exec %s kill --signal \"$signal\" \"$0\"",
+                    engine, engine);
+    /* Docker's daemon may be restarting, and can keep its containers then. By itself, "podman rm" waits for
+     * 10 s before it kills, and docker has no option for that. */
+    char *remove = hive_format("for second in 1 2 3 4 5 6 7 8; do %s version && break; sleep 1; done; "
+                               "%s kill \"$0\"; exec %s rm --force --volumes \"$0\"",
+                               engine, engine, engine);
+    int result = write_script(stop, container, directory, SUPERVISOR_STOP_FILE);
+    if (!result)
+        result = write_script(remove, container, directory, SUPERVISOR_REMOVAL_FILE);
+    free(remove);
+    free(stop);
+    return result;
 }
 
 int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *data,
@@ -217,7 +253,6 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     const char *cwd = NULL, *user = NULL, *network = "host", *image = NULL,
                *base = strrchr(directory, '/') + 1;
     cJSON *exec = begin_exec(spec), *argv = cJSON_AddArrayToObject(exec, "argv");
-    cJSON *removal = cJSON_CreateObject(), *remove_argv = cJSON_AddArrayToObject(removal, "argv");
     const cJSON *item;
     char digest[HIVE_DIGEST_BYTES];
     hive_digest(directory, strlen(directory), digest); /* other clusters have tasks with the same id */
@@ -263,22 +298,13 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
         free(word);
     }
 
-    /* Docker's daemon may be restarting, and can keep its containers then. By itself, "podman rm" waits for
-     * 10 s before it kills, and docker has no option for that. */
-    char *remove = hive_format("for second in 1 2 3 4 5 6 7 8; do %s version && break; sleep 1; done; "
-                               "%s kill \"$0\"; exec %s rm --force --volumes \"$0\"",
-                               engine, engine, engine);
-    add_option(remove_argv, "sh", "-c");
-    add_option(remove_argv, remove, name);
-    free(remove);
-
     int result = write_environment(cJSON_GetObjectItemCaseSensitive(spec, "env"), data != NULL, directory);
-    int removal_result = write_and_delete(removal, directory, SUPERVISOR_REMOVAL_FILE);
+    int scripts_result = write_scripts(engine, name, directory);
     int exec_result = write_and_delete(exec, directory, "spec");
     free(name);
     free(env_path);
     free(id_path);
-    return result ? result : removal_result ? removal_result : exec_result;
+    return result ? result : scripts_result ? scripts_result : exec_result;
 }
 
 /* ---- the engine ---- */

@@ -21,7 +21,7 @@ int container_check(const cJSON *spec, struct hive_error *error);
 /* Appends image and arguments, for people. */
 void container_command_line(const char *json, size_t bytes, struct hive_buffer *text);
 
-/* Writes what the supervisor of the container needs to `directory`: how to start it, how to remove it, and
+/* Writes what the supervisor of the container needs to `directory`: how to start, stop and remove it, and
  * its environment. `engine` and `run_arguments` are words separated by blanks. `data` is its lasting
  * directory, or NULL. 0 or a negative errno. */
 int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *data,

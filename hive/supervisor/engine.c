@@ -21,18 +21,18 @@ bool engine_has_container(const char *directory)
     return has_id;
 }
 
-int engine_begin_removal(const char *directory)
+/* Runs the command in this file. Returns a pipe that gets its exit status as a line, or -1. */
+static int begin_command(const char *directory, const char *name)
 {
     /* The shell in the background has the pipe until the command has ended. */
-    char *const shell[] = {(char[]){"sh"}, (char[]){"-c"}, (char[]){"(\"$0\" \"$@\" >/dev/null; echo) &"}};
+    char *const shell[] = {(char[]){"sh"}, (char[]){"-c"}, (char[]){"(\"$0\" \"$@\" >/dev/null; echo $?) &"}};
     const size_t first = sizeof shell / sizeof *shell;
     cJSON *document;
     struct exec_spec spec;
     posix_spawn_file_actions_t files;
     pid_t pid;
     int done[2] = {-1, -1};
-    if (exec_spec_load(directory, SUPERVISOR_REMOVAL_FILE, &document, &spec) == 0 &&
-        pipe2(done, O_CLOEXEC) == 0) {
+    if (exec_spec_load(directory, name, &document, &spec) == 0 && pipe2(done, O_CLOEXEC) == 0) {
         size_t count = 0;
         while (spec.argv[count])
             count++;
@@ -52,4 +52,22 @@ int engine_begin_removal(const char *directory)
     exec_spec_finish(&spec);
     cJSON_Delete(document);
     return done[0];
+}
+
+int engine_begin_removal(const char *directory)
+{
+    return begin_command(directory, SUPERVISOR_REMOVAL_FILE);
+}
+
+int engine_begin_stop(const char *directory)
+{
+    return begin_command(directory, SUPERVISOR_STOP_FILE);
+}
+
+bool engine_end_stop(int descriptor)
+{
+    char status;
+    bool has_succeeded = read(descriptor, &status, 1) == 1 && status == '0';
+    close(descriptor);
+    return has_succeeded;
 }

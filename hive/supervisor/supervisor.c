@@ -6,7 +6,8 @@
  * like the program itself: SIGTERM, and SIGKILL after the grace period.
  *
  * A container belongs to its engine, whose client is the program here: it passes SIGTERM on, and then has to
- * clean up. So only the client gets SIGTERM, and before SIGKILL the engine removes the container. */
+ * clean up. So only the client gets SIGTERM, unless the image has another stop signal, and before SIGKILL the
+ * engine removes the container. */
 #include "supervisor/supervisor.h"
 
 #include <errno.h>
@@ -32,7 +33,7 @@
 #include "supervisor/terms.h"
 
 #define CHECK_MS      1000 /* how often to check that the drone is there */
-#define CONTAINER_MS  50   /* how often to check that the engine has made the container */
+#define CONTAINER_MS  20   /* how often to check that the engine has made the container */
 #define KILL_AGAIN_MS 20   /* at first, as processes can be born while others are killed */
 
 /* After the end of the program, for filters of its output such as "exec > >(tee log)". */
@@ -63,6 +64,7 @@ struct supervisor {
     bool is_container;
     bool is_removed;       /* its container */
     bool awaits_container; /* the engine may be pulling the image */
+    int engine_stop;       /* see engine_begin_stop; -1: none is under way */
     char *group;           /* its control group, or NULL */
     struct task_status status;
     struct task_output output;
@@ -81,6 +83,27 @@ struct supervisor {
     struct check check;
 };
 
+static void stop_client(const struct supervisor *supervisor)
+{
+    if (supervisor->program)
+        kill(supervisor->program, SIGTERM); /* it was not reaped, so this is its pid */
+}
+
+static void stop_container(struct supervisor *supervisor)
+{
+    if (supervisor->engine_stop < 0 && supervisor->program && engine_has_container(supervisor->directory))
+        supervisor->engine_stop = engine_begin_stop(supervisor->directory);
+    if (supervisor->engine_stop < 0)
+        stop_client(supervisor);
+}
+
+static void take_engine_stop(struct supervisor *supervisor)
+{
+    if (!engine_end_stop(supervisor->engine_stop))
+        stop_client(supervisor);
+    supervisor->engine_stop = -1;
+}
+
 static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t grace_ms)
 {
     int64_t kill_ms = hive_clock_monotonic_ms() + grace_ms;
@@ -90,10 +113,10 @@ static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t
     if (kill_ms >= supervisor->kill_ms)
         return;
     supervisor->kill_ms = kill_ms;
-    if (supervisor->is_container && supervisor->program)
-        kill(supervisor->program, SIGTERM); /* it was not reaped, so this is its pid */
-    if (supervisor->is_container)
+    if (supervisor->is_container) {
+        stop_container(supervisor);
         return;
+    }
     hive_process_signal_descendants(0, SIGTERM);
     hive_process_signal_descendants(0, SIGCONT); /* a stopped process receives SIGTERM when it continues */
 }
@@ -334,15 +357,18 @@ static void supervise(struct supervisor *supervisor)
             due_ms = supervisor->check.due_ms;
         struct pollfd events[] = {{.fd = supervisor->signals, .events = POLLIN},
                                   {.fd = supervisor->pipe, .events = POLLIN},
-                                  {.fd = supervisor->check.pipe, .events = POLLIN}};
+                                  {.fd = supervisor->check.pipe, .events = POLLIN},
+                                  {.fd = supervisor->engine_stop, .events = POLLIN}};
         now_ms = hive_clock_monotonic_ms();
-        poll(events, 3, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
+        poll(events, sizeof events / sizeof *events, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
         if (events[0].revents)
             take_signal(supervisor);
         if (events[1].revents)
             copy_output(supervisor);
         if (events[2].revents)
             check_read(&supervisor->check);
+        if (events[3].revents)
+            take_engine_stop(supervisor);
     }
     for (struct pollfd rest = {.fd = supervisor->pipe, .events = POLLIN};
          supervisor->pipe >= 0 && poll(&rest, 1, 0) > 0;)
@@ -354,7 +380,8 @@ static void supervise(struct supervisor *supervisor)
 
 static const char *explain_container_exit(const struct supervisor *supervisor, int exit_code)
 {
-    if (exit_code == NO_ENGINE && !engine_has_container(supervisor->directory))
+    if (exit_code == NO_ENGINE && supervisor->awaits_container &&
+        !engine_has_container(supervisor->directory))
         return ": the engine could not start the container, and 'hive logs' shows why";
     return exit_code == 128 + SIGKILL && supervisor->spec.memory_mb
                ? ": killed, perhaps because it was out of memory"
@@ -593,6 +620,7 @@ int supervisor_main(const char *directory)
         .status = {.supervisor = hive_process_of(getpid()), .exit_code = FSM_NO_EXIT_CODE},
         .output = {.directory = directory, .most = HIVE_TASK_OUTPUT_BYTES, .file = -1},
         .pipe = -1,
+        .engine_stop = -1,
         .check.pipe = -1,
         .signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK),
     };

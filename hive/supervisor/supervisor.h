@@ -25,6 +25,10 @@
  * container, as in exec_spec.h. */
 #define SUPERVISOR_REMOVAL_FILE "removal"
 
+/* There, too: the command that sends the container its image's stop signal. It fails if the client should get
+ * SIGTERM instead. */
+#define SUPERVISOR_STOP_FILE "stop"
+
 /* There, too: the engine writes the container's id into it. Before that, it may pull the image. */
 #define SUPERVISOR_CONTAINER_FILE "container"
 

@@ -58,7 +58,7 @@ def build_image(engine, name):
                        capture_output=True)  # fmt: skip
 
 
-def import_image(engine, name, commands, files=()):
+def import_image(engine, name, commands, files=(), options=()):
     """Makes an image of busybox with these commands, and of `files`: paths in the image and on this machine. Skips the test if
     the engine does not work here."""
     with tempfile.NamedTemporaryFile(suffix=".tar") as archive:
@@ -73,6 +73,6 @@ def import_image(engine, name, commands, files=()):
                 tar.addfile(link)
             for path, source in files:
                 tar.add(os.path.realpath(source), path.lstrip("/"))
-        made = subprocess.run([*engine.split(), "import", archive.name, name], capture_output=True, check=False)
+        made = subprocess.run([*engine.split(), "import", *options, archive.name, name], capture_output=True, check=False)
     if made.returncode:
         pytest.skip(f"podman does not work here: {made.stderr.decode()}")

@@ -203,3 +203,14 @@ def test_a_drone_without_an_engine_reports_it(start_cluster):
     identity = verb(cluster, "run", "--image", "box").stdout.decode().strip()
     await_(lambda: "--allow container" in cluster.task(identity)["waiting_for"], "the task says what it waits for")
     await_(lambda: b"no-containers: " in verb(cluster, "drones").stdout, "the list of drones has a note")
+
+
+@pytest.mark.parametrize("name", ["USR1", "TERM"])
+def test_a_container_is_stopped_with_the_signal_of_its_image(cluster, engine, name):
+    import_image(engine, name.lower(), ("sh", "sleep"), options=["--change", f"STOPSIGNAL=SIG{name}"])
+    script = 'for name in USR1 TERM; do trap "echo $name; exit" $name; done; echo ready; while :; do sleep 0.1; done'
+    verb(cluster, "run", "--name", "server", "--image", name.lower(), "--grace", "1h", "--", "sh", "-c", script)
+    await_(lambda: verb(cluster, "logs", "server").stdout, "it handles the signals")
+    assert verb(cluster, "stop", "--wait", "server").returncode == 0
+    assert verb(cluster, "logs", "server").stdout.decode().split() == ["ready", name]
+    assert containers(engine) == []

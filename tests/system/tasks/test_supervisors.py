@@ -12,6 +12,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_
 from hosts import as_process_1
 from programs import (
+    IMPATIENT,
     alive,
     await_program,
     children,
@@ -232,3 +233,32 @@ def test_a_drone_does_not_wait_for_a_container_engine_that_hangs(start_cluster, 
     await_((tmp_path / "called").exists, "the container is being removed")
     cluster.await_task(run_to_end(cluster), "succeeded")
     (tmp_path / "go").touch()
+
+
+def start_with_engine(start_cluster, path, on_run, *options):
+    cluster = start_cluster(queens=1, queen_options=IMPATIENT)
+    path.write_text(f"#!/bin/sh\ncase $1 in run) {on_run};; esac\n")
+    path.chmod(0o755)
+    start_drone(cluster, "--allow", "container", "--engine", str(path), *options)
+    return cluster
+
+
+def test_a_container_that_exits_with_125_has_run_although_the_engine_removes_its_id(start_cluster, tmp_path):
+    """As podman 5 does."""
+    begin = 'until test "$1" = --cidfile; do shift; done; echo 1 > "$2"'
+    end = f'until test -e {tmp_path}/go; do sleep 0.05; done; rm "$2"; exit 125'
+    cluster = start_with_engine(start_cluster, tmp_path / "engine", f"{begin}; {end}")
+    identity, _ = run(cluster, "--image", "box")
+    cluster.await_task(identity, "running")
+    (tmp_path / "go").touch()
+    assert cluster.await_task(identity, "failed")["detail"] == "exit code 125"
+
+
+def test_an_engine_gets_only_limits_that_docker_accepts(start_cluster, tmp_path):
+    cluster = start_with_engine(start_cluster, tmp_path / "engine", 'echo "$@"', "--cpus", "2000")
+    for cpus, memory, limits in [
+        ("0.001", "4", "--cpus 0.01 --memory 6m"),
+        ("0.5", "7", "--cpus 0.5 --memory 7m"),
+        ("2000", "7", f"--cpus {os.cpu_count()} --memory 7m"),
+    ]:
+        assert limits in verb(cluster, "run", "-w", "--image", "box", "--cpus", cpus, "--memory", memory).stdout.decode()
