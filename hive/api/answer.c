@@ -472,6 +472,21 @@ void answer_append_bytes(struct hive_buffer *json, const char *name, struct fsm_
     hive_buffer_format(json, "\",\"%s_encoding\":\"base64\"", name);
 }
 
+static void append_base64_field(struct hive_buffer *json, const char *name, struct fsm_bytes bytes)
+{
+    if (is_text(bytes))
+        return;
+    hive_buffer_format(json, ",\"%s_base64\":\"", name);
+    hive_base64_append(json, bytes.data, bytes.size);
+    hive_buffer_append_text(json, "\"");
+}
+
+void answer_append_stored(struct hive_buffer *json, const char *name, struct fsm_bytes bytes)
+{
+    answer_append_bytes(json, name, bytes);
+    append_base64_field(json, name, bytes);
+}
+
 /* ---- the cursor of a listing of keys ---- */
 
 #define BASE64_MARK "base64:"
@@ -491,6 +506,7 @@ void answer_append_next(struct hive_buffer *json, struct fsm_bytes last)
     hive_buffer_append_text(json, "\"" BASE64_MARK);
     hive_base64_append(json, last.data, last.size);
     hive_buffer_append_text(json, "\"");
+    append_base64_field(json, "next", last);
 }
 
 bool answer_after(struct hive_request *request, struct hive_buffer *key)

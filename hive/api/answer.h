@@ -119,6 +119,10 @@ int64_t answer_time(const struct answer_clock *clock, int64_t state_ms);
  * "NAME_encoding":"base64". */
 void answer_append_bytes(struct hive_buffer *json, const char *name, struct fsm_bytes bytes);
 
+/* The same for keys and values in the answers of /kv and /watch. Clients that were written for 0.3.0 find
+ * the base64 in "NAME_base64". */
+void answer_append_stored(struct hive_buffer *json, const char *name, struct fsm_bytes bytes);
+
 /* Appends "next":"TEXT", the value of ?after for the page that follows the key `last`: the key, or "base64:"
  * and the key in base64 if the key is not text, or starts with "base64:" itself. */
 void answer_append_next(struct hive_buffer *json, struct fsm_bytes last);

@@ -70,7 +70,7 @@ static void on_written(const struct queen_answer *answer, void *context)
     case FSM_OK: {
         struct hive_buffer json = {0};
         hive_buffer_append_text(&json, "{");
-        answer_append_bytes(&json, "key", key);
+        answer_append_stored(&json, "key", key);
         hive_buffer_format(&json, ",\"index\":%" PRIu64 "}", result->index);
         hive_request_reply_json(request, result->created ? 201 : 200, &json);
         break;
@@ -206,13 +206,13 @@ static bool add_entry(const struct fsm_kv *entry, void *context)
     }
     page->left--;
     hive_buffer_append_text(&page->json, page->json.data[page->json.size - 1] == '[' ? "{" : ",{");
-    answer_append_bytes(&page->json, "key", entry->key);
+    answer_append_stored(&page->json, "key", entry->key);
     if (page->has_values) {
         hive_buffer_append_text(&page->json, ",");
-        answer_append_bytes(&page->json, "value", entry->value);
+        answer_append_stored(&page->json, "value", entry->value);
     }
-    hive_buffer_format(&page->json, ",\"index\":%" PRIu64 ",\"changes\":%" PRIu64, entry->modified_index,
-                       entry->version);
+    hive_buffer_format(&page->json, ",\"index\":%" PRIu64 ",\"changes\":%" PRIu64 ",\"version\":%" PRIu64,
+                       entry->modified_index, entry->version, entry->version);
     if (entry->lease)
         hive_buffer_format(&page->json, ",\"lease\":%" PRIu64, entry->lease);
     hive_buffer_append_text(&page->json, "}");

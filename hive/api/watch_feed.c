@@ -73,10 +73,10 @@ static bool add_event(const struct watch_event *event, void *context)
     if (!feed->is_listing && !event->has_more) /* a client must not resume within a transaction */
         hive_buffer_format(text, "id: %" PRIu64 "\n", event->index);
     hive_buffer_append_text(text, "data: {");
-    answer_append_bytes(text, "key", event->key);
+    answer_append_stored(text, "key", event->key);
     if (event->type == WATCH_PUT) {
         hive_buffer_append_text(text, ",");
-        answer_append_bytes(text, "value", event->value);
+        answer_append_stored(text, "value", event->value);
     }
     hive_buffer_format(text, ",\"index\":%" PRIu64, event->index);
     if (event->type == WATCH_PUT)
@@ -145,11 +145,11 @@ bool watch_feed_entry(struct watch_feed *feed, const struct fsm_kv *entry)
     if (answer_is_own_key(entry->key.data, entry->key.size))
         return true;
     hive_buffer_append_text(page, "event: entry\ndata: {");
-    answer_append_bytes(page, "key", entry->key);
+    answer_append_stored(page, "key", entry->key);
     hive_buffer_append_text(page, ",");
-    answer_append_bytes(page, "value", entry->value);
-    hive_buffer_format(page, ",\"index\":%" PRIu64 ",\"changes\":%" PRIu64 "}\n\n", entry->modified_index,
-                       entry->version);
+    answer_append_stored(page, "value", entry->value);
+    hive_buffer_format(page, ",\"index\":%" PRIu64 ",\"changes\":%" PRIu64 ",\"version\":%" PRIu64 "}\n\n",
+                       entry->modified_index, entry->version, entry->version);
     hive_buffer_clear(&feed->page_cursor);
     hive_buffer_append(&feed->page_cursor, entry->key.data, entry->key.size);
     return page->size < WATCH_PAGE_BYTES;

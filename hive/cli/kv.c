@@ -43,14 +43,26 @@ static double index_of(const char *etag)
     return (double)strtoull(*etag == '"' ? etag + 1 : etag, NULL, 10);
 }
 
+/* Scripts that were written for 0.3.0 find bytes that are not text in NAME_base64. */
+static void add_stored(cJSON *json, const char *name, const char *data, size_t bytes)
+{
+    char *encoding = hive_format("%s_encoding", name), *base64 = hive_format("%s_base64", name);
+    cli_add_bytes(json, name, data, bytes);
+    if (cJSON_HasObjectItem(json, encoding))
+        cJSON_AddItemToObject(json, base64,
+                              cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(json, name), false));
+    free(encoding);
+    free(base64);
+}
+
 static void print_value(const struct get *get, const struct hive_answer *answer)
 {
     const char *key = get->cli.arguments.items[0], *value = answer->body.data ? answer->body.data : "";
     size_t bytes = answer->body.size;
     if (get->cli.json) {
         cJSON *json = cJSON_CreateObject();
-        cli_add_bytes(json, "key", key, strlen(key));
-        cli_add_bytes(json, "value", value, bytes);
+        add_stored(json, "key", key, strlen(key));
+        add_stored(json, "value", value, bytes);
         cJSON_AddNumberToObject(json, "index", index_of(answer->etag));
         cli_print_json(json);
         return;

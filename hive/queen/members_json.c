@@ -66,6 +66,8 @@ static void append_members(struct hive_buffer *json, const struct queen_status *
     for (size_t i = 0; i < members->count; i++) {
         const struct raft_member *member = &members->members[i];
         append_member(json, member);
+        hive_buffer_format(json, ",\"leader\":%s",
+                           strcmp(member->address, status->leader) == 0 ? "true" : "false");
         if (status->role == RAFT_LEADER)
             append_progress(json, status, member->id);
         hive_buffer_append_text(json, "}");

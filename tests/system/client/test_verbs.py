@@ -211,7 +211,7 @@ def test_keys_are_listed_and_removed_by_prefix(run, run_json):
     assert run("get", "--prefix", "many/", "--keys-only") == (OK, "many/a\nmany/b c\n", "")
     # A part of a key must not look like another key, for example to "xargs hive del".
     assert run("get", "--prefix", "lines/", "--keys-only")[1] == "lines/\\nmanyfold\nlines/manyfold\\n\n"
-    assert [set(entry) for entry in run_json("get", "--prefix", "many/a", "--keys-only")["entries"]] == [{"key", "index", "changes"}]
+    assert [set(entry) for entry in run_json("get", "--prefix", "many/a", "--keys-only")["entries"]] == [{"key", "index", "changes", "version"}]
     start = run_json("get", "manyfold")["index"]
     assert run_json("del", "--prefix", "many/") == {"deleted": 2}
     changes = [line.split("\t") for line in run("watch", "many/", "--after", str(start), "-n", "2")[1].splitlines()]

@@ -431,7 +431,8 @@ static void events_look_as_they_should(void **state)
     assert_string_equal(feed.text.data,
                         "event: start\nid: 7\ndata: {\"index\":7}\n\n"
                         "event: put\nid: 8\ndata: "
-                        "{\"key\":\"a\\n\\\"b\",\"value\":\"/wA=\",\"value_encoding\":\"base64\",\"index\":8,"
+                        "{\"key\":\"a\\n\\\"b\",\"value\":\"/"
+                        "wA=\",\"value_encoding\":\"base64\",\"value_base64\":\"/wA=\",\"index\":8,"
                         "\"created\":true}\n\n"
                         "event: delete\nid: 9\ndata: {\"key\":\"k\",\"index\":9}\n\n"
                         ": alive\nid: 9\n\n");
@@ -443,11 +444,12 @@ static void events_look_as_they_should(void **state)
     watch_feed_keep_alive(&feed);
     watch_feed_entry(&feed, &entry);
     watch_feed_page_end(&feed, 9, true);
-    assert_string_equal(feed.text.data,
-                        "event: too-old\ndata: {\"oldest\":7}\n\n"
-                        ": alive\n\n"
-                        "event: entry\ndata: {\"key\":\"k\",\"value\":\"v\",\"index\":3,\"changes\":2}\n\n"
-                        "event: listed\nid: 9\ndata: {\"index\":9}\n\n");
+    assert_string_equal(
+        feed.text.data,
+        "event: too-old\ndata: {\"oldest\":7}\n\n"
+        ": alive\n\n"
+        "event: entry\ndata: {\"key\":\"k\",\"value\":\"v\",\"index\":3,\"changes\":2,\"version\":2}\n\n"
+        "event: listed\nid: 9\ndata: {\"index\":9}\n\n");
     watch_feed_finish(&feed);
     watch_hub_leave(hub, watcher);
     watch_hub_destroy(hub);

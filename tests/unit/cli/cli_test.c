@@ -117,7 +117,8 @@ static void get_prints_the_raw_value(void **state)
     assert_int_equal(RUN("get", "k", "--json", "--stale"), HIVE_EXIT_OK);
     assert_string_equal(asked.target.data, "GET /kv/k?consistency=stale");
     assert_string_equal(out.data,
-                        "{\"key\":\"k\",\"value\":\"YQD/\",\"value_encoding\":\"base64\",\"index\":12}\n");
+                        "{\"key\":\"k\",\"value\":\"YQD/"
+                        "\",\"value_encoding\":\"base64\",\"value_base64\":\"YQD/\",\"index\":12}\n");
 
     say(200, "text");
     says.etag = "\"12\"";
