@@ -83,4 +83,21 @@ enum hive_exit cli_task_find(const struct cli *cli, const char *word, bool is_pr
 enum hive_exit cli_task_print_id(const struct cli *cli, bool is_waiting, cJSON *answer,
                                  char id[HIVE_ID_BYTES]);
 
+bool cli_state_is_finished(const char *state);
+
+/* Waits until the task is finished. Returns HIVE_EXIT_OK if it succeeded, HIVE_EXIT_FAILED with `*json` if it
+ * failed, and HIVE_EXIT_PENDING if it is not finished; otherwise, it could not be read. `*json` is its last
+ * known state, for the caller to delete, or NULL. */
+enum hive_exit cli_task_await_end(const struct cli *cli, const char *id, cJSON **json);
+
+/* Prints the details of the task, with `must_wait` after its end. */
+enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wait);
+
+const char *cli_or_dash(const char *text);
+
+const char *cli_task_drone(const struct cli_task *task);
+
+/* A task that was asked to stop, but has not ended, no longer counts as running. */
+const char *cli_task_state(const struct cli_task *task);
+
 #endif

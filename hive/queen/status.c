@@ -1,15 +1,12 @@
 /* Follows a replica between two requests for its status, logs changes once, and fills struct queen_status. */
 #include "queen/status.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "hive/address.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/log.h"
-#include "hive/tls.h"
 #include "raft/configuration.h"
 
 /* ---- changes ---- */
@@ -196,161 +193,4 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
     }
     fill_peers(tracker, status);
     fill_reason(tracker, input, status, now_ms);
-}
-
-/* ---- warnings ---- */
-
-#define SLOW_WRITE_MS   250 /* an election timeout is of the same size */
-#define SPARE_BYTES     (INT64_C(256) * 1024 * 1024)
-#define LONG_WAITING_MS (60 * 1000)
-#define MANY_RESTARTS   3     /* as for 'hive run --wait' */
-#define LONG_START_MS   10000 /* after a failed start of this length, two more would take too long */
-#define CHECK_TASKS_MS  1000  /* there may be many */
-
-struct start {
-    int64_t begun_ms;
-    bool has_failed;
-};
-
-/* Finds out whether the last attempt has failed before its health check succeeded, after a long time. */
-static void take_start(const struct fsm_task_event *event, void *context)
-{
-    struct start *start = context;
-    if (event->state == FSM_TASK_ASSIGNED) {
-        start->begun_ms = event->time_ms;
-        return;
-    }
-    start->has_failed = event->state == FSM_TASK_FAILED && start->begun_ms &&
-                        event->time_ms - start->begun_ms >= LONG_START_MS;
-    start->begun_ms = 0;
-}
-
-/* A program that is up again counts as unstable until it has run for a while: the warning does not
- * flicker. */
-static bool is_unstable(const struct fsm_task *task, int64_t time_ms)
-{
-    bool is_up = task->state == FSM_TASK_RUNNING && time_ms - task->started_at_ms >= HIVE_RESTART_STABLE_MS;
-    struct start start = {0};
-    if (task->restarts == 0 || is_up || task->is_stopping || task->state == FSM_TASK_HELD)
-        return false;
-    fsm_task_each_event(task, take_start, &start);
-    return start.has_failed || task->restarts >= MANY_RESTARTS;
-}
-
-static void take_end(const struct fsm_task_event *event, void *context)
-{
-    int64_t *end_ms = context;
-    if (event->state != FSM_TASK_PENDING && event->state != FSM_TASK_ASSIGNED)
-        *end_ms = event->time_ms;
-}
-
-/* When the task began to wait for a drone: after its submission, its last run, or the pause after a failure.
- * A drone that refuses it does not end the waiting. */
-static int64_t waiting_since_ms(const struct fsm_task *task)
-{
-    int64_t since_ms = task->submitted_at_ms;
-    fsm_task_each_event(task, take_end, &since_ms);
-    return task->not_before_ms > since_ms ? task->not_before_ms : since_ms;
-}
-
-static void write_label(const struct fsm_task *task, char label[HIVE_NAME_BYTES])
-{
-    fsm_task_id(task->number, label);
-    if (*task->name)
-        snprintf(label, HIVE_NAME_BYTES, "%s", task->name);
-}
-
-static bool check_task(const struct fsm_task *task, void *context)
-{
-    struct task_problems *problems = context;
-    if (task->state == FSM_TASK_PENDING) {
-        int64_t since_ms = waiting_since_ms(task);
-        if (since_ms < problems->waiting_since_ms) {
-            problems->waiting_since_ms = since_ms;
-            write_label(task, problems->waiting_label);
-        }
-    }
-    if (!is_unstable(task, problems->time_ms))
-        return true;
-    if (problems->unstable++ == 0) {
-        write_label(task, problems->label);
-        problems->service = *task->name ? task->service : 0;
-    } else if (task->service != problems->service) {
-        problems->service = 0;
-    }
-    return true;
-}
-
-static const struct task_problems *check_tasks(struct status_tracker *tracker, int64_t now_ms,
-                                               int64_t time_ms)
-{
-    struct task_problems *problems = &tracker->task_problems;
-    if (now_ms >= tracker->check_tasks_ms) {
-        tracker->check_tasks_ms = now_ms + CHECK_TASKS_MS;
-        *problems = (struct task_problems){.time_ms = time_ms, .waiting_since_ms = INT64_MAX};
-        fsm_task_each_unfinished(replica_machine(tracker->replica), check_task, problems);
-    }
-    return problems;
-}
-
-__attribute__((format(printf, 3, 4))) static void warn(struct queen_status *status, const char *type,
-                                                       const char *format, ...)
-{
-    struct queen_warning *warning = &status->warnings[status->warning_count++];
-    va_list arguments;
-    va_start(arguments, format);
-    warning->type = type;
-    vsnprintf(warning->detail, sizeof warning->detail, format, arguments);
-    va_end(arguments);
-}
-
-/* If the queen with this id has a loopback address: that of a member that has none. Otherwise NULL. */
-static const char *find_remote_member(const struct raft_configuration *members, raft_id id)
-{
-    const struct raft_member *own = raft_configuration_find(members, id);
-    if (!own || !hive_address_text_is_loopback(own->address))
-        return NULL;
-    for (size_t i = 0; i < members->count; i++)
-        if (!hive_address_text_is_loopback(members->members[i].address))
-            return members->members[i].address;
-    return NULL;
-}
-
-void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
-                         int64_t clock_offset_ms, struct queen_status *status)
-{
-    int64_t now_ms = hive_clock_monotonic_ms(), time_ms = now_ms + clock_offset_ms;
-    /* A snapshot needs as much room as the state, while the last one is still there. */
-    int64_t needed_bytes = SPARE_BYTES + 2 * (int64_t)fsm_kv_bytes(replica_machine(tracker->replica));
-    size_t entries_bytes = fsm_entries_bytes(replica_machine(tracker->replica));
-    struct hive_error expiry;
-    const struct task_problems *tasks = check_tasks(tracker, now_ms, time_ms);
-    status->waiting_ms = time_ms > tasks->waiting_since_ms ? time_ms - tasks->waiting_since_ms : 0;
-    if (disk.write_ms >= SLOW_WRITE_MS)
-        warn(status, "slow-disk", "a write to the log takes %lld ms", (long long)disk.write_ms);
-    if (disk.free_bytes >= 0 && disk.free_bytes < needed_bytes)
-        warn(status, "low-space", "%lld MB are free on the disk, and %lld MB are needed",
-             (long long)(disk.free_bytes >> 20), (long long)(needed_bytes >> 20));
-    if (entries_bytes > HIVE_ENTRIES_BYTES)
-        warn(status, "state-machine",
-             "%zu MB of entries wait for the state machine program, or until it saves its state",
-             entries_bytes >> 20);
-    if (with_other_token)
-        warn(status, "wrong-token", "%s has another token than this queen", with_other_token);
-    const char *remote = find_remote_member(raft_configuration(replica_raft(tracker->replica)), status->id);
-    if (remote)
-        warn(status, "loopback", "this queen has a loopback address, so %s may not reach it", remote);
-    if (hive_tls_expires_soon(&expiry))
-        warn(status, "certificate", "%s", expiry.message);
-    if (tasks->unstable == 1)
-        warn(status, "tasks-failing", "%s does not stay up", tasks->label);
-    else if (tasks->service)
-        warn(status, "tasks-failing", "%zu instances of %s do not stay up", tasks->unstable, tasks->label);
-    else if (tasks->unstable)
-        warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
-             tasks->label);
-    /* After the failing programs, which are more urgent: a narrow screen shows only the first warning. */
-    if (status->waiting_ms >= LONG_WAITING_MS)
-        warn(status, "tasks-waiting", "%s has been waiting for a drone for %lld s", tasks->waiting_label,
-             (long long)(status->waiting_ms / 1000));
 }

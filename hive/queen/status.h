@@ -83,7 +83,7 @@ struct task_problems {
     uint64_t service;
 };
 
-/* What the status needs from the past, which the replica does not keep. Only for status.c. */
+/* What the status needs from the past, which the replica does not keep. Its members are private. */
 struct status_tracker {
     const struct replica *replica;
     /* Monotonic; -1: there is a leader. */

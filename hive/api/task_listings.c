@@ -1,0 +1,338 @@
+/* Tasks on a queen: GET /tasks and GET /tasks/ID. */
+#include <inttypes.h>
+
+#include "api/answer.h"
+#include "api/drone_tasks.h"
+#include "api/node.h"
+#include "api/routes.h"
+#include "api/task_fields.h"
+#include "api/tasks.h"
+#include "drone/container.h"
+#include "drone/drivers.h"
+#include "hive/json.h"
+#include "hive/memory.h"
+#include "scheduler/controller.h"
+#include "supervisor/exec_spec.h"
+
+static void append_text_or_null(struct hive_buffer *json, const char *name, const char *text)
+{
+    hive_buffer_format(json, ",\"%s\":", name);
+    if (text && *text)
+        hive_json_append_string(json, text, strlen(text));
+    else
+        hive_buffer_append_text(json, "null");
+}
+
+/* Appends a description of the task: its text, or its command line. */
+static void append_work(struct hive_buffer *json, const struct fsm_task *task)
+{
+    struct hive_buffer line = {0};
+    if (strcmp(task->kind, driver_container.name) == 0)
+        container_command_line(task->spec.data, task->spec.size, &line);
+    else if (task->spec.size)
+        exec_spec_command_line(task->spec.data, task->spec.size, &line);
+    hive_buffer_format(json, ",\"kind\":\"%s\",\"text\":", task->kind);
+    if (task->spec.size)
+        hive_json_append_string(json, line.data ? line.data : "", line.size);
+    else
+        hive_json_append_string(json, task->text.data, task->text.size);
+    hive_buffer_finish(&line);
+}
+
+/* When it is run again, if it waits for that, or 0. The only time that lies in the future. */
+static int64_t restart_time(const struct fsm_task *task, const struct answer_clock *clock)
+{
+    int64_t time_ms = task->not_before_ms + clock->ahead_ms;
+    return task->state == FSM_TASK_PENDING && task->not_before_ms && time_ms > clock->now_ms ? time_ms : 0;
+}
+
+/* Also before it begins again, perhaps on another drone. */
+static bool is_being_stopped(const struct fsm_task *task)
+{
+    return (task->is_stopping || task->is_moving) && !fsm_task_is_finished(task->state);
+}
+
+/* Appends the fields that tasks of the kind "text" do not have. */
+static void append_program(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
+                           const struct answer_clock *clock)
+{
+    /* A program that ends at once may never have been reported as running. */
+    bool has_ended = task->finished_at_ms && (task->exit_code != FSM_NO_EXIT_CODE || task->signal);
+    int64_t started_at_ms = task->started_at_ms || !has_ended ? task->started_at_ms : task->assigned_at_ms;
+    task_fields_append_exit(json, task->exit_code, task->signal);
+    hive_buffer_format(
+        json, ",\"restart\":\"%s\",\"stopping\":%s,\"started_at_ms\":%" PRId64 ",\"restart_at_ms\":%" PRId64,
+        tasks_restart_names[task->restart], is_being_stopped(task) ? "true" : "false",
+        answer_time(clock, started_at_ms), restart_time(task, clock));
+    hive_buffer_format(json, ",\"restarts\":%" PRIu32, task->restarts);
+    task_fields_append_ports(json, task->ports);
+    if (task->is_service)
+        hive_buffer_format(json, ",\"replicas\":%" PRIu32 ",\"instances\":%" PRIu32 ",\"outdated\":%" PRIu32,
+                           task->replicas, task->instances, task->outdated);
+    if (task->service) {
+        char id[HIVE_ID_BYTES];
+        struct fsm_task service;
+        bool is_superseded =
+            fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
+        fsm_task_id(task->service, id);
+        hive_buffer_format(json, ",\"service\":\"%s\",\"superseded\":%s", id,
+                           is_superseded ? "true" : "false");
+    }
+}
+
+/* Appends the fields of a task, without braces. */
+static void append_task(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
+                        const struct answer_clock *clock)
+{
+    char id[HIVE_ID_BYTES];
+    fsm_task_id(task->number, id);
+    struct fsm_drone drone;
+    bool has_drone = task->drone[0] && fsm_drone_get(fsm, task->drone, &drone);
+    hive_buffer_format(json, "\"id\":\"%s\",\"name\":", id);
+    hive_json_append_string(json, task->name, strlen(task->name));
+    append_work(json, task);
+    hive_buffer_format(json, ",\"state\":\"%s\"", fsm_task_state_name(task->state));
+    append_text_or_null(json, "drone", task->drone);
+    append_text_or_null(json, "drone_name", has_drone ? drone.name : NULL);
+    hive_buffer_format(json, ",\"attempt\":%" PRIu32 ",\"detail\":", task->attempt);
+    hive_json_append_string(json, task->detail, strlen(task->detail));
+    hive_buffer_format(
+        json, ",\"submitted_at_ms\":%" PRId64 ",\"assigned_at_ms\":%" PRId64 ",\"finished_at_ms\":%" PRId64,
+        answer_time(clock, task->submitted_at_ms), answer_time(clock, task->assigned_at_ms),
+        answer_time(clock, task->finished_at_ms));
+    if (task->spec.size)
+        append_program(json, fsm, task, clock);
+}
+
+struct events {
+    struct hive_buffer *json;
+    const struct fsm *fsm;
+    const struct answer_clock *clock;
+};
+
+static void append_event(const struct fsm_task_event *event, void *context)
+{
+    const struct events *events = context;
+    struct hive_buffer *json = events->json;
+    char address[HIVE_ADDRESS_BYTES];
+    struct fsm_drone drone;
+    snprintf(address, sizeof address, "%.*s", (int)event->drone.size, event->drone.data);
+    hive_buffer_format(json, "%s{\"time_ms\":%" PRId64 ",\"state\":\"%s\",\"attempt\":%" PRIu32,
+                       json->data[json->size - 1] == '[' ? "" : ",",
+                       answer_time(events->clock, event->time_ms), fsm_task_state_name(event->state),
+                       event->attempt);
+    append_text_or_null(json, "drone", address);
+    append_text_or_null(json, "drone_name", fsm_drone_get(events->fsm, address, &drone) ? drone.name : NULL);
+    task_fields_append_exit(json, event->exit_code, event->signal);
+    hive_buffer_append_text(json, ",\"detail\":");
+    hive_json_append_string(json, event->detail.data, event->detail.size);
+    hive_buffer_append_text(json, "}");
+}
+
+/* A request to read tasks. */
+struct reading {
+    struct hive_request *request;
+    const struct node *node;
+};
+
+static bool lacks_instances(const struct fsm_task *task)
+{
+    return task->state == FSM_TASK_SERVICE && task->instances < task->replicas;
+}
+
+/* Why the task does not run yet, or NULL. */
+static const char *explain_waiting(const struct node *node, const struct fsm_task *task,
+                                   const struct answer_clock *clock)
+{
+    if (lacks_instances(task) &&
+        fsm_task_room(queen_state(node->queen), task->spec.size) != FSM_TASKS_HAVE_ROOM)
+        return "there is no room for its other instances: the unfinished tasks are too many or too large";
+    if (task->state == FSM_TASK_PENDING && !restart_time(task, clock))
+        return controller_explain_pending(node->controller, task);
+    if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
+        return NULL;
+    cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
+    bool has_check = hive_json_has(spec, "check");
+    cJSON_Delete(spec);
+    if (has_check)
+        return "its health check has not succeeded yet";
+    bool is_container = strcmp(task->kind, driver_container.name) == 0;
+    return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
+}
+
+/* Only the leader knows whether a running program has stayed up. */
+static void append_up(struct hive_buffer *json, const struct node *node, const struct fsm_task *task)
+{
+    if (task->state == FSM_TASK_RUNNING && task->spec.size > 0)
+        hive_buffer_format(json, ",\"up\":%s",
+                           controller_is_up(node->controller, task->number) ? "true" : "false");
+}
+
+/* Waiting tasks of a page that get their reason: finding one takes a look at every drone. */
+#define EXPLAINED_TASKS 50
+
+struct page {
+    struct hive_buffer json;
+    const struct node *node;
+    const struct fsm *fsm;
+    struct answer_clock clock;
+    int64_t left;
+    int explained;
+    /* Bytes of specifications: reading them takes time, even if the page shows little of them. */
+    size_t read;
+    const char *name;          /* of the tasks to list; NULL: any */
+    enum fsm_task_state state; /* the same; 0: any */
+    uint64_t after;
+    uint64_t last; /* number of the last task on the page */
+    bool has_more;
+};
+
+static bool add_task(const struct fsm_task *task, void *context)
+{
+    struct page *page = context;
+    if (task->number <= page->after || (page->name && strcmp(task->name, page->name) != 0) ||
+        (page->state && task->state != page->state))
+        return true;
+    if (page->left == 0 || page->json.size + page->read > HIVE_BODY_BYTES) {
+        page->has_more = true;
+        return false;
+    }
+    page->left--;
+    page->read += task->spec.size;
+    page->last = task->number;
+    if (page->json.data[page->json.size - 1] != '[')
+        hive_buffer_append_text(&page->json, ",");
+    hive_buffer_append_text(&page->json, "{");
+    append_task(&page->json, page->fsm, task, &page->clock);
+    append_up(&page->json, page->node, task);
+    bool is_waiting =
+        task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED || lacks_instances(task);
+    if (is_waiting && page->explained++ < EXPLAINED_TASKS)
+        append_text_or_null(&page->json, "waiting_for", explain_waiting(page->node, task, &page->clock));
+    hive_buffer_append_text(&page->json, "}");
+    return true;
+}
+
+static void list_tasks(struct hive_request *request, const struct node *node, const struct fsm *fsm,
+                       const struct answer_clock *clock)
+{
+    struct page page = {
+        .node = node, .fsm = fsm, .clock = *clock, .name = hive_request_query(request, "name")};
+    bool is_unfinished = false;
+    if (!answer_limit(request, &page.left) || !answer_flag(request, "unfinished", &is_unfinished))
+        return;
+    const char *after = hive_request_query(request, "after");
+    page.after = after ? fsm_task_number(after) : 0;
+    if (after && *after && page.after == 0) {
+        hive_request_reply_problem(request, 400, "bad-request", "after must be a task's id, such as task-12");
+        return;
+    }
+    const char *state = hive_request_query(request, "state");
+    if (state && !(page.state = fsm_task_state_of(state))) {
+        hive_request_reply_problem(
+            request, 400, "bad-request",
+            "state must be held, pending, assigned, running, succeeded, failed, stopped, lost or service");
+        return;
+    }
+    hive_buffer_format(&page.json, "{\"now_ms\":%" PRId64 ",\"tasks\":[", clock->now_ms);
+    if (is_unfinished)
+        fsm_task_each_unfinished(fsm, add_task, &page);
+    else
+        fsm_task_each(fsm, page.after, add_task, &page);
+    char next[HIVE_ID_BYTES];
+    fsm_task_id(page.last, next);
+    hive_buffer_append_text(&page.json, "]");
+    append_text_or_null(&page.json, "next", page.has_more ? next : NULL);
+    hive_buffer_append_text(&page.json, "}");
+    hive_request_reply_json(request, 200, &page.json);
+}
+
+static void on_list(const struct queen_answer *answer, void *context)
+{
+    struct reading *reading = context;
+    struct answer_clock clock = answer_clock(reading->node);
+    if (!answer_unless_done(reading->request, answer))
+        list_tasks(reading->request, reading->node, answer->fsm, &clock);
+    free(reading);
+}
+
+struct running_instances {
+    uint64_t service;
+    int64_t count;
+};
+
+static bool count_running(const struct fsm_task *task, void *context)
+{
+    struct running_instances *running = context;
+    running->count +=
+        task->service == running->service && task->state == FSM_TASK_RUNNING && !is_being_stopped(task);
+    return true;
+}
+
+static void show_task(struct hive_request *request, const struct node *node, const struct fsm *fsm,
+                      const struct answer_clock *clock)
+{
+    struct fsm_task task;
+    uint64_t number = fsm_task_number(hive_request_segment(request, 0, NULL));
+    if (number == 0) {
+        hive_request_reply_problem(
+            request, 404, "not-found",
+            "this is not an id such as task-12; GET /tasks?name=NAME finds a task by its name");
+        return;
+    }
+    if (!fsm_task_get(fsm, number, &task)) {
+        tasks_answer_unknown(request);
+        return;
+    }
+    struct hive_buffer json = {0};
+    hive_buffer_format(&json, "{\"now_ms\":%" PRId64 ",", clock->now_ms);
+    append_task(&json, fsm, &task, clock);
+    append_up(&json, node, &task);
+    if (task.is_service) {
+        struct running_instances running = {.service = number};
+        fsm_task_each_unfinished(fsm, count_running, &running);
+        hive_buffer_format(&json, ",\"running\":%" PRId64, running.count);
+    }
+    append_text_or_null(&json, "waiting_for", explain_waiting(node, &task, clock));
+    /* Environment variables often contain secrets. */
+    if (task.spec.size && hive_request_has_token(request))
+        hive_buffer_format(&json, ",\"%s\":%.*s", task.kind, (int)task.spec.size, task.spec.data);
+    hive_buffer_format(&json, ",\"cluster\":\"%016" PRIx64 "\"", fsm_log_hash(fsm).group);
+    hive_buffer_append_text(&json, ",\"events\":[");
+    fsm_task_each_event(&task, append_event, &(struct events){&json, fsm, clock});
+    hive_buffer_append_text(&json, "]}");
+    hive_request_reply_json(request, 200, &json);
+}
+
+static void on_get(const struct queen_answer *answer, void *context)
+{
+    struct reading *reading = context;
+    struct answer_clock clock = answer_clock(reading->node);
+    if (!answer_unless_done(reading->request, answer))
+        show_task(reading->request, reading->node, answer->fsm, &clock);
+    free(reading);
+}
+
+static void read_tasks(struct hive_request *request, const struct node *node, queen_done *done)
+{
+    bool stale;
+    if (answer_if_drone(request, node) || !answer_reads_stale(request, &stale))
+        return;
+    struct reading *reading = hive_malloc(sizeof *reading);
+    *reading = (struct reading){.request = request, .node = node};
+    answer_read(request, node, stale, done, reading);
+}
+
+void handle_list_tasks(struct hive_request *request, void *context)
+{
+    read_tasks(request, context, on_list);
+}
+
+void handle_get_task(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    if (node->drone)
+        drone_tasks_get(request, node);
+    else
+        read_tasks(request, node, on_get);
+}

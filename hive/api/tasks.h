@@ -1,0 +1,11 @@
+/* What the handlers for the tasks of a queen have in common. */
+#ifndef API_TASKS_H
+#define API_TASKS_H
+
+#include "hive/server.h"
+
+extern const char *const tasks_restart_names[];
+
+void tasks_answer_unknown(struct hive_request *request);
+
+#endif

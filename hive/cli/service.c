@@ -1,0 +1,272 @@
+/* hive update, stop, restart and scale: the verbs that change services and programs. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "cli/program.h"
+#include "cli/wait.h"
+#include "hive/json.h"
+#include "hive/memory.h"
+#include "hive/signature.h"
+
+/* ---- update ---- */
+
+/* Sends a change of a service, and prints the answer with --json if `is_printed`. Returns the HTTP
+ * status. */
+static int change_service(const struct cli *cli, const char *id, const char *change, const char *body,
+                          bool is_printed, enum hive_exit *result)
+{
+    int http_status;
+    char *path = cli_path("/tasks/", id, change);
+    cJSON *json = cli_call_json(cli,
+                                (struct hive_call){.method = "POST",
+                                                   .path = path,
+                                                   .content_type = "application/json",
+                                                   .body = body,
+                                                   .body_bytes = strlen(body),
+                                                   .is_keyed = true},
+                                &http_status, result);
+    if (json && cli->json && is_printed)
+        cli_print_json(json);
+    else
+        cJSON_Delete(json);
+    free(path);
+    return http_status;
+}
+
+static enum hive_exit set_replicas(const struct cli *cli, const char *id, int64_t replicas, bool is_printed)
+{
+    enum hive_exit result;
+    char *body = hive_format("{\"replicas\":%" PRId64 "}", replicas);
+    change_service(cli, id, "/scale", body, is_printed, &result);
+    free(body);
+    return result;
+}
+
+int cli_update(const struct hive_command *command, int argc, char **argv)
+{
+    struct run run = {.cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
+    char id[HIVE_ID_BYTES], *body = NULL;
+    int exit_status;
+    if (!cli_begin(&run.cli, command, argc, argv, &exit_status)) {
+        cli_program_finish(&run);
+        return exit_status;
+    }
+    enum hive_exit result = HIVE_EXIT_USAGE;
+    struct cli_wait wait = cli_wait_prepare(&run.cli, CLI_GOAL_UP);
+    cJSON *service = NULL, *update = NULL;
+    struct cli_task task = {0};
+    if (!run.file && !cli_program_has_description(&run, 1))
+        cli_fail(result, "give what to change: a program, an --image, or an option such as --env");
+    else if ((result = cli_task_find(&run.cli, run.cli.arguments.items[0], false, id)) == HIVE_EXIT_OK &&
+             (result = cli_task_get(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&
+             !(body = run.file ? cli_program_read_body(&run, 1) : cli_program_build_body(&run, 1, service)))
+        result = HIVE_EXIT_USAGE;
+    cli_task_finish(&task);
+    cJSON_Delete(service);
+    struct hive_error error;
+    int64_t replicas = 0; /* of a --file */
+    update = body ? hive_json_parse_object(body, strlen(body), NULL) : NULL;
+    if (hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, &error) == -EINVAL)
+        result = cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
+    if (body && result == HIVE_EXIT_OK) {
+        body = cli_program_seal(&run.cli, body);
+        int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &result);
+        if (http_status == 422 && result == HIVE_EXIT_FAILED) { /* the key was used for another write */
+            result = HIVE_EXIT_CONFLICT;                        /* scripts roll back after FAILED */
+            if (!run.file) /* the request contains what the service has now */
+                cli_fail(HIVE_EXIT_OK, "if this is a repetition, %s may have changed since the first attempt",
+                         id);
+        }
+    }
+    char key[HIVE_DIGEST_BYTES];
+    enum hive_exit scaled = HIVE_EXIT_OK;
+    if (result == HIVE_EXIT_OK && replicas) {
+        if (run.cli.key) { /* the second write needs another key, which a repetition must find again */
+            hive_digest(run.cli.key, strlen(run.cli.key), key);
+            run.cli.key = key;
+        }
+        run.cli.reports_outage = true;
+        scaled = set_replicas(&run.cli, id, replicas, false);
+    }
+    if (scaled != HIVE_EXIT_OK)
+        cli_fail(HIVE_EXIT_INCOMPLETE, "%s was updated, but %s scaled%s: see 'hive tasks %s'", id,
+                 scaled == HIVE_EXIT_UNKNOWN ? "may not have been" : "not",
+                 scaled == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "", id);
+    cli_wait_begin(&run.cli, &wait);
+    wait.update = update;
+    if (body && result == HIVE_EXIT_OK && run.wait)
+        result = cli_wait_for_goal(wait, id);
+    if (scaled != HIVE_EXIT_OK && (result == HIVE_EXIT_OK || result == HIVE_EXIT_PENDING))
+        result = HIVE_EXIT_INCOMPLETE;
+    cJSON_Delete(update);
+    free(body);
+    cli_program_finish(&run);
+    cli_end(&run.cli);
+    return result;
+}
+
+/* ---- stop, restart ---- */
+
+struct change {
+    struct cli cli;
+    bool wait;
+};
+
+#define WAIT_OPTION(text)                                                                                    \
+    {                                                                                                        \
+        .name = "wait", .letter = 'w', .type = HIVE_OPTION_FLAG, .offset = offsetof(struct change, wait),    \
+        .help = text ". " CLI_WAIT_LIMIT_HELP                                                                \
+    }
+
+const struct hive_option cli_stop_options[] = {
+    WAIT_OPTION("Wait until the programs have ended; it is no error if they already have. If a drone is lost "
+                "first, the exit status is 1 for a task, but 0 for a service"),
+    CLI_OPTIONS,
+};
+const struct hive_option cli_restart_options[] = {
+    WAIT_OPTION(
+        "Wait until the new attempt or all new instances have run for 3 seconds, or the task has "
+        "succeeded. If it fails or does not stay up, the exit status is 1; if it is stopped meanwhile, 6"),
+    CLI_OPTIONS,
+};
+
+struct changed_task {
+    char id[HIVE_ID_BYTES]; /* the task to wait for */
+    /* The task before a restart, as its wait may begin much later; owned, or NULL. */
+    cJSON *before;
+    int replicas;
+};
+
+/* Sends POST /tasks/ID/stop or /restart for the task that was named. */
+static enum hive_exit change_task(const struct change *change, const char *name, bool is_restart,
+                                  struct changed_task *changed)
+{
+    const struct cli *cli = &change->cli;
+    char *id = changed->id;
+    enum hive_exit result = cli_task_find(cli, name, false, id);
+    if (result == HIVE_EXIT_OK && is_restart && change->wait) {
+        struct cli_task task;
+        cJSON_Delete(changed->before);
+        result = cli_task_get(cli, id, &task, &changed->before);
+        changed->replicas = task.replicas;
+        cli_task_finish(&task);
+    }
+    if (result != HIVE_EXIT_OK)
+        return result;
+    char *path = cli_path("/tasks/", id, is_restart ? "/restart" : "/stop");
+    cJSON *answer = cli_call_json(cli, (struct hive_call){.method = "POST", .path = path, .is_keyed = true},
+                                  NULL, &result);
+    if (answer && is_restart)
+        result = cli_task_print_id(cli, change->wait, answer, id);
+    else
+        cJSON_Delete(answer);
+    free(path);
+    return result;
+}
+
+static void keep_first_failure(enum hive_exit *failure, cJSON **problem, enum hive_exit result)
+{
+    if (*failure != HIVE_EXIT_OK || result == HIVE_EXIT_OK)
+        return;
+    *failure = result;
+    *problem = cli_swap_problem(NULL);
+}
+
+/* Changes all tasks that were named, also after one that has ended already, for example. It waits only after
+ * that, so that their grace periods overlap. */
+static int change_tasks(const struct hive_command *command, int argc, char **argv, bool is_restart)
+{
+    struct change change = {.cli.check_with = "hive tasks"};
+    struct cli *cli = &change.cli;
+    enum hive_exit result = HIVE_EXIT_OK, failure = HIVE_EXIT_OK;
+    struct hive_buffer others = {0};
+    cJSON *problem = NULL;
+    size_t done = 0;
+    bool is_complete = true;
+    int exit_status;
+    if (!cli_begin(cli, command, argc, argv, &exit_status))
+        return exit_status;
+    struct cli_wait wait = cli_wait_prepare(cli, is_restart ? CLI_GOAL_UP : CLI_GOAL_ENDED);
+    if (change.wait && !is_restart) /* the wait finds remaining instances, and a task that was lost */
+        cli->harmless_problem = "finished";
+    struct changed_task *changed = hive_calloc(cli->arguments.count, sizeof *changed);
+    for (size_t i = 0; i < cli->arguments.count; i++) {
+        const char *name = cli->arguments.items[i];
+        if (result != HIVE_EXIT_UNAVAILABLE)
+            result = change_task(&change, name, is_restart, &changed[done]);
+        if (result == HIVE_EXIT_OK)
+            done++;
+        else
+            hive_buffer_format(&others, "%s%s", others.size ? ", " : "", name);
+        keep_first_failure(&failure, &problem, result);
+    }
+    cli_wait_begin(cli, &wait);
+    for (size_t i = 0; change.wait && i < done; i++) {
+        wait.update = changed[i].before;
+        wait.replicas = changed[i].replicas;
+        result = cli_wait_for_goal(wait, changed[i].id);
+        keep_first_failure(&failure, &problem, result);
+        is_complete &= result == HIVE_EXIT_OK;
+        if (result == HIVE_EXIT_PENDING)
+            break;
+    }
+    if (problem)
+        cJSON_Delete(cli_swap_problem(problem));
+    if (others.size && done)
+        failure = cli_fail(HIVE_EXIT_INCOMPLETE, "%s for %zu of %zu tasks; the others: %s",
+                           is_complete ? "this was done" : "the change was accepted", done,
+                           cli->arguments.count, others.data);
+    hive_buffer_finish(&others);
+    if (cli->json && !is_restart && failure == HIVE_EXIT_OK)
+        printf("{\"stopped\":%zu}\n", done);
+    for (size_t i = 0; i < cli->arguments.count; i++)
+        cJSON_Delete(changed[i].before);
+    free(changed);
+    cli_end(cli);
+    return (int)failure;
+}
+
+int cli_stop(const struct hive_command *command, int argc, char **argv)
+{
+    return change_tasks(command, argc, argv, false);
+}
+
+int cli_restart(const struct hive_command *command, int argc, char **argv)
+{
+    return change_tasks(command, argc, argv, true);
+}
+
+/* ---- scale ---- */
+
+const struct hive_option cli_scale_options[] = {
+    WAIT_OPTION(
+        "Wait until N instances have run for 3 seconds, and all others have ended. If one does not "
+        "stay up, the exit status is 1; if the service is scaled again, updated or stopped meanwhile, 6"),
+    CLI_OPTIONS,
+};
+
+int cli_scale(const struct hive_command *command, int argc, char **argv)
+{
+    struct change change = {.cli.check_with = "hive tasks"};
+    struct cli *cli = &change.cli;
+    char id[HIVE_ID_BYTES], *end;
+    int exit_status;
+    if (!cli_begin(cli, command, argc, argv, &exit_status))
+        return exit_status;
+    struct cli_wait wait = cli_wait_prepare(cli, CLI_GOAL_SCALED);
+    const char *number = cli->arguments.items[1];
+    long replicas = strtol(number, &end, 10);
+    enum hive_exit result = HIVE_EXIT_USAGE;
+    if (*number < '0' || *number > '9' || *end || replicas > HIVE_REPLICAS)
+        cli_fail(result, "'%s' must be a number of instances, from 0 to %d", number, HIVE_REPLICAS);
+    else
+        result = cli_task_find(cli, cli->arguments.items[0], false, id);
+    if (result == HIVE_EXIT_OK)
+        result = set_replicas(cli, id, replicas, !change.wait);
+    wait.replicas = (int)replicas;
+    cli_wait_begin(cli, &wait);
+    if (result == HIVE_EXIT_OK && change.wait)
+        result = cli_wait_for_goal(wait, id);
+    cli_end(cli);
+    return result;
+}

@@ -1,0 +1,266 @@
+/* hive tasks ID: one task with its events, and the instances of a service. */
+#include <errno.h>
+#include <signal.h>
+
+#include "cli/task.h"
+#include "hive/clock.h"
+#include "hive/encoding.h"
+#include "hive/json.h"
+#include "hive/memory.h"
+#include "hive/terminal.h"
+
+static void print_line(const char *name, const char *text)
+{
+    struct hive_buffer safe = {0};
+    hive_terminal_escape(&safe, cli_or_dash(text), strlen(cli_or_dash(text)));
+    printf("%-10s %s\n", name, safe.data);
+    hive_buffer_finish(&safe);
+}
+
+static void print_time(const char *name, int64_t unix_ms, int64_t now_ms)
+{
+    char text[HIVE_CLOCK_TEXT_BYTES] = "", age[32] = "", line[HIVE_CLOCK_TEXT_BYTES + 48] = "";
+    if (unix_ms) {
+        hive_clock_format(unix_ms, text);
+        char *fraction = strchr(text, '.'); /* it is derived from an age, so it differs between requests */
+        if (fraction)
+            memcpy(fraction, "Z", 2);
+        hive_format_age(cli_table_age_ms(now_ms, unix_ms), age);
+        snprintf(line, sizeof line, now_ms ? "%s (%s ago)" : "%s", text, age);
+    }
+    print_line(name, line);
+}
+
+/* "exit code 3", "ended by signal 9 (KILL)", or nothing. */
+static void format_exit(int exit_code, int signal_number, char text[64])
+{
+    const char *name = signal_number > 0 && signal_number < NSIG ? sigabbrev_np(signal_number) : NULL;
+    text[0] = '\0';
+    if (signal_number)
+        snprintf(text, 64, "ended by signal %d (%s)", signal_number, cli_or_dash(name));
+    else if (exit_code >= 0)
+        snprintf(text, 64, "exit code %d", exit_code);
+}
+
+static const struct cli_table_column event_columns[] = {
+    {"AGE", true}, {"ATTEMPT", true}, {"DRONE", false}, {"STATE", false}, {"DETAIL", false},
+};
+
+static int add_event(struct cli_table *table, const cJSON *json, const cJSON *event, struct hive_error *error)
+{
+    int64_t time_ms = 0, attempt = 0;
+    const char *state, *drone = "", *name = "", *detail = NULL;
+    if (hive_json_string(event, "state", &state, error) ||
+        hive_json_int(event, "time_ms", 0, INT64_MAX, &time_ms, error) ||
+        hive_json_int(event, "attempt", 0, INT64_MAX, &attempt, error))
+        return -EINVAL;
+    hive_json_string(event, "drone_name", &name, NULL);
+    hive_json_string(event, "drone", &drone, NULL);
+    hive_json_string(event, "detail", &detail, NULL);
+    cli_table_add_age(table, cli_table_age_ms(cli_now_ms(json), time_ms));
+    cli_table_add(table, "%d", (int)attempt);
+    cli_table_add(table, "%s", cli_or_dash(hive_drone_label(name, drone)));
+    cli_table_add(table, "%s", state);
+    cli_table_add(table, "%s", cli_or_dash(detail));
+    return 0;
+}
+
+/* What has become of each attempt. */
+static enum hive_exit print_events(const cJSON *json)
+{
+    const cJSON *events = cJSON_GetObjectItemCaseSensitive(json, "events");
+    if (!events || !events->child)
+        return HIVE_EXIT_OK;
+    puts("");
+    return cli_print_rows("events", CLI_TABLE_WITH_REASONS(event_columns), json, events, add_event);
+}
+
+static void print_ports(const cJSON *json)
+{
+    const cJSON *port, *ports = cJSON_GetObjectItemCaseSensitive(json, "ports");
+    cJSON_ArrayForEach(port, ports) {
+        char *text = hive_format("%s %d", port->string, port->valueint);
+        print_line(port == ports->child ? "ports" : "", text);
+        free(text);
+    }
+}
+
+static void print_restart(const struct cli_task *task, int64_t now_ms)
+{
+    char left[HIVE_AGE_BYTES], line[sizeof task->restart + 64];
+    bool is_waiting = strcmp(task->state, "pending") == 0 && task->restart_at_ms > now_ms;
+    hive_format_age(is_waiting ? task->restart_at_ms - now_ms : 0, left);
+    snprintf(line, sizeof line, is_waiting ? "%s, next attempt in %s" : "%s", task->restart, left);
+    print_line("restart", line);
+}
+
+static enum hive_exit print_task(const cJSON *json)
+{
+    struct cli_task task;
+    struct hive_error error = {{0}};
+    int result = cli_task_read(json, &task, &error);
+    if (!result) {
+        bool is_service = task.replicas >= 0; /* only its instances are on drones */
+        char attempt[16];
+        snprintf(attempt, sizeof attempt, "%d", task.attempt);
+        print_line("id", task.id);
+        print_line("name", task.name);
+        print_line("state", cli_task_state(&task));
+        print_line(*task.restart ? "command" : "text", task.text);
+        if (!is_service) {
+            print_line("drone", cli_task_drone(&task));
+            print_line("attempt", attempt);
+        }
+        print_line("detail", task.waiting_for ? task.waiting_for : task.detail);
+        if (strcmp(task.state, "held") == 0)
+            printf("%-10s 'hive tasks release %s' starts it\n", "next", task.id);
+        if (is_service)
+            printf("%-10s %d\n", "replicas", task.replicas);
+        if (task.outdated)
+            printf("%-10s %d\n", "outdated", task.outdated);
+        print_ports(json);
+        if (*task.restart && !is_service) {
+            char result_text[64];
+            format_exit(task.exit_code, task.signal, result_text);
+            print_line("result", result_text);
+            print_restart(&task, cli_now_ms(json));
+        }
+        print_time("submitted", task.submitted_at_ms, cli_now_ms(json));
+        if (!is_service)
+            print_time("assigned", task.assigned_at_ms, cli_now_ms(json));
+        if (*task.restart && !is_service)
+            print_time("started", task.started_at_ms, cli_now_ms(json));
+        print_time("finished", task.finished_at_ms, cli_now_ms(json));
+    }
+    cli_task_finish(&task);
+    return result ? cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message)
+                  : print_events(json);
+}
+
+static const struct cli_table_column instance_columns[] = {
+    {"INSTANCE", false}, {"STATE", false}, {"ATTEMPT", true},
+    {"DRONE", false},    {"PORTS", false}, {"DETAIL", false},
+};
+
+static void add_ports(struct cli_table *table, const cJSON *entry)
+{
+    struct hive_buffer text = {0};
+    const cJSON *port, *ports = cJSON_GetObjectItemCaseSensitive(entry, "ports");
+    cJSON_ArrayForEach(port, ports) {
+        hive_buffer_format(&text, "%s%s=%d", text.size ? "," : "", port->string, port->valueint);
+    }
+    cli_table_add(table, "%s", cli_or_dash(text.data));
+    hive_buffer_finish(&text);
+}
+
+static int add_instance(struct cli_table *table, const cJSON *json, const cJSON *entry,
+                        struct hive_error *error)
+{
+    struct cli_task task;
+    const char *service = "", *wanted = "";
+    hive_json_string(json, "service", &wanted, NULL);
+    hive_json_string(entry, "service", &service, NULL);
+    int result = cli_task_read(entry, &task, error);
+    if (!result && strcmp(service, wanted) == 0) {
+        bool has_ended = strcmp(task.state, "pending") == 0 && task.restart_at_ms;
+        cli_table_add(table, "%s", task.id);
+        cli_table_add(table, "%s", cli_task_state(&task));
+        cli_table_add(table, "%d", task.attempt);
+        cli_table_add(table, "%s", cli_task_drone(&task));
+        add_ports(table, entry);
+        int64_t now_ms = cli_now_ms(json);
+        bool is_pausing = has_ended && now_ms && task.restart_at_ms > now_ms;
+        char left[HIVE_AGE_BYTES] = "";
+        if (is_pausing)
+            hive_format_age(task.restart_at_ms - now_ms, left);
+        cli_table_add(table, "%s%s%s", has_ended ? cli_task_failure(&task) : cli_or_dash(task.detail),
+                      is_pausing ? "; next attempt in " : "", left);
+    }
+    cli_task_finish(&task);
+    return result;
+}
+
+static enum hive_exit print_instances(const cJSON *json)
+{
+    const char *service = "";
+    int64_t replicas = 0;
+    hive_json_string(json, "service", &service, NULL);
+    hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL);
+    int count = cli_task_instances(json, service);
+    if (hive_json_has(json, "replicas"))
+        printf("\n%d of %d instances run\n", cli_task_running_instances(json, service, false), (int)replicas);
+    else if (count)
+        puts("");
+    if (!count)
+        return HIVE_EXIT_OK;
+    return cli_print_rows("tasks", CLI_TABLE_WITH_REASONS(instance_columns), json,
+                          cJSON_GetObjectItemCaseSensitive(json, "tasks"), add_instance);
+}
+
+/* Replaces the detail of instances that do not run yet by the reason. To find it takes a request, but all
+ * that are in the same state have the same one. */
+static void explain_waiting(const struct cli *cli, cJSON *json, const char *service)
+{
+    static const char *const waiting[] = {"pending", "assigned"};
+    cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
+    for (size_t i = 0; i < sizeof waiting / sizeof *waiting; i++) {
+        cJSON *explained = NULL;
+        cJSON_ArrayForEach(entry, entries) {
+            const char *id = "", *of = "", *state = "", *reason = "";
+            int64_t restart_at_ms = 0;
+            enum hive_exit exit_status;
+            hive_json_string(entry, "id", &id, NULL);
+            hive_json_string(entry, "service", &of, NULL);
+            hive_json_string(entry, "state", &state, NULL);
+            hive_json_int(entry, "restart_at_ms", 0, INT64_MAX, &restart_at_ms, NULL);
+            if (strcmp(of, service) != 0 || strcmp(state, waiting[i]) != 0 || restart_at_ms)
+                continue;
+            if (!explained) {
+                char *path = cli_path("/tasks/", id, "");
+                explained = cli_get_json(cli, path, &exit_status);
+                free(path);
+            }
+            if (explained)
+                hive_json_string(explained, "waiting_for", &reason, NULL);
+            if (*reason)
+                cJSON_ReplaceItemInObjectCaseSensitive(entry, "detail", cJSON_CreateString(reason));
+        }
+        cJSON_Delete(explained);
+    }
+}
+
+/* How the instances of a service are. `replicas` is -1 if it was stopped. */
+static enum hive_exit list_instances(const struct cli *cli, const char *service, int replicas)
+{
+    enum hive_exit exit_status;
+    cJSON *json = cli_task_unfinished(cli, &exit_status);
+    if (!json)
+        return exit_status;
+    explain_waiting(cli, json, service);
+    cJSON_AddStringToObject(json, "service", service);
+    if (replicas >= 0)
+        cJSON_AddNumberToObject(json, "replicas", replicas);
+    return cli_print(cli, json, print_instances);
+}
+
+enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wait)
+{
+    enum hive_exit exit_status;
+    cJSON *json = NULL;
+    char *path = cli_path("/tasks/", id, "");
+    if (must_wait)
+        exit_status = cli_task_await_end(cli, id, &json);
+    else
+        json = cli_get_json(cli, path, &exit_status);
+    free(path);
+    int64_t replicas = 0;
+    bool has_instances =
+        json && !cli->json && hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL) == 0;
+    const char *state = "";
+    if (has_instances && hive_json_string(json, "state", &state, NULL) == 0 && cli_state_is_finished(state))
+        replicas = -1;
+    enum hive_exit printed = json ? cli_print(cli, json, print_task) : HIVE_EXIT_OK;
+    if (has_instances && printed == HIVE_EXIT_OK)
+        printed = list_instances(cli, id, (int)replicas);
+    return exit_status == HIVE_EXIT_OK ? printed : exit_status;
+}
