@@ -8,6 +8,7 @@ JOBS := $(shell case "$$MAKEFLAGS" in (*j*) ;; (*) echo -j$$(nproc) ;; esac)
 ifneq ($(JOBS),)
 MAKEFLAGS += $(JOBS)
 endif
+MAKEFLAGS += --no-builtin-rules
 
 VARIANT ?=
 BUILD   := build$(if $(VARIANT),/$(VARIANT))
@@ -347,9 +348,9 @@ deb: all ## Make a package for Debian and Ubuntu: build/deb/hive_VERSION_ARCHITE
 	@mkdir -p $(BUILD)/deb/hive
 	@cp -r share/packaging/debian $(BUILD)/deb/hive/debian
 	@cp LICENSE $(BUILD)/deb/hive/debian/copyright
-	@cp share/systemd/hive.conf CHANGELOG.md $(BUILD)/deb/hive
+	@cp share/systemd/hive.conf $(BUILD)/deb/hive
 	@for node in queen drone; do cp share/systemd/hive-$$node.service $(BUILD)/deb/hive/debian/hive.hive-$$node.service; done
-	@printf '%s\n' 'hive ($(VERSION)) unstable; urgency=medium' '' '  * See changelog.gz.' '' \
+	@printf '%s\n' 'hive ($(VERSION)) unstable; urgency=medium' '' '  * See CHANGELOG.md.' '' \
 	  " -- $$(sed -n 's/^Maintainer: //p' share/packaging/debian/control)  $$(date -R)" > $(BUILD)/deb/hive/debian/changelog
 	cd $(BUILD)/deb/hive && SOURCES="$(CURDIR)" dpkg-buildpackage --build=binary --no-sign --no-check-builddeps
 

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 from cluster import BUILD, ROOT
-from test_build import VARIANT, make
+from test_build import VARIANT, check_links, make
 
 
 def output_of(*command):
@@ -41,7 +41,7 @@ def test_the_archive_has_every_file_that_the_build_reads(tmp_path):
 
 
 @pytest.mark.slow
-def test_lintian_accepts_the_package():
+def test_lintian_accepts_the_package(tmp_path):
     missing = [tool for tool in ("dh", "dpkg-buildpackage", "lintian") if not shutil.which(tool)]
     if missing or VARIANT:
         pytest.skip(f"needs {' '.join(missing)}" if missing else "only normal builds are packed")
@@ -53,6 +53,9 @@ def test_lintian_accepts_the_package():
         assert name in files
     assert "deb-systemd-invoke" not in output_of("dpkg-deb", "--info", package, "postinst"), "it starts no node"
     assert "stop hive-drone.service hive-queen.service" in output_of("dpkg-deb", "--info", package, "prerm")
+    assert "procps" in output_of("dpkg-deb", "--field", package, "Depends"), "the units reload with its kill"
+    output_of("dpkg-deb", "--extract", package, tmp_path)
+    check_links(tmp_path / "usr/share/doc/hive")
     (changes,) = glob.glob(os.path.join(BUILD, "deb", "*.changes"))
     command = ["lintian", "--allow-root", "--fail-on", "error,warning", changes]
     lintian = subprocess.run(command, capture_output=True, text=True, check=False)
