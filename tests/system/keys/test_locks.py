@@ -19,6 +19,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
 from launched import LAUNCHER
 from processes import free_ports, is_alive
+from virtual_clock import VirtualClock
 
 
 @pytest.fixture
@@ -130,10 +131,14 @@ def test_a_lock_is_taken_in_a_slow_cluster(cluster):
 def test_a_lock_is_renewed_after_the_cluster_has_become_slow(cluster, tmp_path):
     """A write takes more than the first two seconds that a renewal gets."""
     script = f"{LAUNCHER} slow 60 >/dev/null; echo $HIVE_FENCE; until [ -e {tmp_path}/go ]; do sleep 0.1; done"
+    clock = VirtualClock(tmp_path, "hive")
+    cluster.environment.update(clock.environment)
     holder = start(cluster, "lock", "--ttl", "42s", "job", "sh", "-c", script)
     assert holder.stdout.readline()
+    clock.skip(12)  # until shortly before the first renewal
     with pytest.raises(subprocess.TimeoutExpired):
-        holder.wait(33)  # without a renewal, it gives up after two thirds of --ttl
+        holder.wait(18)  # without a renewal, it gives up after two thirds of --ttl
+    cluster.order("slow", "off")
     (tmp_path / "go").touch()
     assert end_of(holder)[0] == 0
 

@@ -193,6 +193,7 @@ def test_sigterm_ends_a_write_to_a_full_pipe(cluster, command):
             writer.kill()
 
 
+@pytest.mark.slow
 def test_the_output_has_the_state_of_its_program_after_thousands_of_other_tasks(cluster):
     identity, _ = run(cluster, "--", "echo", "kept")
     drone = cluster.await_task(identity)["drone"]

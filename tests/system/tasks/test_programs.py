@@ -248,6 +248,7 @@ def test_a_name_is_either_a_port_or_a_variable(cluster):
     assert after["ports"] == ["DB"] and "PORT_DB" not in after["env"] and after["env"]["A"] == "1"
 
 
+@pytest.mark.slow
 def test_the_limit_of_the_number_of_tasks_is_named_for_programs_too(start_cluster):
     cluster = start_cluster(queens=1)
     for _ in range(16):

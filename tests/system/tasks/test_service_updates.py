@@ -67,6 +67,7 @@ def test_an_update_makes_a_container_of_a_program_only_with_a_whole_description(
         assert all(bool(cluster.task(service).get(kind)) == bool(value) for kind, value in description.items())
 
 
+@pytest.mark.slow
 def test_an_update_replaces_one_instance_after_the_other_and_stops_if_one_fails(cluster):
     service, _ = run(cluster, "--name", "web", "--replicas", "2", "--", "sleep", "600")
     await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
@@ -209,6 +210,7 @@ def test_an_update_that_is_repeated_after_a_newer_one_does_not_ask_for_a_rollbac
     assert again.returncode == 6 and b"may have changed since" in again.stderr
 
 
+@pytest.mark.slow
 def test_an_update_halts_while_the_directory_of_a_crashed_program_is_removed(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     cluster.environment = {**cluster.environment, **bad_disk(tmp_path, rmdir_ms=8000)}
@@ -225,6 +227,7 @@ def test_an_update_halts_while_the_directory_of_a_crashed_program_is_removed(sta
 
     await_(has_failed, "the end is reported", seconds=2 * PATIENCE_S)
     assert False in states and True not in states
+    cluster.drones[0].kill()  # it would remove more directories first
 
 
 def test_an_update_halts_if_the_new_program_leaves_a_slow_process_behind(cluster):

@@ -26,6 +26,7 @@ def test_a_wait_ends_if_an_instance_succeeds_again_and_again(start_cluster, tmp_
     assert result.returncode == 1 and b"does not stay up" in result.stderr, result
 
 
+@pytest.mark.slow
 def test_a_service_without_room_for_its_instances_reports_that_and_writes_nothing(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     file = tmp_path / "large.json"
@@ -139,6 +140,7 @@ def test_scaling_down_stops_an_instance_that_is_moving_first(cluster):
         os.kill(process, signal.SIGKILL)
 
 
+@pytest.mark.slow
 def test_a_script_waits_for_a_service(cluster):
     go = os.path.join(cluster.directory, "go")
     service, mark = run(cluster, "--name", "web", "--replicas", "2", "--check", f"test -e {go}", "--", "sleep", "600")
