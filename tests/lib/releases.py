@@ -1,46 +1,87 @@
-"""The last release, built from the history of this repository: the one that clusters are upgraded from.
+"""The releases of Hive, built from the history of this repository.
 
-A clone without the history fetches this one commit. When work on the next version begins, the version
-and commit of the one that was just released belong here.
+After a release, add it to RELEASES, and run tests/system/compatibility/interface.py to record its interface.
+Releases are built once, in build/releases or $HIVE_RELEASES. A clone without the history fetches their commits.
 """
 
+import contextlib
+import dataclasses
+import fcntl
 import os
+import pathlib
 import shutil
 import subprocess
-import tempfile
 
+import pytest
 from cluster import ROOT
 
-VERSION, COMMIT = "0.3.0", "8fa3e1756c58d92e08d8940fc366e3a3a1332e10"
-
-
-class Missing(Exception):
-    """The source of the release cannot be had here, and why."""
+DIRECTORY = pathlib.Path(os.environ.get("HIVE_RELEASES", os.path.join(ROOT, "build", "releases"))).absolute()
 
 
 def _git(*arguments, **options):
     return subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, check=False, **options)
 
 
-def last_release():
-    """The path of its hive."""
-    program = os.path.join(ROOT, "build", "releases", f"hive-{VERSION}")
-    if os.path.exists(program):
-        return program
-    if not shutil.which("git"):
-        raise Missing("git is missing")
-    if _git("cat-file", "-e", COMMIT).returncode:
-        fetched = _git("fetch", "--quiet", "--no-tags", "--depth=1", "origin", COMMIT, timeout=60)
-        if fetched.returncode:
-            raise Missing(f"no source of version {VERSION}: {fetched.stderr.decode().strip()}")
-    os.makedirs(os.path.dirname(program), exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=os.path.dirname(program)) as directory:
-        source = _git("archive", COMMIT, "Makefile", "include", "hive")
-        subprocess.run(["tar", "-x", "-C", directory], input=source.stdout, check=True)
-        environment = {name: os.environ[name] for name in ("PATH", "HOME", "CCACHE_DIR") if name in os.environ}
-        environment["OPTIMIZE"] = "-O0"  # it only has to build fast
-        built = subprocess.run(["make", "-C", directory, f"-j{os.cpu_count()}", "build/bin/hive"], env=environment,
-                               capture_output=True, text=True, check=False)  # fmt: skip
-        assert built.returncode == 0, f"version {VERSION} cannot be built: {built.stderr[-2000:]}"
-        os.replace(os.path.join(directory, "build", "bin", "hive"), program)
-    return program
+@contextlib.contextmanager
+def _locked(name):
+    """Excludes the other processes of pytest-xdist."""
+    DIRECTORY.mkdir(parents=True, exist_ok=True)
+    with open(DIRECTORY / f"{name}.lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+@dataclasses.dataclass(frozen=True, order=True)
+class Release:
+    version: tuple
+    commit: str
+
+    def __str__(self):
+        return ".".join(map(str, self.version))
+
+    def source(self):
+        """The root of its sources. Skips the test if they are not available."""
+        root = DIRECTORY / str(self)
+        with _locked("sources"):
+            if not root.exists():
+                partial = DIRECTORY / f"{self}.partial"
+                partial.mkdir(exist_ok=True)
+                subprocess.run(["tar", "-x", "-C", partial], input=self._archive(), check=True)
+                partial.rename(root)
+        return root
+
+    def _archive(self):
+        if not shutil.which("git"):
+            pytest.skip("earlier releases need git")
+        if _git("cat-file", "-e", self.commit).returncode:
+            _git("fetch", "--quiet", "--no-tags", "--depth=1", "origin", self.commit, timeout=60)
+        archive = _git("archive", self.commit, "Makefile", "hive", "hivetop", "include", "launcher", "share")
+        if archive.returncode:
+            pytest.skip("earlier releases need the history of the repository")
+        return archive.stdout
+
+    def build(self, target="programs"):
+        """Its build directory, with this target of its Makefile."""
+        root = self.source()
+        with _locked(self):
+            stamp = root / f"{target}.built"
+            if not stamp.exists():
+                environment = {name: os.environ[name] for name in ("PATH", "HOME", "CCACHE_DIR") if name in os.environ}
+                command = ["make", "-C", root, f"-j{os.cpu_count()}", "OPTIMIZE=-O0", "FORTIFY=", "WARNINGS=-w", target]
+                built = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+                assert built.returncode == 0, f"version {self} cannot be built: {built.stderr[-2000:]}"
+                stamp.touch()
+        return root / "build"
+
+    def program(self, name="hive"):
+        return str(self.build() / "bin" / name)
+
+
+V0_3 = Release((0, 3, 0), "8fa3e1756c58d92e08d8940fc366e3a3a1332e10")
+V1_0 = Release((1, 0, 0), "21ca29a0a7ce7d806825bfa966e9291a048eb592")
+RELEASES = [V0_3, V1_0]
+
+
+def each_release(since=V0_3):
+    """Runs a test for each `release`."""
+    return pytest.mark.parametrize("release", [release for release in RELEASES if release >= since], ids=str)

@@ -1,20 +1,22 @@
-"""A cluster moves from the last release to this version, one node after the other, while clients write and read."""
+"""A cluster moves from a release to this version, one node after the other, while clients write and read."""
+
+import pathlib
 
 import pytest
-from cluster import HIVE, SLOWNESS, TOKEN, await_, hive
+from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, hive
 from history import check
-from releases import Missing, last_release
+from programs import alive, instances_of, run, start_drone, verb
+from releases import RELEASES, V0_3, each_release
 from turmoil import Turmoil
 
 TIMERS = ["--election-timeout", f"{300 * SLOWNESS}-{600 * SLOWNESS}ms", "--snapshot-entries", "100"]
 
 
-@pytest.fixture(scope="module")
-def release():
-    try:
-        return last_release()
-    except Missing as reason:
-        pytest.skip(str(reason))
+def upgrade(node):
+    node.terminate()
+    node.program = HIVE
+    node.start()
+    await_(node.is_up, f"{node} is up")
 
 
 def longest_gap(history):
@@ -24,19 +26,14 @@ def longest_gap(history):
 
 
 @pytest.mark.slow
-@pytest.mark.xdist_group("upgrade")
+@pytest.mark.xdist_group("releases")
 @pytest.mark.parametrize(("token", "leader_first"), [(None, False), (TOKEN, True)], ids=["leader-last", "token-leader-first"])
+@each_release()
 def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token, leader_first):
-    cluster = start_cluster(queens=3, drones=2, token=token, queen_options=TIMERS, program=release)
+    cluster = start_cluster(queens=3, drones=2, token=token, queen_options=TIMERS, program=release.program())
     cluster.await_leader()
     turmoil = Turmoil(cluster, keys=4)
     tasks = []
-
-    def upgrade(node):
-        node.terminate()
-        node.program = HIVE
-        node.start()
-        await_(node.is_up, f"{node} is up")
 
     def upgrade_all():
         queens = [*cluster.followers(), cluster.await_leader()]
@@ -61,9 +58,9 @@ def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token,
 
 
 @pytest.mark.slow
-@pytest.mark.xdist_group("upgrade")
-def test_the_status_says_why_an_old_drone_gets_no_tasks(start_cluster, release):
-    cluster = start_cluster(queens=1, drones=1, program=release)
+@pytest.mark.xdist_group("releases")
+def test_the_status_says_why_an_old_drone_gets_no_tasks(start_cluster):
+    cluster = start_cluster(queens=1, drones=1, program=V0_3.program())
     queen = cluster.await_leader()
 
     def status():
@@ -77,3 +74,51 @@ def test_the_status_says_why_an_old_drone_gets_no_tasks(start_cluster, release):
         shown = await_(lambda expected=expected: expected in (text := status()) and text, expected)
         assert "firewall" not in shown
     assert "0.3.0" not in shown
+
+
+@pytest.mark.slow
+@pytest.mark.xdist_group("releases")
+def test_services_keep_running_in_an_upgrade(start_cluster):
+    patient = ["--drone-suspect", "30s", "--drone-lost", "60s"]
+    cluster = start_cluster(queens=3, queen_options=[*TIMERS, *patient], program=RELEASES[-1].program())
+    crashed, drained = start_drone(cluster), start_drone(cluster)
+    cluster.await_drones()
+    service, mark = run(cluster, "--name", "web", "--replicas", "2", "--port", "http", "--check", "true", "sleep", "600")
+
+    def instances():
+        return {task["id"]: (task["drone"], task["attempt"], task["ports"]) for task in instances_of(cluster, service)}
+
+    def do(*words):
+        result = verb(cluster, *words)
+        assert result.returncode == 0, result
+        return result.stdout
+
+    def assert_untouched():
+        assert do("run", "--wait", "echo", "works") == b"works\n"
+        assert instances() == before and processes <= set(alive(mark))
+
+    def programs():
+        return {pid for pid in alive(mark) if pathlib.Path(f"/proc/{pid}/comm").read_text(encoding="utf-8") == "sleep\n"}
+
+    await_(lambda: len(instances()) == 2, "both instances run")
+    before, processes = instances(), await_(programs, "their programs are found")
+    assert len(processes) == len({drone for drone, _, _ in before.values()}) == 2
+    for queen in [*cluster.followers(), cluster.await_leader()]:
+        upgrade(queen)
+        do("wait", "--queens", "3")
+        assert_untouched()
+
+    crashed.program = HIVE  # it adopts the program, whose supervisor stays of the old version
+    crashed.restart()
+    await_(crashed.is_up, "the drone is back")
+    assert_untouched()
+
+    do("drain", drained.address, "--wait", "--timeout", f"{PATIENCE_S}s")
+    upgrade(drained)
+    do("drain", drained.address, "--undo")
+    assert len(processes & set(alive(mark))) == 1
+
+    do("update", "web", "--env", "NEW=1")
+    await_(lambda: len(now := programs()) == 2 and not now & processes, "the old programs are replaced")
+    do("stop", "--wait", "web")
+    await_(lambda: not alive(mark), "no program is left")
