@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/lock_queue.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
@@ -307,6 +308,7 @@ struct del {
     bool all;
     int64_t if_match; /* 0: whatever it is */
     int deleted;      /* keys that are removed already, with --prefix or --all */
+    cJSON *spared;    /* the locks that they have left alone */
 };
 
 const struct hive_option cli_del_options[] = {
@@ -343,6 +345,22 @@ static enum hive_exit delete_key(struct del *del)
     return exit_status;
 }
 
+/* Without its key, a lock would get a second holder, and without its ticket, a waiter would lose its
+ * place. */
+static bool spare(struct del *del, const cJSON *entry, const struct hive_buffer *key)
+{
+    if (!key->size || !cJSON_HasObjectItem(entry, "lease"))
+        return false;
+    if (!lock_is_key(key->data))
+        return lock_is_ticket(key->data);
+    cJSON *lock = cJSON_CreateObject();
+    cli_add_bytes(lock, "key", key->data, key->size);
+    cJSON_AddItemToArray(del->spared, lock);
+    if (!del->cli.json && !del->cli.quiet)
+        cli_fail(HIVE_EXIT_OK, "spared %s, a lock that is held; to break it, delete it by name", key->data);
+    return true;
+}
+
 /* Removes the keys of a page in one step, which is one entry of the log. */
 static enum hive_exit delete_page(cJSON *page, void *context)
 {
@@ -350,11 +368,13 @@ static enum hive_exit delete_page(cJSON *page, void *context)
     cJSON *entry, *json = cJSON_CreateObject(), *operations = cJSON_AddArrayToObject(json, "success");
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(page, "entries")) {
         struct hive_buffer key = {0};
-        cJSON *operation = cJSON_CreateObject();
         hive_json_bytes(entry, "key", &key, NULL);
-        cJSON_AddStringToObject(operation, "op", "delete");
-        cli_add_bytes(operation, "key", key.data, key.size);
-        cJSON_AddItemToArray(operations, operation);
+        if (!spare(del, entry, &key)) {
+            cJSON *operation = cJSON_CreateObject();
+            cJSON_AddStringToObject(operation, "op", "delete");
+            cli_add_bytes(operation, "key", key.data, key.size);
+            cJSON_AddItemToArray(operations, operation);
+        }
         hive_buffer_finish(&key);
     }
     bool is_empty = !operations->child;
@@ -376,17 +396,25 @@ static enum hive_exit delete_page(cJSON *page, void *context)
     return exit_status;
 }
 
+static enum hive_exit print_deleted(const cJSON *json)
+{
+    printf("%d deleted\n", cJSON_GetObjectItemCaseSensitive(json, "deleted")->valueint);
+    return HIVE_EXIT_OK;
+}
+
 static enum hive_exit delete_all(struct del *del)
 {
     char *path = list_path("values=0&", HIVE_TXN_STEPS, del->all ? "" : del->prefix);
+    cJSON *json = cJSON_CreateObject(), *deleted = cJSON_AddNumberToObject(json, "deleted", 0);
+    del->spared = cJSON_AddArrayToObject(json, "spared");
     enum hive_exit exit_status = cli_each_page(&del->cli, path, delete_page, del);
     free(path);
-    if (exit_status != HIVE_EXIT_OK)
-        return del->deleted
-                   ? cli_fail(HIVE_EXIT_INCOMPLETE, "%d deleted before an error occurred", del->deleted)
-                   : exit_status;
-    printf(del->cli.json ? "{\"deleted\":%d}\n" : "%d deleted\n", del->deleted);
-    return HIVE_EXIT_OK;
+    cJSON_SetNumberHelper(deleted, del->deleted);
+    if (exit_status == HIVE_EXIT_OK)
+        return cli_print(&del->cli, json, print_deleted);
+    cJSON_Delete(json);
+    return del->deleted ? cli_fail(HIVE_EXIT_INCOMPLETE, "%d deleted before an error occurred", del->deleted)
+                        : exit_status;
 }
 
 int cli_del(const struct hive_command *command, int argc, char **argv)

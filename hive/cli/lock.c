@@ -2,7 +2,8 @@
  *
  * The key goes with a lease, which this program renews. If it cannot, because it is cut off from the cluster,
  * it ends COMMAND before the lease is over by its own clock, which started before the lease did. The index of
- * the key is the fencing number: each later holder has a higher one. */
+ * the key is the fencing number: each later holder has a higher one. Waiters ask for the key in the
+ * order of lock_queue.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -12,6 +13,8 @@
 
 #include "cli/child.h"
 #include "cli/cli.h"
+#include "cli/key_watch.h"
+#include "cli/lock_queue.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -20,10 +23,13 @@
 /* The exit status if COMMAND was ended because the lock was lost. */
 #define EXIT_LOST 125
 
-#define POLL_MAX_MS   200 /* until a released lock is noticed */
-#define REST_POLL_MS  20
-#define UNKILLABLE_MS (25 * REST_POLL_MS)
-#define FIRST_CALL_MS 2000 /* see call_ms */
+#define POLL_MAX_MS      500  /* until a released lock is noticed without a watch */
+#define WATCHING_WAITERS 16   /* a queen has few places for watches, so those further back only poll */
+#define OVERLAP_MS       2000 /* from SIGTERM to SIGKILL at most, if the next holder may have begun */
+#define QUEUE_CALL_MS    5000 /* enough for a read in the slowest motion */
+#define REST_POLL_MS     20
+#define UNKILLABLE_MS    (25 * REST_POLL_MS)
+#define FIRST_CALL_MS    2000 /* see call_ms */
 
 static int64_t at_most(int64_t ms, int64_t most_ms)
 {
@@ -49,6 +55,7 @@ struct lock {
     /* Renewals go to the leader instead of the first queen that answers. This changes after each failure:
      * that queen may not reach the leader, or this program may not. */
     bool renews_at_leader;
+    struct lock_queue queue;
     sigset_t signals;
     /* COMMAND was asked to end, so it is not started again. */
     bool is_terminated;
@@ -107,7 +114,7 @@ static enum hive_exit take(struct lock *lock, struct hive_error *error)
     char *path = hive_format("%s?ttl_s=%.3f", lock->path, (double)lock->ttl_ms / 1000);
     const char *headers[] = {"If-None-Match: *", NULL};
     struct hive_answer answer = {0};
-    if (!*lock->request) {
+    if (!lock->is_in_doubt) {
         snprintf(lock->request, sizeof lock->request, "lock-%016" PRIx64 "%016" PRIx64, hive_random(),
                  hive_random());
         lock->asked_ms = hive_clock_boot_ms();
@@ -146,6 +153,41 @@ static bool is_taken(struct lock *lock)
     return exit_status == HIVE_EXIT_OK;
 }
 
+/* Takes the key unless others have waited for longer; with CONFLICT, this program has a place behind them.
+ * `last` is the result of the attempt before. `is_final`: it will not wait, so only the key counts. */
+static enum hive_exit attempt(struct lock *lock, enum hive_exit last, bool is_final, struct hive_error *error)
+{
+    struct lock_queue *queue = &lock->queue;
+    int64_t call_ms = at_most(lock->cli.timeout_ms, QUEUE_CALL_MS);
+    if (lock->is_in_doubt)
+        return take(lock, error);
+    if (is_final) /* with a fence, it has had the key and lost it, probably to a rival */
+        return lock->fence && is_taken(lock) ? HIVE_EXIT_CONFLICT : take(lock, error);
+    enum hive_exit exit_status = lock_queue_read(queue, call_ms, error);
+    if (exit_status != HIVE_EXIT_OK)
+        return exit_status;
+    /* A refused write costs an entry of the log, and a read does not. */
+    bool must_wait = queue->ahead || (last == HIVE_EXIT_CONFLICT && is_taken(lock));
+    exit_status = must_wait ? HIVE_EXIT_CONFLICT : take(lock, error);
+    if (exit_status == HIVE_EXIT_CONFLICT) {
+        char name[HIVE_NAME_BYTES + 24];
+        describe_holder(name, sizeof name);
+        char *waiter = hive_format("%s waits for %s", name, lock->key);
+        lock_queue_stay(queue, waiter, call_ms);
+        free(waiter);
+    }
+    return exit_status;
+}
+
+/* Waits until the next attempt may succeed, or the ticket needs a renewal. */
+static void await_turn(const struct lock *lock, struct key_watch *watch, int64_t wait_ms)
+{
+    const struct lock_queue *queue = &lock->queue;
+    const char *key = queue->ahead ? queue->predecessor : lock->key;
+    key_watch_choose(watch, queue->has_joined && queue->ahead < WATCHING_WAITERS ? key : "", queue->index);
+    key_watch_wait(watch, at_most(wait_ms, queue->ttl_ms / 6));
+}
+
 /* Waits for a signal to end, and returns it, or a negative number. */
 static int await_signal(const struct lock *lock, int64_t wait_ms)
 {
@@ -182,16 +224,16 @@ static int give_up(const struct lock *lock, int64_t waited_ms, const struct hive
 
 /* Waits until the key is free, and takes it. Elections and programs that wait already go on for as long as
  * the cluster cannot be reached; others only for --timeout, and so do all whose user gave one. */
-static int acquire(struct lock *lock, bool is_patient)
+static int acquire(struct lock *lock, struct key_watch *watch, bool is_patient)
 {
     struct hive_error error = {{0}};
     int64_t begun_ms = hive_clock_boot_ms(), give_up_ms = begun_ms + lock->cli.timeout_ms;
     int late_answers = 0;
-    enum hive_exit exit_status = take(lock, &error);
+    bool is_final = lock->is_try;
+    enum hive_exit exit_status = attempt(lock, HIVE_EXIT_OK, is_final, &error);
     for (int pause_ms = 0; !is_held(lock, exit_status); pause_ms = cli_longer_pause(pause_ms)) {
         bool is_away = exit_status == HIVE_EXIT_UNAVAILABLE || exit_status == HIVE_EXIT_UNKNOWN;
-        if (exit_status == HIVE_EXIT_CONFLICT &&
-            (lock->is_try || (lock->is_limited && hive_clock_boot_ms() >= give_up_ms)))
+        if (exit_status == HIVE_EXIT_CONFLICT && is_final)
             return (int)cli_fail(exit_status, "somebody else has it: 'hive get %s' shows who", lock->key);
         if (exit_status == HIVE_EXIT_OK) {
             release(lock);
@@ -208,10 +250,13 @@ static int acquire(struct lock *lock, bool is_patient)
         else if (is_away && is_patient && !pause_ms)
             cli_fail(HIVE_EXIT_OK, "trying again until there is an answer: %s", error.message);
         is_patient |= exit_status == HIVE_EXIT_CONFLICT && !lock->is_limited;
-        int signal_number = await_signal(lock, at_most(pause_ms, POLL_MAX_MS));
+        await_turn(lock, watch,
+                   at_most(pause_ms, lock->is_limited ? give_up_ms - hive_clock_boot_ms() : POLL_MAX_MS));
+        int signal_number = await_signal(lock, 0);
         if (signal_number > 0)
             return cli_ended_by(signal_number);
-        exit_status = !*lock->request && is_taken(lock) ? HIVE_EXIT_CONFLICT : take(lock, &error);
+        is_final |= lock->is_limited && hive_clock_boot_ms() >= give_up_ms;
+        exit_status = attempt(lock, exit_status, is_final, &error);
     }
     int signal_number = await_signal(lock, 0); /* it has arrived during the last request */
     if (signal_number <= 0)
@@ -241,6 +286,42 @@ static bool renew(struct lock *lock)
     hive_answer_finish(&answer);
     free(path);
     return exit_status != HIVE_EXIT_NOT_FOUND;
+}
+
+/* False: the key was deleted or replaced. Its lease outlives that if COMMAND has given it to other keys. */
+static bool has_key(struct lock *lock)
+{
+    char *path = cli_path("/kv?values=0&limit=1&prefix=", lock->key, "");
+    const struct hive_call call = {.method = "GET",
+                                   .path = path,
+                                   .timeout_ms = at_most(lock->ttl_ms / 6, lock->call_ms),
+                                   .is_idempotent = true};
+    struct hive_answer answer = {0};
+    struct hive_buffer key = {0};
+    int64_t lease = 0;
+    cJSON *page = call_cluster(lock, &call, &answer, NULL) == HIVE_EXIT_OK && answer.body.data
+                      ? hive_json_parse_object(answer.body.data, answer.body.size, NULL)
+                      : NULL;
+    const cJSON *entries = cJSON_GetObjectItemCaseSensitive(page, "entries"),
+                *first = cJSON_GetArrayItem(entries, 0);
+    if (first && hive_json_bytes(first, "key", &key, NULL) == 0 && strcmp(key.data, lock->key) == 0)
+        hive_json_int(first, "lease", 0, INT64_MAX, &lease, NULL);
+    bool is_kept = !entries || (uint64_t)lease == lock->fence; /* without an answer, the lease decides */
+    cJSON_Delete(page);
+    hive_buffer_finish(&key);
+    hive_answer_finish(&answer);
+    free(path);
+    return is_kept;
+}
+
+/* Renews the lease when that is due. False: the cluster has answered that the lock is lost. */
+static bool keep(struct lock *lock, bool has_changed)
+{
+    int64_t ends_at_ms = lock->ends_at_ms;
+    if (hive_clock_boot_ms() >= ends_at_ms - lock->ttl_ms * 2 / 3 && !renew(lock))
+        return false;
+    bool is_renewed = lock->ends_at_ms != ends_at_ms; /* the watch may not work, so check then, too */
+    return !(has_changed || is_renewed) || has_key(lock);
 }
 
 /* Returns false if the key may still be taken. Then the lease ends by itself. */
@@ -320,17 +401,21 @@ static int watch_command(struct lock *lock, struct cli_child *child)
 {
     int64_t margin_ms = lock->ttl_ms / 6;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
-    bool is_lost = false, have_all_sigterm = false, was_suspended = false;
+    bool is_lost = false, have_all_sigterm = false, was_suspended = false, has_changed = false;
     struct signalled signalled = {0};
     sigset_t signals = lock->signals, before;
     sigaddset(&signals, SIGTSTP);
     sigaddset(&signals, SIGTTIN);
     sigaddset(&signals, SIGTTOU);
     sigprocmask(SIG_BLOCK, &signals, &before);
+    struct key_watch *watch = key_watch_create(&lock->cli.target, &signals);
+    key_watch_choose(watch, lock->key, lock->fence);
     /* After Ctrl-Z, the other processes of COMMAND must continue even if the first one has ended. */
     while (sent != SIGKILL && (was_suspended || !cli_child_has_ended(child))) {
-        if (!is_lost && hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms * 2 / 3)
-            is_lost = !renew(lock);
+        if (!is_lost && !keep(lock, has_changed)) {
+            is_lost = true;
+            lock->ends_at_ms = at_most(lock->ends_at_ms, hive_clock_boot_ms() + OVERLAP_MS + margin_ms);
+        }
         if (!is_lost && !was_suspended && hive_clock_boot_ms() < lock->ends_at_ms &&
             cli_child_has_ended(child))
             break; /* it has ended in time, while a renewal got no answer */
@@ -341,8 +426,8 @@ static int watch_command(struct lock *lock, struct cli_child *child)
         if (was_suspended) /* only now, since the lock may be lost */
             cli_child_resume(child);
         siginfo_t signal;
-        const struct timespec wait = {.tv_nsec = (margin_ms < 400 ? margin_ms / 4 : 100) * 1000000};
-        int number = sigtimedwait(&signals, &signal, &wait);
+        has_changed = key_watch_wait(watch, at_most(margin_ms / 4, 100));
+        int number = sigtimedwait(&signals, &signal, &(struct timespec){0});
         was_suspended = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
         if (was_suspended) /* the lease is not renewed meanwhile */
             cli_child_suspend(child, number);
@@ -356,6 +441,7 @@ static int watch_command(struct lock *lock, struct cli_child *child)
         if (number == SIGTERM || number == SIGINT || number == SIGHUP || number == SIGQUIT)
             cli_child_wake(child);
     }
+    key_watch_destroy(watch);
     /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
     for (siginfo_t late; sigtimedwait(&lock->signals, &late, &(struct timespec){0}) > 0;) {
         note_signal(lock, &signalled, late.si_signo);
@@ -404,17 +490,23 @@ static int run(const struct hive_command *command, int argc, char **argv, bool i
     if (!lock.cli.timeout_ms)
         lock.cli.timeout_ms = CLI_TIMEOUT_MS;
     sigemptyset(&lock.signals);
-    sigaddset(&lock.signals, SIGCHLD);
     cli_add_ending_signals(&lock.signals);
+    const sigset_t ends = lock.signals;
+    sigaddset(&lock.signals, SIGCHLD);
     sigprocmask(SIG_BLOCK, &lock.signals, NULL);
     lock.key = hive_format("%s/%s", command->name, lock.cli.arguments.items[0]);
     lock.path = cli_path("/kv/", lock.key, "");
     do {
-        exit_status = acquire(&lock, is_patient);
+        struct key_watch *watch = key_watch_create(&lock.cli.target, &ends);
+        lock_queue_init(&lock.queue, &lock.cli.target, lock.key, lock.ttl_ms);
+        exit_status = acquire(&lock, watch, is_patient);
+        key_watch_destroy(watch);
         is_lost = false;
         is_patient = true;
         if (exit_status == HIVE_EXIT_OK)
             exit_status = run_command(&lock, &is_lost);
+        /* Only now, so that COMMAND is not delayed, and the next waiter wakes to a free lock. */
+        lock_queue_leave(&lock.queue, at_most(lock.ttl_ms / 2, FIRST_CALL_MS));
     } while (is_election && is_lost && !lock.is_terminated);
     free(lock.key);
     free(lock.path);

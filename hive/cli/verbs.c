@@ -18,7 +18,9 @@ const struct hive_command cli_verbs[] = {
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "
                     "--help'. With --prefix, up to 128 keys are removed in one step. If it cannot be "
-                    "finished, the exit status is 8. --if-match and --idempotency-key are for a single KEY.",
+                    "finished, the exit status is 8. --if-match and --idempotency-key are for a single KEY."
+                    "\n\n--prefix and --all spare the keys of 'hive lock' and 'hive elect' that are held, "
+                    "and name them.",
      .arguments_max = 1,
      .examples = "hive del greeting\n    Remove the key, whatever it holds\nhive del --prefix tmp/\n    "
                  "Remove all keys that start with tmp/\n"},
@@ -75,18 +77,17 @@ const struct hive_command cli_verbs[] = {
          "Waits until nobody else holds the lock, runs COMMAND, releases the lock, and exits with the exit "
          "status of COMMAND, or with 128 + N if signal N has ended it. With --timeout, waits for no longer "
          "than that, and exits with 6 if somebody else still has it. Status 4 means that COMMAND was not "
-         "run, but the lock may stay taken for --ttl. Those who wait get it in no particular "
-         "order.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGINT, SIGHUP or SIGQUIT, or "
+         "run, but the lock may stay taken for --ttl. Those who wait get it in order of "
+         "arrival.\n\nIf a signal ends COMMAND, or this program gets SIGTERM, SIGINT, SIGHUP or SIGQUIT, or "
          "COMMAND fails after another signal, all its processes are ended before the lock is released: those "
          "that outlive COMMAND get SIGKILL after two thirds of --ttl (at once if the lock is lost), so let a "
          "wrapper script use 'exec'. "
          "The lock is also released if this program is killed or its machine fails, after --ttl; programs "
          "that COMMAND has started may still run then. If the cluster cannot be reached for so long that the "
          "lock may be lost, COMMAND gets SIGTERM, then SIGKILL before that time is over, and the exit status "
-         "is 125.\n\nThe lock is the key lock/NAME. If that is deleted, for example by 'hive del --all', the "
-         "next holder starts at once. The first one notices only at its next renewal, up to a third of --ttl "
-         "later, so both run for a while; and not at all if COMMAND has given its lease to other "
-         "keys.\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each "
+         "is 125.\n\nThe lock is the key lock/NAME. Deleting it by name breaks the lock: the next holder "
+         "starts, while COMMAND gets SIGTERM at once, and SIGKILL within 2 seconds."
+         "\n\nCOMMAND finds a number in $HIVE_FENCE, which is higher for each "
          "holder of the lock. Storage that refuses lower numbers is safe from a holder that was "
          "frozen.\n\nSignals that would end this program are passed on to COMMAND, so send them to this "
          "process only, and not to its group (KillMode=mixed for systemd). Otherwise COMMAND gets them "

@@ -213,7 +213,7 @@ def test_keys_are_listed_and_removed_by_prefix(run, run_json):
     assert run("get", "--prefix", "lines/", "--keys-only")[1] == "lines/\\nmanyfold\nlines/manyfold\\n\n"
     assert [set(entry) for entry in run_json("get", "--prefix", "many/a", "--keys-only")["entries"]] == [{"key", "index", "changes", "version"}]
     start = run_json("get", "manyfold")["index"]
-    assert run_json("del", "--prefix", "many/") == {"deleted": 2}
+    assert run_json("del", "--prefix", "many/") == {"deleted": 2, "spared": []}
     changes = [line.split("\t") for line in run("watch", "many/", "--after", str(start), "-n", "2")[1].splitlines()]
     assert [change[1] for change in changes] == ["delete"] * 2 and changes[0][0] == changes[1][0]  # in one step
     assert run("get", "--prefix", "many", "--keys-only")[1] == "manyfold\n"
