@@ -1,7 +1,6 @@
 """What becomes of programs if their drone stops, freezes, restarts or moves to another cluster."""
 
 import http.server
-import http.server
 import json
 import os
 import pathlib
@@ -58,17 +57,17 @@ def test_the_programs_of_a_drone_that_is_stopped_end_with_it(cluster):
     assert not alive(mark)
     cluster.await_task(identity, "lost")
     await_(lambda: not cluster.request("GET", "/drones").json()["drones"], "the drone is removed")
-    for options in ([], ["--follow"]):
+    for options in ([], ["--follow", f"--timeout={2 * SLOWNESS}s"]):
         logs = verb(cluster, "logs", *options, identity)
         assert logs.returncode == 1 and b"which has left the cluster" in logs.stderr
 
 
 def test_programs_of_a_stopped_drone_get_their_grace_period_before_another_one_starts_them(cluster, tmp_path):
     log = tmp_path / "log"
-    script = f"trap 'sleep 3; echo saved >> {log}; exit' TERM; echo begun >> {log}; while :; do sleep 0.1; done"
+    script = f"trap 'sleep 2; echo saved >> {log}; exit' TERM; echo begun >> {log}; while :; do sleep 0.1; done"
     run(cluster, "--restart", "always", "--grace", "1m", "--", "sh", "-c", script)
     await_(log.exists, "the program runs")
-    start_drone(cluster)
+    start_drone(cluster, "--max-grace", "100ms")
     cluster.await_drones()
     assert cluster.drones[0].terminate() == 0
     await_(lambda: len(log.read_text().split()) == 3, "the other drone has started it")
@@ -97,10 +96,10 @@ def test_a_drone_can_limit_the_grace_period_and_another_signal_ends_its_wait(sta
 
 def test_a_program_that_is_not_healthy_yet_moves_only_after_its_drone_has_stopped_it(cluster, tmp_path):
     events = tmp_path / "events"
-    script = f"trap 'sleep 4; echo end >> {events}; exit' TERM; echo start >> {events}; while :; do sleep 0.1; done"
+    script = f"trap 'sleep 2; echo end >> {events}; exit' TERM; echo start >> {events}; while :; do sleep 0.1; done"
     run(cluster, "--restart", "always", "--grace", "1m", "--check", "false", "--", "sh", "-c", script)
     await_(events.exists, "it has begun")
-    start_drone(cluster)
+    start_drone(cluster, "--max-grace", "100ms")
     cluster.await_drones()
     cluster.drones[0].terminate()
     await_(lambda: len(events.read_text().split()) == 3, "it has moved")
@@ -133,7 +132,7 @@ def test_a_drone_can_keep_its_programs_also_one_that_is_not_healthy_yet(start_cl
 def test_a_program_that_has_succeeded_does_not_run_again(start_cluster):
     """Not even if its drone is stopped while it ends what the program has left behind."""
     cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
-    drone = start_drone(cluster)
+    drone = start_drone(cluster, "--max-grace", "100ms")
     identity, mark = run(cluster, "--restart", "on-failure", "--", "sh", "-c", "trap '' TERM; sleep 600 & exit 0")
 
     def has_ended():

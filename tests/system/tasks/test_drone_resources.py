@@ -14,6 +14,7 @@ import pytest
 from cluster import PATIENCE_S, await_
 from hosts import as_process_1
 from programs import (
+    IMPATIENT,
     alive,
     await_program,
     instances_of,
@@ -140,7 +141,7 @@ def test_the_files_of_old_programs_do_not_use_up_the_inodes(start_cluster, mount
 @pytest.mark.parametrize("free", [0, 4, 6, 7, 8, 15, 16])
 def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, mount_disk, tmp_path, free):
     disk = mount_disk(tmp_path / "disk", "size=100m,nr_inodes=50,mode=700")
-    cluster = start_cluster(queens=1)
+    cluster = start_cluster(queens=1, queen_options=IMPATIENT)
     cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
     cluster.await_drones()
     earlier, _ = run(cluster, "echo", "earlier")

@@ -13,6 +13,7 @@ import pytest
 from cluster import await_, free_port
 from processes import is_alive
 from programs import STUBBORN, alive, run, start_with_drone, supervisor, verb
+from virtual_clock import VirtualClock
 
 
 @pytest.fixture
@@ -170,6 +171,26 @@ def test_a_program_that_is_not_ready_within_its_start_timeout_fails(cluster):
     result = verb(cluster, "run", "--wait", "--port", "db", "--check-tcp", "--start-timeout", "300ms", "sleep", "600")
     assert result.returncode == 143
     assert re.search(rb"for 0.3 s \(--start-timeout\): cannot connect to port \d+: Connection refused", result.stderr)
+
+
+def test_a_program_may_take_more_than_a_minute_to_become_ready(cluster, tmp_path):
+    [drone], clock = cluster.drones, VirtualClock(tmp_path, "hive")
+    drone.environment = {**drone.environment, **clock.environment}
+    drone.restart()
+    usual, patient = (
+        run(cluster, "--check-http", "/up", *options, *file_server(tmp_path))[0] for options in ([], ["--start-timeout=2m"])
+    )
+
+    def checks(identity):
+        return verb(cluster, "logs", identity).stdout.count(b"GET /up")
+
+    await_(lambda: checks(usual) and checks(patient), "both are checked")
+    clock.skip(70)
+    assert "for 60 s (--start-timeout)" in cluster.await_task(usual, "failed")["detail"]
+    before = checks(patient)
+    await_(lambda: checks(patient) > before + 1, "its checks go on")
+    (tmp_path / "up").touch()
+    cluster.await_task(patient, "running")
 
 
 def test_a_check_that_cannot_work_is_refused(cluster):

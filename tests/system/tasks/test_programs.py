@@ -7,6 +7,7 @@ import json
 import os
 import pwd
 import resource
+import select
 import signal
 import socket
 import subprocess
@@ -15,6 +16,7 @@ import threading
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, call, hive
 from programs import await_program, instances_of, run, run_to_end, start_drone, start_with_drone, verb
+from virtual_clock import VirtualClock
 
 
 @pytest.fixture
@@ -170,12 +172,16 @@ def test_who_waits_for_a_program_also_waits_for_the_cluster(cluster, tmp_path):
     script = f"echo begin; while [ ! -e {end} ]; do sleep 0.05; done; exit 7"
     clean = {k: v for k, v in os.environ.items() if not k.startswith("HIVE_") or k == "HIVE_TEST"}
     environment = {**clean, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TOKEN": TOKEN}
+    clock = VirtualClock(tmp_path, "hive")
+    environment.update(clock.environment)
     commands = [["run", "--wait", "--name", "long", "--", "sh", "-c", script], ["logs", "-f", "long"]]
     waiting = []
     for command in commands:
         waiting.append(subprocess.Popen([HIVE, *command], env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         assert waiting[-1].stdout.readline() == b"begin\n"
     cluster.queens[0].kill()
+    for process in waiting:
+        await_(lambda: clock.skip(2) or select.select([process.stderr], [], [], 0)[0], "its timeout is over")
     said = [process.stderr.readline() for process in waiting]
     assert all(b"waiting until there is one" in line for line in said)
     assert b"was accepted" in said[0] and b"nothing was changed" not in said[0], "it must not be submitted again"
