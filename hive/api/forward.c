@@ -33,7 +33,7 @@ int64_t forward_timeout_ms(const struct node *node, int64_t usual_ms)
     return usual_ms + 4 * HIVE_SLOW_MESSAGE_MS * (int64_t)(faults_slowness(node->faults) - 1);
 }
 
-/* Encodes the bytes that libcurl would otherwise encode after the request is signed. */
+/* Encodes the bytes that libcurl would otherwise encode after the length is checked. */
 static void append_target(struct hive_buffer *url, const char *text, size_t bytes)
 {
     for (size_t i = 0; i < bytes; i++) {

@@ -65,6 +65,8 @@ struct exchange {
     bool was_sent;
     /* Its connection ended without an answer after it was sent. */
     bool was_cut;
+    /* curl has chosen a kept connection that had ended. Nothing was sent on it. */
+    bool needs_connection;
     bool is_too_large;
     /* The client holds too much of other answers. */
     bool has_no_room;
@@ -135,6 +137,9 @@ struct hive_http_client *hive_http_client_create(void)
     if (!client->multi)
         abort(); /* out of memory or descriptors */
     curl_multi_setopt(client->multi, CURLMOPT_MAXCONNECTS, (long)HIVE_NODES);
+#if LIBCURL_VERSION_NUM >= 0x081400 /* from 8.20 on, the threads for lookups belong to the multi handle */
+    curl_multi_setopt(client->multi, CURLMOPT_QUICK_EXIT, 1L);
+#endif
     return client;
 }
 
@@ -286,6 +291,17 @@ static curl_socket_t open_socket(void *context, curlsocktype purpose, struct cur
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
+/* Newer versions of curl do not check a connection that was used within the last second. Older ones do, and
+ * do not report the socket at this point. */
+static bool is_on_ended_connection(CURL *easy)
+{
+    long opened = 0;
+    struct pollfd end = {.fd = CURL_SOCKET_BAD, .events = POLLRDHUP};
+    curl_easy_getinfo(easy, CURLINFO_NUM_CONNECTS, &opened);
+    curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &end.fd);
+    return !opened && end.fd != CURL_SOCKET_BAD && poll(&end, 1, 0) == 1;
+}
+
 static int before_sending(void *context, char *to, char *from, int to_port, int from_port)
 {
     struct exchange *exchange = context;
@@ -294,6 +310,9 @@ static int before_sending(void *context, char *to, char *from, int to_port, int 
         exchange->was_cut = true;
         return CURL_PREREQFUNC_ABORT;
     }
+    exchange->needs_connection = is_on_ended_connection(exchange->easy);
+    if (exchange->needs_connection)
+        return CURL_PREREQFUNC_ABORT;
     exchange->was_sent = true;
     return CURL_PREREQFUNC_OK;
 }
@@ -317,6 +336,8 @@ static void set_headers(struct exchange *exchange, const struct hive_http_reques
         add_header(exchange, "Content-Type:", ""); /* else curl calls every body a form */
     if (request->token && *request->token && !request->unix_socket) {
         exchange->signing = signing_create(request);
+        /* curl would normalize the percent escapes of the URL after it is signed. */
+        curl_easy_setopt(exchange->easy, CURLOPT_REQUEST_TARGET, exchange->signing->target);
         add_header(exchange, "Authorization:", ""); /* hand_to_curl signs */
         exchange->signature = exchange->headers;
         while (exchange->signature->next)
@@ -385,7 +406,7 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     }
     curl_easy_setopt(easy, CURLOPT_PRIVATE, exchange);
     curl_easy_setopt(easy, CURLOPT_URL, request->url);
-    curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L); /* the signed path is the one that is sent */
+    curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L); /* ".." can be part of a key */
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_USERAGENT, "hive/" HIVE_VERSION);
@@ -418,6 +439,15 @@ static void hand_to_curl(struct hive_http_client *client, struct exchange *excha
     }
     if (curl_multi_add_handle(client->multi, exchange->easy))
         abort(); /* out of memory: the handle is new */
+}
+
+/* The same for a request that has used up a part of its time. */
+static void hand_to_curl_late(struct hive_http_client *client, struct exchange *exchange)
+{
+    int64_t left_ms = exchange->end_ms - hive_clock_monotonic_ms();
+    if (exchange->timeout_ms)
+        curl_easy_setopt(exchange->easy, CURLOPT_TIMEOUT_MS, (long)(left_ms > 0 ? left_ms : 1));
+    hand_to_curl(client, exchange);
 }
 
 /* The delay of the request itself and of the simulated network. */
@@ -633,10 +663,16 @@ static bool repeat(struct hive_http_client *client, struct exchange *exchange)
     hive_cipher_destroy(exchange->cipher);
     exchange->cipher = NULL;
     exchange->was_sent = exchange->was_cut = false;
-    if (exchange->timeout_ms)
-        curl_easy_setopt(exchange->easy, CURLOPT_TIMEOUT_MS, (long)left_ms);
-    hand_to_curl(client, exchange);
+    hand_to_curl_late(client, exchange);
     return true;
+}
+
+static void reconnect(struct hive_http_client *client, struct exchange *exchange)
+{
+    exchange->needs_connection = false;
+    curl_multi_remove_handle(client->multi, exchange->easy);
+    curl_easy_setopt(exchange->easy, CURLOPT_FRESH_CONNECT, 1L);
+    hand_to_curl_late(client, exchange);
 }
 
 /* Another process may have had the address when the connection was made: the next request gets a new one. */
@@ -713,10 +749,7 @@ static bool move_held(struct hive_http_client *client)
                 end_early(client, exchange);
                 return true; /* `done` may have changed the list */
             }
-            int64_t left_ms = exchange->end_ms - now_ms;
-            if (exchange->timeout_ms)
-                curl_easy_setopt(exchange->easy, CURLOPT_TIMEOUT_MS, (long)(left_ms > 0 ? left_ms : 1));
-            hand_to_curl(client, exchange);
+            hand_to_curl_late(client, exchange);
         }
         exchange = next;
     }
@@ -733,7 +766,10 @@ static bool finish_ended(struct hive_http_client *client)
         struct exchange *exchange;
         CURLcode code = message->data.result;
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &exchange);
-        finish_exchange(client, exchange, code);
+        if (exchange->needs_connection)
+            reconnect(client, exchange);
+        else
+            finish_exchange(client, exchange, code);
         any = true;
     }
     return any;

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -240,6 +241,42 @@ static void a_token_is_never_sent_and_must_have_signed_the_answer(void **state)
     drop(request);
     wire_send_text(&scene->wire, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
     check_failure(scene, -EACCES, true, "the answer does not come from a member of this cluster");
+}
+
+static void the_signed_target_is_sent_unchanged(void **state)
+{
+    struct scene *scene = *state;
+    snprintf(scene->url, sizeof scene->url, "http://127.0.0.1:%d/a%%2fb%%2F\xc3\xa9?c=%%aa", scene->port);
+    START(scene, "PUT", .token = "5ecre7", .timeout_ms = TIMEOUT_MS);
+    struct wire_message request = receive(scene);
+    assert_non_null(strstr(request.head, "PUT /a%2fb%2F\xc3\xa9?c=%aa HTTP/1.1\r\n"));
+    drop(request);
+}
+
+/* Returns when the client's system has acknowledged the end. */
+static void end_connection(struct scene *scene)
+{
+    int unacknowledged = 1;
+    assert_int_equal(shutdown(scene->wire.socket, SHUT_WR), 0);
+    while (unacknowledged)
+        assert_int_equal(ioctl(scene->wire.socket, TIOCOUTQ, &unacknowledged), 0);
+}
+
+static void no_write_is_sent_on_a_connection_that_has_just_ended(void **state)
+{
+    struct scene *scene = *state;
+    for (int i = 0; i < 2; i++) {
+        START(scene, "PUT", .body = "x", .body_bytes = 1, .timeout_ms = TIMEOUT_MS);
+        struct wire_message request = receive(scene);
+        assert_string_equal(request.body.data, "x");
+        drop(request);
+        answer_ok(scene);
+        end_connection(scene);
+    }
+    close(scene->listening);
+    scene->listening = -1;
+    SEND(scene, "PUT");
+    check_failure(scene, -ECONNREFUSED, false, "connection refused");
 }
 
 static void each_method_has_the_right_body_on_one_connection(void **state)
@@ -810,6 +847,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_request_has_the_given_headers_and_body),
         TEST(a_token_is_never_sent_and_must_have_signed_the_answer),
+        TEST(the_signed_target_is_sent_unchanged),
+        TEST(no_write_is_sent_on_a_connection_that_has_just_ended),
         TEST(each_method_has_the_right_body_on_one_connection),
         TEST(a_small_request_is_one_segment),
         TEST(headers_of_an_answer_are_copied),
