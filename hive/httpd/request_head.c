@@ -9,8 +9,8 @@
  * Most of this can be detected in the names and values. Ignored bytes cannot, but they leave a gap:
  * libmicrohttpd keeps the head as it was received, replaces the byte behind each part with a NUL, and
  * returns pointers to the parts. So each part must begin where the previous one ends, plus the
- * separator. Versions from 0.9.77 on reject these requests themselves, and may rearrange the head.
- * There, positions are not compared.
+ * separator. Versions from 1.0 on may rearrange the head, so positions are not compared there. They reject
+ * these requests themselves in their strict mode, which server.c selects.
  *
  * REQUESTS OF WEB PAGES. A server on loopback trusts the users of this machine. Their browser is trusted,
  * too, but the pages that it shows are not, and they can make it send requests to any address: forms need no
@@ -37,7 +37,8 @@ struct head {
     /* NULL: none so far. */
     const char *fault;
     int hosts, lengths, encodings;
-    bool is_chunked;
+    /* The body has a Content-Encoding, such as gzip. */
+    bool is_encoded;
     /* Values of the headers Host, Origin and Sec-Fetch-Site; empty: missing. */
     char host[HIVE_ADDRESS_BYTES], origin[HIVE_ADDRESS_BYTES], site[32];
 };
@@ -62,6 +63,16 @@ static bool has_control(const char *text, size_t bytes)
 static bool is_number(const char *text, size_t bytes)
 {
     return bytes > 0 && strspn(text, "0123456789") == bytes;
+}
+
+/* True if this list of content codings has one that changes the body. */
+static bool has_coding(const char *list)
+{
+    static const char separators[] = ", \t", none[] = "identity";
+    for (; *(list += strspn(list, separators)); list += strlen(none))
+        if (strcspn(list, separators) != strlen(none) || strncasecmp(list, none, strlen(none)) != 0)
+            return true;
+    return false;
 }
 
 /* Copies the value of a header that may occur only once, without trailing spaces. */
@@ -91,15 +102,10 @@ __attribute__((format(printf, 4, 5))) static bool refuse(struct hive_request *re
     return false;
 }
 
-/* True for versions before 0.9.77. */
+/* True for versions before 1.0. */
 static bool library_loses_bytes(void)
 {
-    char *end;
-    const char *version = MHD_get_version(); /* "0.9.75" */
-    long parts[3] = {0};
-    for (int i = 0; i < 3; i++, version = *end ? end + 1 : end)
-        parts[i] = strtol(version, &end, 10);
-    return parts[0] == 0 && parts[1] == 9 && parts[2] < 77;
+    return MHD_get_version()[0] == '0';
 }
 
 void request_head_configure(struct hive_server *server, const char *const *names)
@@ -143,6 +149,8 @@ static const char *fault_of_header(struct head *head, const char *name, size_t n
         head->encodings++;
         return strcasecmp(value, "chunked") == 0 ? NULL : "the only Transfer-Encoding supported is chunked";
     }
+    if (strcasecmp(name, MHD_HTTP_HEADER_CONTENT_ENCODING) == 0)
+        head->is_encoded |= has_coding(value);
     if (strcasecmp(name, MHD_HTTP_HEADER_ORIGIN) == 0)
         return copy_value(head->origin, sizeof head->origin, value, value_bytes);
     if (strcasecmp(name, "Sec-Fetch-Site") == 0)
@@ -313,5 +321,11 @@ bool request_head_check(struct hive_request *request, const char *version)
         head.fault = fault_of_all(request, &head, head_bytes);
     if (head.fault)
         return refuse(request, MHD_HTTP_BAD_REQUEST, "bad-request", "%s", head.fault);
+    if (head.is_encoded && head.lengths + head.encodings > 0) {
+        hive_request_set_header(request, MHD_HTTP_HEADER_ACCEPT_ENCODING, "identity");
+        return refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "bad-request",
+                      "Content-Encoding is not supported: send the body uncompressed, or leave out this "
+                      "header to store the compressed bytes");
+    }
     return !request->server->port || check_site(request, &head); /* there are no web pages on a Unix socket */
 }

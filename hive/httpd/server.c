@@ -419,6 +419,14 @@ static void log_message(void *context, const char *format, va_list arguments)
     hive_log_debug("http server", LOG_S("message", message));
 }
 
+/* The target is decoded by target_init. If newer versions of the library decode it, they refuse some targets
+ * themselves, and with HTML. */
+static size_t keep_escapes(void *context, struct MHD_Connection *handle, char *text)
+{
+    (void)context, (void)handle;
+    return strlen(text);
+}
+
 static struct MHD_Daemon *start_daemon(struct hive_server *server)
 {
     unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE | MHD_USE_NO_LISTEN_SOCKET |
@@ -429,6 +437,8 @@ static struct MHD_Daemon *start_daemon(struct hive_server *server)
                             MHD_OPTION_NOTIFY_COMPLETED, request_destroy, server,              //
                             MHD_OPTION_NOTIFY_CONNECTION, on_connection, server,               //
                             MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HIVE_CONNECTION_BYTES, //
+                            MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,                  //
+                            MHD_OPTION_STRICT_FOR_CLIENT, (int)!server->compares_positions,    //
                             /* connections.c limits and times them. */                         //
                             MHD_OPTION_CONNECTION_LIMIT, UINT_MAX,                             //
                             MHD_OPTION_CONNECTION_TIMEOUT, 0U,                                 //

@@ -144,13 +144,12 @@ static void ambiguous_heads_are_refused(void **state)
         GET("X: \0"),
         GET("X: a\0b\r\nY: c"),
         GET("X\0: a"),
-#if !LIBRARY_REFUSES /* it reads these as RFC 9112 allows */
+        POST("Transfer-Encoding:\r\n chunked\r\n\r\n0"),
         GET("X: a\nContent-Length: 0"),
         GET("X: a\r\n b"),
         GET("X: a\r\n\tb\r\nY: c"),
         GET(" X: a"),
         HEAD("GET\t/healthz HTTP/1.1\r\n" HOST),
-#endif
         GET("X: a\x01"),
         GET("X: a\x7f"),
         GET("X\x01: a"),
@@ -186,12 +185,24 @@ static void ambiguous_heads_are_refused(void **state)
         expect_refused(*state, heads[i].text, heads[i].bytes, 400);
 }
 
+static void a_body_that_would_need_decoding_is_refused(void **state)
+{
+#define ENCODED(codings)                                                                                     \
+    "POST /body HTTP/1.1\r\n" HOST "Content-Encoding: " codings "\r\nContent-Length: 2\r\n\r\nhi"
+    serve_expect(*state, ENCODED("gzip"), 415, "Content-Encoding is not supported");
+    serve_expect(*state, ENCODED("identity, br"), 415, NULL);
+    serve_expect(*state, ENCODED("compress\r\nContent-Encoding: identity"), 415, NULL);
+    serve_expect(*state, ENCODED("Identity "), 200, "hi");
+    serve_expect(*state, ENCODED(""), 200, "hi");
+    serve_expect(*state, "GET /healthz HTTP/1.1\r\n" HOST "Content-Encoding: gzip\r\n\r\n", 200, "well");
+}
+
 static void unusual_heads_that_are_clear_are_accepted(void **state)
 {
     static const char *const heads[] = {
         "GET /healthz HTTP/1.1\r\nHost:localhost\r\n\r\n",
         "GET /healthz HTTP/1.1\r\nHost: \t localhost \t\r\nX:\r\nY: \r\nZ: a\tb  \xc3\xa9\r\n\r\n",
-        "\r\n\r\nGET /healthz HTTP/1.1\r\n" HOST "\r\n",
+        "\r\nGET /healthz HTTP/1.1\r\n" HOST "\r\n",
         "GET /healthz HTTP/1.0\r\n\r\n",
         "GET /healthz?a=b&a=c&d HTTP/1.1\r\n" HOST "Cookie: a=b; c=d\r\nX: 1\r\nX: 2\r\n\r\n",
         "GET http://LOCALHOST/healthz HTTP/1.1\r\n" HOST "\r\n",
@@ -382,6 +393,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_SERVER(ambiguous_heads_are_refused),
+        WITH_SERVER(a_body_that_would_need_decoding_is_refused),
         WITH_SERVER(unusual_heads_that_are_clear_are_accepted),
         WITH_SERVER(foreign_host_names_are_refused),
         WITH_SERVER(requests_of_other_sites_are_refused),
