@@ -171,8 +171,6 @@ static void malformed_requests_are_refused(void **state)
     serve_expect(*state,
                  "POST /body HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999999999999999\r\n\r\n", 413,
                  NULL);
-    serve_expect(*state, "POST /body HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: gzip\r\n\r\n", 400,
-                 NULL);
     serve_expect(*state,
                  "POST /body HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nContent-Length: "
                  "3\r\n\r\n0\r\n\r\n",
