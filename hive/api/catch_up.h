@@ -24,7 +24,8 @@ struct catch_up_query {
     /* A request that the client may make, and whose ETag is the leader's index. */
     const char *method, *target;
     int64_t timeout_ms;
-    /* Answers the client. Not called if this queen is stopping: then the client has its answer. */
+    /* Answers the client. Not called if this queen is stopping, or if the leader refuses the client's key:
+     * then the client has its answer. */
     void (*done)(struct hive_request *request, const struct catch_up_result *result);
 };
 

@@ -50,3 +50,22 @@ def test_a_drone_with_a_key_and_a_second_token_accepts_only_its_own_keys(start_c
 
     time = get("d1", "0" * 16 + " " + "0" * 16).headers["hive-time"]
     assert (get("d1", time).status, get("d2", time).status) == (404, 401)
+
+
+def test_a_follower_serves_no_watch_or_backup_that_the_leader_has_not_confirmed(start_cluster, tmp_path):
+    """Only the follower has got the new token so far."""
+    cluster = start_cluster(queens=1)
+    leader = cluster.await_leader()
+    (tmp_path / "new").write_text(NEW)
+    (tmp_path / "new").chmod(0o600)
+    follower = cluster.add_queen("--standby", "--second-token-file", str(tmp_path / "new"))
+    await_(follower.is_up, "it is up")
+    member = {"id": follower.health()["id"], "address": follower.address, "kind": "learner"}
+    assert cluster.request("POST", "/members", member, via=leader).status == 200
+    cluster.await_caught_up(follower)
+
+    def get(path, time):
+        return call(follower.address, "GET", path, headers={"Authorization": sign(NEW, time, "GET", follower.address, path)})
+
+    for path in "/snapshot", "/watch":
+        assert get(path, get(path, "0" * 16 + " " + "0" * 16).headers["hive-time"]).status == 503
