@@ -103,6 +103,7 @@ struct snapshots {
     raft_index writer_index;
     struct {
         struct store_incoming *file;
+        raft_id sender;
         raft_index index;
         raft_term term;
         uint64_t file_bytes, offset;
@@ -342,15 +343,16 @@ static void suspend_file(struct snapshots *snapshots)
 static int open_file(struct snapshots *snapshots, const struct snapshot_piece *piece,
                      struct hive_error *error)
 {
-    if (snapshots->incoming.file && is_same(snapshots, piece))
+    if (snapshots->incoming.file && is_same(snapshots, piece) && piece->from == snapshots->incoming.sender)
         return 0;
     suspend_file(snapshots);
+    snapshots->incoming.sender = piece->from;
     snapshots->incoming.index = piece->last_included_index;
     snapshots->incoming.term = piece->last_included_term;
     snapshots->incoming.file_bytes = piece->file_bytes;
-    int code = store_incoming_begin(snapshots->store, piece->last_included_index, piece->last_included_term,
-                                    piece->file_bytes, &snapshots->incoming.file, &snapshots->incoming.offset,
-                                    error);
+    int code = store_incoming_begin(snapshots->store, piece->from, piece->last_included_index,
+                                    piece->last_included_term, piece->file_bytes, &snapshots->incoming.file,
+                                    &snapshots->incoming.offset, error);
     if (code)
         snapshots->incoming.file = NULL;
     return code;

@@ -6,7 +6,7 @@
 #include "hive/memory.h"
 
 /* Reads `count` numbers of `digits` digits each, separated by dashes, until the end of the text. */
-static bool read_numbers(const char *text, int count, size_t digits, uint64_t numbers[3])
+static bool read_numbers(const char *text, int count, size_t digits, uint64_t numbers[4])
 {
     for (int i = 0; i < count; i++, text += digits) {
         if (i && *text++ != '-')
@@ -20,7 +20,7 @@ static bool read_numbers(const char *text, int count, size_t digits, uint64_t nu
     return *text == '\0';
 }
 
-static enum directory_kind kind_of(const char *name, uint64_t numbers[3])
+static enum directory_kind kind_of(const char *name, uint64_t numbers[4])
 {
     static const struct {
         /* The name, or the part before the numbers. */
@@ -45,7 +45,8 @@ static enum directory_kind kind_of(const char *name, uint64_t numbers[3])
         {"snapshot.tmp", DIRECTORY_TEMPORARY, 0, 0},
         {"segment-", DIRECTORY_SEGMENT, 1, 10},
         {"snapshot-", DIRECTORY_SNAPSHOT, 2, 20},
-        {"incoming-", DIRECTORY_INCOMING, 3, 20},
+        {"incoming-", DIRECTORY_INCOMING, 4, 20},
+        {"incoming-", DIRECTORY_INCOMING, 3, 20}, /* up to version 1.0.0 */
     };
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         size_t length = strlen(kinds[i].prefix);

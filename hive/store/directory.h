@@ -18,7 +18,7 @@ enum directory_kind {
     DIRECTORY_RESTORING, /* a backup is being restored here */
     DIRECTORY_SEGMENT,   /* numbers: sequence */
     DIRECTORY_SNAPSHOT,  /* index, term */
-    DIRECTORY_INCOMING,  /* index, term, bytes of the file */
+    DIRECTORY_INCOMING,  /* index, term, bytes of the file, sender */
     DIRECTORY_TEMPORARY, /* unfinished: NAME.tmp */
     DIRECTORY_OTHER,     /* of other programs */
 };
@@ -26,7 +26,7 @@ enum directory_kind {
 struct directory_file {
     enum directory_kind kind;
     /* The numbers in its name. */
-    uint64_t numbers[3];
+    uint64_t numbers[4];
     char *name;
 };
 
@@ -44,7 +44,7 @@ struct directory_listing {
 #define DIRECTORY_RESTORING_NAME "restoring"
 #define DIRECTORY_SEGMENT_NAME   "segment-%010" PRIu64
 #define DIRECTORY_SNAPSHOT_NAME  "snapshot-%020" PRIu64 "-%020" PRIu64
-#define DIRECTORY_INCOMING_NAME  "incoming-%020" PRIu64 "-%020" PRIu64 "-%020" PRIu64
+#define DIRECTORY_INCOMING_NAME  "incoming-%020" PRIu64 "-%020" PRIu64 "-%020" PRIu64 "-%020" PRIu64
 
 /* The end of messages about an incomplete directory (%s). With an empty directory the queen gets a new id, so
  * the cluster does not rely on entries that are lost. */

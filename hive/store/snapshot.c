@@ -519,14 +519,16 @@ static int find_offset(struct store_incoming *incoming, struct hive_error *error
     return result;
 }
 
-int store_incoming_begin(struct store *store, raft_index index, raft_term term, uint64_t file_bytes,
-                         struct store_incoming **incoming, uint64_t *offset, struct hive_error *error)
+int store_incoming_begin(struct store *store, raft_id sender, raft_index index, raft_term term,
+                         uint64_t file_bytes, struct store_incoming **incoming, uint64_t *offset,
+                         struct hive_error *error)
 {
     if (store->has_incoming)
         return hive_error_set(error, -EBUSY, "another snapshot is being received in %s", store->directory);
     if (index == 0)
         return hive_error_set(error, -EINVAL, "a snapshot must cover at least one entry");
-    char *path = hive_format("%s/" DIRECTORY_INCOMING_NAME, store->directory, index, term, file_bytes);
+    char *path =
+        hive_format("%s/" DIRECTORY_INCOMING_NAME, store->directory, index, term, file_bytes, sender);
     int result = remove_others(store, path, UINT64_MAX, error);
     if (result < 0) {
         free(path);

@@ -24,7 +24,7 @@
  * detected; the footer detects missing ones.
  *
  * The file is called `snapshot-INDEX-TERM`, in twenty digits each, once it is complete and synced. While it
- * is written, it is `snapshot.tmp`, and while it is received from a peer, `incoming-INDEX-TERM-BYTES`. */
+ * is written, it is `snapshot.tmp`, and while it is received, `incoming-INDEX-TERM-BYTES-SENDER`. */
 #include "store/snapshot_file.h"
 
 #include <errno.h>

@@ -168,10 +168,12 @@ ssize_t store_snapshot_read(struct store_snapshot_reader *reader, void *bytes, s
 void store_snapshot_close(struct store_snapshot_reader *reader); /* NULL is allowed */
 
 /* Receives a snapshot from a peer, in order. It can continue after an interruption, also after a restart: the
- * temporary name has index, term and size. One at a time; parts of other snapshots are removed. */
+ * temporary name has index, term, size and sender. Only that sender can continue, because two queens may
+ * write the same state in different orders. One at a time; parts of other snapshots are removed. */
 struct store_incoming;
-int store_incoming_begin(struct store *store, raft_index index, raft_term term, uint64_t file_bytes,
-                         struct store_incoming **incoming, uint64_t *offset, struct hive_error *error);
+int store_incoming_begin(struct store *store, raft_id sender, raft_index index, raft_term term,
+                         uint64_t file_bytes, struct store_incoming **incoming, uint64_t *offset,
+                         struct hive_error *error);
 int store_incoming_append(struct store_incoming *incoming, const void *data, size_t bytes,
                           struct hive_error *error);
 /* Called when all bytes have arrived: checks them, makes them durable, and returns index, term and members of

@@ -8,6 +8,7 @@
 static struct snapshot_side source, target;
 /* Of five keys; most tests need no larger one. */
 static struct fsm *small;
+static raft_id sender;
 
 static int set_up(void **state)
 {
@@ -16,6 +17,7 @@ static int set_up(void **state)
     loop_open();
     create_side(&source);
     create_side(&target);
+    sender = 2;
     small = fsm_with(5, 1000);
     return 0;
 }
@@ -111,7 +113,7 @@ static void send_piece(struct answer *answer, const struct file *file, raft_term
                        size_t size)
 {
     struct snapshot_piece piece = {
-        .from = 2,
+        .from = sender,
         .to = SELF,
         .term = term,
         .last_included_index = file->snapshot.index,
@@ -398,10 +400,30 @@ static void closing_at_any_time_answers_everything_once(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* Its file may have the same rows in another order. */
+static void another_leader_does_not_continue_a_transfer(void **state)
+{
+    (void)state;
+    struct file file = make_file(10, small);
+    file.data.data[500] ^= 1;
+    sender = 3;
+    assert_int_equal(send_and_wait(&file, 7, 0, 1000), 1000);
+    sender = 4;
+    assert_int_equal(send_and_wait(&file, 8, 0, 0), 0);
+    assert_int_equal(send_and_wait(&file, 8, 0, 1000), 1000);
+    restart_side(&target);
+    file.data.data[500] ^= 1;
+    sender = 2;
+    expect_received(&file, 9, 10);
+    assert_string_equal(snapshots_problem(target.snapshots), "");
+    hive_buffer_finish(&file.data);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_dump_becomes_the_newest_snapshot),
+        TEST(another_leader_does_not_continue_a_transfer),
         TEST(an_aborted_dump_leaves_no_file),
         TEST(a_received_snapshot_ends_the_failure_to_write_one),
         TEST(a_failure_is_reported_until_it_is_over),

@@ -21,6 +21,7 @@
 #include "store/store.h"
 
 #define DIRECTORY     "/queen"
+#define SENDER        ((raft_id)2) /* of snapshots */
 #define SEGMENT_BYTES 1024
 #define ENTRIES       4096
 #define PIECE_BYTES   100000 /* of a snapshot that are written or received at once */
@@ -334,7 +335,7 @@ static inline int receive_snapshot(struct model *to, raft_index index, raft_term
     struct raft_snapshot snapshot, expected = snapshot_of(index, term);
     uint64_t offset;
     snapshot_file_of(index, term, &file);
-    int result = store_incoming_begin(store, index, term, file.size, &incoming, &offset, NULL);
+    int result = store_incoming_begin(store, SENDER, index, term, file.size, &incoming, &offset, NULL);
     bool has_begun = result == 0;
     while (result == 0 && offset < file.size) {
         size_t part = file.size - offset < PIECE_BYTES ? file.size - offset : PIECE_BYTES;
@@ -343,7 +344,7 @@ static inline int receive_snapshot(struct model *to, raft_index index, raft_term
         if (result == 0 && --pieces == 0) {
             uint64_t before = offset;
             store_incoming_suspend(incoming);
-            result = store_incoming_begin(store, index, term, file.size, &incoming, &offset, NULL);
+            result = store_incoming_begin(store, SENDER, index, term, file.size, &incoming, &offset, NULL);
             has_begun = result == 0;
             assert_true(result < 0 || offset == before);
         }

@@ -187,15 +187,15 @@ TEST(there_is_one_writer_and_one_transfer_at_a_time)
     assert_int_equal(store_snapshot_begin(store, &snapshot, &writer, NULL), 0);
     assert_int_equal(store_snapshot_begin(store, &snapshot, &other, NULL), -EBUSY);
     store_snapshot_abort(writer);
-    assert_int_equal(store_incoming_begin(store, 3, 1, 10, &incoming, &offset, NULL), 0);
-    assert_int_equal(store_incoming_begin(store, 3, 1, 10, &second, &offset, NULL), -EBUSY);
+    assert_int_equal(store_incoming_begin(store, SENDER, 3, 1, 10, &incoming, &offset, NULL), 0);
+    assert_int_equal(store_incoming_begin(store, SENDER, 3, 1, 10, &second, &offset, NULL), -EBUSY);
     store_incoming_suspend(incoming);
     store_snapshot_abort(NULL);
     store_incoming_suspend(NULL);
     store_snapshot_close(NULL);
     snapshot.index = 0;
     assert_int_equal(store_snapshot_begin(store, &snapshot, &writer, NULL), -EINVAL);
-    assert_int_equal(store_incoming_begin(store, 0, 1, 10, &incoming, &offset, NULL), -EINVAL);
+    assert_int_equal(store_incoming_begin(store, SENDER, 0, 1, 10, &incoming, &offset, NULL), -EINVAL);
 }
 
 /* ---- keeping ---- */
@@ -257,7 +257,7 @@ static uint64_t receive(raft_index index, size_t until, int expected)
     struct hive_buffer file = {0};
     uint64_t offset;
     snapshot_file_of(index, 1, &file);
-    assert_int_equal(store_incoming_begin(store, index, 1, file.size, &incoming, &offset, NULL), 0);
+    assert_int_equal(store_incoming_begin(store, SENDER, index, 1, file.size, &incoming, &offset, NULL), 0);
     if (until > file.size)
         until = file.size;
     if (offset < until)
@@ -303,7 +303,7 @@ TEST(bytes_that_a_power_loss_removed_are_received_again)
         lose_power();
         open_store();
         snapshot_file_of(20, 1, &file);
-        assert_int_equal(store_incoming_begin(store, 20, 1, file.size, &incoming, &offset, NULL), 0);
+        assert_int_equal(store_incoming_begin(store, SENDER, 20, 1, file.size, &incoming, &offset, NULL), 0);
         if (offset < file.size)
             assert_int_equal(store_incoming_append(incoming, file.data + offset, file.size - offset, NULL),
                              0);
@@ -327,11 +327,11 @@ TEST(rule_09_bytes_whose_sync_failed_are_written_again)
     struct hive_buffer file = {0};
     uint64_t offset;
     begin_with(40);
-    assert_int_equal(store_incoming_begin(store, 20, 1, 2 << 20, &incoming, &offset, NULL), 0);
+    assert_int_equal(store_incoming_begin(store, SENDER, 20, 1, 2 << 20, &incoming, &offset, NULL), 0);
     sim_disk_fail_after(disk, 2, -EIO);
     assert_int_equal(store_incoming_append(incoming, bytes, sizeof bytes, NULL), -EIO);
     store_incoming_suspend(incoming);
-    assert_int_equal(store_incoming_begin(store, 20, 1, 2 << 20, &incoming, &offset, NULL), 0);
+    assert_int_equal(store_incoming_begin(store, SENDER, 20, 1, 2 << 20, &incoming, &offset, NULL), 0);
     assert_int_equal(offset, 0);
     store_incoming_suspend(incoming);
 
@@ -341,7 +341,7 @@ TEST(rule_09_bytes_whose_sync_failed_are_written_again)
     for (uint64_t seed = 1; seed <= 10; seed++) {
         new_disk(seed);
         open_store();
-        assert_int_equal(store_incoming_begin(store, 20, 1, file.size, &incoming, &offset, NULL), 0);
+        assert_int_equal(store_incoming_begin(store, SENDER, 20, 1, file.size, &incoming, &offset, NULL), 0);
         assert_int_equal(store_incoming_append(incoming, file.data, file.size, NULL), 0);
         sim_disk_fail_after(disk, 1, -EIO);
         sim_disk_crash_after(disk, 2); /* during the removal of the file */
@@ -368,16 +368,17 @@ TEST(a_file_that_is_another_snapshot_is_removed)
     begin_with(40);
     snapshot_file_of(7, 1, &file);
     for (raft_term term = 1; term <= 2; term++) { /* the wrong index, the wrong term */
-        assert_int_equal(store_incoming_begin(store, 9 - term, term, file.size, &incoming, &offset, NULL), 0);
+        assert_int_equal(
+            store_incoming_begin(store, SENDER, 9 - term, term, file.size, &incoming, &offset, NULL), 0);
         assert_int_equal(offset, 0);
         assert_int_equal(store_incoming_append(incoming, file.data, file.size, NULL), 0);
         assert_int_equal(store_incoming_append(incoming, "x", 1, NULL), -EINVAL);
         assert_int_equal(store_incoming_commit(incoming, &snapshot, NULL), -EBADMSG);
     }
     snprintf(path, sizeof path, DIRECTORY "/" DIRECTORY_INCOMING_NAME, (uint64_t)8, (uint64_t)1,
-             (uint64_t)file.size - 1);
+             (uint64_t)file.size - 1, SENDER);
     put_file(path, file.data, file.size); /* longer than its name says */
-    assert_int_equal(store_incoming_begin(store, 8, 1, file.size - 1, &incoming, &offset, NULL), 0);
+    assert_int_equal(store_incoming_begin(store, SENDER, 8, 1, file.size - 1, &incoming, &offset, NULL), 0);
     assert_int_equal(offset, 0);
     store_incoming_suspend(incoming);
     check_snapshot(store, 0, 0);
