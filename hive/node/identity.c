@@ -289,9 +289,9 @@ static bool is_damaged_private_key(const char *path)
 
 static bool is_damaged_certificate(const char *path)
 {
-    char *certificate, digest[HIVE_DIGEST_BYTES];
+    char *certificate;
     int result = identity_load(path, &certificate, NULL);
-    bool is_damaged = result ? result == -ENOENT : hive_certificate_digest(certificate, digest, NULL) != 0;
+    bool is_damaged = result ? result == -ENOENT : authority_is_damaged(certificate);
     free(certificate);
     return is_damaged;
 }

@@ -1,6 +1,8 @@
 /* Reads and writes the files of a node's identity, and signs certificates with them. */
 #include "security/authority.h"
 
+#include <gnutls/x509.h>
+
 #include "hive/certificate.h"
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -51,4 +53,29 @@ int identity_issue(const struct identity *identity, const char *request, const c
     free(key);
     free(authority);
     return result;
+}
+
+/* The user's own authority may be an intermediate one, whose issuer is not at hand. Those that Hive makes
+ * are valid from 1970 on, which identifies them even if a name is damaged. */
+static bool is_root(gnutls_x509_crt_t certificate)
+{
+    return gnutls_x509_crt_check_issuer(certificate, certificate) ||
+           gnutls_x509_crt_get_activation_time(certificate) == 0;
+}
+
+bool authority_is_damaged(const char *text)
+{
+    const unsigned only_signature = GNUTLS_VERIFY_DO_NOT_ALLOW_SAME | GNUTLS_VERIFY_DISABLE_TIME_CHECKS |
+                                    GNUTLS_VERIFY_DISABLE_CA_SIGN | GNUTLS_VERIFY_ALLOW_BROKEN |
+                                    GNUTLS_VERIFY_IGNORE_UNKNOWN_CRIT_EXTENSIONS;
+    gnutls_datum_t data = {.data = (unsigned char *)text, .size = (unsigned)strlen(text)};
+    gnutls_x509_crt_t certificate;
+    unsigned status = 0;
+    if (gnutls_x509_crt_init(&certificate))
+        abort(); /* out of memory */
+    int code = gnutls_x509_crt_import(certificate, &data, GNUTLS_X509_FMT_PEM);
+    if (!code && is_root(certificate))
+        code = gnutls_x509_crt_verify(certificate, &certificate, 1, only_signature, &status);
+    gnutls_x509_crt_deinit(certificate);
+    return code || status;
 }

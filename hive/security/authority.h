@@ -73,4 +73,8 @@ int identity_create_key(const char *path, struct hive_error *error);
 int identity_issue(const struct identity *identity, const char *request, const char *const *hosts,
                    bool is_drone, struct hive_buffer *certificate, struct hive_error *error);
 
+/* True if `text` is no certificate, or a root certificate whose own signature is wrong. TLS does not check
+ * that signature, but tokens contain the digest of the whole certificate. */
+bool authority_is_damaged(const char *text);
+
 #endif

@@ -491,6 +491,10 @@ def test_a_queen_with_damaged_files_does_not_start_and_says_what_to_do(machines)
             result = second.hive(*as_queen)
             assert result.returncode == 1 and f"{name} is " in result.stderr and "from another queen" in result.stderr, result
             shutil.copy(first.directory / "hive" / ".joined" / name, files)
+    authority = (files / "ca.pem").read_text()
+    (files / "ca.pem").write_text(with_a_wrong_bit(authority))  # in its serial number
+    assert "ca.pem is damaged: copy it" in second.hive(*as_queen).stderr
+    (files / "ca.pem").write_text(authority)
     (files / "node-key.pem").write_text("")
     assert f"delete {files}/node.pem" in second.hive(*as_queen).stderr
     (files / "node.pem").unlink()
