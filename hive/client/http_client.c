@@ -552,6 +552,7 @@ static const char *explain_tls(CURLcode code, const char *text)
     } phrases[] = {
         {"expir", "its certificate has expired (or a clock is wrong)"},
         {"not yet valid", "its certificate is not valid yet: the clocks of the two machines differ"},
+        {"purpose", "its certificate is not for servers (extended key usage)"},
         {"match", "its certificate is for another address"},
         {"", "its certificate was signed by another CA than this cluster's"},
     };

@@ -43,9 +43,9 @@
 #define FLUSH_MS 5000
 
 /* TLS 1.2 without the modes that are known to be weak. With TLS 1.3, anybody who reaches the port can send
- * messages after the handshake: GnuTLS 3.7.9 keeps up to 16 MB of an unfinished one, and never returns from
- * an empty record. */
-#define PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:%SERVER_PRECEDENCE"
+ * messages after the handshake: GnuTLS keeps up to 16 MB of an unfinished one, and never returns from an
+ * empty record (_gnutls_parse_record_buffered_msgs, in 3.7.9 and still in 3.8.13). */
+#define PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:+SIGN-EDDSA-ED448:%SERVER_PRECEDENCE"
 
 /* A handshake with more bytes is broken off. Most of them are certificates. GnuTLS keeps an unfinished
  * message of up to 16 MB, also from clients that have no certificate. */
@@ -321,12 +321,12 @@ static int continue_handshake(struct hive_tls *tls)
 static void judge_peer(struct hive_tls *tls)
 {
     unsigned status = 0;
-    tls->peer = tls_role(tls->session);
-    if (!tls->is_server || tls->peer == HIVE_TLS_CLIENT)
+    bool must_verify = tls->is_server && gnutls_certificate_get_peers(tls->session, &(unsigned){0});
+    int code = must_verify ? gnutls_certificate_verify_peers2(tls->session, &status) : 0;
+    if (!code && !status) {
+        tls->peer = tls_role(tls->session); /* only now: a name with hundreds of units takes long */
         return;
-    int code = gnutls_certificate_verify_peers2(tls->session, &status);
-    if (!code && !status)
-        return;
+    }
     tls->peer = HIVE_TLS_REFUSED;
     tls->refusal = code ? "is not valid" : tls_explain(status);
 }
@@ -343,12 +343,16 @@ static void shake_hands(uv_work_t *handshake)
 
 /* ---- data ---- */
 
+static bool means_closed(int code)
+{
+    return code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR ||
+           code == GNUTLS_E_PUSH_ERROR;
+}
+
 /* Reports a connection that ended unexpectedly. */
 static void break_off(struct hive_tls *tls, int code)
 {
-    bool is_closed =
-        code == GNUTLS_E_PREMATURE_TERMINATION || code == GNUTLS_E_PULL_ERROR || code == GNUTLS_E_PUSH_ERROR;
-    fail(tls, -ECONNRESET, is_closed ? "connection closed" : gnutls_strerror(code));
+    fail(tls, -ECONNRESET, means_closed(code) ? "connection closed" : gnutls_strerror(code));
 }
 
 /* Fills the buffer from the network. */
@@ -567,7 +571,7 @@ static void on_shaken(uv_work_t *handshake, int status)
     tls->is_unknown = tls->is_server && (tls->peer == HIVE_TLS_CLIENT || tls->peer == HIVE_TLS_REFUSED);
     if (gnutls_error_is_fatal(result)) {
         gnutls_alert_send_appropriate(tls->session, result);
-        fail(tls, -EPROTO, explain_handshake(tls, result));
+        fail(tls, means_closed(result) ? -ECONNRESET : -EPROTO, explain_handshake(tls, result));
         hive_log_debug("no TLS connection", LOG_S("reason", tls->failure));
     }
     /* An unknown client has sent nothing yet, and would only use up its place at the head of the queue. */
@@ -638,8 +642,9 @@ struct hive_tls *hive_tls_start(uv_loop_t *loop, int socket, const char *host, u
     struct hive_tls *tls = hive_calloc(1, sizeof *tls);
     tls->is_server = !host;
     tls->credentials = tls_credentials_take();
-    if (gnutls_init(&tls->session,
-                    (host ? GNUTLS_CLIENT : GNUTLS_SERVER) | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) ||
+    /* Unless it is forced, a client of TLS 1.2 shows no certificate with an EdDSA or RSA-PSS key. */
+    unsigned side = host ? GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT : GNUTLS_SERVER;
+    if (gnutls_init(&tls->session, side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) ||
         gnutls_priority_set_direct(tls->session, PRIORITIES, NULL) ||
         gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, tls_credentials_get(tls->credentials)))
         abort(); /* out of memory */

@@ -17,6 +17,9 @@
 
 #define FILE_BYTES ((size_t)1024 * 1024) /* a bundle with the authorities of a whole system is smaller */
 
+/* An organizational unit has up to 64 characters. */
+#define UNIT_BYTES (64 * 4 + 1)
+
 /* The time before the end of a certificate at which it should have been replaced. */
 #define SOON_S ((time_t)14 * 24 * 3600)
 
@@ -105,21 +108,28 @@ bool tls_is_for(gnutls_session_t session, const char *host)
     return is_for;
 }
 
+/* A name can have several units. One that cannot be read may be that of drones. */
+static bool has_drone_unit(gnutls_x509_crt_t certificate)
+{
+    for (unsigned i = 0;; i++) {
+        char unit[UNIT_BYTES] = "";
+        size_t bytes = sizeof unit;
+        int result = gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_ORGANIZATIONAL_UNIT_NAME, i,
+                                                   0, unit, &bytes);
+        if (result || strcmp(unit, HIVE_TLS_DRONE_UNIT) == 0)
+            return result != GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+    }
+}
+
 enum hive_tls_peer tls_role(gnutls_session_t session)
 {
     gnutls_x509_crt_t certificate;
-    char unit[64] = "";
-    size_t bytes = sizeof unit;
     int result;
     if (!take_certificate(session, &certificate, &result))
         return HIVE_TLS_CLIENT;
-    if (!result)
-        result = gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_ORGANIZATIONAL_UNIT_NAME, 0, 0,
-                                               unit, &bytes);
+    bool is_drone = result || has_drone_unit(certificate);
     gnutls_x509_crt_deinit(certificate);
-    bool has_no_unit = result == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
-    return has_no_unit || (!result && strcmp(unit, HIVE_TLS_DRONE_UNIT) != 0) ? HIVE_TLS_NODE
-                                                                              : HIVE_TLS_DRONE;
+    return is_drone ? HIVE_TLS_DRONE : HIVE_TLS_NODE;
 }
 
 /* ---- reading ---- */
@@ -162,6 +172,7 @@ static int check_own(struct tls_credentials *credentials, const struct hive_tls_
     gnutls_certificate_get_trust_list(credentials->certificates, &authorities);
     result = gnutls_x509_trust_list_verify_crt(authorities, chain, count, 0, &status, NULL);
     time_t end = gnutls_x509_crt_get_expiration_time(chain[0]);
+    bool is_for_servers = gnutls_x509_crt_check_key_purpose(chain[0], GNUTLS_KP_TLS_WWW_SERVER, 0);
     if (!gnutls_x509_trust_list_get_issuer(authorities, chain[count - 1], &authority, GNUTLS_TL_GET_COPY)) {
         note_end(credentials, authority);
         gnutls_x509_crt_deinit(authority);
@@ -173,8 +184,18 @@ static int check_own(struct tls_credentials *credentials, const struct hive_tls_
     gnutls_free(chain);
     if (result)
         return fail(error, files->certificate, result);
+    if (!is_for_servers)
+        return hive_error_set(error, -EINVAL,
+                              "the certificate in %s is not for servers: its extended key usage needs "
+                              "serverAuth and clientAuth",
+                              files->certificate);
     if (!status)
         return 0;
+    if (status & GNUTLS_CERT_SIGNER_NOT_FOUND)
+        return hive_error_set(error, -EINVAL,
+                              "the certificate in %s %s, or by an intermediate CA whose certificate must "
+                              "follow it in that file: its issuer is not in %s",
+                              files->certificate, tls_explain(status), files->ca);
     if (status & GNUTLS_CERT_NOT_ACTIVATED)
         return hive_error_set(error, -EINVAL,
                               "the certificate in %s is not valid yet: check the clock of this machine",
@@ -206,6 +227,11 @@ static int load(struct tls_credentials *credentials, const struct hive_tls_files
         if (code == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
             result = hive_error_set(error, -EINVAL, "the key in %s does not belong to the certificate in %s",
                                     files->key, files->certificate);
+        else if (code < 0 && key.size && strstr(texts[2].data, "ENCRYPTED")) /* in both forms of PEM */
+            result = hive_error_set(error, -EINVAL,
+                                    "the key in %s has a passphrase, which a node cannot ask for: remove it "
+                                    "with 'openssl pkey -in FILE -out NEW'",
+                                    files->key);
         else if (code < 0)
             result = hive_error_set(error, -EINVAL, "cannot use %s and %s: %s", files->certificate,
                                     files->key, gnutls_strerror(code));

@@ -20,11 +20,12 @@ class Authority:
         _openssl("req", "-x509", *KEY, "-keyout", self.key, "-out", self.path, "-days", "100", "-subj", f"/CN={name}",
                  "-addext", "keyUsage=critical,keyCertSign", environment=environment)  # fmt: skip
 
-    def options(self, name="node", hosts=("127.0.0.1",), unit=None, days=10, environment=None, key=KEY):
+    def options(self, name="node", hosts=("127.0.0.1",), unit=None, days=10, environment=None, key=KEY, extension=""):
         """The options of a node with a new certificate for these IP addresses. `environment`: see wrong_clock.py."""
         base = os.path.join(self.directory, f"{self.name}-{name}")
         with open(base + ".ext", "w", encoding="ascii") as extensions:
             extensions.write("subjectAltName=" + ",".join("IP:" + host for host in hosts) + "\nauthorityKeyIdentifier=keyid\n")
+            extensions.write(extension)
         subject = f"/CN={name}" + (f"/OU={unit}" if unit else "")
         _openssl("req", *key, "-keyout", base + "-key.pem", "-out", base + ".csr", "-subj", subject)
         _openssl("x509", "-req", "-in", base + ".csr", "-CA", self.path, "-CAkey", self.key, "-CAcreateserial",

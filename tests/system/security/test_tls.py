@@ -48,6 +48,38 @@ def test_a_cluster_with_certificates_of_its_own(authority, start_cluster):
     subprocess.run([os.path.join(ROOT, "share/examples/health-check.sh"), queen.address], env=environment, check=True)
 
 
+@pytest.mark.parametrize("kind", ["ed25519", "ed448", "rsa-pss"])
+def test_other_kinds_of_keys_work(authority, start_cluster, kind):
+    options = authority.options(key=["-newkey", kind, "-nodes"], unit="ops/OU=" + "w" * 64)
+    cluster = start_cluster(queens=2, drones=1, queen_options=options, drone_options=options, authority=authority.path)
+    assert cluster.put("a", b"1", via=cluster.followers()[0]).status == 201
+    cluster.await_drones()
+
+
+def refusal_at_the_start(options):
+    ended = hive("--queen", "--port", "0", "--advertise", "127.0.0.1:1", *options)
+    assert ended.returncode == 1
+    return ended.stderr.decode()
+
+
+def test_a_certificate_only_for_clients_is_refused_at_the_start(authority):
+    assert "is not for servers" in refusal_at_the_start(authority.options(extension="extendedKeyUsage=clientAuth"))
+
+
+def test_a_key_with_a_passphrase_is_refused_with_advice(authority):
+    assert "has a passphrase" in refusal_at_the_start(authority.options(key=["-newkey", "ed25519", "-passout", "pass:word"]))
+
+
+def test_a_missing_intermediate_certificate_is_named_and_can_be_added(authority, start_cluster):
+    root = authority.path
+    _, authority.path, _, authority.key, _, _ = authority.options("middle", extension="basicConstraints=CA:TRUE")
+    options = [*authority.options()[:-1], root]
+    assert "an intermediate CA whose certificate must follow it" in refusal_at_the_start(options)
+    with open(options[1], "ab") as chain:
+        chain.write(pathlib.Path(authority.path).read_bytes())
+    assert start_cluster(queens=2, queen_options=options, authority=root).put("a", b"1").status == 201
+
+
 def test_the_authority_is_replaced_while_the_cluster_works(authority, start_cluster, tmp_path):
     other, both = Authority(tmp_path, "other"), tmp_path / "both.pem"
     both.write_bytes(b"".join((tmp_path / f"{one.name}.pem").read_bytes() for one in (authority, other)))
@@ -115,6 +147,7 @@ def test_an_open_hivetop_knows_the_next_cluster_of_the_same_name(authority, star
     [
         ("other", "its certificate was signed by another CA than this cluster's"),
         ("old", "your certificate has expired"),
+        ("units", "your certificate is that of a drone: it does not make you a queen"),
         ("drone", "your certificate is that of a drone: it does not make you a queen"),
     ],
 )
@@ -130,6 +163,7 @@ def test_a_queen_with_a_wrong_certificate_is_refused(start_cluster, tmp_path, ki
     options = {
         "other": lambda: Authority(tmp_path, "other").options(),
         "old": lambda: authority.options("old", days=1, environment=long_ago),
+        "units": lambda: authority.options("units", unit="ops/OU=drone/OU=west"),
         "drone": lambda: authority.options("drone", unit="drone"),
     }[kind]()
     cluster.queen_options = [*cluster.timers(), *options]
