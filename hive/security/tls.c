@@ -45,7 +45,7 @@
 /* TLS 1.2 without the modes that are known to be weak. With TLS 1.3, anybody who reaches the port can send
  * messages after the handshake: GnuTLS keeps up to 16 MB of an unfinished one, and never returns from an
  * empty record (_gnutls_parse_record_buffered_msgs, in 3.7.9 and still in 3.8.13). */
-#define PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:+SIGN-EDDSA-ED448:%SERVER_PRECEDENCE"
+#define PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:%SERVER_PRECEDENCE"
 
 /* A handshake with more bytes is broken off. Most of them are certificates. GnuTLS keeps an unfinished
  * message of up to 16 MB, also from clients that have no certificate. */

@@ -48,7 +48,7 @@ def test_a_cluster_with_certificates_of_its_own(authority, start_cluster):
     subprocess.run([os.path.join(ROOT, "share/examples/health-check.sh"), queen.address], env=environment, check=True)
 
 
-@pytest.mark.parametrize("kind", ["ed25519", "ed448", "rsa-pss"])
+@pytest.mark.parametrize("kind", ["ed25519", "rsa-pss"])
 def test_other_kinds_of_keys_work(authority, start_cluster, kind):
     options = authority.options(key=["-newkey", kind, "-nodes"], unit="ops/OU=" + "w" * 64)
     cluster = start_cluster(queens=2, drones=1, queen_options=options, drone_options=options, authority=authority.path)
