@@ -7,6 +7,8 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include "internal/parse.h"
+
 #define FORM "HOST:PORT such as 127.0.0.1:8080 or [::1]:8080"
 
 static bool is_host_name(const char *host)
@@ -80,10 +82,8 @@ void hive_address_format(const struct hive_address *address, char text[HIVE_ADDR
 const char *hive_address_normalize(const char *text, char normal[HIVE_ADDRESS_BYTES])
 {
     struct hive_address address = {0};
-    if (!text || hive_address_parse(text, &address, NULL))
+    if (!text || hive_parse_address(text, &address, NULL))
         return text;
-    if (strcasecmp(address.host, "localhost") == 0)
-        snprintf(address.host, sizeof address.host, "127.0.0.1");
     hive_address_format(&address, normal);
     return normal;
 }

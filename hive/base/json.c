@@ -32,10 +32,8 @@ static int check_escapes(const char *data, size_t bytes, struct hive_error *erro
             continue;
         for (int i = 2; i < ESCAPE_BYTES; i++)
             if (i >= end - at || !isxdigit((unsigned char)at[i]))
-                return hive_error_set(
-                    error, -EINVAL,
-                    "not JSON: \\u at byte %zu needs four hexadecimal digits; a backslash is written as \\\\",
-                    (size_t)(at - data) + 1);
+                return json_refuse_at(
+                    data, at, "\\u needs four hexadecimal digits; a backslash is written as \\\\", error);
         if (memcmp(at + 2, "0000", 4) == 0)
             return refuse_nul(error);
     }
@@ -49,23 +47,20 @@ cJSON *hive_json_parse_object(const char *data, size_t bytes, struct hive_error 
         return NULL;
     }
     if (!hive_is_utf8(data, bytes)) {
-        hive_error_set(error, -EINVAL, "not JSON: the text is not UTF-8");
+        size_t valid = 0;
+        for (size_t more; (more = hive_utf8_character(data + valid, bytes - valid));)
+            valid += more;
+        json_refuse_at(data, data + valid, "the text is not UTF-8", error);
         return NULL;
     }
     if (memchr(data, '\0', bytes) ? refuse_nul(error) : check_escapes(data, bytes, error))
         return NULL;
-    const char *end = NULL;
+    const char *end = data;
     cJSON *object = cJSON_ParseWithLengthOpts(data, bytes, &end, false);
-    if (!object) {
-        hive_error_set(error, -EINVAL, "not JSON: byte %zu is unexpected",
-                       end ? (size_t)(end - data) + 1 : 1);
-        return NULL;
-    }
     while (end < data + bytes && strchr(" \t\r\n", *end))
         end++;
-    if (end < data + bytes) {
-        hive_error_set(error, -EINVAL, "not JSON: unexpected text after the end, at byte %zu",
-                       (size_t)(end - data) + 1);
+    if (!object || end < data + bytes) {
+        json_refuse_syntax(data, bytes, end, error);
     } else if (!cJSON_IsObject(object)) {
         hive_error_set(error, -EINVAL, "a JSON object {…} was expected");
     } else {

@@ -10,4 +10,10 @@
 int json_find_typed(const cJSON *object, const char *name, cJSON_bool (*is_type)(const cJSON *),
                     const char *type, const cJSON **item, struct hive_error *error);
 
+/* Sets a message with the line and column of `place` in `data`. Returns -EINVAL. */
+int json_refuse_at(const char *data, const char *place, const char *cause, struct hive_error *error);
+
+/* The same for the first mistake in a text without NULs, which cJSON has read only up to `stop`. */
+int json_refuse_syntax(const char *data, size_t bytes, const char *stop, struct hive_error *error);
+
 #endif
