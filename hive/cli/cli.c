@@ -16,6 +16,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "hive/terminal.h"
+#include "internal/text.h"
 
 /* The message was about the command line. */
 static bool is_usage_error;
@@ -288,6 +289,20 @@ int cli_read_input(const char *path, size_t max_bytes, struct hive_buffer *conte
     if (strcmp(path, "-") == 0 && isatty(STDIN_FILENO))
         fputs("hive: reading from the terminal: Ctrl-D ends the input\n", stderr);
     return hive_file_read_input(path, max_bytes, content, error);
+}
+
+cJSON *cli_read_json_file(const char *path)
+{
+    const char *name = strcmp(path, "-") == 0 ? "standard input" : path;
+    struct hive_buffer text = {0};
+    struct hive_error error;
+    cJSON *json = NULL;
+    if (cli_read_input(path, HIVE_BODY_BYTES, &text, &error) || hive_text_decode(name, &text, &error))
+        cli_fail(HIVE_EXIT_USAGE, "--file: %s", error.message);
+    else if (!(json = hive_json_parse_object(text.data, text.size, &error)))
+        cli_fail(HIVE_EXIT_USAGE, "%s: %s", name, error.message);
+    hive_buffer_finish(&text);
+    return json;
 }
 
 char *cli_path(const char *start, const char *name, const char *end)

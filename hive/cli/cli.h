@@ -140,6 +140,10 @@ cJSON *cli_get_pages(const struct cli *cli, const char *first, const char *array
 /* hive_file_read_input(), with a hint if it waits for a person. */
 int cli_read_input(const char *path, size_t max_bytes, struct hive_buffer *content, struct hive_error *error);
 
+/* The JSON object in the file of --file, which the caller deletes; or NULL, after printing the file, line
+ * and cause. */
+cJSON *cli_read_json_file(const char *path);
+
 /* START, then NAME encoded for a URL, then END: "/tasks/" "task-1" "/release". The caller owns it. */
 char *cli_path(const char *start, const char *name, const char *end);
 

@@ -4,6 +4,7 @@
 #include <stddef.h>
 
 #include "cli/cli.h"
+#include "internal/parse.h"
 
 struct replica_options {
     const char *data_directory;
@@ -38,9 +39,8 @@ const struct hive_option cli_replica_options[] = {
 /* The port is the first of the arguments. */
 static int parse_port(const char *text, uint16_t *port, struct hive_error *error)
 {
-    char *end;
-    long number = strtol(text, &end, 10);
-    if (*end || number < 1 || number > UINT16_MAX)
+    int64_t number;
+    if (hive_parse_int(text, 1, UINT16_MAX, &number))
         return hive_error_set(error, -1, "'%s' is no port: give a number from 1 to %d", text, UINT16_MAX);
     *port = (uint16_t)number;
     return 0;

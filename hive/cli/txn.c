@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/parse.h"
 
 struct txn {
     struct cli cli;
@@ -91,12 +92,13 @@ static bool add_comparison(struct txn *txn, size_t *at, cJSON *step)
     if (*how == 'v')
         return add_value(txn, at, step);
     const char *index = next_word(txn, at, "N");
-    char *end = NULL;
+    int64_t number;
     if (!index)
         return false;
-    cJSON_AddNumberToObject(step, "index", (double)strtoull(index, &end, 10));
-    if (!*end && *index >= '0' && *index <= '9')
+    if (hive_parse_int(index, 0, INT64_MAX, &number) == 0) {
+        cJSON_AddNumberToObject(step, "index", (double)number);
         return true;
+    }
     cli_fail(HIVE_EXIT_USAGE, "'%s' is no index", index);
     return false;
 }
@@ -154,8 +156,7 @@ static char *read_words(struct txn *txn)
 
 static char *read_document(struct txn *txn, enum hive_exit *exit_status)
 {
-    struct hive_buffer text = {0};
-    struct hive_error error;
+    cJSON *json = NULL;
     *exit_status = HIVE_EXIT_USAGE;
     if (txn->ttl_ms && txn->lease)
         cli_fail(HIVE_EXIT_USAGE, "--ttl and --lease cannot be combined");
@@ -166,12 +167,9 @@ static char *read_document(struct txn *txn, enum hive_exit *exit_status)
     else if (txn->ttl_ms || txn->lease)
         cli_fail(HIVE_EXIT_USAGE, "--ttl and --lease cannot be combined with --file: give each put in the "
                                   "file a \"ttl_s\" or a \"lease\"");
-    else if (cli_read_input(txn->file, HIVE_BODY_BYTES, &text, &error) == 0)
-        return hive_buffer_take(&text);
     else
-        cli_fail(HIVE_EXIT_USAGE, "--file: %s", error.message);
-    hive_buffer_finish(&text);
-    return NULL;
+        json = cli_read_json_file(txn->file);
+    return json ? hive_json_print_and_delete(json) : NULL;
 }
 
 /* ---- the answer ---- */

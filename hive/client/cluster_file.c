@@ -1,6 +1,7 @@
 /* The cluster state file: one JSON file per local cluster, by which the programs find it. Here is its
  * content, and how it is read and written. */
 #include <errno.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "client/clusters.h"
@@ -203,7 +204,7 @@ struct hive_cluster_file_node *hive_cluster_file_node(const struct hive_cluster_
                                                       const char *name)
 {
     for (size_t i = 0; i < cluster_file->node_count; i++)
-        if (strcmp(cluster_file->nodes[i].name, name) == 0)
+        if (strcasecmp(cluster_file->nodes[i].name, name) == 0)
             return &cluster_file->nodes[i];
     return NULL;
 }

@@ -11,24 +11,21 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/tls.h"
+#include "internal/parse.h"
+#include "internal/text.h"
 #include "security/token.h"
 
-#define JOINED_BYTES      ((size_t)64 * 1024)
-#define TARGET_SEPARATORS ", \t\n"
+#define JOINED_BYTES ((size_t)64 * 1024)
 
 static int add_address(struct hive_target *target, const char *source, const char *text,
                        struct hive_error *error)
 {
     struct hive_address address;
-    int result = hive_address_parse(text, &address, error);
+    int result = hive_parse_address(text, &address, error);
     if (!result && !address.port)
         result = hive_error_set(error, -EINVAL, "'%.200s' has no port to connect to", text);
     if (result)
         return hive_error_prefix(error, result, "%s", source);
-    /* As nodes do. Some versions of curl try ::1 first, where another user can listen, and pass on requests
-     * that were signed for "localhost". */
-    if (strcasecmp(address.host, "localhost") == 0)
-        snprintf(address.host, sizeof address.host, "127.0.0.1");
     target->addresses = hive_realloc(target->addresses, target->count + 1, sizeof *target->addresses);
     hive_address_format(&address, target->addresses[target->count++]);
     return 0;
@@ -42,17 +39,15 @@ static int take_list(struct hive_target *target, const struct hive_strings *list
     return result;
 }
 
-static int take_environment(struct hive_target *target, const char *list, struct hive_error *error)
+static int take_text(struct hive_target *target, const char *source, const char *list,
+                     struct hive_error *error)
 {
     int result = 0;
-    char *copy = hive_strdup(list), *rest;
-    for (char *text = strtok_r(copy, TARGET_SEPARATORS, &rest); text && !result;
-         text = strtok_r(NULL, TARGET_SEPARATORS, &rest))
-        result = add_address(target, "$HIVE_CONNECT", text, error);
-    free(copy);
+    for (char *text; !result && (text = hive_parse_item(&list)); free(text))
+        result = add_address(target, source, text, error);
     if (!result && !target->count)
         result =
-            hive_error_set(error, -EINVAL, "$HIVE_CONNECT contains no address: write HOST:PORT, or unset it");
+            hive_error_set(error, -EINVAL, "%s contains no address: write HOST:PORT, or unset it", source);
     return result;
 }
 
@@ -161,12 +156,32 @@ static int take_joined_addresses(struct hive_target *target, struct hive_error *
 {
     struct hive_buffer list = {0};
     char *path = joined_path("connect");
-    int result = path ? hive_file_read(path, JOINED_BYTES, &list, error) : -ENOENT;
-    if (!result)
-        result = take_environment(target, list.data, error);
+    int result = path ? hive_text_read(path, JOINED_BYTES, &list, error) : -ENOENT;
+    struct hive_lines lines = {.name = path, .rest = list.data};
+    for (char *line; !result && (line = hive_lines_next(&lines));)
+        if (take_text(target, "the list of queens", line, error))
+            result = hive_lines_locate(&lines, -EINVAL, error);
+    if (!result && !target->count)
+        result = hive_error_set(error, -EINVAL, "%s contains no address: write HOST:PORT", path);
+    hive_lines_finish(&lines);
     hive_buffer_finish(&list);
     free(path);
     return result;
+}
+
+/* Whether TLS is used depends on the cluster's authority. But who writes https:// must not get less. */
+static int check_encryption(const struct hive_strings *connect, const char *environment,
+                            struct hive_error *error)
+{
+    size_t count = connect ? connect->count : 0;
+    bool wants_tls = !count && environment && strcasestr(environment, "https://");
+    for (size_t i = 0; i < count; i++)
+        wants_tls |= strcasestr(connect->items[i], "https://") != NULL;
+    if (!wants_tls || hive_tls_files())
+        return 0;
+    return hive_error_set(error, -EINVAL,
+                          "https:// needs the cluster's certificate authority: set HIVE_TLS_CA "
+                          "to its ca.pem, or name the launcher's cluster with --cluster");
 }
 
 int hive_target_find(const struct hive_strings *connect, const char *cluster, struct hive_target *target,
@@ -179,7 +194,7 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
     if (connect && connect->count)
         result = take_list(target, connect, error);
     else if (!is_named && environment && *environment)
-        result = take_environment(target, environment, error);
+        result = take_text(target, "$HIVE_CONNECT", environment, error);
 
     bool is_local = is_named || !target->count;
     if (is_local && !is_named)
@@ -199,6 +214,8 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
     }
     if (!is_local && !result)
         result = take_credentials(target, is_joined, error);
+    if (!result)
+        result = check_encryption(connect, is_named ? NULL : environment, error);
     if (result)
         hive_target_finish(target);
     return result;

@@ -4,7 +4,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <strings.h>
 #include <sys/stat.h>
 
 #include "api/node.h"
@@ -15,6 +14,7 @@
 #include "hive/memory.h"
 #include "hive/options.h"
 #include "hive/process.h"
+#include "internal/parse.h"
 #include "security/token.h"
 #include "supervisor/cgroup.h"
 
@@ -32,8 +32,9 @@ static const char *const on_exit_names[] = {"kill", "keep", NULL};
 static int configure_allow(const struct cli_node *node, struct node_config *config, struct hive_error *error)
 {
     for (size_t i = 0; i < node->allow.count; i++) {
-        bool is_exec = strcmp(node->allow.items[i], "exec") == 0;
-        if (!is_exec && strcmp(node->allow.items[i], "container") != 0)
+        int kind = hive_parse_choice(node->allow.items[i], (const char *const[]){"exec", "container", NULL});
+        bool is_exec = kind == 0;
+        if (kind < 0)
             return hive_error_set(error, -EINVAL, "--allow %.40s: it can only be 'exec' or 'container'",
                                   node->allow.items[i]);
         config->allow_exec |= is_exec;
@@ -90,7 +91,6 @@ static int check_mode(const struct cli_node *node, struct hive_error *error)
         {"restore", true, node->restore != NULL},
         {"force-new-cluster", true, node->force_new_cluster},
         {"state-machine", true, node->state_machine != NULL},
-        {"read-lease", true, node->read_lease},
         {"name", false, node->name != NULL},
         {"hollow", false, node->hollow > 0},
         {"capacity", false, node->capacity > 0},
@@ -105,6 +105,8 @@ static int check_mode(const struct cli_node *node, struct hive_error *error)
             return hive_error_set(error, -EINVAL, "--%s is for %s", options[i].option,
                                   is_drone ? "queens: leave it out, or add --queen"
                                            : "drones: leave it out, or run a drone with --queen-host");
+    if (is_drone && node->read_lease) /* 0.3.0 accepted it */
+        hive_log_warning("--read-lease has no effect on a drone", LOG_S("advice", "leave it out"));
     if (node->state_machine && !*node->state_machine)
         return hive_error_set(error, -EINVAL, "--state-machine is empty: give a command, or leave it out");
     if (node->hollow && node->allow.count)
@@ -179,12 +181,8 @@ static int check_times(const struct cli_node *node, struct hive_error *error)
 static int parse_address(const char *option, const char *text, struct hive_address *address,
                          struct hive_error *error)
 {
-    int result = hive_address_parse(text, address, error);
-    if (result)
-        return hive_error_prefix(error, result, "--%s", option);
-    if (strcasecmp(address->host, "localhost") == 0)
-        snprintf(address->host, sizeof address->host, "%s", DEFAULT_HOST);
-    return 0;
+    int result = hive_parse_address(text, address, error);
+    return result ? hive_error_prefix(error, result, "--%s", option) : 0;
 }
 
 static int parse_address_to_call(const char *option, const char *text, struct hive_address *address,
@@ -207,7 +205,7 @@ static int find_own_host(const struct hive_strings *queens, char host[HIVE_ADDRE
         struct hive_address queen;
         struct sockaddr_storage resolved;
         socklen_t bytes;
-        if (hive_address_parse(queens->items[i], &queen, NULL))
+        if (hive_parse_address(queens->items[i], &queen, NULL))
             return 0; /* see configure_queens */
         int result = hive_address_resolve(&queen, &resolved, &bytes, error);
         if (!result && hive_address_is_loopback(&resolved))
@@ -685,7 +683,7 @@ const struct hive_option cli_node_options[] = {
     {OPTION("snapshot-entries", INT, snapshot_entries, "N"), .group = QUEENS,
      .help = "Take a snapshot and discard the log before it after this many entries (0, which is never)",
      .max = INT64_C(1) << 50},
-    {OPTION("snapshot-bytes", INT, snapshot_bytes, "N"), .group = QUEENS,
+    {OPTION("snapshot-bytes", INT, snapshot_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
      .help = "The same, after this many bytes of commands (67108864, which is 64 MiB; 0: never)",
      .max = INT64_C(1) << 50},
     {OPTION("snapshot-interval", MS, snapshot_interval_ms, "TIME"), .group = QUEENS,
@@ -693,7 +691,7 @@ const struct hive_option cli_node_options[] = {
              "snapshot's size, so that a few changes do not rewrite a large state; unless half of the data "
              "was deleted",
      .min = 1000, .max = 366 * (int64_t)DAY_MS},
-    {OPTION("max-store-bytes", INT, max_store_bytes, "N"), .group = QUEENS,
+    {OPTION("max-store-bytes", INT, max_store_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
      .help =
          "Limit for the total size of keys and values, where each key counts at least 128 bytes: the leader "
          "refuses writes that exceed it, but those in flight can overshoot it (1073741824, which is 1 GiB; "
@@ -706,7 +704,7 @@ const struct hive_option cli_node_options[] = {
      .help = "Let the leader answer reads from a lease, without contacting the others. This relies on the "
              "clocks staying within --clock-drift. Use it on all queens of a group, or on none: to change "
              "that, stop all of them"},
-    {OPTION("clock-drift", INT, clock_drift_percent, "PERCENT"), .group = QUEENS,
+    {OPTION("clock-drift", INT, clock_drift_percent, "PERCENT"), .unit = "percent", .group = QUEENS,
      .help = "Maximum difference in speed between the clocks of two queens in percent, for --read-lease (10)",
      .max = 90},
 
@@ -731,7 +729,7 @@ const struct hive_option cli_node_options[] = {
      .help =
          "How many CPUs programs can reserve with 'hive run --cpus' (default: all that this process may use)",
      .min = 1, .max = 1000000},
-    {OPTION("memory", INT, memory_mb, "MB"), .group = DRONES, .unit = "megabytes",
+    {OPTION("memory", INT, memory_mb, "SIZE"), .group = DRONES, .unit = "megabytes",
      .help = "The same for memory, with 'hive run --memory'", .min = 1, .max = INT32_MAX},
     {OPTION("label", LIST, labels, "NAME=VALUE"), .group = DRONES,
      .help = "A label by which 'hive run --label' can choose this drone; can be repeated"},

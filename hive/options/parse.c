@@ -7,7 +7,9 @@
 #include "hive/memory.h"
 #include "hive/version.h"
 #include "internal/nearest.h"
+#include "internal/parse.h"
 #include "options/command.h"
+#include "options/timers.h"
 
 /* See hive_options_list_before_program. */
 static const struct hive_option *list_before_program;
@@ -21,6 +23,7 @@ struct parser {
     const struct hive_option *list; /* the last list that took its value from argv[list_end - 1], or NULL */
     int list_end;
     bool has_selector;
+    struct options_timers timers;
     struct hive_strings *arguments;
     struct hive_error *error;
 };
@@ -63,8 +66,14 @@ static bool is_of_verbs(const struct hive_command *command, const char *name, ch
     return false;
 }
 
-/* Finds the option called `name`, or the only one that begins with it. Otherwise returns NULL with a
- * message. */
+/* As "env-file" extends "env". */
+static bool extends(const char *name, const char *stem)
+{
+    return strncmp(name, stem, strlen(stem)) == 0 && name[strlen(stem)] == '-';
+}
+
+/* Finds the option called `name`, or the only one that begins with it. Extensions of that one do not count,
+ * so that adding them breaks no abbreviation. Otherwise returns NULL with a message. */
 static const struct hive_option *find_long(const struct parser *parser, const char *name)
 {
     const struct hive_option *option, *found = NULL;
@@ -79,13 +88,17 @@ static const struct hive_option *find_long(const struct parser *parser, const ch
         hive_nearest_consider(&nearest, option->name);
         if (bytes == 0 || strncmp(option->name, name, bytes) != 0)
             continue;
-        found = option;
+        if (!found || extends(found->name, option->name))
+            found = option;
         if (used < sizeof matches)
             used += (size_t)snprintf(matches + used, sizeof matches - used, "%s--%s", count ? ", " : "",
                                      option->name);
         count++;
     }
-    if (count == 1)
+    size_t extensions = 0;
+    for (size_t i = 0; found && (option = options_at(parser->command, i))->name; i++)
+        extensions += extends(option->name, found->name);
+    if (count == 1 + extensions)
         return found;
     if (count > 1)
         hive_error_set(parser->error, -EINVAL, "'--%s' could be any of %s", name, matches);
@@ -109,11 +122,13 @@ static int check_next_word(const struct parser *parser, const struct hive_option
     struct hive_address first, second;
     const char *value = parser->argv[parser->next - 1], *next = parser->argv[parser->next];
     const char *last = strrchr(value, ',');
-    if (parser->command->arguments_max == 0 || !next ||
-        hive_address_parse(last ? last + 1 : value, &first, NULL) || hive_address_parse(next, &second, NULL))
+    /* After a plain address, a URL is an argument. */
+    bool is_other_form = next && strchr(next, '/') && !strchr(value, '/');
+    if (!next || is_other_form || hive_parse_address(last ? last + 1 : value, &first, NULL) ||
+        hive_parse_address(next, &second, NULL))
         return 0;
     bool is_number =
-        *next == '[' || (strchr(second.host, '.') && !second.host[strspn(second.host, "0123456789.")]);
+        strchr(next, '[') || (strchr(next, '.') && !second.host[strspn(second.host, "0123456789.")]);
     if (!is_number && first.port != second.port)
         return 0;
     return hive_error_set(
@@ -122,16 +137,32 @@ static int check_next_word(const struct parser *parser, const struct hive_option
         option->name, option->name, value);
 }
 
+static int set_value(struct parser *parser, const struct hive_option *option, const char *text, void *field)
+{
+    if (options_timers_defer(&parser->timers, option, text))
+        return 0;
+    int result = options_set_value(option, text, field, parser->error);
+    if (strcmp(option->name, "json") == 0)
+        options_wants_json = result || option->type != HIVE_OPTION_FLAG || *(bool *)field;
+    return result;
+}
+
+/* True if the next word is another item of this list. In "--hosts a status", it is a misplaced verb. */
+static bool continues_list(const struct parser *parser, const struct hive_option *option)
+{
+    const char *word = parser->next < parser->argc ? parser->argv[parser->next] : "-";
+    if (option->type != HIVE_OPTION_LIST)
+        return option->type == HIVE_OPTION_WORDS && *word != '-';
+    return *word != '-' && !(parser->command->verbs && hive_options_find_verb(parser->command, word, NULL));
+}
+
 /* Sets an option from the value that is attached to it, or from the next words. */
 static int take_value(struct parser *parser, const struct hive_option *option, const char *attached)
 {
     bool is_common = false;
     for (const struct hive_option *common = options_common; common->name; common++)
         is_common = is_common || common == option;
-    options_wants_json = options_wants_json || strcmp(option->name, "json") == 0;
     void *field = (char *)(is_common ? &parser->common : parser->target) + option->offset;
-    if (option->type == HIVE_OPTION_FLAG && attached)
-        return hive_error_set(parser->error, -EINVAL, "--%s takes no value", option->name);
     if (option->is_selector && parser->has_selector)
         return hive_error_set(parser->error, -EINVAL,
                               "--%s can be given only once: use one command for each value", option->name);
@@ -141,7 +172,7 @@ static int take_value(struct parser *parser, const struct hive_option *option, c
         parser->list_end = parser->next;
     }
     if (option->type == HIVE_OPTION_FLAG || attached)
-        return options_set_value(option, attached, field, parser->error);
+        return set_value(parser, option, attached, field);
 
     /* "-" is often a file, and "-5" a number: they are values. */
     const char *word = parser->next < parser->argc ? parser->argv[parser->next] : NULL;
@@ -155,16 +186,15 @@ static int take_value(struct parser *parser, const struct hive_option *option, c
                               option->name, options_value_form(option));
     }
     parser->next++;
-    int result = options_set_value(option, word, field, parser->error);
+    int result = set_value(parser, option, word, field);
     if (is_list(option)) {
         parser->list = option;
         parser->list_end = parser->next;
     }
-    if (option->type == HIVE_OPTION_LIST)
+    if (option->type == HIVE_OPTION_LIST && parser->command->arguments_max != 0)
         return result ? result : check_next_word(parser, option);
-    while (option->type == HIVE_OPTION_WORDS && result == 0 && parser->next < parser->argc &&
-           parser->argv[parser->next][0] != '-')
-        result = options_set_value(option, parser->argv[parser->next++], field, parser->error);
+    while (result == 0 && continues_list(parser, option))
+        result = set_value(parser, option, parser->argv[parser->next++], field);
     return result;
 }
 
@@ -218,7 +248,8 @@ static int add_argument(const struct parser *parser, const char *word)
             list_before_program = list;
         return 0;
     }
-    if (max == 0 && list && list->type == HIVE_OPTION_LIST)
+    if (max == 0 && list && list->type == HIVE_OPTION_LIST &&
+        !(command->verbs && hive_options_find_verb(command, word, NULL)))
         return hive_error_set(
             parser->error, -EINVAL,
             "unexpected '%s': --%s takes one value; separate several by commas, or repeat --%s", word,
@@ -258,6 +289,7 @@ int hive_options_parse(const struct hive_command *command, int argc, char **argv
         .argv = argv,
         .target = target,
         .common = {.generate_completion = -1},
+        .timers = {.command = command, .target = target},
         .arguments = arguments,
         .error = error,
     };
@@ -282,6 +314,8 @@ int hive_options_parse(const struct hive_command *command, int argc, char **argv
         if (command->program_argument && arguments->count == (size_t)command->program_argument)
             takes_options = false;
     }
+    if (result == 0)
+        result = options_timers_set(&parser.timers, error);
     size_t count = arguments ? arguments->count : 0;
     if (result == 0 && (int)count < command->arguments_min)
         result = hive_error_set(error, -EINVAL, count ? "too few arguments: %s" : "arguments are missing: %s",

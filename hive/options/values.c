@@ -1,9 +1,12 @@
 /* Converts the value of an option to its type, and explains what is wrong with it. */
-#include <ctype.h>
 #include <errno.h>
+#include <math.h>
+#include <sys/stat.h>
 
 #include "hive/memory.h"
 #include "internal/nearest.h"
+#include "internal/parse.h"
+#include "internal/text.h"
 #include "options/command.h"
 
 void hive_strings_append(struct hive_strings *strings, const char *text, size_t bytes)
@@ -27,65 +30,37 @@ static bool is_in_range(const struct hive_option *option, int64_t value)
     return has_range ? value >= option->min && value <= option->max : value >= 0;
 }
 
-/* Parses "1.5s" by hand, since strtod accepts hexadecimal numbers and depends on the locale. A number without
- * a unit has *unit_ms (0: none is known, and only 0 needs none), which is set to the unit that was used. */
-static bool parse_amount(const char *text, size_t bytes, int64_t *unit_ms, int64_t *value_ms)
+static bool parse_whole_ms(const char *text, double *unit_ms, int64_t *whole_ms)
 {
-    static const struct {
-        const char *suffix;
-        int64_t ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"h", 3600 * 1000}, {"d", 24 * 3600 * 1000}};
-    int64_t number = 0, scale = 1;
-    size_t at = 0, digits = 0, i = 0;
-    bool has_point = false;
-    for (; at < bytes && (isdigit((unsigned char)text[at]) || (text[at] == '.' && !has_point)); at++) {
-        if (text[at] == '.') {
-            has_point = true;
-            continue;
-        }
-        if (++digits > 11) /* so that the number of milliseconds always fits */
-            return false;
-        number = number * 10 + (text[at] - '0');
-        scale *= has_point ? 10 : 1;
-    }
-    if (at < bytes) {
-        while (i < sizeof units / sizeof *units &&
-               (strlen(units[i].suffix) != bytes - at || memcmp(units[i].suffix, text + at, bytes - at) != 0))
-            i++;
-        if (i == sizeof units / sizeof *units)
-            return false;
-        *unit_ms = units[i].ms;
-    }
-    *value_ms = number * *unit_ms / scale;
-    return digits > 0 && number * *unit_ms % scale == 0 && (*unit_ms || number == 0);
-}
-
-/* One amount, or several with smaller and smaller units, as in "1h30m". */
-static bool parse_duration(const char *text, size_t bytes, int64_t *unit_ms, int64_t *value_ms)
-{
-    int64_t larger_unit_ms = INT64_MAX;
-    size_t at = 0;
-    *value_ms = 0;
-    do {
-        size_t end = at;
-        int64_t amount_ms;
-        while (end < bytes && !isalpha((unsigned char)text[end]))
-            end++;
-        while (end < bytes && isalpha((unsigned char)text[end]))
-            end++;
-        if (!parse_amount(text + at, end - at, unit_ms, &amount_ms) || *unit_ms >= larger_unit_ms)
-            return false;
-        *value_ms += amount_ms;
-        larger_unit_ms = *unit_ms;
-        at = end;
-    } while (at < bytes);
+    double ms;
+    if (hive_parse_time(text, unit_ms, &ms) || ms != floor(ms))
+        return false;
+    *whole_ms = (int64_t)ms;
     return true;
 }
 
 int hive_parse_duration(const char *text, int64_t *ms)
 {
-    int64_t unit_ms = 1000;
-    return parse_duration(text, strlen(text), &unit_ms, ms) ? 0 : -EINVAL;
+    double unit_ms = 1000;
+    return parse_whole_ms(text, &unit_ms, ms) ? 0 : -EINVAL;
+}
+
+/* In "1-2s", the second unit counts for both. Without any, they are milliseconds. */
+static bool parse_range(const char *text, int64_t *min_ms, int64_t *max_ms)
+{
+    static const char *const dashes[] = {"-", "–", ".."};
+    char *first = hive_strdup(text), *last = first;
+    for (size_t i = 0; i < sizeof dashes / sizeof *dashes && last == first; i++) {
+        char *dash = strstr(first, dashes[i]);
+        if (dash) {
+            *dash = '\0';
+            last = dash + strlen(dashes[i]);
+        }
+    }
+    double unit_ms = 1;
+    bool is_valid = parse_whole_ms(last, &unit_ms, max_ms) && parse_whole_ms(first, &unit_ms, min_ms);
+    free(first);
+    return is_valid;
 }
 
 /* "24h", "60s" or "100ms". */
@@ -105,19 +80,10 @@ static int set_duration(const struct hive_option *option, const char *text, stru
                         struct hive_error *error)
 {
     bool is_range = option->type == HIVE_OPTION_RANGE_MS;
-    const char *dash = is_range ? strchr(text, '-') : NULL, *last = dash ? dash + 1 : text;
-    int64_t unit_ms = is_range ? 0 : 1000, min_ms = 0, max_ms = 0;
-    bool is_valid = parse_duration(last, strlen(last), &unit_ms, &max_ms);
-    if (dash) /* "1-2s": the second unit counts for both */
-        is_valid = is_valid && parse_duration(text, (size_t)(dash - text), &unit_ms, &min_ms);
-    else
-        min_ms = max_ms;
-
-    size_t bytes = strspn(text, "0123456789.-");
-    if (!is_valid && is_range && isdigit((unsigned char)text[0]) && !text[bytes] &&
-        isdigit((unsigned char)text[bytes - 1]))
-        return hive_error_set(error, -EINVAL, "--%s needs a unit: '%sms' or '%ss', not '%s'", option->name,
-                              text, text, text);
+    int64_t min_ms = 0, max_ms = 0;
+    bool is_valid = is_range ? parse_range(text, &min_ms, &max_ms) : !hive_parse_duration(text, &min_ms);
+    if (!is_range)
+        max_ms = min_ms;
     if (!is_valid || !is_in_range(option, min_ms) || !is_in_range(option, max_ms)) {
         char range[64] = "", min[24], max[24];
         print_duration(option->min, min);
@@ -136,42 +102,87 @@ static int set_duration(const struct hive_option *option, const char *text, stru
     return 0;
 }
 
+static bool has_unit(const struct hive_option *option, const char *unit)
+{
+    return option->unit && strcmp(option->unit, unit) == 0;
+}
+
+/* What the option counts, if it is a size; or 0. */
+static int64_t unit_bytes(const struct hive_option *option)
+{
+    return has_unit(option, "megabytes") ? HIVE_MEGABYTE : has_unit(option, "bytes");
+}
+
+static bool parse_count(const struct hive_option *option, const char *text, int64_t *count)
+{
+    double number;
+    if (strchr(text, '+')) /* to tail(1), "+5" means from the fifth line on */
+        return false;
+    if (unit_bytes(option) && hive_parse_size(text, unit_bytes(option), count) == 0)
+        return true;
+    if ((has_unit(option, "percent") && hive_parse_percent(text, &number) == 0) ||
+        (has_unit(option, "times") && hive_parse_factor(text, &number) == 0)) {
+        *count = (int64_t)number;
+        return number == floor(number);
+    }
+    return hive_parse_int(text, INT64_MIN, INT64_MAX, count) == 0;
+}
+
 static int set_int(const struct hive_option *option, const char *text, int64_t *field,
                    struct hive_error *error)
 {
-    char *end, range[64] = "";
-    errno = 0;
-    long long value = strtoll(text, &end, 10);
-    if (end != text && !*end && !errno && !isspace((unsigned char)*text) && *text != '+' &&
-        is_in_range(option, value)) {
+    char range[64] = "";
+    int64_t value;
+    if (parse_count(option, text, &value) && is_in_range(option, value)) {
         *field = value;
         return 0;
     }
     if (option->min || option->max)
         snprintf(range, sizeof range, " from %lld to %lld", (long long)option->min, (long long)option->max);
-    return hive_error_set(error, -EINVAL, "--%s must be a whole number%s%s%s, not '%s'", option->name,
-                          option->unit ? " of " : "", option->unit ? option->unit : "", range, text);
+    return hive_error_set(error, -EINVAL, "--%s must be %sa whole number%s%s%s, not '%s'", option->name,
+                          unit_bytes(option) ? "a size (512M, 1.5Gi) or " : "", option->unit ? " of " : "",
+                          option->unit ? option->unit : "", range, text);
 }
 
 static int set_choice(const struct hive_option *option, const char *text, int *field,
                       struct hive_error *error)
 {
     struct hive_nearest nearest = {.typed = text};
-    for (int i = 0; option->choices[i]; i++) {
-        if (strcmp(option->choices[i], text) == 0) {
-            *field = i;
-            return 0;
-        }
-        hive_nearest_consider(&nearest, option->choices[i]);
+    int index = hive_parse_choice(text, option->choices);
+    if (index >= 0) {
+        *field = index;
+        return 0;
     }
+    for (int i = 0; option->choices[i]; i++)
+        hive_nearest_consider(&nearest, option->choices[i]);
     return hive_error_set(error, -EINVAL,
                           nearest.name ? "--%s must be one of %s, not '%s': did you mean '%s'?"
                                        : "--%s must be one of %s, not '%s'",
                           option->name, options_join_choices(option, ", "), text, nearest.name);
 }
 
-/* Between the items of a list. */
-#define SEPARATORS ", \t\n"
+/* If a list can also be given in a file, the blanks and commas in its name separate nothing. */
+static bool is_file(const struct hive_option *option, const char *text)
+{
+    struct stat status;
+    return option->completion && strcmp(option->completion, "file") == 0 &&
+           (stat(text, &status) == 0 ? !S_ISDIR(status.st_mode) : hive_text_is_path(text));
+}
+
+static int add_items(const struct hive_option *option, const char *text, struct hive_strings *list,
+                     struct hive_error *error)
+{
+    size_t before = list->count;
+    if (is_file(option, text))
+        hive_strings_append(list, text, strlen(text));
+    else
+        for (char *item; (item = hive_parse_item(&text)); free(item))
+            hive_strings_append(list, item, strlen(item));
+    if (list->count > before)
+        return 0;
+    /* For example, "--join" would have no effect, and the queen would form a new cluster. */
+    return hive_error_set(error, -EINVAL, "--%s is empty, perhaps a variable that is not set", option->name);
+}
 
 int options_set_value(const struct hive_option *option, const char *text, void *field,
                       struct hive_error *error)
@@ -180,23 +191,16 @@ int options_set_value(const struct hive_option *option, const char *text, void *
     int result = 0;
     switch (option->type) {
     case HIVE_OPTION_FLAG:
-        *(bool *)field = true;
+        if (hive_parse_bool(text ? text : "true", field))
+            return hive_error_set(error, -EINVAL, "--%s takes no value, or true or false, not '%s'",
+                                  option->name, text);
         break;
     case HIVE_OPTION_STRING:
         *(const char **)field = text;
         break;
     case HIVE_OPTION_LIST:
     case HIVE_OPTION_WORDS:
-        text += strspn(text, SEPARATORS);
-        if (!*text) /* for example, "--join" would have no effect, and the queen would form a new cluster */
-            return hive_error_set(error, -EINVAL, "--%s is empty, perhaps a variable that is not set",
-                                  option->name);
-        while (*text) {
-            size_t bytes = strcspn(text, SEPARATORS);
-            hive_strings_append(field, text, bytes);
-            text += bytes + strspn(text + bytes, SEPARATORS);
-        }
-        break;
+        return add_items(option, text, field, error);
     case HIVE_OPTION_TEXTS:
         hive_strings_append(field, text, strlen(text));
         break;

@@ -6,26 +6,34 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hive/file.h"
+#include "internal/text.h"
 
 #define TOKEN_FILE_BYTES 4096 /* room for white space; more is some other file, given by mistake */
 
 int hive_token_take(const char *source, const char *text, char token[HIVE_TOKEN_BYTES],
                     struct hive_error *error)
 {
-    size_t bytes = strlen(text);
-    while (bytes && strchr(" \t\r\n", text[bytes - 1]))
-        bytes--;
+    const char *whole = text;
+    text += hive_text_blanks(text);
+    size_t bytes = hive_text_word(text, "");
     if (!bytes)
         return hive_error_set(error, -EINVAL,
                               "%s contains no token: write one line of letters and digits to it", source);
     if (bytes >= HIVE_TOKEN_BYTES)
         return hive_error_set(error, -EINVAL, "the token in %s is longer than %d characters", source,
                               HIVE_TOKEN_BYTES - 1);
-    for (size_t i = 0; i < bytes; i++)
-        if (text[i] <= ' ' || text[i] > '~')
-            return hive_error_set(error, -EINVAL,
-                                  "the token in %s must be one word of printable ASCII characters", source);
+    const char *rest = text;
+    while (*rest > ' ' && *rest <= '~')
+        rest++;
+    rest += hive_text_blanks(rest);
+    int line = 1;
+    for (const char *at = whole; at < rest; at++)
+        line += *at == '\n';
+    if (*rest)
+        return hive_error_set(
+            error, -EINVAL,
+            "the token in %s must be one word of printable ASCII characters, but line %d has something else",
+            source, line);
     memcpy(token, text, bytes);
     token[bytes] = '\0';
     return 0;
@@ -34,9 +42,9 @@ int hive_token_take(const char *source, const char *text, char token[HIVE_TOKEN_
 int hive_token_read(const char *path, char token[HIVE_TOKEN_BYTES], struct hive_error *error)
 {
     struct hive_buffer content = {0};
-    int result = hive_file_read(path, TOKEN_FILE_BYTES, &content, error);
+    int result = hive_text_read(path, TOKEN_FILE_BYTES, &content, error);
     if (!result)
-        result = hive_token_take(path, content.data ? content.data : "", token, error);
+        result = hive_token_take(path, content.data, token, error);
     hive_buffer_finish(&content);
     return result;
 }

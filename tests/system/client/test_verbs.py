@@ -311,7 +311,7 @@ def test_update_lists_only_its_own_options():
 
 @pytest.mark.parametrize("start", [["run"], ["update", "web"], ["--queen-host", "127.0.0.1:1"]])
 def test_a_wrong_amount_of_memory_is_answered_with_the_unit(start):
-    assert b"number of megabytes" in hive(*start, "--memory", "1G").stderr
+    assert b"number of megabytes" in hive(*start, "--memory", "0.5").stderr
 
 
 def test_a_script_waits_for_queens_and_removes_all_keys(start_cluster):

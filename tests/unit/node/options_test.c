@@ -182,6 +182,51 @@ static void snapshots_and_leases_are_set_here(void **state)
     assert_int_equal(config.clock_drift_percent, 25);
 }
 
+static void bare_times_of_both_releases_keep_their_meaning(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *line;
+        int64_t election_ms, heartbeat_ms, lost_ms;
+        bool is_reported;
+    } cases[] = {
+        {"hive --queen --election-timeout 150-300 --heartbeat 50", 150, 50, 5000, true},
+        {"hive --queen --election-timeout 400-800", 400, 50, 5000, false},
+        {"hive --queen --heartbeat 20 --drone-lost 9000", 150, 20, 9000, true},
+        {"hive --queen --heartbeat 700 --election-timeout 2-4s", 2000, 700, 5000, true},
+        {"hive --queen --drone-lost 9000 --election-timeout 200", 200, 50, 9000, true},
+        {"hive --queen --heartbeat 1 --election-timeout 2-4s", 2000, 1000, 5000, false},
+        {"hive --queen --drone-lost 9000", 150, 50, 9000000, false},
+        {"hive --queen --heartbeat 50 --heartbeat 0.02 --drone-lost 30", 150, 20, 30000, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        configure_well(cases[i].line);
+        assert_int_equal(config.election_timeout.min_ms, cases[i].election_ms);
+        assert_int_equal(config.heartbeat_ms, cases[i].heartbeat_ms);
+        assert_int_equal(config.drone_lost_ms, cases[i].lost_ms);
+        assert_int_equal(strstr(warnings.data, " is taken as ") != NULL, cases[i].is_reported);
+    }
+    assert_int_equal(configure("hive --queen --drone-suspect 10"), -EINVAL); /* wrong in either unit */
+}
+
+static void values_can_be_written_as_elsewhere(void **state)
+{
+    (void)state;
+    static const char token[] = "\ufeff\r\n  0123456789abcdef0123456789\u00a0\r\n";
+    char *line =
+        hive_format("hive --queen --max-store-bytes 2GB --clock-drift 5%% --token-file %s/t", directory);
+    assert_int_equal(hive_file_write(strrchr(line, ' ') + 1, token, strlen(token), 0600, NULL), 0);
+    configure_well(line);
+    free(line);
+    assert_string_equal(config.token, "0123456789abcdef0123456789");
+    assert_int_equal(config.max_store_bytes, INT64_C(2) << 30);
+    assert_int_equal(config.clock_drift_percent, 5);
+    configure_well("hive --queen-host http://localhost:8080/ --memory 1Gi --read-lease");
+    assert_string_equal(config.queens.items[0], "127.0.0.1:8080");
+    assert_int_equal(config.memory_mb, 1024);
+    assert_non_null(strstr(warnings.data, "--read-lease has no effect"));
+}
+
 static void listen_and_advertise_override(void **state)
 {
     (void)state;
@@ -256,7 +301,6 @@ static void every_invalid_combination_is_reported_with_advice(void **state)
         {"hive --queen-host 127.0.0.1:8080 --standby", "--standby is for queens"},
         {"hive --queen-host 127.0.0.1:8080 --restore f", "--restore is for queens"},
         {"hive --queen-host 127.0.0.1:8080 --state-machine cat", "--state-machine is for queens"},
-        {"hive --queen-host 127.0.0.1:8080 --read-lease", "--read-lease is for queens"},
         {"hive --queen --label a=b", "--label is for drones"},
         {"hive --queen --cpus 1", "--cpus is for drones"},
         {"hive --queen --memory 100", "--memory is for drones"},
@@ -423,6 +467,8 @@ int main(void)
         TEST(all_queens_can_be_given_the_same_list),
         TEST(there_are_four_ways_to_a_group),
         TEST(snapshots_and_leases_are_set_here),
+        TEST(bare_times_of_both_releases_keep_their_meaning),
+        TEST(values_can_be_written_as_elsewhere),
         TEST(listen_and_advertise_override),
         TEST(every_invalid_combination_is_reported_with_advice),
         TEST(too_large_a_group_is_refused),

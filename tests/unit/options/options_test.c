@@ -152,6 +152,7 @@ static void options_can_be_written_in_several_forms(void **state)
         {"--queen --port 81 --host=a=b --format json", "a=b", 81, true, false, 1},
         {"-p82 -qQ --host=", "", 82, true, true, 0},
         {"-qp 83 --host -", "-", 83, true, false, 0},
+        {"-q --queen=No --quiet=true --format JSON --port _81 --hos a", "a", 81, false, true, 1},
         {"--host=--queen", "--queen", 8080, false, false, 0},
         /* the start of a name is enough if it is unambiguous, and a whole name takes precedence */
         {"--que --po 81 --host a", "a", 81, true, false, 0},
@@ -183,6 +184,7 @@ static void lists_arguments_and_texts_are_collected(void **state)
         {&plain, "--host-list=a,b -l c -ld, --host-list e", &settings.peers, "a b c d e", false},
         {&plain, "--host-list=,a,,b,", &settings.peers, "a b", false},
         {&plain, "--host-list _a_b,_c", &settings.peers, "a b c", false},
+        {&prog, "--host-list a b;c --queen", &settings.peers, "a b c", true},
         {&plain, "--host- a", &settings.peers, "a", false},
         {&plain, "--words --a_1,2 --words=b,c --words -q --words= -q", &settings.words, "--a 1,2 b,c -q ",
          true},
@@ -236,7 +238,7 @@ static void errors_name_the_option_and_the_remedy(void **state)
         {&plain, "--generate-m", "unknown option '--generate-m'"}, /* hidden ones cannot be abbreviated */
         {&plain, "--=x", "unknown option '--'"},
         {&plain, "-x", "'-x'"},
-        {&plain, "--queen=yes", "--queen takes no value"},
+        {&plain, "--queen=perhaps", "--queen takes no value"},
         {&plain, "--host --queen", "--host needs a value: --host TEXT"},
         {&plain, "--port", "--port needs a value: --port PORT"},
         {&plain, "--host-list", "--host-list needs a value: --host-list HOST:PORT"},
@@ -245,16 +247,13 @@ static void errors_name_the_option_and_the_remedy(void **state)
         {&plain, "--host-list ,", "--host-list is empty"}, /* "$A,$B" */
         {&plain, "--words a b", "unexpected argument 'b'"},
         {&plain, "--host-list=a b", "unexpected 'b': --host-list takes one value"},
-        {&plain, "--host-list a b",
-         "unexpected 'b': --host-list takes one value; separate several by commas"},
         {&plain, "--count 9223372036854775808", "--count must be a whole number, not"},
         {&plain, "--count -5", "--count must be a whole number, not '-5'"},
         {&plain, "--count +5",
          "--count must be a whole number, not '+5'"}, /* to tail(1), from the fifth on */
         {&plain, "--format jsn", "--format must be one of text, json, not 'jsn': did you mean 'json'?"},
-        {&plain, "--heartbeat 500",
+        {&plain, "--heartbeat 500000",
          "--heartbeat must be a duration (5 for seconds, 250ms, 2m) from 10ms to 60s"},
-        {&plain, "--an-election 150-300", "needs a unit: '150-300ms' or '150-300s', not '150-300'"},
         {&plain, "a", "unexpected argument 'a'"},
         {put, "", "arguments are missing: KEY [VALUE]"},
         {put, "a b c", "unexpected argument 'c' after "},
@@ -262,7 +261,7 @@ static void errors_name_the_option_and_the_remedy(void **state)
         {put, "n --zzzzzzzz", "write '--' before"},
         {&prog, "--queen ptu", "unknown verb 'ptu': did you mean 'put'?"},
         {&prog, "--queen put", "'put' must come first: prog put"},
-        {&prog, "--host-list a b", "separate several by commas"}, /* which is no verb */
+        {&prog, "--host-list a put", "'put' must come first"},
         {put, "--host-list 127.0.0.1:8080", "arguments are missing"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -286,6 +285,7 @@ static void an_address_after_a_list_is_no_argument(void **state)
     (void)state;
     static const char *const pairs[][2] = {{"127.0.0.1:8080", "127.0.0.1:8081"},
                                            {"q1:8080", "q2:8080"},
+                                           {"http://q1:8080", "http://q2:8080"},
                                            {"q1:8080,q2:81", "q3:81"},
                                            {"localhost:8080", "[::1]:8081"}};
     for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
@@ -308,10 +308,10 @@ static void numbers_durations_and_ranges_are_checked(void **state)
         int64_t values[9][2];
     } cases[] = {
         {"port", "from 1 to 65535", {"1", "65535"},
-         {"0", "65536", "-1", "", "80x", "_80", "0x50", "99999999999999999999"}, {{1}, {65535}}},
+         {"0", "65536", "-1", "", "80x", "8_0", "0x50", "99999999999999999999"}, {{1}, {65535}}},
         {"count", "whole number", {"9223372036854775807"}, {"-1"}, {{INT64_MAX}}},
         {"heartbeat", "from 10ms to 60s", {"250ms", "1.5s", "1m", "0.01s", "1.s", ".5s", "5", "0.2"},
-         {"0s", "9ms", "61s", "2m", "1h", "", "s", "10.5ms", "1..5s", "10_ms", "10S", "0x20", "-20", "1e3", "10msx",
+         {"0s", "9ms", "61s", "2m", "1h", "", "s", "10.5ms", "1..5s", "0x20", "-20", "1e3", "10msx",
           "10mss", "99999999999999999999s", "18446744073709552s"},
          {{250}, {1500}, {60000}, {10}, {1000}, {500}, {5000}, {200}}},
         {"an-election-with-a-long-name", "",
@@ -348,7 +348,7 @@ static void durations_can_have_days_and_several_units(void **state)
         const char *text;
         int64_t ms;
     } accepted[] = {{"1d", 86400000}, {"1h30m", 5400000}, {"1m0.5s", 60500}, {"1d1h1m1s1ms", 90061001}};
-    static const char *const refused[] = {"1h30", "30m1h", "1m1m", "1hm", "1h 30m", "1h-30m", "1h0"};
+    static const char *const refused[] = {"1h30", "30m1h", "1m1m", "1hm", "1h-30m", "1h0"};
     int64_t ms;
     for (size_t i = 0; i < sizeof accepted / sizeof *accepted; i++) {
         assert_int_equal(hive_parse_duration(accepted[i].text, &ms), 0);
