@@ -6,8 +6,10 @@
 #include "app.h"
 #include "export/export.h"
 #include "hive/cluster_file.h"
+#include "hive/memory.h"
 #include "hive/options.h"
 #include "hive/process.h"
+#include "internal/parse.h"
 #include "model/format.h"
 #include "ui/keys.h"
 
@@ -16,7 +18,7 @@
 
 static const struct hive_option options[] = {
     {.name = "connect",
-     .type = HIVE_OPTION_LIST,
+     .type = HIVE_OPTION_WORDS,
      .offset = OPTION(connect),
      .argument = "HOST:PORT",
      .help = "Watch the cluster of these nodes, separated by commas, instead of the one on this machine",
@@ -162,6 +164,20 @@ static struct hive_command command = {
              "given\n" HIVE_CLUSTER_FILES,
 };
 
+/* COLUMNSxROWS */
+static bool parse_size(struct app_options *given)
+{
+    char *first = hive_strdup(given->size), *second = first;
+    int64_t columns = 0, rows = 0;
+    strsep(&second, "xX");
+    bool is_valid = second && !hive_parse_int(first, SIZE_MIN, 999, &columns) &&
+                    !hive_parse_int(second, SIZE_MIN, 999, &rows);
+    free(first);
+    given->columns = (int)columns;
+    given->rows = (int)rows;
+    return is_valid;
+}
+
 static int check_export(struct app_options *given, struct hive_error *error)
 {
     if (!given->export)
@@ -170,11 +186,9 @@ static int check_export(struct app_options *given, struct hive_error *error)
         return hive_error_set(error, -EINVAL, "--export needs --replay; --record makes a recording");
     if (given->is_once || given->is_json)
         return hive_error_set(error, -EINVAL, "--export cannot be combined with --once or --json");
-    int bytes = 0;
     given->columns = 100;
     given->rows = 30;
-    if (given->size && (sscanf(given->size, "%3dx%3d%n", &given->columns, &given->rows, &bytes) != 2 ||
-                        given->size[bytes] || given->columns < SIZE_MIN || given->rows < SIZE_MIN))
+    if (given->size && !parse_size(given))
         return hive_error_set(error, -EINVAL, "--size takes a size such as 100x30, not \"%s\"", given->size);
     return export_check_path(given->export, error);
 }
@@ -200,9 +214,8 @@ static int check(struct app_options *given, struct hive_error *error)
         return -EINVAL;
     if (!given->speed)
         return 0;
-    char *end;
-    double factor = given->speed_factor = strtod(given->speed, &end);
-    if (end == given->speed || *end || !(factor >= PLAYBACK_SPEED_MIN && factor <= PLAYBACK_SPEED_MAX))
+    if (hive_parse_factor(given->speed, &given->speed_factor) || given->speed_factor < PLAYBACK_SPEED_MIN ||
+        given->speed_factor > PLAYBACK_SPEED_MAX)
         return hive_error_set(error, -EINVAL, "--speed takes a factor from 0.0625 to 64, not \"%s\"",
                               given->speed);
     return 0;

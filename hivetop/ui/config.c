@@ -1,13 +1,13 @@
 /* "name = value" lines. Comments, unknown settings and the order of lines are kept. */
 #include "ui/config.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,6 +15,9 @@
 #include "hive/error.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "internal/assignments.h"
+#include "internal/nearest.h"
+#include "internal/parse.h"
 #include "model/format.h"
 #include "terminal/palette.h"
 #include "ui/ui.h"
@@ -26,7 +29,8 @@
 
 static bool read_theme(struct settings *settings, const char *value)
 {
-    const char *name = palette_find(value);
+    int index = hive_parse_choice(value, palette_names);
+    const char *name = index < 0 ? palette_find(value) : palette_names[index];
     if (name)
         snprintf(settings->theme, sizeof settings->theme, "%s", name);
     return name != NULL;
@@ -49,13 +53,14 @@ static void write_interval(const struct settings *settings, char value[VALUE_BYT
 
 static bool read_sort(struct settings *settings, const char *value)
 {
-    for (int i = 0; i < SORT_COUNT; i++) {
-        if (strcmp(sort_names[i], value) == 0) {
-            settings->sort = (enum sort_column)i;
-            return true;
-        }
-    }
-    return false;
+    /* The columns that only 0.3.0 had, and those that come nearest. */
+    static const char *const old_names[] = {"vote", "age", "health", NULL};
+    static const char *const new_names[] = {"term", "rtt", "state"};
+    int old = hive_parse_choice(value, old_names);
+    int index = hive_parse_choice(old < 0 ? value : new_names[old], sort_names);
+    if (index >= 0)
+        settings->sort = (enum sort_column)index;
+    return index >= 0;
 }
 
 static void write_sort(const struct settings *settings, char value[VALUE_BYTES])
@@ -63,16 +68,10 @@ static void write_sort(const struct settings *settings, char value[VALUE_BYTES])
     snprintf(value, VALUE_BYTES, "%s", sort_names[settings->sort]);
 }
 
-static bool read_flag(bool *flag, const char *value)
-{
-    *flag = strcmp(value, "on") == 0;
-    return *flag || strcmp(value, "off") == 0;
-}
-
 #define FLAG(name, member)                                                                                   \
     static bool read_##name(struct settings *settings, const char *value)                                    \
     {                                                                                                        \
-        return read_flag(&settings->member, value);                                                          \
+        return hive_parse_bool(value, &settings->member) == 0;                                               \
     }                                                                                                        \
     static void write_##name(const struct settings *settings, char value[VALUE_BYTES])                       \
     {                                                                                                        \
@@ -83,25 +82,31 @@ FLAG(reverse, is_sort_reversed)
 FLAG(details, has_details)
 FLAG(mouse, has_mouse)
 
+static const char *const on_or_off[] = {"on", "off", NULL};
+static const char *const intervals[] = {"a time from 100ms to 60s", NULL};
+
 /* clang-format off */
 static const struct setting {
     const char *name;
     bool (*read)(struct settings *settings, const char *value);
     void (*write)(const struct settings *settings, char value[VALUE_BYTES]);
+    const char *const *forms; /* for messages */
 } table[] = {
-    {"theme",    read_theme,    write_theme},
-    {"interval", read_interval, write_interval},
-    {"sort",     read_sort,     write_sort},
-    {"reverse",  read_reverse,  write_reverse},
-    {"details",  read_details,  write_details},
-    {"mouse",    read_mouse,    write_mouse},
+    {"theme",    read_theme,    write_theme,    palette_names},
+    {"interval", read_interval, write_interval, intervals},
+    {"sort",     read_sort,     write_sort,     sort_names},
+    {"reverse",  read_reverse,  write_reverse,  on_or_off},
+    {"details",  read_details,  write_details,  on_or_off},
+    {"mouse",    read_mouse,    write_mouse,    on_or_off},
 };
 /* clang-format on */
 
-static const struct setting *find(const char *name, size_t bytes)
+#define SETTINGS (sizeof table / sizeof *table)
+
+static const struct setting *find(const char *name)
 {
-    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-        if (strlen(table[i].name) == bytes && memcmp(table[i].name, name, bytes) == 0)
+    for (size_t i = 0; i < SETTINGS; i++) {
+        if (strcasecmp(table[i].name, name) == 0)
             return &table[i];
     }
     return NULL;
@@ -109,58 +114,54 @@ static const struct setting *find(const char *name, size_t bytes)
 
 /* ---- lines ---- */
 
-struct part {
-    const char *start;
-    size_t bytes;
-};
-
-static struct part trim(const char *start, const char *end)
+static int refuse_name(const char *name, struct hive_error *error)
 {
-    while (start < end && isspace((unsigned char)*start))
-        start++;
-    while (start < end && isspace((unsigned char)end[-1]))
-        end--;
-    return (struct part){start, (size_t)(end - start)};
+    struct hive_nearest nearest = {.typed = name};
+    for (size_t i = 0; i < SETTINGS; i++)
+        hive_nearest_consider(&nearest, table[i].name);
+    return hive_error_set(error, -ENOENT,
+                          nearest.name ? "unknown setting '%.40s': did you mean '%s'?"
+                                       : "unknown setting '%.40s'",
+                          name, nearest.name);
 }
 
-/* Splits "name = value". False if there is no "="; empty lines and comments have no name either. */
-static bool split(struct part line, struct part *name, struct part *value)
+static int refuse_value(const struct setting *setting, const char *value, struct hive_error *error)
 {
-    struct part text = trim(line.start, line.start + line.bytes);
-    const char *end = text.start + text.bytes;
-    const char *equals = text.bytes ? memchr(text.start, '=', text.bytes) : NULL;
-    *name = *value = (struct part){text.start, 0};
-    if (text.bytes == 0 || *text.start == '#')
-        return false;
-    *name = equals ? trim(text.start, equals) : text;
-    *value = equals ? trim(equals + 1, end) : *value;
-    return equals && name->bytes > 0;
+    struct hive_buffer forms = {0};
+    for (size_t i = 0; setting->forms[i]; i++)
+        hive_buffer_format(&forms, "%s%s",
+                           !i                      ? ""
+                           : setting->forms[i + 1] ? ", "
+                                                   : " or ",
+                           setting->forms[i]);
+    hive_error_set(error, -EINVAL, "%s cannot be '%.40s': write %s", setting->name, value, forms.data);
+    hive_buffer_finish(&forms);
+    return -EINVAL;
 }
 
-static bool next_line(const char **at, const char *end, struct part *line)
+/* Applies all valid lines, and reports the first wrong one. An unknown name may be of a newer version, so it
+ * does not count as damage, and is reported only if there is none. */
+static int take_lines(struct config *config, const char *text, struct hive_error *error)
 {
-    if (*at >= end)
-        return false;
-    const char *newline = memchr(*at, '\n', (size_t)(end - *at));
-    *line = (struct part){*at, (size_t)((newline ? newline : end) - *at)};
-    *at += line->bytes + 1;
-    return true;
-}
-
-static bool take_line(struct settings *settings, struct part line)
-{
-    struct part name, value;
-    char text[VALUE_BYTES];
-    if (!split(line, &name, &value))
-        return name.bytes == 0;
-    const struct setting *setting = find(name.start, name.bytes);
-    if (!setting)
-        return true; /* of a newer version */
-    if (value.bytes >= sizeof text)
-        return false;
-    memcpy(text, value.start, value.bytes);
-    text[value.bytes] = '\0';
-    return setting->read(settings, text);
+    const char *slash = strrchr(config->path, '/'); /* the status line is short, so the path comes last */
+    struct hive_lines lines = {.name = slash ? slash + 1 : config->path, .rest = text};
+    struct hive_assignment line;
+    struct hive_error cause;
+    int result = 0;
+    for (int code; (code = hive_assignments_next(&lines, &line, &cause));) {
+        if (code > 0) {
+            const struct setting *setting = find(line.name);
+            if (setting && setting->read(&config->settings, line.value))
+                continue;
+            code = setting ? refuse_value(setting, line.value, &cause) : refuse_name(line.name, &cause);
+            hive_lines_locate(&lines, code, &cause);
+        }
+        if (!result || (code == -EINVAL && !config->is_damaged))
+            result = hive_error_set(error, -EINVAL, "%s (%.200s)", cause.message, config->path);
+        config->is_damaged |= code == -EINVAL;
+    }
+    hive_lines_finish(&lines);
+    return result;
 }
 
 /* ---- the file ---- */
@@ -177,26 +178,12 @@ int config_load(struct config *config, const char *path, struct hive_error *erro
 {
     struct hive_buffer content = {0};
     config->path = path ? hive_strdup(path) : usual_path();
-    int result = config->path ? hive_file_read(config->path, CONFIG_BYTES, &content, error) : 0;
-    if (result == -ENOENT) {
-        result = 0;
-    } else if (result) {
-        config->is_damaged = true;
-    }
-    const char *at = content.data, *end = content.data + content.size;
-    struct part line;
-    for (int number = 1; !result && content.size && next_line(&at, end, &line); number++) {
-        struct settings before = config->settings;
-        if (take_line(&config->settings, line) && !memchr(line.start, '\0', line.bytes))
-            continue;
-        config->settings = before;
-        if (!config->is_damaged)
-            hive_error_set(error, -EINVAL, "line %d is not a valid setting: %.*s (%.200s)", number,
-                           line.bytes > 60 ? 60 : (int)line.bytes, line.start, config->path);
-        config->is_damaged = true;
-    }
+    int result = config->path ? hive_text_read(config->path, CONFIG_BYTES, &content, error) : -ENOENT;
+    config->is_damaged = result && result != -ENOENT;
+    if (!result)
+        result = take_lines(config, content.data, error);
     hive_buffer_finish(&content);
-    return result ? result : config->is_damaged ? -EINVAL : 0;
+    return result == -ENOENT ? 0 : result;
 }
 
 void config_finish(struct config *config)
@@ -218,21 +205,25 @@ static bool has_changed(const struct setting *setting, const struct settings *be
 static void rewrite(const struct hive_buffer *content, const struct settings *before,
                     const struct settings *now, struct hive_buffer *out)
 {
-    bool is_written[sizeof table / sizeof *table] = {false};
+    bool is_written[SETTINGS] = {false};
     char text[VALUE_BYTES];
-    const char *at = content->data, *end = content->data + content->size;
-    struct part line, name, value;
-    while (content->size && next_line(&at, end, &line)) {
-        const struct setting *setting = split(line, &name, &value) ? find(name.start, name.bytes) : NULL;
+    const char *kept = content->size ? content->data : "";
+    struct hive_lines lines = {.name = "", .rest = kept};
+    struct hive_assignment line;
+    for (int code; (code = hive_assignments_next(&lines, &line, NULL));) {
+        const struct setting *setting = code > 0 ? find(line.name) : NULL;
         if (setting && has_changed(setting, before, now, text)) {
-            hive_buffer_format(out, "%s = %s\n", setting->name, text);
+            hive_buffer_format(out, "%.*s%s%s", (int)(line.start - kept), kept, text,
+                               *line.end == '#' ? " " : "");
+            kept = line.end;
             is_written[setting - table] = true;
-        } else {
-            hive_buffer_append(out, line.start, line.bytes);
-            hive_buffer_append_text(out, "\n");
         }
     }
-    for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+    hive_lines_finish(&lines);
+    hive_buffer_append_text(out, kept);
+    if (out->size && out->data[out->size - 1] != '\n')
+        hive_buffer_append_text(out, "\n");
+    for (size_t i = 0; i < SETTINGS; i++) {
         if (!is_written[i] && has_changed(&table[i], before, now, text))
             hive_buffer_format(out, "%s = %s\n", table[i].name, text);
     }
@@ -262,7 +253,7 @@ int config_save(struct config *config, const struct settings *settings, struct h
     if (config->is_damaged)
         return hive_error_set(error, -EINVAL, "settings were not saved; correct or remove the file: %.200s",
                               config->path);
-    int result = hive_file_read(config->path, CONFIG_BYTES, &content, error);
+    int result = hive_text_read(config->path, CONFIG_BYTES, &content, error);
     if (result == 0 || result == -ENOENT) {
         rewrite(&content, &config->settings, settings, &changed);
         result = changed.size ? write_file(config->path, &changed, error) : 0;

@@ -26,7 +26,7 @@ struct config {
 };
 
 /* Reads the file at `path`, or the default one (NULL), over the present settings. A missing file is no
- * error. -EINVAL and a message with the line if it is damaged; all other lines are used. */
+ * error. -EINVAL and a message with the line if one is wrong or unknown; all others are used. */
 int config_load(struct config *config, const char *path, struct hive_error *error);
 void config_finish(struct config *config);
 

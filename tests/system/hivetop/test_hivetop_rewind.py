@@ -283,7 +283,7 @@ def test_command_lines_that_contradict_themselves():
         (["--replay", "x", "--record", "y"], b"--record"),
         (["--replay", "x", "--speed", "0"], b"--speed takes"),
         (["--replay", "x", "--speed", "nan"], b"--speed takes"),
-        (["--replay", "x", "--speed", "2x"], b"--speed takes"),
+        (["--replay", "x", "--speed", "2s"], b"--speed takes"),
         (["--speed", "2"], b"--replay"),
         (["--at", "2s"], b"--replay"),
         (["--config", "x", "--no-config"], b"--no-config"),
@@ -344,7 +344,7 @@ def test_settings_are_saved(open_terminal, tmp_path):
 
     config.write_text("interval = 2\nsort = sideways\n")
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("line 2 is not a valid setting: sort = sideways")
+    terminal.await_text("hivetop.conf:2: sort cannot be 'sideways'")
     terminal.await_text("LIVE 2s")
     terminal.press("+")
     terminal.await_text("settings were not saved")

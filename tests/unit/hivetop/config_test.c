@@ -86,10 +86,31 @@ CONFIG_TEST(settings_are_read)
     assert_true(settings->is_sort_reversed && settings->has_details && !settings->has_mouse);
 }
 
+CONFIG_TEST(settings_are_read_as_people_write_them)
+{
+    write_config("\ufeffInterval = 2s\r\ntheme: \"Dark\"\r\nSORT=vote # of 0.3.0\r\nmouse = No");
+    assert_int_equal(config_load(&config, path, &error), 0);
+    assert_int_equal(config.settings.interval_ms, 2000);
+    assert_string_equal(config.settings.theme, "dark");
+    assert_int_equal(config.settings.sort, SORT_TERM);
+    assert_false(config.settings.has_mouse);
+    assert_int_equal(save_sort(SORT_LAG), 0);
+    assert_file("Interval = 2s\ntheme: \"Dark\"\nSORT=lag # of 0.3.0\nmouse = No\n");
+}
+
+CONFIG_TEST(a_mistyped_name_is_reported)
+{
+    write_config("\nintervall = 2\nsort = lag\n");
+    assert_int_equal(config_load(&config, path, &error), -EINVAL);
+    assert_non_null(
+        strstr(error.message, "hivetop.conf:2: unknown setting 'intervall': did you mean 'interval'?"));
+    assert_int_equal(config.settings.sort, SORT_LAG);
+}
+
 CONFIG_TEST(only_changed_settings_are_written)
 {
     write_config("# mine\nlater = 7\nsort = lag\n\ninterval = 2\n");
-    assert_int_equal(config_load(&config, path, &error), 0);
+    assert_int_equal(config_load(&config, path, &error), -EINVAL); /* "later" is reported, and kept */
     struct settings settings = config.settings;
     settings.sort = SORT_TERM;
     snprintf(settings.theme, sizeof settings.theme, "mono");
@@ -103,12 +124,13 @@ CONFIG_TEST(a_damaged_file_is_reported_and_not_changed)
 {
     static const struct {
         const char *text, *line;
-    } cases[] = {{"theme = dark\nsort = sideways\n", "line 2"},
-                 {"interval = 0.5\nsort\n", "line 2"},
-                 {"interval = 1000000\n", "line 1"},
-                 {"mouse = maybe\n", "line 1"},
-                 {"theme = none that exists, and a very long name that fits nowhere at all\n", "line 1"},
-                 {"nonsense\nsort = lag\n", "line 1"}};
+    } cases[] = {
+        {"theme = dark\nsort = sideways\n", "hivetop.conf:2: "},
+        {"interval = 0.5\nsort\n", "hivetop.conf:2: "},
+        {"interval = 1000000\n", "hivetop.conf:1: "},
+        {"mouse = maybe\n", "hivetop.conf:1: "},
+        {"theme = none that exists, and a very long name that fits nowhere at all\n", "hivetop.conf:1: "},
+        {"nonsense\nsort = lag\n", "hivetop.conf:1: "}};
     for (size_t i = 0; i < LENGTH(cases); i++) {
         reset();
         write_config(cases[i].text);
