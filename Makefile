@@ -224,7 +224,7 @@ $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(COMMON)
 
 # libFuzzer has their main function. Other builds only link them, so that they stay in step with the code.
 $(BUILD)/fuzzers/%: LINKER = $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,-Xlinker --defsym=main=LLVMFuzzerTestOneInput)
-$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(COREHIVE) $(COMMON)
+$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(COREHIVE) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
@@ -265,7 +265,7 @@ mutants: test-deps ## Seed a bug at a time into the core, and show which test fi
 	@$(PYTHON) tests/mutants/run
 
 FUZZ_SECONDS ?= 60
-fuzz: deps ## Fuzz the readers of logs and snapshots, each for FUZZ_SECONDS=60 (needs clang with libFuzzer)
+fuzz: deps ## Fuzz the parsers, each for FUZZ_SECONDS=60 (needs clang with libFuzzer)
 	@$(MAKE) --no-print-directory fuzzers VARIANT=fuzz CC=clang
 	@cd build/fuzz && for name in $(notdir $(FUZZERS)); do mkdir -p corpus/$$name && \
 	  fuzzers/$$name -max_len=4096 -max_total_time=$(FUZZ_SECONDS) -verbosity=0 -print_final_stats=1 corpus/$$name || exit; done

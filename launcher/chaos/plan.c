@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <strings.h>
 
 #include "hive/buffer.h"
 #include "hive/error.h"
@@ -204,7 +205,7 @@ int chaos_kinds_parse(const struct hive_strings *words, unsigned *kinds, struct 
     *kinds = 0;
     for (size_t i = 0; i < words->count; i++) {
         int kind = 0;
-        while (kind < CHAOS_KINDS && strcmp(chaos_kind_names[kind], words->items[i]) != 0)
+        while (kind < CHAOS_KINDS && strcasecmp(chaos_kind_names[kind], words->items[i]) != 0)
             kind++;
         if (kind == CHAOS_KINDS)
             return hive_error_set(

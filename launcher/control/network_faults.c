@@ -2,7 +2,6 @@
  * their addresses and processes change. */
 #include "control/network_faults.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,6 +17,7 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/parse.h"
 
 /* What a node has to know of a rule, besides the address that it is for. */
 #define EFFECTS                                                                                              \
@@ -144,75 +144,39 @@ char *links_node_json(const struct links *links, const struct hive_cluster_file 
 
 /* ---- how people write faults ---- */
 
-/* Parses digits with a decimal point. (strtod also accepts hexadecimal numbers, infinity and the locale's
- * point.) Returns their end, or NULL if there are none. */
-static const char *parse_number(const char *text, double *value)
-{
-    double scale = 1;
-    size_t digits = 0;
-    bool has_point = false;
-    *value = 0;
-    for (; isdigit((unsigned char)*text) || (*text == '.' && !has_point); text++) {
-        if (*text == '.') {
-            has_point = true;
-            continue;
-        }
-        if (++digits > 9)
-            return NULL;
-        scale *= has_point ? 10 : 1;
-        *value = *value * 10 + (*text - '0');
-    }
-    *value /= scale;
-    return digits ? text : NULL;
-}
-
-/* Parses a number and its unit, which is stored in `*unit_ms`. Without a unit, the one already stored
- * applies; if that is 0, only the number 0 is valid. A percentage is one of `whole_ms` (negative:
- * percentages are invalid). */
-static const char *parse_duration(const char *text, double whole_ms, double *unit_ms, double *ms)
-{
-    text = parse_number(text, ms);
-    if (!text)
-        return NULL;
-    while (*text == ' ')
-        text++;
-    size_t unit_bytes = strncmp(text, "ms", 2) == 0 ? 2 : *text == 's' ? 1 : 0;
-    if (unit_bytes)
-        *unit_ms = unit_bytes == 2 ? 1 : 1000;
-    if (*text == '%' && whole_ms >= 0) {
-        *ms *= whole_ms / 100;
-        return text + 1;
-    }
-    if (*unit_ms == 0 && *ms > 0)
-        return NULL;
-    *ms *= *unit_ms;
-    return text + unit_bytes;
-}
-
-/* What follows "±", "+-", "+/-" or "~"; NULL if the text begins with something else. */
-static const char *skip_sign(const char *text)
+/* Ends the text at "±", "+-", "+/-" or "~", and returns what follows; or NULL. */
+static const char *cut_jitter(char *text)
 {
     static const char *const signs[] = {"±", "+/-", "+-", "~"};
-    while (*text == ' ')
-        text++;
-    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++)
-        if (strncmp(text, signs[i], strlen(signs[i])) == 0) {
-            text += strlen(signs[i]);
-            while (*text == ' ')
-                text++;
-            return text;
+    for (size_t i = 0; i < sizeof signs / sizeof *signs; i++) {
+        char *sign = strstr(text, signs[i]);
+        if (sign) {
+            *sign = '\0';
+            return sign + strlen(signs[i]);
         }
+    }
     return NULL;
+}
+
+/* A bare delay is milliseconds, and a bare jitter has the unit of the delay. */
+static int parse_delay(const char *text, double *delay_ms, double *jitter_ms)
+{
+    char *delay = hive_strdup(text);
+    const char *jitter = cut_jitter(delay);
+    double unit_ms = 1, percent = 0;
+    int result = hive_parse_time(delay, &unit_ms, delay_ms);
+    if (!result && jitter && hive_parse_time(jitter, &unit_ms, jitter_ms)) {
+        result = hive_parse_percent(jitter, &percent);
+        *jitter_ms = percent / 100 * *delay_ms;
+    }
+    free(delay);
+    return result;
 }
 
 int link_parse_delay(const char *text, struct link_change *change, struct hive_error *error)
 {
-    double delay_ms, jitter_ms = 0, unit_ms = 0;
-    const char *rest = parse_duration(text, -1, &unit_ms, &delay_ms);
-    const char *sign = rest && *rest ? skip_sign(rest) : NULL;
-    if (sign)
-        rest = parse_duration(sign, delay_ms, &unit_ms, &jitter_ms);
-    if (!rest || *rest || delay_ms > LINK_DELAY_MAX_MS)
+    double delay_ms, jitter_ms = 0;
+    if (parse_delay(text, &delay_ms, &jitter_ms) || delay_ms > LINK_DELAY_MAX_MS)
         return hive_error_set(
             error, -EINVAL,
             "invalid delay '%.40s': write up to a minute as 50ms, or 50ms±10 (also 50ms+-10, 50ms~10)", text);
@@ -227,10 +191,7 @@ int link_parse_delay(const char *text, struct link_change *change, struct hive_e
 
 int link_parse_loss(const char *text, struct link_change *change, struct hive_error *error)
 {
-    const char *rest = parse_number(text, &change->loss_percent);
-    if (rest && *rest == '%')
-        rest++;
-    if (!rest || *rest || change->loss_percent > 100)
+    if (hive_parse_percent(text, &change->loss_percent))
         return hive_error_set(error, -EINVAL, "invalid percentage '%.40s': write 0%% to 100%%", text);
     change->kind = LINK_LOSE;
     return 0;

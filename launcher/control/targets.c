@@ -8,35 +8,49 @@
 
 #include "control/cluster_status.h"
 #include "hive/memory.h"
+#include "internal/parse.h"
 
 /* From QUEENS on, a word means several nodes. */
 enum word { NAME, LEADER, FOLLOWER, RANDOM, QUEENS, DRONES, OTHERS, ALL };
 
-static const char *const words[] = {
-    [NAME] = "",         [LEADER] = "leader", [FOLLOWER] = "follower", [RANDOM] = "random",
-    [QUEENS] = "queens", [DRONES] = "drones", [OTHERS] = "others",     [ALL] = "all"};
+static const char *const words[] = {[NAME] = "",         [LEADER] = "leader", [FOLLOWER] = "follower",
+                                    [RANDOM] = "random", [QUEENS] = "queens", [DRONES] = "drones",
+                                    [OTHERS] = "others", [ALL] = "all",       NULL};
 
 static enum word word_of(const char *text)
 {
-    enum word word = ALL;
-    while (word > NAME && strcmp(words[word], text) != 0)
-        word--;
-    return word;
+    int word = hive_parse_choice(text, words);
+    return word < 0 ? NAME : (enum word)word;
 }
 
-/* Copies the part before the next comma, and returns what follows. */
-static const char *next_part(const char *text, char part[TARGET_BYTES])
+/* Copies the next name or word, and advances `*text`. False: there is none. */
+static bool next_part(const char **text, char part[TARGET_BYTES])
 {
-    size_t bytes = strcspn(text, ",");
-    snprintf(part, TARGET_BYTES, "%.*s", (int)bytes, text);
-    return text + bytes + (text[bytes] == ',');
+    char *item = hive_parse_item(text);
+    snprintf(part, TARGET_BYTES, "%s", item ? item : "");
+    free(item);
+    return *part;
+}
+
+static size_t count_parts(const char *target)
+{
+    char part[TARGET_BYTES];
+    size_t count = 0;
+    while (next_part(&target, part))
+        count++;
+    return count;
+}
+
+/* "q1," is a list of one. */
+static bool is_list(const char *target)
+{
+    return strchr(target, ',') || count_parts(target) > 1;
 }
 
 static bool has_word(const char *target, enum word word)
 {
     char part[TARGET_BYTES];
-    while (*target) {
-        target = next_part(target, part);
+    while (next_part(&target, part)) {
         if (word_of(part) == word)
             return true;
     }
@@ -62,9 +76,8 @@ bool target_comes_after(const char *target, const char *other_end)
 bool target_means_many(const char *target)
 {
     char part[TARGET_BYTES];
-    bool is_many = strchr(target, ',');
-    while (*target) {
-        target = next_part(target, part);
+    bool is_many = is_list(target);
+    while (next_part(&target, part)) {
         enum word word = word_of(part);
         if (word != NAME && word != QUEENS && word != DRONES && word != ALL)
             return false;
@@ -174,16 +187,16 @@ int target_find(const struct target_query *query, const char *target, size_t *no
     char part[TARGET_BYTES];
     int result = 0;
     *count = 0;
-    if (strchr(target, ',') && !query->allows_many)
+    if (count_parts(target) == 0)
+        return find_part(query, target, nodes, count, error);
+    if (is_list(target) && !query->allows_many)
         return hive_error_set(error, -ENOENT, "'%s' means several nodes: name one", target);
     /* Choices come second, so that they avoid the nodes that are named. */
     for (int is_second = 0; is_second <= 1 && !result; is_second++) {
-        const char *rest = target;
-        do {
-            rest = next_part(rest, part);
+        for (const char *rest = target; !result && next_part(&rest, part);) {
             if (has_choice(part) == is_second)
                 result = find_part(query, part, nodes, count, error);
-        } while (!result && *rest);
+        }
     }
     return result;
 }

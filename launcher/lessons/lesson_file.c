@@ -7,14 +7,16 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "hive/api.h"
 #include "hive/error.h"
-#include "hive/file.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/options.h"
+#include "internal/parse.h"
+#include "internal/text.h"
 #include "process/children.h"
 #include "process/words.h"
 
@@ -83,8 +85,8 @@ static int fail(const struct lesson *lesson, int line, struct hive_error *error,
 static enum lesson_word word_of(const char *name, size_t bytes)
 {
     enum lesson_word word = 0;
-    while (word < LESSON_WORDS &&
-           (strlen(instructions[word].name) != bytes || strncmp(instructions[word].name, name, bytes) != 0))
+    while (word < LESSON_WORDS && (strlen(instructions[word].name) != bytes ||
+                                   strncasecmp(instructions[word].name, name, bytes) != 0))
         word++;
     return word;
 }
@@ -92,9 +94,7 @@ static enum lesson_word word_of(const char *name, size_t bytes)
 static int take_number(struct lesson *lesson, const struct lesson_step *step, int64_t *number,
                        struct hive_error *error)
 {
-    char *end;
-    *number = strtoll(step->words.items[0], &end, 10);
-    if (*end || *number < 0 || *number > HIVE_QUEENS)
+    if (hive_parse_int(step->words.items[0], 0, HIVE_QUEENS, number))
         return fail(lesson, step->line, error, "'%.40s' is not a number from 0 to %d", step->words.items[0],
                     HIVE_QUEENS);
     return 0;
@@ -167,14 +167,18 @@ static int take_condition(const struct lesson *lesson, struct lesson_step *step,
     const char **words = step->words.items;
     size_t count = step->words.count;
     step->within_ms = step->word == LESSON_AWAIT ? AWAIT_MS : step->word == LESSON_NEVER ? NEVER_MS : 0;
-    if (count >= 2 && strcmp(words[count - 2], "within") == 0) {
-        char *unit;
-        double time_ms = strtod(words[count - 1], &unit);
-        time_ms *= strcmp(unit, "ms") == 0 ? 1 : strcmp(unit, "s") == 0 ? 1000 : 0;
-        if (!(time_ms > 0 && time_ms <= INT32_MAX))
+    size_t within = count > 3 && strcmp(words[1], "within") != 0 ? 3 : 1;
+    if (count > within + 1 && strcmp(words[within], "within") == 0) {
+        struct hive_buffer text = {0};
+        double unit_ms = 1000, time_ms = 0;
+        for (size_t i = within + 1; i < count; i++)
+            hive_buffer_format(&text, " %s", words[i]);
+        int result = hive_parse_time(text.data, &unit_ms, &time_ms);
+        hive_buffer_finish(&text);
+        if (result || time_ms <= 0 || time_ms > INT32_MAX)
             return fail(lesson, step->line, error, "write a time as 500ms or 5s");
         step->within_ms = (int64_t)time_ms;
-        count -= 2;
+        count = within;
     }
     step->comparison = LESSON_NO_OPERATOR;
     for (enum lesson_operator each = 0; count == 3 && each < LESSON_NO_OPERATOR; each++)
@@ -188,15 +192,12 @@ static int take_condition(const struct lesson *lesson, struct lesson_step *step,
 
 static int take_line(struct lesson *lesson, int number, const char *line, struct hive_error *error)
 {
-    line += strspn(line, " \t");
-    size_t bytes = strcspn(line, " \t");
-    if (!*line || *line == '#')
-        return 0;
+    size_t bytes = hive_text_word(line, "");
     struct lesson_step step = {.word = word_of(line, bytes), .line = number};
     if (step.word == LESSON_WORDS)
         return fail(lesson, number, error, "unknown instruction '%.*s': see share/lessons/README", (int)bytes,
                     line);
-    const char *rest = line + bytes + strspn(line + bytes, " \t");
+    const char *rest = line + bytes + hive_text_blanks(line + bytes);
     int result = split(lesson, &step, rest, error);
     if (!result && (step.word == LESSON_AWAIT || step.word == LESSON_CLAIM || step.word == LESSON_NEVER))
         result = take_condition(lesson, &step, error);
@@ -307,17 +308,10 @@ int lesson_parse(const char *path, const char *text, struct lesson *lesson, stru
 {
     *lesson = (struct lesson){.path = hive_strdup(path), .queens = 3, .place = INT64_MAX};
     int result = 0;
-    for (int number = 1; *text && !result; number++) {
-        size_t bytes = strcspn(text, "\r\n"), blank = bytes;
-        while (blank > 0 && (text[blank - 1] == ' ' || text[blank - 1] == '\t'))
-            blank--;
-        char *line = hive_format("%.*s", (int)blank, text);
-        result = take_line(lesson, number, line, error);
-        free(line);
-        text += bytes;
-        text += *text == '\r';
-        text += *text == '\n';
-    }
+    struct hive_lines lines = {.name = path, .rest = text};
+    for (const char *line; !result && (line = hive_lines_next(&lines));)
+        result = take_line(lesson, lines.number, line, error);
+    hive_lines_finish(&lines);
     if (!result && (!lesson->title || !lesson->count))
         result = hive_error_set(error, -EINVAL, "%s: a lesson needs a title and at least one step", path);
     if (!result)
@@ -336,9 +330,9 @@ int lesson_parse(const char *path, const char *text, struct lesson *lesson, stru
 int lesson_load(const char *path, struct lesson *lesson, struct hive_error *error)
 {
     struct hive_buffer text = {0};
-    int result = hive_file_read(path, FILE_BYTES, &text, error);
+    int result = hive_text_read(path, FILE_BYTES, &text, error);
     if (!result)
-        result = lesson_parse(path, text.data ? text.data : "", lesson, error);
+        result = lesson_parse(path, text.data, lesson, error);
     hive_buffer_finish(&text);
     return result;
 }
@@ -382,7 +376,8 @@ static size_t list_places(char *found[PLACES_MAX])
 
 int lesson_find(const char *name, char **path, struct hive_error *error)
 {
-    if (strchr(name, '/')) {
+    const char *dot = strrchr(name, '.');
+    if (strchr(name, '/') || (dot && strcmp(dot, SUFFIX) == 0)) {
         *path = hive_strdup(name);
         return 0;
     }

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/inotify.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
@@ -295,7 +296,7 @@ static bool is_wanted(const struct log_set *set, const char *name)
 {
     bool is_named = false;
     for (size_t i = 0; i < set->wanted->count; i++)
-        is_named |= strcmp(set->wanted->items[i], name) == 0;
+        is_named |= strcasecmp(set->wanted->items[i], name) == 0;
     return is_named || set->wanted->count == 0;
 }
 

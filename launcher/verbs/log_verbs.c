@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "cluster/layout.h"
@@ -22,9 +23,10 @@ static enum hive_exit check_names(const struct verb *verb, const struct log_set 
 {
     for (size_t i = 0; i < verb->words.count; i++) {
         const char *name = verb->words.items[i];
-        bool is_known = strcmp(name, "launcher") == 0 || hive_cluster_file_node(&verb->cluster_file, name);
+        bool is_known =
+            strcasecmp(name, "launcher") == 0 || hive_cluster_file_node(&verb->cluster_file, name);
         for (size_t file = 0; file < set->count; file++)
-            is_known |= strcmp(set->files[file].name, name) == 0;
+            is_known |= strcasecmp(set->files[file].name, name) == 0;
         if (is_known)
             continue;
         fprintf(stderr,
@@ -113,13 +115,15 @@ static enum hive_exit attach_node(const struct verb *verb)
     struct log_set set;
     struct log_print print;
     struct log_follow changes;
-    if (!hive_cluster_file_node(cluster_file, attached.name)) {
+    const struct hive_cluster_file_node *node = hive_cluster_file_node(cluster_file, attached.name);
+    if (!node) {
         fprintf(stderr,
                 "launcher: there is no node '%s' in cluster %s: 'launcher status' lists them, and --cluster "
                 "chooses a cluster\n",
                 attached.name, cluster_file->name);
         return HIVE_EXIT_NOT_FOUND;
     }
+    attached.name = node->name;
     log_print_init(&print, false, 0);
     log_set_init(&set, cluster_file, &verb->words);
     log_follow_begin(&changes, cluster_file);

@@ -19,6 +19,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "internal/parse.h"
 #include "verbs/verbs.h"
 
 #define TIMEOUT_MS   1000
@@ -190,14 +191,15 @@ int why_run(const struct hive_command *command, int argc, char **argv)
     if (!begin(&why, command, argc, argv, &status))
         return finish(&why, status);
     const char *term = why.verb.words.count ? why.verb.words.items[0] : "";
-    if (strspn(term, "0123456789") != strlen(term)) {
+    int64_t number = 0;
+    if (*term && hive_parse_int(term, 0, INT64_MAX, &number)) {
         struct hive_error error;
         hive_error_set(&error, -EINVAL, "'%.40s' is not a term: use the number of one", term);
         return finish(&why, hive_options_usage_error(command, &error));
     }
     const struct hive_event *chain[HIVE_STORY_EVENTS];
     const struct hive_event *event =
-        *term ? hive_story_election(&why.story, strtoull(term, NULL, 10)) : last_election(&why);
+        *term ? hive_story_election(&why.story, (uint64_t)number) : last_election(&why);
     if (!event && !why.has_answer) {
         fputs("launcher: no queen answers: 'launcher status' shows which ones are down or paused\n", stderr);
         return finish(&why, HIVE_EXIT_UNAVAILABLE);

@@ -38,7 +38,8 @@ static void delays_can_be_written_in_several_ways(void **state)
         {"50ms+/-10", 50, 10}, {"50ms~10ms", 50, 10}, {"50 ms ± 10 ms", 50, 10},
 
         {"50ms", 50, 0},       {"1.5s", 1500, 0},     {"1s~0.25s", 1000, 250},   {"200ms±20%", 200, 40},
-        {"0", 0, 0},           {"60s", 60000, 0},     {"5ms±5", 5, 5},
+        {"0", 0, 0},           {"60s", 60000, 0},     {"5ms±5", 5, 5},           {"50", 50, 0},
+        {"50~20%", 50, 10},    {"0,5 Sec", 500, 0},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct link_change change = {.kind = LINK_CUT};
@@ -49,8 +50,8 @@ static void delays_can_be_written_in_several_ways(void **state)
         assert_int_equal(change.jitter_ms, cases[i].jitter_ms);
     }
     static const char *const wrong[] = {
-        "50",   "50±10", "",    "ms",      "-5",  "50x", "50ms±",          "50ms10", "±5", "61s", "5±6",
-        "0x10", "1e3",   "50%", "50ms±5x", "5 0", "inf", "50ms±10ms more", "1.2.3",  ".",  "~10", "50ms±-5"};
+        "",    "ms",      "-5",  "50x", "50ms±",          "50ms10", "±5", "61s", "5±6",    "0x10",
+        "50%", "50ms±5x", "5 0", "inf", "50ms±10ms more", "1.2.3",  ".",  "~10", "50ms±-5"};
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         struct link_change change;
         struct hive_error error;
