@@ -190,13 +190,29 @@ static int take_condition(const struct lesson *lesson, struct lesson_step *step,
     return 0;
 }
 
-static int take_line(struct lesson *lesson, int number, const char *line, struct hive_error *error)
+/* Outside quotes, every kind of blank separates words. A condition with no-break spaces would be one word,
+ * which is always true. */
+static void unify_blanks(char *text)
+{
+    for (char quote = '\0'; *text; text++) {
+        if (*text == '\\' && quote != '\'' && text[1])
+            text++;
+        else if (quote ? *text == quote : *text == '\'' || *text == '"')
+            quote = quote ? '\0' : *text;
+        else if (!quote && *text != ' ')
+            memset(text, ' ', hive_text_blanks(text));
+    }
+}
+
+static int take_line(struct lesson *lesson, int number, char *line, struct hive_error *error)
 {
     size_t bytes = hive_text_word(line, "");
     struct lesson_step step = {.word = word_of(line, bytes), .line = number};
     if (step.word == LESSON_WORDS)
         return fail(lesson, number, error, "unknown instruction '%.*s': see share/lessons/README", (int)bytes,
                     line);
+    if (!instructions[step.word].is_text)
+        unify_blanks(line);
     const char *rest = line + bytes + hive_text_blanks(line + bytes);
     int result = split(lesson, &step, rest, error);
     if (!result && (step.word == LESSON_AWAIT || step.word == LESSON_CLAIM || step.word == LESSON_NEVER))
@@ -309,7 +325,7 @@ int lesson_parse(const char *path, const char *text, struct lesson *lesson, stru
     *lesson = (struct lesson){.path = hive_strdup(path), .queens = 3, .place = INT64_MAX};
     int result = 0;
     struct hive_lines lines = {.name = path, .rest = text};
-    for (const char *line; !result && (line = hive_lines_next(&lines));)
+    for (char *line; !result && (line = hive_lines_next(&lines));)
         result = take_line(lesson, lines.number, line, error);
     hive_lines_finish(&lines);
     if (!result && (!lesson->title || !lesson->count))

@@ -24,7 +24,7 @@ static void a_lesson_has_a_head_and_steps(void **state)
                                   "\n"
                                   "say One sentence,\n"
                                   "let old = leader\n"
-                                  "claim leader is-not $old within 2s -- somebody \"else\" leads\n"
+                                  "claim leader is-not\u00a0$old within 2 s -- somebody \"else\" leads\n"
                                   "put \"a key\" '' at $old\n"
                                   "hive run -- sleep 1",
                                   &lesson, &error),
@@ -39,7 +39,7 @@ static void a_lesson_has_a_head_and_steps(void **state)
     assert_int_equal(lesson.steps[0].word, LESSON_SAY);
     assert_string_equal(lesson.steps[0].words.items[0], "One sentence,");
     assert_int_equal(lesson.steps[2].line, 8);
-    assert_int_equal(lesson.steps[2].words.count, 5);
+    assert_int_equal(lesson.steps[2].words.count, 6);
     assert_string_equal(lesson.steps[2].reason, "somebody \"else\" leads");
     assert_string_equal(lesson.steps[3].words.items[0], "a key");
     assert_string_equal(lesson.steps[3].words.items[1], "");
