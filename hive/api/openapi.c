@@ -103,7 +103,7 @@ static void describe(cJSON *schema, const char *document, const char *field)
         if (is_own || (!text && !strcmp(meaning->name, field)))
             text = meaning->text;
     }
-    if (text)
+    if (text && !hive_json_has(schema, "description"))
         add_text(schema, "description", text);
 }
 
@@ -123,6 +123,23 @@ static void add_fields(cJSON *document, const char *name, const char *fields)
         if (mark)
             *mark = '\0';
         add_field(document, name, field, mark != NULL, schema_of(type));
+    }
+}
+
+static void add_task_fields(cJSON *document, const struct api_document *row)
+{
+    for (const struct hive_task_field *field = row->task_fields; field->name; field++) {
+        if (field->is_unlisted && !row->is_whole)
+            continue;
+        const char *plain = field->type == HIVE_JSON_STRING ? "text"
+                            : field->type == HIVE_JSON_FLAG ? "flag"
+                                                            : "int";
+        char type[TYPE_BYTES];
+        snprintf(type, sizeof type, "%s%s", field->schema ? field->schema : plain,
+                 field->is_nullable ? "|null" : "");
+        cJSON *schema = schema_of(type);
+        add_text(schema, "description", field->meaning);
+        add_field(document, row->name, field->name, field->group != 0, schema);
     }
 }
 
@@ -217,6 +234,8 @@ static void add_schemas(cJSON *schemas)
                         : document->table
                             ? document_schema(document->name, document->table, document->is_whole)
                             : new_document();
+        if (document->task_fields)
+            add_task_fields(schema, document);
         if (document->fields)
             add_fields(schema, document->name, document->fields);
         cJSON_AddItemToObject(schemas, document->name, schema);

@@ -6,13 +6,14 @@
 
 #include "api/node.h"
 #include "hive/json.h"
+#include "internal/task.h"
 
 /* It is built once, and never freed. Thread-safe. */
 const char *openapi_document(void);
 
 /* ---- what openapi.c is made of: openapi_tables.c ---- */
 
-/* A JSON document, or a kind of value. Exactly one of `fields`, `table` and `names` is set. */
+/* A JSON document, or a kind of value. At most one of `fields`, `table` and `names` is set. */
 struct api_document {
     const char *name;
     /* "NAME TYPE, NAME? TYPE": a field with a question mark may be missing. A TYPE is int, number, text,
@@ -22,6 +23,8 @@ struct api_document {
     /* The table that reads and writes it. If it `is_whole`, all fields are always there. */
     const struct hive_json_field *table;
     bool is_whole;
+    /* Of a task: the table of the fields that come before `fields`; unlisted ones if it `is_whole`. */
+    const struct hive_task_field *task_fields;
     /* The allowed texts. Ends with NULL. */
     const char *const *names;
 };

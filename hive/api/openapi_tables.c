@@ -14,7 +14,6 @@ static const char *const member_kinds[] = {"voter", "joining", "learner", NULL};
 static const char *const operation_kinds[] = {"put", "delete", "get", NULL};
 static const char *const progress[] = {"probe", "replicate", "snapshot", NULL};
 static const char *const task_kinds[] = {"text", "exec", "container", NULL};
-static const char *const restarts[] = {"never", "on-failure", "always", NULL};
 static const char *const task_states[] = {"held",   "pending", "assigned", "running", "succeeded",
                                           "failed", "stopped", "lost",     "service", NULL};
 
@@ -23,12 +22,6 @@ static const char *const task_states[] = {"held",   "pending", "assigned", "runn
     "uptime_ms int, now_ms int, faults? [Fault], "
 #define KEY  "key text, key_encoding? Encoding, "
 #define EXIT "exit_code? int|null, signal? int|null, "
-#define TASK                                                                                                 \
-    "id text, name text, kind TaskKind, text text, state TaskState, drone text|null, "                       \
-    "drone_name text|null, attempt int, detail text, submitted_at_ms int, assigned_at_ms int, "              \
-    "finished_at_ms int, " EXIT "restart? Restart, stopping? flag, started_at_ms? int, "                     \
-    "restart_at_ms? int, ports? {int}, replicas? int, instances? int, outdated? int, service? text, "        \
-    "superseded? flag, restarts? int, "
 
 const struct api_document api_documents[] = {
     {"Problem", .fields = "type text, title text, status int, detail text"},
@@ -103,17 +96,13 @@ const struct api_document api_documents[] = {
 
     {"TaskKind", .names = task_kinds},
     {"TaskState", .names = task_states},
-    {"Restart", .names = restarts},
+    {"Restart", .names = hive_task_restart_names},
     {"Submitted", .fields = "result text, id text, state TaskState"},
-    {"Task", .fields = TASK "up? flag, waiting_for? text|null"},
+    {"Task", .task_fields = hive_task_fields},
     {"TaskPage", .fields = "now_ms int, tasks [Task], next text|null"},
-    {"TaskDetails",
-     .fields = "now_ms int, " TASK
-               "up? flag, running? int, waiting_for text|null, exec? task_exec, container? task_container, "
-               "cluster text, events [TaskEvent]"},
-    {"TaskEvent",
-     .fields = "time_ms int, state TaskState, attempt int, drone text|null, drone_name text|null, " EXIT
-               "detail text"},
+    {"TaskDetails", .task_fields = hive_task_fields, .is_whole = true,
+     .fields = "now_ms int, exec? task_exec, container? task_container, cluster text, events [TaskEvent]"},
+    {"TaskEvent", .task_fields = hive_task_event_fields},
     {"TaskChanged", .fields = "result text, id? text"},
     {"Released", .fields = "result text, released int"},
     {"NewProgram", .fields = "exec? task_exec, container? task_container"},
@@ -184,7 +173,6 @@ const struct api_meaning api_meanings[] = {
     {"authority_key", "The key of the cluster's authority, for a queen"},
     {"applied", "The last entry that was applied"},
     {"assigned", "Tasks that a drone has, and has not begun"},
-    {"assigned_at_ms", "When a drone got it. 0: not yet"},
     {"attempt", "Counts from 1 how often the task was given to a drone"},
     {"candidate_id", "The queen that asks for the vote"},
     {"capacity", "Tasks at once"},
@@ -241,7 +229,6 @@ const struct api_meaning api_meanings[] = {
     {"failure", "What is done if one of the comparisons does not hold"},
     {"faults", "The faults of this node, if they are enabled"},
     {"file_bytes", "The size of the whole snapshot"},
-    {"finished_at_ms", "When the leader got the report of its end. 0: not yet"},
     {"first", "The first entry that is kept"},
     {"format", "The newest format of entries that the queen can read"},
     {"formed", "Whether this queen has a cluster"},
@@ -253,7 +240,6 @@ const struct api_meaning api_meanings[] = {
     {"id", "Of a task: such as task-12. Of a queen: a number in a text. Of a drone: its name"},
     {"index", "Of an entry in the log. Of a key: of its last change"},
     {"instance", "The task is an instance of a service"},
-    {"instances", "Tasks of the service that have not ended, running or not"},
     {"jitter_ms", "The delay varies by so much"},
     {"key", "As text, or in base64"},
     {"key_base64", "The same as key, if that is in base64"},
@@ -301,7 +287,6 @@ const struct api_meaning api_meanings[] = {
     {"number", "Counts the events of one queen"},
     {"offset", "Of the data in the snapshot"},
     {"oldest", "The index of the oldest change that is known"},
-    {"outdated", "Instances that still run an older version of the program"},
     {"op", "What is done with the key"},
     {"output", "What the program has written"},
     {"output_encoding", "The output is not text"},
@@ -328,7 +313,6 @@ const struct api_meaning api_meanings[] = {
     {"ready", "False while the program has started, but is not ready"},
     {"restart", "When the program is run again after its end"},
     {"restarts", "How often the program has ended by itself and was restarted, since it last ran well"},
-    {"restart_at_ms", "When it is run again. 0: at once, or not"},
     {"result", "Always OK"},
     {"Applied.result", "What the state machine has answered"},
     {"results", "One for each operation that was done"},
@@ -336,7 +320,6 @@ const struct api_meaning api_meanings[] = {
     {"round", "Numbers the heartbeats, to confirm that the leader still leads"},
     {"rules", "One for each node"},
     {"running", "Tasks that run"},
-    {"service", "The id of the service that this is an instance of"},
     {"sealed", "The `exec` or `container`, encrypted with the key that signs the request"},
     {"second_token", "For a drone: its key of the second token, while the cluster's token is being changed"},
     {"signal", "The signal that has ended the program; or null"},
@@ -344,21 +327,16 @@ const struct api_meaning api_meanings[] = {
     {"snapshot", "The last entry that is in a snapshot"},
     {"standing", "Whether this queen is a member, and has a vote"},
     {"started_at", "Identifies the process, together with its pid. No time"},
-    {"started_at_ms", "When its program began, or its drone got it, if it ended at once. 0: not yet"},
     {"state", "What it does now"},
     {"status", "Whether the node is ready"},
     {"Problem.status", "Of HTTP"},
     {"step", "What was done with the entry"},
     {"steps", "In order of time"},
     {"stopped", "Tasks that were stopped"},
-    {"stopping", "It is being stopped, perhaps to begin again"},
-    {"submitted_at_ms", "When it was submitted"},
     {"succeeded", "Tasks that have succeeded"},
     {"Committed.succeeded", "All comparisons held"},
     {"success", "The entries fit to the log, and are on disk"},
-    {"up", "The leader has confirmed that the program still runs 3 seconds after its start"},
     {"ending", "The program has ended soon after its start, and its other processes are being stopped"},
-    {"superseded", "The instance is from before the last update or restart of its service"},
     {"Transaction.success", "What is done if all comparisons hold"},
     {"tasks", "The tasks"},
     {"term", "Of Raft: counts the elections"},
@@ -385,7 +363,6 @@ const struct api_meaning api_meanings[] = {
     {"vote_granted", "It votes for the candidate"},
     {"voted_for", "The address of the queen that it has voted for in this term"},
     {"voters", "The number of queens with a vote"},
-    {"waiting_for", "Why it does not run yet; or null"},
     {"waiting_ms", "How long the oldest pending task has been waiting"},
     {"warnings", "What works, but not as it should"},
     {"path.key", "Percent-encoded, slashes included"},

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "hive/json.h"
+#include "hive/memory.h"
 #include "hive/signature.h"
 #include "state/state_machine.h"
 
@@ -42,16 +43,24 @@ void task_fields_append_exit(struct hive_buffer *json, uint32_t exit_code, uint3
         hive_buffer_append_text(json, ",\"signal\":null");
 }
 
-void task_fields_append_ports(struct hive_buffer *json, const char *ports)
+cJSON *task_fields_ports(const char *ports)
 {
-    hive_buffer_append_text(json, ",\"ports\":{");
+    cJSON *object = cJSON_CreateObject();
     for (const char *at = ports; *at; at += strspn(at, " ")) {
-        size_t name = strcspn(at, "="), whole = strcspn(at, " ");
-        if (name >= whole)
+        size_t bytes = strcspn(at, "="), whole = strcspn(at, " ");
+        if (bytes >= whole)
             break; /* a queen of an older version has taken it from a drone without a check */
-        hive_buffer_format(json, "%s\"%.*s\":%.*s", at == ports ? "" : ",", (int)name, at,
-                           (int)(whole - name - 1), at + name + 1);
+        char *name = hive_memdup(at, bytes);
+        cJSON_AddNumberToObject(object, name, (double)strtol(at + bytes + 1, NULL, 10));
+        free(name);
         at += whole;
     }
-    hive_buffer_append_text(json, "}");
+    return object;
+}
+
+void task_fields_append_ports(struct hive_buffer *json, const char *ports)
+{
+    char *text = hive_json_print_and_delete(task_fields_ports(ports));
+    hive_buffer_format(json, ",\"ports\":%s", text);
+    free(text);
 }

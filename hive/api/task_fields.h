@@ -16,7 +16,8 @@ int task_fields_unseal(const struct hive_request *request, cJSON *json, struct h
 /* Appends the exit code and the signal of a program, or null. */
 void task_fields_append_exit(struct hive_buffer *json, uint32_t exit_code, uint32_t signal_number);
 
-/* "http=80 admin=81" as an object. */
+/* "http=80 admin=81" as an object, which the caller deletes. */
+cJSON *task_fields_ports(const char *ports);
 void task_fields_append_ports(struct hive_buffer *json, const char *ports);
 
 #endif

@@ -11,6 +11,8 @@
 #include "drone/drivers.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/released_texts.h"
+#include "internal/task.h"
 #include "scheduler/controller.h"
 #include "supervisor/exec_spec.h"
 
@@ -23,20 +25,17 @@ static void append_text_or_null(struct hive_buffer *json, const char *name, cons
         hive_buffer_append_text(json, "null");
 }
 
-/* Appends a description of the task: its text, or its command line. */
-static void append_work(struct hive_buffer *json, const struct fsm_task *task)
+/* The text of the task, or its command line, for the caller to free. */
+static char *describe_work(const struct fsm_task *task)
 {
     struct hive_buffer line = {0};
     if (strcmp(task->kind, driver_container.name) == 0)
         container_command_line(task->spec.data, task->spec.size, &line);
     else if (task->spec.size)
         exec_spec_command_line(task->spec.data, task->spec.size, &line);
-    hive_buffer_format(json, ",\"kind\":\"%s\",\"text\":", task->kind);
-    if (task->spec.size)
-        hive_json_append_string(json, line.data ? line.data : "", line.size);
     else
-        hive_json_append_string(json, task->text.data, task->text.size);
-    hive_buffer_finish(&line);
+        hive_buffer_append(&line, task->text.data, task->text.size);
+    return hive_buffer_take(&line);
 }
 
 /* When it is run again, if it waits for that, or 0. The only time that lies in the future. */
@@ -52,56 +51,87 @@ static bool is_being_stopped(const struct fsm_task *task)
     return (task->is_stopping || task->is_moving) && !fsm_task_is_finished(task->state);
 }
 
-/* Appends the fields that tasks of the kind "text" do not have. */
-static void append_program(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
-                           const struct answer_clock *clock)
+static int exit_code_of(uint32_t exit_code)
+{
+    return exit_code == FSM_NO_EXIT_CODE ? -1 : (int)exit_code;
+}
+
+static void take_outcome(const struct fsm_task_event *event, void *context)
+{
+    struct hive_task *document = context;
+    if (fsm_task_is_finished(event->state) && (int)event->attempt == document->attempt)
+        document->last_outcome = fsm_task_state_name(event->state);
+}
+
+/* The fields that tasks of the kind "text" do not have. */
+static void fill_program(struct hive_task *document, const struct fsm_task *task,
+                         const struct answer_clock *clock)
 {
     /* A program that ends at once may never have been reported as running. */
     bool has_ended = task->finished_at_ms && (task->exit_code != FSM_NO_EXIT_CODE || task->signal);
     int64_t started_at_ms = task->started_at_ms || !has_ended ? task->started_at_ms : task->assigned_at_ms;
-    task_fields_append_exit(json, task->exit_code, task->signal);
-    hive_buffer_format(
-        json, ",\"restart\":\"%s\",\"stopping\":%s,\"started_at_ms\":%" PRId64 ",\"restart_at_ms\":%" PRId64,
-        tasks_restart_names[task->restart], is_being_stopped(task) ? "true" : "false",
-        answer_time(clock, started_at_ms), restart_time(task, clock));
-    hive_buffer_format(json, ",\"restarts\":%" PRIu32, task->restarts);
-    task_fields_append_ports(json, task->ports);
-    if (task->is_service)
-        hive_buffer_format(json, ",\"replicas\":%" PRIu32 ",\"instances\":%" PRIu32 ",\"outdated\":%" PRIu32,
-                           task->replicas, task->instances, task->outdated);
-    if (task->service) {
-        char id[HIVE_ID_BYTES];
-        struct fsm_task service;
-        bool is_superseded =
-            fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
-        fsm_task_id(task->service, id);
-        hive_buffer_format(json, ",\"service\":\"%s\",\"superseded\":%s", id,
-                           is_superseded ? "true" : "false");
-    }
+    document->is_program = true;
+    document->exit_code = exit_code_of(task->exit_code);
+    document->signal = (int)task->signal;
+    document->restart = hive_task_restart_names[task->restart];
+    document->is_stopping = is_being_stopped(task);
+    document->started_at_ms = answer_time(clock, started_at_ms);
+    document->restart_at_ms = restart_time(task, clock);
+    document->restarts = (int)task->restarts;
+    document->has_lost_output = hive_released_detail_has_lost_output(task->detail);
+    fsm_task_each_event(task, take_outcome, document);
 }
 
-/* Appends the fields of a task, without braces. */
-static void append_task(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
-                        const struct answer_clock *clock)
+static void fill_service(struct hive_task *document, const struct fsm_task *task)
 {
-    char id[HIVE_ID_BYTES];
-    fsm_task_id(task->number, id);
+    document->is_service = true;
+    document->replicas = (int)task->replicas;
+    document->instances = (int)task->instances;
+    document->outdated = (int)task->outdated;
+}
+
+/* `service_id` holds a text of the document. */
+static void fill_instance(struct hive_task *document, const struct fsm *fsm, const struct fsm_task *task,
+                          char service_id[HIVE_ID_BYTES])
+{
+    struct fsm_task service;
+    fsm_task_id(task->service, service_id);
+    document->is_instance = true;
+    document->service = service_id;
+    document->is_superseded =
+        fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
+}
+
+/* Appends the fields of a task, without braces. `document` has those that are not in the replicated state. */
+static void append_task(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
+                        const struct answer_clock *clock, struct hive_task document)
+{
+    char id[HIVE_ID_BYTES], service_id[HIVE_ID_BYTES], *text = describe_work(task);
+    cJSON *ports = *task->ports ? task_fields_ports(task->ports) : NULL;
     struct fsm_drone drone;
-    bool has_drone = task->drone[0] && fsm_drone_get(fsm, task->drone, &drone);
-    hive_buffer_format(json, "\"id\":\"%s\",\"name\":", id);
-    hive_json_append_string(json, task->name, strlen(task->name));
-    append_work(json, task);
-    hive_buffer_format(json, ",\"state\":\"%s\"", fsm_task_state_name(task->state));
-    append_text_or_null(json, "drone", task->drone);
-    append_text_or_null(json, "drone_name", has_drone ? drone.name : NULL);
-    hive_buffer_format(json, ",\"attempt\":%" PRIu32 ",\"detail\":", task->attempt);
-    hive_json_append_string(json, task->detail, strlen(task->detail));
-    hive_buffer_format(
-        json, ",\"submitted_at_ms\":%" PRId64 ",\"assigned_at_ms\":%" PRId64 ",\"finished_at_ms\":%" PRId64,
-        answer_time(clock, task->submitted_at_ms), answer_time(clock, task->assigned_at_ms),
-        answer_time(clock, task->finished_at_ms));
+    fsm_task_id(task->number, id);
+    document.id = id;
+    document.name = task->name;
+    document.kind = task->kind;
+    document.text = text;
+    document.state = fsm_task_state_name(task->state);
+    document.drone = task->drone;
+    document.drone_name = task->drone[0] && fsm_drone_get(fsm, task->drone, &drone) ? drone.name : NULL;
+    document.attempt = (int)task->attempt;
+    document.detail = task->detail;
+    document.submitted_at_ms = answer_time(clock, task->submitted_at_ms);
+    document.assigned_at_ms = answer_time(clock, task->assigned_at_ms);
+    document.finished_at_ms = answer_time(clock, task->finished_at_ms);
+    document.ports = ports;
     if (task->spec.size)
-        append_program(json, fsm, task, clock);
+        fill_program(&document, task, clock);
+    if (task->is_service)
+        fill_service(&document, task);
+    if (task->service)
+        fill_instance(&document, fsm, task, service_id);
+    hive_task_append(json, &document);
+    cJSON_Delete(ports);
+    free(text);
 }
 
 struct events {
@@ -117,16 +147,21 @@ static void append_event(const struct fsm_task_event *event, void *context)
     char address[HIVE_ADDRESS_BYTES];
     struct fsm_drone drone;
     snprintf(address, sizeof address, "%.*s", (int)event->drone.size, event->drone.data);
-    hive_buffer_format(json, "%s{\"time_ms\":%" PRId64 ",\"state\":\"%s\",\"attempt\":%" PRIu32,
-                       json->data[json->size - 1] == '[' ? "" : ",",
-                       answer_time(events->clock, event->time_ms), fsm_task_state_name(event->state),
-                       event->attempt);
-    append_text_or_null(json, "drone", address);
-    append_text_or_null(json, "drone_name", fsm_drone_get(events->fsm, address, &drone) ? drone.name : NULL);
-    task_fields_append_exit(json, event->exit_code, event->signal);
-    hive_buffer_append_text(json, ",\"detail\":");
-    hive_json_append_string(json, event->detail.data, event->detail.size);
+    char *detail = hive_format("%.*s", (int)event->detail.size, event->detail.data);
+    struct hive_task_event document = {
+        .time_ms = answer_time(events->clock, event->time_ms),
+        .state = fsm_task_state_name(event->state),
+        .attempt = (int)event->attempt,
+        .drone = address,
+        .drone_name = fsm_drone_get(events->fsm, address, &drone) ? drone.name : NULL,
+        .exit_code = exit_code_of(event->exit_code),
+        .signal = (int)event->signal,
+        .detail = detail,
+    };
+    hive_buffer_append_text(json, json->data[json->size - 1] == '[' ? "{" : ",{");
+    hive_task_event_append(json, &document);
     hive_buffer_append_text(json, "}");
+    free(detail);
 }
 
 /* A request to read tasks. */
@@ -160,12 +195,17 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
     return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
 }
 
-/* Only the leader knows whether a running program has stayed up. */
-static void append_up(struct hive_buffer *json, const struct node *node, const struct fsm_task *task)
+/* The fields that only the leader knows. */
+static struct hive_task observe(const struct node *node, const struct fsm_task *task,
+                                const struct answer_clock *clock, bool must_explain)
 {
-    if (task->state == FSM_TASK_RUNNING && task->spec.size > 0)
-        hive_buffer_format(json, ",\"up\":%s",
-                           controller_is_up(node->controller, task->number) ? "true" : "false");
+    bool runs = task->state == FSM_TASK_RUNNING && task->spec.size > 0;
+    return (struct hive_task){
+        .has_up = runs,
+        .is_up = runs && controller_is_up(node->controller, task->number),
+        .has_waiting_for = must_explain,
+        .waiting_for = must_explain ? explain_waiting(node, task, clock) : NULL,
+    };
 }
 
 /* Waiting tasks of a page that get their reason: finding one takes a look at every drone. */
@@ -203,12 +243,11 @@ static bool add_task(const struct fsm_task *task, void *context)
     if (page->json.data[page->json.size - 1] != '[')
         hive_buffer_append_text(&page->json, ",");
     hive_buffer_append_text(&page->json, "{");
-    append_task(&page->json, page->fsm, task, &page->clock);
-    append_up(&page->json, page->node, task);
     bool is_waiting =
         task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED || lacks_instances(task);
-    if (is_waiting && page->explained++ < EXPLAINED_TASKS)
-        append_text_or_null(&page->json, "waiting_for", explain_waiting(page->node, task, &page->clock));
+    bool must_explain = is_waiting && page->explained++ < EXPLAINED_TASKS;
+    append_task(&page->json, page->fsm, task, &page->clock,
+                observe(page->node, task, &page->clock, must_explain));
     hive_buffer_append_text(&page->json, "}");
     return true;
 }
@@ -285,15 +324,15 @@ static void show_task(struct hive_request *request, const struct node *node, con
         return;
     }
     struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"now_ms\":%" PRId64 ",", clock->now_ms);
-    append_task(&json, fsm, &task, clock);
-    append_up(&json, node, &task);
+    hive_buffer_format(&json, "{\"now_ms\":%" PRId64, clock->now_ms);
+    struct hive_task document = observe(node, &task, clock, true);
     if (task.is_service) {
         struct running_instances running = {.service = number};
         fsm_task_each_unfinished(fsm, count_running, &running);
-        hive_buffer_format(&json, ",\"running\":%" PRId64, running.count);
+        document.has_running = true;
+        document.running = (int)running.count;
     }
-    append_text_or_null(&json, "waiting_for", explain_waiting(node, &task, clock));
+    append_task(&json, fsm, &task, clock, document);
     /* Environment variables often contain secrets. */
     if (task.spec.size && hive_request_has_token(request))
         hive_buffer_format(&json, ",\"%s\":%.*s", task.kind, (int)task.spec.size, task.spec.data);

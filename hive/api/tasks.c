@@ -13,6 +13,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/task.h"
 #include "scheduler/controller.h"
 
 static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
@@ -49,15 +50,13 @@ static void on_submitted(const struct queen_answer *answer, void *context)
     hive_request_reply_json(request, 200, &json);
 }
 
-const char *const tasks_restart_names[] = {"never", "on-failure", "always"};
-
 static int parse_restart(const cJSON *json, enum fsm_restart *restart, struct hive_error *error)
 {
-    const char *name = tasks_restart_names[FSM_RESTART_NEVER];
+    const char *name = hive_task_restart_names[FSM_RESTART_NEVER];
     if (hive_json_string(json, "restart", &name, error) == -EINVAL)
         return -EINVAL;
     for (*restart = FSM_RESTART_NEVER; *restart <= FSM_RESTART_ALWAYS; ++*restart)
-        if (strcmp(name, tasks_restart_names[*restart]) == 0)
+        if (strcmp(name, hive_task_restart_names[*restart]) == 0)
             return 0;
     return hive_error_set(error, -EINVAL, "\"restart\" must be \"never\", \"on-failure\" or \"always\"");
 }

@@ -4,8 +4,6 @@
 
 #include "hive/server.h"
 
-extern const char *const tasks_restart_names[];
-
 void tasks_answer_unknown(struct hive_request *request);
 
 #endif

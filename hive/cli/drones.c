@@ -193,7 +193,7 @@ static enum hive_exit wait_until_empty(const struct cli *cli, const char *addres
 /* What has become of the tasks that have left the drones, from good to bad. */
 enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_UNCONFIRMED, MOVE_WAITING, MOVE_FAILING };
 
-static enum move move_of(const struct cli_task *task)
+static enum move move_of(const struct hive_task *task)
 {
     if (task->restart_at_ms)
         return cli_task_is_due_again(task) ? MOVE_RUNNING : MOVE_FAILING;
@@ -203,7 +203,7 @@ static enum move move_of(const struct cli_task *task)
 
 /* True if an earlier attempt of the task was on this drone, or if it has failed so often in a row that its
  * history no longer shows where it ran before. */
-static bool may_have_been_on(const struct cli *cli, const struct cli_task *task, const char *address)
+static bool may_have_been_on(const struct cli *cli, const struct hive_task *task, const char *address)
 {
     enum hive_exit exit_status;
     char *path = cli_path("/tasks/", task->id, "");
@@ -229,13 +229,12 @@ static enum hive_exit record_moved(const struct drones *drones, const char *addr
     cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
     const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
     cJSON_ArrayForEach(entry, entries) {
-        struct cli_task task;
-        bool is_valid = cli_task_read(entry, &task, NULL) == 0 && strcmp(task.state, "held") != 0;
+        struct hive_task task;
+        bool is_valid = hive_task_read(entry, &task, NULL) == 0 && strcmp(task.state, "held") != 0;
         bool is_up = move_of(&task) == MOVE_RUNNING && (task.restart_at_ms || task.is_up);
         if (is_valid && (strcmp(task.drone, address) == 0 ||
                          (task.attempt > 1 && !is_up && may_have_been_on(&drones->cli, &task, address))))
             cJSON_AddStringToObject(drones->moved, task.id, task.service);
-        cli_task_finish(&task);
     }
     cJSON_Delete(json);
     return exit_status;
@@ -260,7 +259,7 @@ static cJSON *find_changed_services(const struct drones *drones, const cJSON *en
 }
 
 /* A task is still listed as running for a while after its drone has died. */
-static enum move confirmed_move_of(const struct drones *drones, const struct cli_task *task)
+static enum move confirmed_move_of(const struct drones *drones, const struct hive_task *task)
 {
     enum move move = move_of(task);
     if (move != MOVE_RUNNING || hive_json_has(drones->confirmed, task->id))
@@ -280,18 +279,17 @@ static enum hive_exit find_moved(const struct drones *drones, char id[HIVE_ID_BY
     cJSON *services = find_changed_services(drones, entries);
     *worst = MOVE_ENDED;
     cJSON_ArrayForEach(entry, entries) {
-        struct cli_task task;
+        struct hive_task task;
         enum move move = MOVE_ENDED;
-        bool is_valid = cli_task_read(entry, &task, NULL) == 0;
+        bool is_valid = hive_task_read(entry, &task, NULL) == 0;
         if (is_valid && hive_json_has(services, task.id))
             move = cli_task_instances(json, task.id) < task.replicas ? MOVE_WAITING : MOVE_ENDED;
         else if (is_valid && (hive_json_has(drones->moved, task.id) || hive_json_has(services, task.service)))
             move = confirmed_move_of(drones, &task);
         if (move > *worst) {
-            memcpy(id, task.id, HIVE_ID_BYTES);
+            snprintf(id, HIVE_ID_BYTES, "%s", task.id);
             *worst = move;
         }
-        cli_task_finish(&task);
     }
     cJSON_Delete(services);
     cJSON_Delete(json);

@@ -85,7 +85,7 @@ static void print_held(const struct cli *cli, struct reader *reader)
 
 /* The drone has not reported a start of this attempt, or has refused it. A short program can end without such
  * a report, so the state counts, too. */
-static bool has_not_started(const struct cli_task *task)
+static bool has_not_started(const struct hive_task *task)
 {
     return !task->started_at_ms &&
            (strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ||
@@ -93,7 +93,7 @@ static bool has_not_started(const struct cli_task *task)
 }
 
 /* Prints a part of the output, and returns how many bytes that were, or a negative errno. */
-static int64_t print_part(const struct cli *cli, const struct cli_task *task, struct reader *reader)
+static int64_t print_part(const struct cli *cli, const struct hive_task *task, struct reader *reader)
 {
     char key[HIVE_TOKEN_BYTES] = "";
     struct hive_http_response response;
@@ -157,7 +157,7 @@ static int64_t print_part(const struct cli *cli, const struct cli_task *task, st
 
 /* Prints all output that is there. A program may always have written more until the next part arrives, so
  * `is_once` ends at what was there at first. Returns how many bytes that were, or a negative errno. */
-static int64_t print_parts(const struct cli *cli, const struct cli_task *task, struct reader *reader)
+static int64_t print_parts(const struct cli *cli, const struct hive_task *task, struct reader *reader)
 {
     int64_t bytes, all = 0;
     do {
@@ -173,33 +173,29 @@ static int64_t print_parts(const struct cli *cli, const struct cli_task *task, s
  * not reach back so far. Returns false if the attempt is known not to have run. */
 static bool find_attempt(const cJSON *json, struct reader *reader)
 {
-    const cJSON *event;
+    const cJSON *entry;
     bool has_run = false;
-    cJSON_ArrayForEach(event, cJSON_GetObjectItemCaseSensitive(json, "events")) {
-        const char *drone = "", *name = "", *state = "";
-        int64_t number = 0;
-        hive_json_int(event, "attempt", 0, INT32_MAX, &number, NULL);
-        hive_json_string(event, "drone", &drone, NULL);
-        hive_json_string(event, "drone_name", &name, NULL);
-        hive_json_string(event, "state", &state, NULL);
-        if (number != reader->attempt)
+    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "events")) {
+        struct hive_task_event event;
+        hive_task_event_read(entry, &event, NULL);
+        if (event.attempt != reader->attempt)
             continue;
-        snprintf(reader->drone, sizeof reader->drone, "%s", drone);
-        snprintf(reader->drone_name, sizeof reader->drone_name, "%s", name);
-        has_run |= strcmp(state, "assigned") != 0 && strcmp(state, "pending") != 0;
+        snprintf(reader->drone, sizeof reader->drone, "%s", event.drone);
+        snprintf(reader->drone_name, sizeof reader->drone_name, "%s", event.drone_name);
+        has_run |= strcmp(event.state, "assigned") != 0 && strcmp(event.state, "pending") != 0;
     }
     return has_run || !*reader->drone;
 }
 
 /* Prints the rest of the attempt at which `last` is, and those that have begun and ended since, for example
  * while standard output was blocked. Returns false if a part of their output is missing. */
-static bool print_earlier_attempts(const struct cli *cli, const struct cli_task *task, const cJSON *json,
+static bool print_earlier_attempts(const struct cli *cli, const struct hive_task *task, const cJSON *json,
                                    const struct reader *last)
 {
-    struct cli_task ended = *task;
+    struct hive_task ended = *task;
     int missing = 0;
     bool is_whole = true;
-    ended.state[0] = '\0'; /* it is that of the last attempt */
+    ended.state = ""; /* it is that of the last attempt */
     for (int attempt = last->attempt ? last->attempt : 1; attempt < task->attempt; attempt++) {
         struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1};
         bool is_last = attempt == last->attempt;
@@ -223,13 +219,13 @@ static bool print_earlier_attempts(const struct cli *cli, const struct cli_task 
 
 /* Prints all output that is there, first what is left of earlier attempts. `json` is the task, too. Returns
  * true if there was some, or a negative errno. */
-static int print_output(const struct cli *cli, const struct cli_task *task, const cJSON *json,
+static int print_output(const struct cli *cli, const struct hive_task *task, const cJSON *json,
                         struct reader *reader)
 {
     if (!task->attempt || !*task->restart)
         return 0;
     if (!*task->drone_name) { /* the drone is not registered */
-        if (!cli_task_is_finished(task))
+        if (!hive_task_is_finished(task))
             return 0;
         if (!reader->has_failed)
             cli_fail(HIVE_EXIT_FAILED, "the output of %s is on %s, which has left the cluster", task->id,
@@ -245,8 +241,8 @@ static int print_output(const struct cli *cli, const struct cli_task *task, cons
                                   .is_once = reader->is_once,
                                   .wants_status = reader->wants_status,
                                   .lines = reader->lines};
-        memcpy(reader->drone, task->drone, sizeof reader->drone);
-        memcpy(reader->drone_name, task->drone_name, sizeof reader->drone_name);
+        snprintf(reader->drone, sizeof reader->drone, "%s", task->drone);
+        snprintf(reader->drone_name, sizeof reader->drone_name, "%s", task->drone_name);
     }
     int64_t bytes = print_parts(cli, task, reader);
     return bytes < 0 ? (int)bytes : bytes > 0;
@@ -273,7 +269,7 @@ static void pause_with_grace(int pause_ms, int64_t *end_ms)
  * the drone has dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state,
  * for the caller to release, also if the output could not be read. */
 static enum hive_exit read_output(const struct cli *cli, const char *id, bool with_output,
-                                  struct reader *reader, struct cli_task *task, cJSON **json)
+                                  struct reader *reader, struct hive_task *task, cJSON **json)
 {
     char explained[HIVE_ERROR_BYTES] = "";
     int pause_ms = 0;
@@ -286,8 +282,8 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
         /* The task had not started, so all further output is new. */
         if (!reader->is_once && (!task->attempt || strcmp(task->state, "assigned") == 0))
             reader->lines = -1;
-        bool is_service = task->replicas >= 0; /* it has no output itself */
-        bool is_over = reader->is_once || is_service || cli_task_is_finished(task);
+        bool is_service = task->is_service; /* it has no output itself */
+        bool is_over = reader->is_once || is_service || hive_task_is_finished(task);
         if (is_over && !reader->is_once && printed < 0 && !give_up_ms) /* the drone may be restarting */
             give_up_ms = hive_clock_monotonic_ms() + cli->timeout_ms;
         if (exit_status == HIVE_EXIT_OK && is_over &&
@@ -295,7 +291,6 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
             return printed < 0 ? HIVE_EXIT_FAILED : reader->has_gap ? HIVE_EXIT_INCOMPLETE : HIVE_EXIT_OK;
         if (exit_status == HIVE_EXIT_OK && pause_ms >= EXPLAIN_PAUSE_MS)
             cli_task_explain(task, explained);
-        cli_task_finish(task);
         cJSON_Delete(*json);
         *json = NULL;
         if (exit_status != HIVE_EXIT_OK)
@@ -308,7 +303,7 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
     }
 }
 
-enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json)
+enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct hive_task *task, cJSON **json)
 {
     struct reader reader = {.lines = -1, .wants_status = true};
     return read_output(cli, id, !cli->json, &reader, task, json);
@@ -350,7 +345,7 @@ const struct hive_option cli_logs_options[] = {
 static enum hive_exit print_attempt(const struct cli *cli, const char *id, int attempt, int64_t lines)
 {
     struct reader reader = {.attempt = attempt, .is_once = true, .lines = lines};
-    struct cli_task task;
+    struct hive_task task;
     cJSON *json;
     enum hive_exit exit_status = cli_task_get(cli, id, &task, &json);
     find_attempt(json, &reader);
@@ -361,29 +356,28 @@ static enum hive_exit print_attempt(const struct cli *cli, const char *id, int a
         exit_status =
             cli_fail(HIVE_EXIT_FAILED, "the output is on %s, which has left the cluster", reader.drone);
     } else if (exit_status == HIVE_EXIT_OK) {
-        task.state[0] = '\0'; /* it is that of the last attempt */
+        task.state = ""; /* it is that of the last attempt */
         exit_status = print_parts(cli, &task, &reader) < 0 ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
     }
-    cli_task_finish(&task);
     cJSON_Delete(json);
     return exit_status;
 }
 
 /* Otherwise, a program that could not be started looks like one that has nothing to say. */
-static void explain_silence(const struct cli *cli, const struct cli_task *task)
+static void explain_silence(const struct cli *cli, const struct hive_task *task)
 {
-    const char *reason = task->waiting_for ? task->waiting_for : task->detail;
-    if (reason && *reason)
+    const char *reason = *task->waiting_for ? task->waiting_for : task->detail;
+    if (*reason)
         cli_fail(HIVE_EXIT_OK, "%s has no output (%s)", task->id, reason);
     else if (!cli->quiet && isatty(STDERR_FILENO))
-        cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, cli_task_is_finished(task) ? "" : " yet");
+        cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, hive_task_is_finished(task) ? "" : " yet");
 }
 
 int cli_logs(const struct hive_command *command, int argc, char **argv)
 {
     struct logs logs = {.lines = -1};
     char id[HIVE_ID_BYTES];
-    struct cli_task task;
+    struct hive_task task;
     cJSON *json = NULL;
     int exit_status;
     if (!cli_parse(&logs.cli, command, argc, argv, &exit_status))
@@ -411,20 +405,17 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
         if (!*task.restart)
             exit_status =
                 cli_fail(HIVE_EXIT_FAILED, "%s is a text, which its drone has printed into its own log", id);
-        else if (task.replicas >= 0)
+        else if (task.is_service)
             exit_status = cli_fail(
                 HIVE_EXIT_FAILED,
                 "%s is a service: 'hive tasks %s' lists its instances, which have the output", id, id);
         else if (exit_status == HIVE_EXIT_OK && !reader.from)
             explain_silence(&logs.cli, &task);
-        else if (task.detail && strstr(task.detail, FSM_OUTPUT_LOST))
+        else if (task.has_lost_output)
             cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);
-        const char *service;
-        if (logs.follow && !logs.cli.quiet && hive_json_string(json, "service", &service, NULL) == 0 &&
-            cli_task_is_finished(&task))
+        if (logs.follow && !logs.cli.quiet && task.is_instance && hive_task_is_finished(&task))
             cli_fail(HIVE_EXIT_OK, "the instance %s has ended; 'hive tasks %s' shows its service", id,
-                     service);
-        cli_task_finish(&task);
+                     task.service);
         cJSON_Delete(json);
     }
     cli_end(&logs.cli);

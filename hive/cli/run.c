@@ -6,18 +6,17 @@
 #include "cli/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "state/state_machine.h"
 
 #define EXIT_NO_RESULT 125 /* of 'run --wait': no program should use it, as with docker and timeout(1) */
 #define EXIT_SIGNAL    128 /* and the number of the signal, as in a shell */
 
 /* The exit status for a task that has ended. Whatever the exit code alone does not say is printed. Many
  * programs exit with 0 if they are stopped, for example by their timeout: that is no success. */
-static int exit_status_of(const struct cli_task *task)
+static int exit_status_of(const struct hive_task *task)
 {
     char plain[32];
-    const char *detail = task->detail ? task->detail : "";
-    if (strcmp(task->state, "succeeded") == 0 && !strstr(detail, FSM_OUTPUT_LOST)) {
+    const char *detail = task->detail;
+    if (strcmp(task->state, "succeeded") == 0 && !task->has_lost_output) {
         if (*detail) /* such as a filter of its output that was stopped */
             cli_fail(HIVE_EXIT_OK, "%s: %s", task->id, detail);
         return HIVE_EXIT_OK;
@@ -51,7 +50,7 @@ static int wait_for_program(const struct run *run, const char *id)
     for (size_t i = 0; i < sizeof signals / sizeof *signals && !run->cli.quiet; i++)
         if (signal(signals[i], SIG_IGN) != SIG_IGN) /* else it runs in the background */
             signal(signals[i], on_interrupt);
-    struct cli_task task;
+    struct hive_task task;
     cJSON *json;
     bool is_whole = cli_task_follow(&run->cli, id, &task, &json) == HIVE_EXIT_OK;
     if (!json) {
@@ -59,11 +58,10 @@ static int wait_for_program(const struct run *run, const char *id)
                  id);
         return EXIT_NO_RESULT;
     }
-    bool is_service = task.replicas >= 0;
+    bool is_service = task.is_service;
     int exit_status = is_service ? HIVE_EXIT_OK : exit_status_of(&task);
     if (exit_status == HIVE_EXIT_OK && !is_whole) /* "hive run -w -- backup >file" */
         exit_status = EXIT_NO_RESULT;
-    cli_task_finish(&task);
     if (is_service) { /* it has no output, so its id is printed, as without --wait */
         cJSON_Delete(json);
         if (!run->cli.json)

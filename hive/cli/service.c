@@ -54,14 +54,13 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     enum hive_exit result = HIVE_EXIT_USAGE;
     struct cli_wait wait = cli_wait_prepare(&run.cli, CLI_GOAL_UP);
     cJSON *service = NULL, *update = NULL;
-    struct cli_task task = {0};
+    struct hive_task task = {0};
     if (!run.file && !cli_program_has_description(&run, 1))
         cli_fail(result, "give what to change: a program, an --image, or an option such as --env");
     else if ((result = cli_task_find(&run.cli, run.cli.arguments.items[0], false, id)) == HIVE_EXIT_OK &&
              (result = cli_task_get(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&
              !(body = run.file ? cli_program_read_body(&run, 1) : cli_program_build_body(&run, 1, service)))
         result = HIVE_EXIT_USAGE;
-    cli_task_finish(&task);
     cJSON_Delete(service);
     struct hive_error error;
     int64_t replicas = 0; /* of a --file */
@@ -145,11 +144,10 @@ static enum hive_exit change_task(const struct change *change, const char *name,
     char *id = changed->id;
     enum hive_exit result = cli_task_find(cli, name, false, id);
     if (result == HIVE_EXIT_OK && is_restart && change->wait) {
-        struct cli_task task;
+        struct hive_task task;
         cJSON_Delete(changed->before);
         result = cli_task_get(cli, id, &task, &changed->before);
         changed->replicas = task.replicas;
-        cli_task_finish(&task);
     }
     if (result != HIVE_EXIT_OK)
         return result;

@@ -5,56 +5,27 @@
 #include "cli/cli.h"
 #include "hive/error.h"
 #include "hive/limits.h"
-
-struct cli_task {
-    char id[HIVE_ID_BYTES];
-    char name[HIVE_NAME_BYTES];
-    char kind[HIVE_TASK_KIND_BYTES];
-    char *text; /* owned, or NULL: of a program, its command line */
-    char state[16];
-    char drone[HIVE_ADDRESS_BYTES]; /* empty: none yet */
-    char drone_name[HIVE_NAME_BYTES];
-    int attempt;
-    int restarts;                /* after it has ended by itself, since it last ran well */
-    char service[HIVE_ID_BYTES]; /* of an instance; else empty */
-    char *detail;                /* owned: why it failed, or NULL */
-    int exit_code, signal;       /* of a program: -1 and 0 if it has none */
-    char restart[16];            /* the policy; empty: it is no program */
-    bool is_stopping;
-    bool is_up;             /* the leader has confirmed that it has stayed up */
-    bool is_superseded;     /* an instance from before the last update or restart of its service */
-    int replicas, outdated; /* of a service; else -1 and 0 */
-    char *waiting_for;      /* owned: why it does not run yet, or NULL */
-    int64_t submitted_at_ms, assigned_at_ms, started_at_ms, finished_at_ms; /* unix; 0: not yet */
-    int64_t restart_at_ms; /* 0: it is not waiting for that */
-};
-
-/* Returns 0, or -EINVAL naming the field. In both cases, cli_task_finish() releases. */
-int cli_task_read(const cJSON *json, struct cli_task *task, struct hive_error *error);
-void cli_task_finish(struct cli_task *task);
-
-/* It will never run again. */
-bool cli_task_is_finished(const struct cli_task *task);
+#include "internal/task.h"
 
 /* It has succeeded, and waits for its next run (--restart always). False for instances, which should not
  * end. */
-bool cli_task_is_due_again(const struct cli_task *task);
+bool cli_task_is_due_again(const struct hive_task *task);
 
 /* Why an instance of a service has ended, and waits for its restart. */
-const char *cli_task_failure(const struct cli_task *task);
+const char *cli_task_failure(const struct hive_task *task);
 
-/* Requests the task. In any case, the caller releases `task`, and `*json`, from which it was read. Prints
+/* Requests the task. In any case, the caller deletes `*json`, to which `task` refers. Prints
  * errors. */
-enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json);
+enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct hive_task *task, cJSON **json);
 
 /* Reports why the task does not run, unless `explained` is the same reason, which it becomes. False: there is
  * none to report. */
-bool cli_task_explain(const struct cli_task *task, char explained[HIVE_ERROR_BYTES]);
+bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BYTES]);
 
 /* Waits for the end of the task, and prints its output unless --json was given. INCOMPLETE: the drone has
  * dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state, for the caller
  * to release, also if the output could not be read. */
-enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct cli_task *task, cJSON **json);
+enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct hive_task *task, cJSON **json);
 
 /* All tasks that have not ended, as GET /tasks lists them, for the caller to delete. NULL: see
  * `*exit_status`. Prints errors. */
@@ -65,7 +36,7 @@ int cli_task_instances(const cJSON *json, const char *service);
 
 /* True if the task is a service with instances that have not ended. One that was stopped has ended at once,
  * but its instances have their grace period. Prints errors, and sets `*exit_status` then. */
-bool cli_task_has_instances(const struct cli *cli, const struct cli_task *service,
+bool cli_task_has_instances(const struct cli *cli, const struct hive_task *service,
                             enum hive_exit *exit_status);
 
 /* How many instances of the service with this id run, or with `must_be_up` have stayed up, and are not being
@@ -83,8 +54,6 @@ enum hive_exit cli_task_find(const struct cli *cli, const char *word, bool is_pr
 enum hive_exit cli_task_print_id(const struct cli *cli, bool is_waiting, cJSON *answer,
                                  char id[HIVE_ID_BYTES]);
 
-bool cli_state_is_finished(const char *state);
-
 /* Waits until the task is finished. Returns HIVE_EXIT_OK if it succeeded, HIVE_EXIT_FAILED with `*json` if it
  * failed, and HIVE_EXIT_PENDING if it is not finished; otherwise, it could not be read. `*json` is its last
  * known state, for the caller to delete, or NULL. */
@@ -95,9 +64,9 @@ enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wa
 
 const char *cli_or_dash(const char *text);
 
-const char *cli_task_drone(const struct cli_task *task);
+const char *cli_task_drone(const struct hive_task *task);
 
 /* A task that was asked to stop, but has not ended, no longer counts as running. */
-const char *cli_task_state(const struct cli_task *task);
+const char *cli_task_state(const struct hive_task *task);
 
 #endif

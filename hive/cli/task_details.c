@@ -46,22 +46,16 @@ static const struct cli_table_column event_columns[] = {
     {"AGE", true}, {"ATTEMPT", true}, {"DRONE", false}, {"STATE", false}, {"DETAIL", false},
 };
 
-static int add_event(struct cli_table *table, const cJSON *json, const cJSON *event, struct hive_error *error)
+static int add_event(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
-    int64_t time_ms = 0, attempt = 0;
-    const char *state, *drone = "", *name = "", *detail = NULL;
-    if (hive_json_string(event, "state", &state, error) ||
-        hive_json_int(event, "time_ms", 0, INT64_MAX, &time_ms, error) ||
-        hive_json_int(event, "attempt", 0, INT64_MAX, &attempt, error))
+    struct hive_task_event event;
+    if (hive_task_event_read(entry, &event, error))
         return -EINVAL;
-    hive_json_string(event, "drone_name", &name, NULL);
-    hive_json_string(event, "drone", &drone, NULL);
-    hive_json_string(event, "detail", &detail, NULL);
-    cli_table_add_age(table, cli_table_age_ms(cli_now_ms(json), time_ms));
-    cli_table_add(table, "%d", (int)attempt);
-    cli_table_add(table, "%s", cli_or_dash(hive_drone_label(name, drone)));
-    cli_table_add(table, "%s", state);
-    cli_table_add(table, "%s", cli_or_dash(detail));
+    cli_table_add_age(table, cli_table_age_ms(cli_now_ms(json), event.time_ms));
+    cli_table_add(table, "%d", event.attempt);
+    cli_table_add(table, "%s", cli_or_dash(hive_drone_label(event.drone_name, event.drone)));
+    cli_table_add(table, "%s", event.state);
+    cli_table_add(table, "%s", cli_or_dash(event.detail));
     return 0;
 }
 
@@ -75,9 +69,9 @@ static enum hive_exit print_events(const cJSON *json)
     return cli_print_rows("events", CLI_TABLE_WITH_REASONS(event_columns), json, events, add_event);
 }
 
-static void print_ports(const cJSON *json)
+static void print_ports(const cJSON *ports)
 {
-    const cJSON *port, *ports = cJSON_GetObjectItemCaseSensitive(json, "ports");
+    const cJSON *port;
     cJSON_ArrayForEach(port, ports) {
         char *text = hive_format("%s %d", port->string, port->valueint);
         print_line(port == ports->child ? "ports" : "", text);
@@ -85,9 +79,9 @@ static void print_ports(const cJSON *json)
     }
 }
 
-static void print_restart(const struct cli_task *task, int64_t now_ms)
+static void print_restart(const struct hive_task *task, int64_t now_ms)
 {
-    char left[HIVE_AGE_BYTES], line[sizeof task->restart + 64];
+    char left[HIVE_AGE_BYTES], line[80];
     bool is_waiting = strcmp(task->state, "pending") == 0 && task->restart_at_ms > now_ms;
     hive_format_age(is_waiting ? task->restart_at_ms - now_ms : 0, left);
     snprintf(line, sizeof line, is_waiting ? "%s, next attempt in %s" : "%s", task->restart, left);
@@ -96,11 +90,11 @@ static void print_restart(const struct cli_task *task, int64_t now_ms)
 
 static enum hive_exit print_task(const cJSON *json)
 {
-    struct cli_task task;
+    struct hive_task task;
     struct hive_error error = {{0}};
-    int result = cli_task_read(json, &task, &error);
+    int result = hive_task_read(json, &task, &error);
     if (!result) {
-        bool is_service = task.replicas >= 0; /* only its instances are on drones */
+        bool is_service = task.is_service; /* only its instances are on drones */
         char attempt[16];
         snprintf(attempt, sizeof attempt, "%d", task.attempt);
         print_line("id", task.id);
@@ -111,14 +105,14 @@ static enum hive_exit print_task(const cJSON *json)
             print_line("drone", cli_task_drone(&task));
             print_line("attempt", attempt);
         }
-        print_line("detail", task.waiting_for ? task.waiting_for : task.detail);
+        print_line("detail", *task.waiting_for ? task.waiting_for : task.detail);
         if (strcmp(task.state, "held") == 0)
             printf("%-10s 'hive tasks release %s' starts it\n", "next", task.id);
         if (is_service)
             printf("%-10s %d\n", "replicas", task.replicas);
         if (task.outdated)
             printf("%-10s %d\n", "outdated", task.outdated);
-        print_ports(json);
+        print_ports(task.ports);
         if (*task.restart && !is_service) {
             char result_text[64];
             format_exit(task.exit_code, task.signal, result_text);
@@ -132,7 +126,6 @@ static enum hive_exit print_task(const cJSON *json)
             print_time("started", task.started_at_ms, cli_now_ms(json));
         print_time("finished", task.finished_at_ms, cli_now_ms(json));
     }
-    cli_task_finish(&task);
     return result ? cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message)
                   : print_events(json);
 }
@@ -142,10 +135,10 @@ static const struct cli_table_column instance_columns[] = {
     {"DRONE", false},    {"PORTS", false}, {"DETAIL", false},
 };
 
-static void add_ports(struct cli_table *table, const cJSON *entry)
+static void add_ports(struct cli_table *table, const cJSON *ports)
 {
     struct hive_buffer text = {0};
-    const cJSON *port, *ports = cJSON_GetObjectItemCaseSensitive(entry, "ports");
+    const cJSON *port;
     cJSON_ArrayForEach(port, ports) {
         hive_buffer_format(&text, "%s%s=%d", text.size ? "," : "", port->string, port->valueint);
     }
@@ -156,18 +149,17 @@ static void add_ports(struct cli_table *table, const cJSON *entry)
 static int add_instance(struct cli_table *table, const cJSON *json, const cJSON *entry,
                         struct hive_error *error)
 {
-    struct cli_task task;
-    const char *service = "", *wanted = "";
+    struct hive_task task;
+    const char *wanted = "";
     hive_json_string(json, "service", &wanted, NULL);
-    hive_json_string(entry, "service", &service, NULL);
-    int result = cli_task_read(entry, &task, error);
-    if (!result && strcmp(service, wanted) == 0) {
+    int result = hive_task_read(entry, &task, error);
+    if (!result && strcmp(task.service, wanted) == 0) {
         bool has_ended = strcmp(task.state, "pending") == 0 && task.restart_at_ms;
         cli_table_add(table, "%s", task.id);
         cli_table_add(table, "%s", cli_task_state(&task));
         cli_table_add(table, "%d", task.attempt);
         cli_table_add(table, "%s", cli_task_drone(&task));
-        add_ports(table, entry);
+        add_ports(table, task.ports);
         int64_t now_ms = cli_now_ms(json);
         bool is_pausing = has_ended && now_ms && task.restart_at_ms > now_ms;
         char left[HIVE_AGE_BYTES] = "";
@@ -176,7 +168,6 @@ static int add_instance(struct cli_table *table, const cJSON *json, const cJSON 
         cli_table_add(table, "%s%s%s", has_ended ? cli_task_failure(&task) : cli_or_dash(task.detail),
                       is_pausing ? "; next attempt in " : "", left);
     }
-    cli_task_finish(&task);
     return result;
 }
 
@@ -206,22 +197,16 @@ static void explain_waiting(const struct cli *cli, cJSON *json, const char *serv
     for (size_t i = 0; i < sizeof waiting / sizeof *waiting; i++) {
         cJSON *explained = NULL;
         cJSON_ArrayForEach(entry, entries) {
-            const char *id = "", *of = "", *state = "", *reason = "";
-            int64_t restart_at_ms = 0;
+            struct hive_task task = hive_task_of(entry);
             enum hive_exit exit_status;
-            hive_json_string(entry, "id", &id, NULL);
-            hive_json_string(entry, "service", &of, NULL);
-            hive_json_string(entry, "state", &state, NULL);
-            hive_json_int(entry, "restart_at_ms", 0, INT64_MAX, &restart_at_ms, NULL);
-            if (strcmp(of, service) != 0 || strcmp(state, waiting[i]) != 0 || restart_at_ms)
+            if (strcmp(task.service, service) != 0 || !hive_task_is(&task, waiting[i]) || task.restart_at_ms)
                 continue;
             if (!explained) {
-                char *path = cli_path("/tasks/", id, "");
+                char *path = cli_path("/tasks/", task.id, "");
                 explained = cli_get_json(cli, path, &exit_status);
                 free(path);
             }
-            if (explained)
-                hive_json_string(explained, "waiting_for", &reason, NULL);
+            const char *reason = hive_task_of(explained).waiting_for;
             if (*reason)
                 cJSON_ReplaceItemInObjectCaseSensitive(entry, "detail", cJSON_CreateString(reason));
         }
@@ -253,14 +238,11 @@ enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wa
     else
         json = cli_get_json(cli, path, &exit_status);
     free(path);
-    int64_t replicas = 0;
-    bool has_instances =
-        json && !cli->json && hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL) == 0;
-    const char *state = "";
-    if (has_instances && hive_json_string(json, "state", &state, NULL) == 0 && cli_state_is_finished(state))
-        replicas = -1;
+    struct hive_task task = hive_task_of(json);
+    bool has_instances = task.is_service && !cli->json;
+    int replicas = hive_task_is_finished(&task) ? -1 : task.replicas;
     enum hive_exit printed = json ? cli_print(cli, json, print_task) : HIVE_EXIT_OK;
     if (has_instances && printed == HIVE_EXIT_OK)
-        printed = list_instances(cli, id, (int)replicas);
+        printed = list_instances(cli, id, replicas);
     return exit_status == HIVE_EXIT_OK ? printed : exit_status;
 }

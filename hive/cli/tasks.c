@@ -47,8 +47,8 @@ static const struct cli_table_column columns[] = {
 
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
-    struct cli_task task;
-    int result = cli_task_read(entry, &task, error);
+    struct hive_task task;
+    int result = hive_task_read(entry, &task, error);
     cli_table_add(table, "%s", task.id);
     cli_table_add(table, "%s", cli_task_state(&task));
     cli_table_add(table, "%d", task.attempt);
@@ -56,7 +56,6 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%s", cli_task_drone(&task));
     cli_table_add(table, "%s", cli_or_dash(task.name));
     cli_table_add(table, "%s", cli_or_dash(task.text));
-    cli_task_finish(&task);
     return result;
 }
 
@@ -73,14 +72,10 @@ static cJSON *get_tasks(const struct tasks *tasks, enum hive_exit *exit_status)
     cJSON *json = cli_get_pages(&tasks->cli, path, "tasks", exit_status);
     cJSON *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
     for (cJSON *entry = entries && tasks->state >= 0 ? entries->child : NULL, *next; entry; entry = next) {
-        const char *state = "";
-        bool is_stopping = false;
+        struct hive_task task = hive_task_of(entry);
         next = entry->next;
-        hive_json_string(entry, "state", &state, NULL);
-        hive_json_bool(entry, "stopping", &is_stopping, NULL);
-        if (is_stopping && strcmp(states[tasks->state], "stopping") == 0)
-            continue;
-        if (strcmp(state, states[tasks->state]) != 0)
+        if (!hive_task_is(&task, states[tasks->state]) &&
+            strcmp(cli_task_state(&task), states[tasks->state]) != 0)
             cJSON_Delete(cJSON_DetachItemViaPointer(entries, entry));
     }
     return json;
@@ -94,11 +89,10 @@ static enum hive_exit print_tasks_and_hint(const cJSON *json)
     const char *id = "", *what = NULL;
     const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
     cJSON_ArrayForEach(entry, entries) {
-        const char *state = "";
-        hive_json_string(entry, "state", &state, NULL);
-        bool has_failed = strcmp(state, "failed") == 0;
-        if (has_failed || strcmp(state, "pending") == 0) {
-            hive_json_string(entry, "id", &id, NULL);
+        struct hive_task task = hive_task_of(entry);
+        bool has_failed = hive_task_is(&task, "failed");
+        if (has_failed || hive_task_is(&task, "pending")) {
+            id = task.id;
             what = has_failed ? "has failed" : "waits";
         }
     }
@@ -172,10 +166,9 @@ static int shorten(cJSON *entries, int most)
     int surplus = cJSON_GetArraySize(entries) - most, removed = 0;
     for (int with_unfinished = 0; with_unfinished <= 1; with_unfinished++)
         for (cJSON *entry = entries->child, *next; entry && removed < surplus; entry = next) {
-            const char *state = "";
+            struct hive_task task = hive_task_of(entry);
             next = entry->next;
-            hive_json_string(entry, "state", &state, NULL);
-            if (with_unfinished || cli_state_is_finished(state)) {
+            if (with_unfinished || hive_task_is_finished(&task)) {
                 cJSON_Delete(cJSON_DetachItemViaPointer(entries, entry));
                 removed++;
             }
@@ -287,9 +280,7 @@ static enum hive_exit release_or_show(const struct tasks *tasks)
     const cJSON *entry;
     bool is_name = false;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
-        const char *kind = "";
-        hive_json_string(entry, "kind", &kind, NULL);
-        is_name |= strcmp(kind, "text") != 0;
+        is_name |= strcmp(hive_task_of(entry).kind, "text") != 0;
     }
     cJSON_Delete(json);
     return exit_status != HIVE_EXIT_OK ? exit_status

@@ -7,7 +7,6 @@
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
 #define LIST_POLLS      4  /* during an update; shorter than the pause after the end of an instance */
-#define BROKEN_ATTEMPTS 3  /* of an instance, which have ended by themselves */
 
 struct cli_wait cli_wait_prepare(struct cli *cli, enum cli_goal goal)
 {
@@ -32,24 +31,19 @@ static void explain_instance(struct cli_wait *wait, const cJSON *json, const cha
     const cJSON *entry;
     bool is_explained = false;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
-        struct cli_task task;
-        const char *id = "", *of = "", *state = "";
+        struct hive_task listed = hive_task_of(entry), task;
         cJSON *instance = NULL;
-        hive_json_string(entry, "id", &id, NULL);
-        hive_json_string(entry, "service", &of, NULL);
-        hive_json_string(entry, "state", &state, NULL);
-        if (is_explained || strcmp(of, service) != 0 || strcmp(state, "running") == 0 ||
-            cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(entry, "superseded")))
+        if (is_explained || strcmp(listed.service, service) != 0 || hive_task_is(&listed, "running") ||
+            listed.is_superseded)
             continue;
-        is_explained = cli_task_get(wait->cli, id, &task, &instance) == HIVE_EXIT_OK &&
+        is_explained = cli_task_get(wait->cli, listed.id, &task, &instance) == HIVE_EXIT_OK &&
                        cli_task_explain(&task, wait->explained);
-        cli_task_finish(&task);
         cJSON_Delete(instance);
     }
 }
 
 /* Records that this attempt of an instance has ended by itself. Returns how many have during the wait. */
-static int record_end(struct cli_wait *wait, const struct cli_task *task)
+static int record_end(struct cli_wait *wait, const struct hive_task *task)
 {
     cJSON *attempts = cJSON_GetObjectItemCaseSensitive(wait->ends, task->id);
     if (!attempts)
@@ -66,28 +60,26 @@ static bool find_broken(struct cli_wait *wait, const cJSON *json, const char *se
     const cJSON *entry;
     bool is_found = false;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
-        struct cli_task task;
-        const char *of = "";
-        hive_json_string(entry, "service", &of, NULL);
-        if (is_found || strcmp(of, service) != 0)
+        struct hive_task task = hive_task_of(entry);
+        if (is_found || strcmp(task.service, service) != 0 || task.is_superseded || !task.restart_at_ms)
             continue;
-        is_found = cli_task_read(entry, &task, NULL) == 0 && !task.is_superseded &&
-                   strcmp(task.state, "pending") == 0 && task.restart_at_ms &&
-                   (task.restarts >= BROKEN_ATTEMPTS || record_end(wait, &task) >= BROKEN_ATTEMPTS);
+        int ends = record_end(wait, &task);
+        if (task.restarts < ends)
+            task.restarts = ends;
+        is_found = hive_task_keeps_failing(&task, cli_now_ms(json));
         if (is_found)
             cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
                      cli_task_failure(&task), task.id);
-        cli_task_finish(&task);
     }
     return is_found;
 }
 
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
  * If a later change is the reason, it is CONFLICT: scripts roll back after FAILED, which would undo it. */
-static bool is_settled(struct cli_wait *wait, const struct cli_task *service, enum hive_exit *result)
+static bool is_settled(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
     bool must_look = ++wait->polls % LOOK_POLLS == 0;
-    if (cli_task_is_finished(service)) {
+    if (hive_task_is_finished(service)) {
         *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", service->id, service->state);
         return true;
     }
@@ -119,13 +111,13 @@ static bool is_settled(struct cli_wait *wait, const struct cli_task *service, en
 
 /* The same for a task that was restarted. Its old attempt is being stopped from the request on, and is
  * followed by no pause, so it cannot be mistaken for the new one. */
-static bool is_restarted(struct cli_wait *wait, const struct cli_task *task, enum hive_exit *result)
+static bool is_restarted(struct cli_wait *wait, const struct hive_task *task, enum hive_exit *result)
 {
-    if (cli_task_is_finished(task)) {
+    if (hive_task_is_finished(task)) {
         enum hive_exit failure = strcmp(task->state, "stopped") == 0 ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED;
         if (strcmp(task->state, "succeeded") != 0)
-            *result = cli_fail(failure, "%s %s%s%s", task->id, task->state,
-                               task->detail && *task->detail ? ": " : "", task->detail ? task->detail : "");
+            *result = cli_fail(failure, "%s %s%s%s", task->id, task->state, *task->detail ? ": " : "",
+                               task->detail);
         return true;
     }
     if (cli_task_is_due_again(task))
@@ -140,14 +132,14 @@ static bool is_restarted(struct cli_wait *wait, const struct cli_task *task, enu
     return strcmp(task->state, "running") == 0 && !task->is_stopping && task->is_up;
 }
 
-static bool is_reached(struct cli_wait *wait, const struct cli_task *task, enum hive_exit *result)
+static bool is_reached(struct cli_wait *wait, const struct hive_task *task, enum hive_exit *result)
 {
     if (wait->goal == CLI_GOAL_ENDED && strcmp(task->state, "lost") == 0)
         *result = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", task->id,
                            cli_task_failure(task));
     if (wait->goal == CLI_GOAL_ENDED)
-        return cli_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
-    return task->replicas >= 0 ? is_settled(wait, task, result) : is_restarted(wait, task, result);
+        return hive_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
+    return task->is_service ? is_settled(wait, task, result) : is_restarted(wait, task, result);
 }
 
 /* True if the service has another program than `update`, which is a request or an earlier state. */
@@ -166,7 +158,7 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
     enum hive_exit result;
     wait.ends = cJSON_CreateObject();
     for (;; cli_pause(SERVICE_POLL_MS)) {
-        struct cli_task task;
+        struct hive_task task;
         cJSON *json;
         result = cli_task_get(cli, id, &task, &json);
         if (result == HIVE_EXIT_OK && !wait.update && wait.goal != CLI_GOAL_ENDED)
@@ -178,7 +170,6 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
                                   : "another update of %s has replaced this change",
                               id);
         bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, &result);
-        cli_task_finish(&task);
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED)
             cli_print_json(json);
         else

@@ -5,15 +5,14 @@
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/tls.h"
+#include "internal/task.h"
 #include "queen/status.h"
 #include "raft/configuration.h"
 
-#define SLOW_WRITE_MS   250 /* an election timeout is of the same size */
-#define SPARE_BYTES     (INT64_C(256) * 1024 * 1024)
-#define LONG_WAITING_MS (60 * 1000)
-#define MANY_RESTARTS   3     /* as for 'hive run --wait' */
-#define LONG_START_MS   10000 /* after a failed start of this length, two more would take too long */
-#define CHECK_TASKS_MS  1000  /* there may be many */
+#define SLOW_WRITE_MS  250 /* an election timeout is of the same size */
+#define SPARE_BYTES    (INT64_C(256) * 1024 * 1024)
+#define LONG_START_MS  10000 /* after a failed start of this length, two more would take too long */
+#define CHECK_TASKS_MS 1000  /* there may be many */
 
 struct start {
     int64_t begun_ms;
@@ -33,16 +32,19 @@ static void take_start(const struct fsm_task_event *event, void *context)
     start->begun_ms = 0;
 }
 
-/* A program that is up again counts as unstable until it has run for a while: the warning does not
- * flicker. */
 static bool is_unstable(const struct fsm_task *task, int64_t time_ms)
 {
-    bool is_up = task->state == FSM_TASK_RUNNING && time_ms - task->started_at_ms >= HIVE_RESTART_STABLE_MS;
     struct start start = {0};
-    if (task->restarts == 0 || is_up || task->is_stopping || task->state == FSM_TASK_HELD)
+    if (task->restarts == 0)
         return false;
     fsm_task_each_event(task, take_start, &start);
-    return start.has_failed || task->restarts >= MANY_RESTARTS;
+    struct hive_task document = {
+        .state = fsm_task_state_name(task->state),
+        .is_stopping = task->is_stopping,
+        .started_at_ms = task->started_at_ms,
+        .restarts = start.has_failed ? HIVE_TASK_MANY_RESTARTS : (int)task->restarts,
+    };
+    return hive_task_keeps_failing(&document, time_ms);
 }
 
 static void take_end(const struct fsm_task_event *event, void *context)
@@ -158,7 +160,7 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
         warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
              tasks->label);
     /* After the failing programs, which are more urgent: a narrow screen shows only the first warning. */
-    if (status->waiting_ms >= LONG_WAITING_MS)
+    if (status->waiting_ms >= HIVE_TASK_LONG_WAITING_MS)
         warn(status, "tasks-waiting", "%s has been waiting for a drone for %lld s", tasks->waiting_label,
              (long long)(status->waiting_ms / 1000));
 }

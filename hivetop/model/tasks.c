@@ -17,12 +17,10 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/task.h"
 
 #define ID_PREFIX "task-"
 #define DIGITS    19 /* that always fit into 64 bits */
-
-#define MANY_RESTARTS   3     /* then the queens warn, too */
-#define LONG_WAITING_MS 60000 /* likewise */
 
 const char *const task_state_names[TASK_STATES] = {"pending", "assigned", "running", "succeeded", "failed",
                                                    "stopped", "lost",     "other",   "held",      "service"};
@@ -95,10 +93,8 @@ uint64_t task_number(const char *id)
     return digits > 0 && digits <= DIGITS && !id[prefix + digits] ? strtoull(id + prefix, NULL, 10) : 0;
 }
 
-static char *copy_text(const cJSON *json, const char *field, size_t most)
+static char *copy_text(const char *text, size_t most)
 {
-    const char *text = "";
-    hive_json_string(json, field, &text, NULL);
     size_t bytes = strlen(text);
     if (bytes > most) {
         bytes = most; /* no half characters */
@@ -106,14 +102,6 @@ static char *copy_text(const cJSON *json, const char *field, size_t most)
             bytes--;
     }
     return hive_memdup(text, bytes);
-}
-
-static const char *read_drone(const cJSON *json)
-{
-    const char *name = "", *address = "";
-    hive_json_string(json, "drone_name", &name, NULL);
-    hive_json_string(json, "drone", &address, NULL);
-    return hive_drone_label(name, address);
 }
 
 static void parse_events(const cJSON *json, struct task *task)
@@ -125,60 +113,55 @@ static void parse_events(const cJSON *json, struct task *task)
     task->events = hive_calloc((size_t)count, sizeof *task->events);
     cJSON_ArrayForEach(item, events) {
         struct task_event *event = &task->events[task->event_count++];
-        const char *state = "", *drone = read_drone(item), *detail = "";
-        hive_json_string(item, "state", &state, NULL);
-        hive_json_string(item, "detail", &detail, NULL);
-        hive_json_int(item, "time_ms", 0, INT64_MAX, &event->time_ms, NULL);
-        hive_json_int(item, "attempt", 0, INT32_MAX, &event->attempt, NULL);
-        snprintf(event->state, sizeof event->state, "%s", state);
-        snprintf(event->drone, sizeof event->drone, "%s", drone);
-        snprintf(event->detail, sizeof event->detail, "%s", detail);
+        struct hive_task_event document;
+        hive_task_event_read(item, &document, NULL);
+        event->time_ms = document.time_ms;
+        event->attempt = document.attempt;
+        snprintf(event->state, sizeof event->state, "%s", document.state);
+        snprintf(event->drone, sizeof event->drone, "%s",
+                 hive_drone_label(document.drone_name, document.drone));
+        snprintf(event->detail, sizeof event->detail, "%s", document.detail);
     }
 }
 
+/* Copies what is shown. A task with a wrong field is shown without it. */
 static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct hive_error *error)
 {
-    const char *id, *state, *drone = "", *kind = "text", *service = "";
-    int64_t exit_code = -1, signal_number = 0, replicas = 0, outdated = 0;
+    struct hive_task document;
     *task = (struct task){0};
-    if (hive_json_string(json, "id", &id, error) || hive_json_string(json, "state", &state, error))
+    if (hive_task_read(json, &document, error) && (!*document.id || !*document.state))
         return -EINVAL;
-    task->number = task_number(id);
-    if (!task->number)
+    if (!task_number(document.id))
         return hive_error_set(error, -EINVAL, "\"id\" is not the id of a task");
-    snprintf(task->id, sizeof task->id, "%s", id);
-    task->state = task_state_of(state);
-    snprintf(task->state_name, sizeof task->state_name, "%s", state);
-    drone = read_drone(json);
-    hive_json_string(json, "kind", &kind, NULL);
-    snprintf(task->drone, sizeof task->drone, "%s", drone);
-    snprintf(task->kind, sizeof task->kind, "%s", kind);
-    hive_json_int(json, "attempt", 0, INT32_MAX, &task->attempt, NULL);
-    hive_json_int(json, "submitted_at_ms", 0, INT64_MAX, &task->submitted_ms, NULL);
-    hive_json_int(json, "assigned_at_ms", 0, INT64_MAX, &task->assigned_ms, NULL);
-    hive_json_int(json, "started_at_ms", 0, INT64_MAX, &task->started_ms, NULL);
-    hive_json_int(json, "finished_at_ms", 0, INT64_MAX, &task->finished_ms, NULL);
-    hive_json_int(json, "restart_at_ms", 0, INT64_MAX, &task->restart_ms, NULL);
-    hive_json_int(json, "exit_code", 0, INT32_MAX, &exit_code, NULL);
-    hive_json_int(json, "signal", 0, INT32_MAX, &signal_number, NULL);
-    hive_json_string(json, "service", &service, NULL);
-    hive_json_int(json, "replicas", 0, INT32_MAX, &replicas, NULL);
-    hive_json_int(json, "outdated", 0, INT32_MAX, &outdated, NULL);
-    task->exit_code = (int)exit_code;
-    task->signal = (int)signal_number;
-    task->replicas = (int)replicas;
-    task->outdated = (int)outdated;
-    task->running = -1;
-    if (task->state == TASK_RUNNING && task->attempt > MANY_RESTARTS) {
-        task->restarts = task->attempt - 1;
+    *task = (struct task){
+        .number = task_number(document.id),
+        .state = task_state_of(document.state),
+        .attempt = document.attempt,
+        .exit_code = document.exit_code,
+        .signal = document.signal,
+        .is_stopping = document.is_stopping,
+        .replicas = document.is_service ? document.replicas : 0,
+        .running = -1,
+        .outdated = document.outdated,
+        .service = task_number(document.service),
+        .submitted_ms = document.submitted_at_ms,
+        .assigned_ms = document.assigned_at_ms,
+        .started_ms = document.started_at_ms,
+        .finished_ms = document.finished_at_ms,
+        .restart_ms = document.restart_at_ms,
+        .name = copy_text(document.name, text_bytes),
+        .text = copy_text(document.text, text_bytes),
+        .detail = copy_text(document.detail, text_bytes),
+        .waiting_for = copy_text(document.waiting_for, text_bytes),
+    };
+    snprintf(task->id, sizeof task->id, "%s", document.id);
+    snprintf(task->state_name, sizeof task->state_name, "%s", document.state);
+    snprintf(task->drone, sizeof task->drone, "%s", hive_drone_label(document.drone_name, document.drone));
+    snprintf(task->kind, sizeof task->kind, "%s", *document.kind ? document.kind : "text");
+    if (task->state == TASK_RUNNING && hive_task_keeps_failing(&document, task->started_ms)) {
+        task->restarts = document.restarts;
         task->restarted_ms = task->started_ms;
     }
-    task->service = task_number(service);
-    task->is_stopping = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "stopping"));
-    task->name = copy_text(json, "name", text_bytes);
-    task->text = copy_text(json, "text", text_bytes);
-    task->detail = copy_text(json, "detail", text_bytes);
-    task->waiting_for = copy_text(json, "waiting_for", text_bytes);
     parse_events(json, task);
     return 0;
 }
@@ -400,12 +383,15 @@ static bool is_plain(const struct task *task)
 
 bool task_is_overdue(const struct task *task, int64_t now_ms)
 {
-    return task->state == TASK_PENDING && (task->restart_ms || now_ms - task->submitted_ms > LONG_WAITING_MS);
+    return task->state == TASK_PENDING &&
+           (task->restart_ms || now_ms - task->submitted_ms > HIVE_TASK_LONG_WAITING_MS);
 }
 
 bool task_is_unstable(const struct task *task, int64_t now_ms)
 {
-    return task->restarted_ms && now_ms - task->restarted_ms < HIVE_RESTART_STABLE_MS;
+    struct hive_task program = {
+        .state = "running", .restarts = (int)task->restarts, .started_at_ms = task->restarted_ms};
+    return task->restarted_ms && hive_task_keeps_failing(&program, now_ms);
 }
 
 /* The higher, the more likely its output is the one that the user looks for. */

@@ -26,26 +26,13 @@ static bool is_troubled(const struct task *task, int64_t now_ms)
            (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
 }
 
-/* Only the queens know whether restarts were failures: draining a drone restarts programs, too. */
-static bool are_tasks_failing(const struct model *model)
-{
-    struct summary summary;
-    summary_of(model, &summary);
-    const struct node *leader = summary.leader;
-    for (size_t i = 0; leader && i < leader->health.warning_count; i++) {
-        if (strcmp(leader->health.warnings[i].type, "tasks-failing") == 0)
-            return true;
-    }
-    return false;
-}
-
 /* The one rule for panel, list and details: STYLE_NORMAL unless the task needs attention. */
 static enum style task_style(const struct tasks *tasks, const struct task *task)
 {
     int64_t now_ms = tasks_now_ms(tasks);
     if (is_troubled(task, now_ms))
         return task->state == TASK_FAILED ? STYLE_BAD : STYLE_WARNING;
-    return task_is_unstable(task, now_ms) && are_tasks_failing(tasks->model) ? STYLE_WARNING : STYLE_NORMAL;
+    return task_is_unstable(task, now_ms) ? STYLE_WARNING : STYLE_NORMAL;
 }
 
 static enum style event_style(const struct task_event *event)

@@ -445,8 +445,9 @@ SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
 {
     char json[] = "{'tasks':[{'id':'task-200','name':'web','state':'service','replicas':1},"
                   "{'id':'task-201','name':'web','state':'running','service':'task-200','attempt':5,"
+                  "'restarts':4,'started_at_ms':1789999998000},"
+                  "{'id':'task-202','name':'moved','state':'running','attempt':9,'restarts':0,"
                   "'started_at_ms':1789999998000}],'next':null}";
-    struct hive_health *leader = &fixture_node(&scene->model, "q1")->health;
     uint64_t next;
     for (char *at = json; *at; at++)
         *at = *at == '\'' ? '"' : *at;
@@ -458,10 +459,7 @@ SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
     scene->ui.screen = UI_SCREEN_MAIN;
     scene->ui.newest = scene->ui.unfinished = &tasks;
     tasks.is_tail = tasks.is_shown = true;
-    assert_shows_at(scene, 120, 40, "   -      web: 4 restarts"); /* as after its drone was drained */
-    leader->warnings = hive_calloc(1, sizeof *leader->warnings);
-    leader->warnings[leader->warning_count++] =
-        (struct hive_warning){"tasks-failing", "web does not stay up"};
+    assert_shows_at(scene, 120, 40, "   -      moved"); /* its drones were drained */
     assert_shows_at(scene, 120, 40, " ! -      web: 4 restarts");
     model_set_time(&scene->model, FIXTURE_NOW_MS + 60000, FIXTURE_UNIX_MS + 60000);
     assert_shows_at(scene, 120, 40, "   -      web: 1 of 1 instances run");
@@ -489,7 +487,7 @@ SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
         const char *state, *fields;
         enum style style;
     } cases[] = {{"running", "'attempt':1", STYLE_NORMAL},
-                 {"running", "'attempt':5,'started_at_ms':1789999998000", STYLE_WARNING},
+                 {"running", "'attempt':5,'restarts':4,'started_at_ms':1789999998000", STYLE_WARNING},
                  {"pending", "'submitted_at_ms':1789999999000", STYLE_NORMAL},
                  {"pending", "'submitted_at_ms':1789999880000", STYLE_WARNING},
                  {"pending", "'submitted_at_ms':1789999999000,'restart_at_ms':1790000005000", STYLE_WARNING},
@@ -499,9 +497,6 @@ SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
                  {"stopped", "'signal':15", STYLE_NORMAL},
                  {"lost", "'attempt':1", STYLE_WARNING},
                  {"failed", "'signal':15", STYLE_BAD}};
-    struct hive_health *leader = &fixture_node(&scene->model, "q1")->health;
-    leader->warnings = hive_calloc(1, sizeof *leader->warnings);
-    leader->warnings[leader->warning_count++] = (struct hive_warning){"tasks-failing", "x does not stay up"};
     scene->ui.newest = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     for (size_t i = 0; i < LENGTH(cases); i++) {
@@ -535,8 +530,8 @@ SCREEN_TEST(the_output_of_a_service_is_that_of_its_failing_or_newest_instance)
         {"service", "'running','attempt':1", "'running','attempt':1", "task-202"},
         {"service", "'pending','attempt':2,'restart_at_ms':1790000005000", "'running','attempt':1",
          "task-201"},
-        {"service", "'running','attempt':5,'started_at_ms':1789999998000", "'running','attempt':1",
-         "task-201"},
+        {"service", "'running','attempt':5,'restarts':4,'started_at_ms':1789999998000",
+         "'running','attempt':1", "task-201"},
         {"service", "'assigned','attempt':1", "'running','attempt':1", "task-201"},
         {"service", "'running','attempt':1", "'pending'", "task-201"},
         {"service", "'running','attempt':1", "'stopped','attempt':7", "task-201"},
