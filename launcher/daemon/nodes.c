@@ -307,7 +307,7 @@ static int64_t poll_node(struct node *node, const char *address, int64_t now_ms)
 
 int64_t nodes_poll(struct nodes *nodes, int64_t now_ms)
 {
-    int64_t due_ms = hosts_beat(nodes->hosts, now_ms);
+    int64_t due_ms = INT64_MAX;
     for (size_t i = 0; i < nodes->cluster_file->node_count && !nodes->is_ending; i++) {
         struct node *node = nodes->items[i];
         const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <netdb.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +29,8 @@
 /* Interval at which the keeper gets a byte, and the time after which it gives up without one. */
 #define BEAT_MS    10000
 #define SILENCE_MS 60000
+/* For how long a host that has lost its connection keeps the data of a cluster without a name. */
+#define DATA_GRACE_MS (24 * 3600 * 1000)
 
 #define HOSTS_FILE_BYTES ((size_t)1024 * 1024)
 #define OUTPUT_BYTES     ((size_t)64 * 1024)
@@ -165,14 +166,13 @@ struct connection {
     char *log_path;
     /* On the host, below its state directory. */
     char *directory;
-    /* ssh, and the process that sends it the programs. pid 0: not running. */
-    struct hive_process ssh, sender;
+    /* pid 0: not running. */
+    struct hive_process ssh;
     /* The keeper's file. Its name is different at each start, so that agents cannot confuse an old keeper
      * with theirs. */
     char keeper[32];
-    /* A descriptor: the standard input of ssh. -1: closed. */
+    /* A descriptor: the standard input of the feeder. -1: closed. */
     int input;
-    int64_t beat_ms; /* monotonic */
     int64_t log_offset;
     /* The programs were sent at least once. */
     bool has_files;
@@ -190,6 +190,7 @@ struct hosts {
     int64_t blocks;
     /* Empty: nothing is encrypted. */
     struct hive_buffer authority, authority_key;
+    int directory; /* descriptor; of the cluster */
     bool is_ending;
     int64_t end_ms; /* monotonic */
 };
@@ -281,6 +282,9 @@ int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, c
     struct hosts *hosts = *opened = hive_calloc(1, sizeof *hosts);
     *hosts = (struct hosts){.cluster_file = cluster_file, .ssh = ssh, .report = report};
     hosts->archive = hive_cluster_file_path(cluster_file, "programs.tar");
+    hosts->directory = open(cluster_file->directory, O_PATH | O_CLOEXEC);
+    if (hosts->directory < 0)
+        return hive_error_set(error, -errno, "cannot open %s: %s", cluster_file->directory, strerror(errno));
     char *authority = hive_cluster_file_path(cluster_file, HIVE_CLUSTER_AUTHORITY);
     unlink(authority); /* of a launcher that was killed */
     free(authority);
@@ -307,6 +311,8 @@ void hosts_close(struct hosts *hosts)
         hive_buffer_finish(&hosts->authority_key);
         unlink(hosts->archive);
         free(hosts->archive);
+        if (hosts->directory >= 0)
+            close(hosts->directory);
         free(hosts->items);
     }
     free(hosts);
@@ -337,12 +343,12 @@ void hosts_close(struct hosts *hosts)
  * $d, so it is entered again. The outer command works in every login shell. */
 #define KEEPER_SCRIPT                                                                                        \
     "exec sh -c '" STATE ENTER "umask 077; "                                                                 \
-    "(enter && for k in run/keeper-*; do p=$(cat \"$k\"); rm -f \"$k\"; "                                    \
+    "(enter && for k in run/keeper-* keeper-*; do p=$(cat \"$k\") || continue; rm -f \"$k\"; "               \
     "while grep -qs \"${k##*/}\" \"/proc/$p/cmdline\"; do sleep 0.1; done; done) 2>/dev/null; "              \
-    "mkdir -p \"$d\" && enter && rm -rf run && mkdir run && "                                                \
+    "mkdir -p \"$d\" && enter && rm -rf run keeper-* && mkdir run && "                                       \
     "{ dd bs=%d count=%" PRId64 " iflag=fullblock of=run/programs 2>/dev/null && "                           \
     "tar -xf run/programs -C run && rm run/programs || { rm -rf run; exit 1; }; } && "                       \
-    "exec run/bin/launcher " REMOTE_KEEPER " %s %s %d'"
+    "exec run/bin/launcher " REMOTE_KEEPER " %s %s %d %d'"
 
 #define AGENT_SCRIPT "exec sh -c '" STATE ENTER "enter && exec run/bin/launcher " REMOTE_AGENT " %s'"
 
@@ -352,7 +358,7 @@ static void add_session(struct words *command, const struct hosts *hosts, const 
 {
     add_ssh(command, hosts->ssh);
     words_copy(command, "-T", "-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=5",
-               "-oServerAliveCountMax=3", "-oControlPersist=no",
+               "-oServerAliveCountMax=3", "-oControlPersist=no", "-oRemoteCommand=none",
                is_first ? "-oControlMaster=yes" : "-oControlMaster=no", "-S", connection->socket,
                connection->destination);
     words_add(command, script);
@@ -385,41 +391,57 @@ static struct connection *find_connection(struct hosts *hosts, const char *desti
     hosts->items = hive_realloc(hosts->items, hosts->count + 1, sizeof *hosts->items);
     struct connection *connection = &hosts->items[hosts->count++];
     *connection = (struct connection){.destination = hive_strdup(destination), .input = -1};
-    connection->socket = hive_format("%s/h%zu", hosts->cluster_file->directory, hosts->count);
+    /* Short, and free of %: ssh expands the path, and appends 17 bytes to it. */
+    connection->socket = hive_format("/proc/%d/fd/%d/h%zu", (int)getpid(), hosts->directory, hosts->count);
     connection->log_path = hive_format("%s/logs/host-%s", hosts->cluster_file->directory, safe);
     connection->directory = hosts_directory(hosts->cluster_file, destination);
     free(safe);
     return connection;
 }
 
+/* The feeder runs until `*input` is closed. */
+static int start_feeder(const struct hosts *hosts, int output, int *input, struct hive_error *error)
+{
+    int ends[2];
+    struct words command = {0};
+    struct hive_process feeder;
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return hive_error_set(error, -errno, "cannot make a pipe: %s", strerror(errno));
+    words_add(&command, spawn_path_beside("launcher"));
+    words_copy(&command, REMOTE_FEEDER, hosts->archive);
+    words_add(&command, hive_format("%d", BEAT_MS));
+    const struct spawn spawn = {.argv = command.items, .log_path = "/dev/null", .streams = {ends[0], output}};
+    int result = spawn_start(&spawn, &feeder, error);
+    words_free(command.items);
+    close(ends[0]);
+    *input = ends[1];
+    return result;
+}
+
+/* The feeder and ssh get no signal if the launcher dies: they have to report that to the keeper. */
 static int connect_to_host(struct hosts *hosts, struct connection *connection, struct hive_error *error)
 {
     int ends[2];
     struct stat log;
-    struct words command = {0}, sender = {0};
+    struct words command = {0};
     if (pipe2(ends, O_CLOEXEC) < 0)
         return hive_error_set(error, -errno, "cannot make a pipe: %s", strerror(errno));
-    words_copy(&sender, "/bin/cat", hosts->archive);
     unlink(connection->socket); /* of an earlier process that was killed */
     snprintf(connection->keeper, sizeof connection->keeper, "run/keeper-%" PRId64, hive_clock_monotonic_us());
     connection->log_offset = stat(connection->log_path, &log) == 0 ? log.st_size : 0;
     add_session(&command, hosts, connection, true,
                 hive_format(KEEPER_SCRIPT, connection->directory, BLOCK_BYTES, hosts->blocks,
-                            connection->keeper, hosts->cluster_file->keep ? "keep" : "end", SILENCE_MS));
+                            connection->keeper, hosts->cluster_file->keep ? "keep" : "end", SILENCE_MS,
+                            DATA_GRACE_MS));
     int result = spawn_start(&(struct spawn){.argv = command.items,
                                              .log_path = connection->log_path,
-                                             .death_signal = SIGTERM,
                                              .streams = {[STDIN_FILENO] = ends[0]}},
                              &connection->ssh, error);
     if (!result)
-        result = spawn_start(&(struct spawn){.argv = sender.items,
-                                             .death_signal = SIGTERM,
-                                             .streams = {[STDOUT_FILENO] = ends[1]}},
-                             &connection->sender, error);
+        result = start_feeder(hosts, ends[1], &connection->input, error);
     words_free(command.items);
-    words_free(sender.items);
     close(ends[0]);
-    connection->input = ends[1];
+    close(ends[1]);
     return result;
 }
 
@@ -512,35 +534,24 @@ char **hosts_make_relay(struct hosts *hosts, const struct hive_cluster_file_node
 
 /* ---- while they are connected ---- */
 
-int64_t hosts_beat(struct hosts *hosts, int64_t now_ms)
+/* The keeper prints the name of its file once the programs are unpacked. */
+static bool has_keeper_run(const struct connection *connection)
 {
-    int64_t due_ms = INT64_MAX;
-    for (size_t i = 0; hosts && i < hosts->count; i++) {
-        struct connection *connection = &hosts->items[i];
-        if (connection->input < 0 || connection->sender.pid)
-            continue;
-        if (now_ms >= connection->beat_ms) {
-            struct pollfd input = {.fd = connection->input, .events = POLLOUT};
-            connection->beat_ms = now_ms + BEAT_MS;
-            if (poll(&input, 1, 0) > 0 && write(connection->input, ".", 1) < 0)
-                connection->beat_ms = INT64_MAX; /* ssh is ending */
-        }
-        due_ms = connection->beat_ms < due_ms ? connection->beat_ms : due_ms;
-    }
-    return due_ms;
+    struct hive_buffer log = {0};
+    bool has_run = hive_file_read(connection->log_path, OUTPUT_BYTES, &log, NULL) ||
+                   (log.size && strstr(log.data, connection->keeper));
+    hive_buffer_finish(&log);
+    return has_run;
 }
 
 void hosts_take_status(struct hosts *hosts, pid_t pid, int status)
 {
     for (size_t i = 0; hosts && i < hosts->count && (WIFEXITED(status) || WIFSIGNALED(status)); i++) {
         struct connection *connection = &hosts->items[i];
-        if (pid == connection->sender.pid) {
-            connection->sender = (struct hive_process){0};
-            connection->has_files |= status == 0;
-        }
         if (pid != connection->ssh.pid)
             continue;
         connection->ssh = (struct hive_process){0};
+        connection->has_files |= has_keeper_run(connection);
         if (connection->input >= 0)
             close(connection->input);
         connection->input = -1;

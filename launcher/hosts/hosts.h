@@ -53,9 +53,6 @@ char **hosts_make_relay(struct hosts *hosts, const struct hive_cluster_file_node
                         bool must_wipe, char *const *environment, char *const *argv,
                         struct hive_error *error);
 
-/* Reports to the hosts that this launcher is still there. Returns when to call again (monotonic). */
-int64_t hosts_beat(struct hosts *hosts, int64_t now_ms);
-
 /* Handles a status of waitpid, if it belongs to a process of this module. */
 void hosts_take_status(struct hosts *hosts, pid_t pid, int status);
 

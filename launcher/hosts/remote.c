@@ -1,4 +1,4 @@
-/* The relay, the agent and the keeper each wait for signals and for the other end in one call of poll. */
+/* The relay and the agent each wait for signals and for the other end in one call of poll. */
 #include "hosts/remote.h"
 
 #include <errno.h>
@@ -21,6 +21,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "hosts/keeper.h"
 #include "process/children.h"
 #include "process/words.h"
 
@@ -413,62 +414,17 @@ static int agent_main(const char *keeper)
     return EXIT_SUCCESS;
 }
 
-/* ---- the keeper ---- */
-
-/* By then, the agents have ended, except on a very busy machine. */
-#define AGENTS_MS (4 * GRACE_MS)
-
-/* Returns when the launcher has closed the connection, has sent nothing for too long, or has removed the
- * keeper's file over another connection. */
-static void await_end_of_launcher(const char *file, int64_t silence_ms)
-{
-    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    int64_t end_ms = hive_clock_monotonic_ms() + silence_ms;
-    char beats[64];
-    while (access(file, F_OK) == 0 && hive_clock_monotonic_ms() < end_ms) {
-        if (poll(&input, 1, CHECK_MS) <= 0)
-            continue;
-        if (read(STDIN_FILENO, beats, sizeof beats) <= 0)
-            return;
-        end_ms = hive_clock_monotonic_ms() + silence_ms;
-    }
-}
-
-static int keeper_main(const char *file, bool keeps_data, int64_t silence_ms)
-{
-    char *directory = realpath(".", NULL);
-    struct hive_error error = {0};
-    int ready = open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    signal(SIGHUP, SIG_IGN);
-    signal(SIGTERM, SIG_IGN); /* if the host shuts down, the connection ends, and files are removed */
-    signal(SIGPIPE, SIG_IGN);
-    if (!directory || ready < 0 || dprintf(ready, "%d\n", (int)getpid()) < 0)
-        return fail("cannot write on the host", NULL);
-    printf("ready: %s\n", file);
-    fflush(stdout);
-    await_end_of_launcher(file, silence_ms);
-    unlink(file); /* agents that are still connected end, too */
-    int64_t end_ms = hive_clock_monotonic_ms() + AGENTS_MS;
-    while (flock(ready, LOCK_EX | LOCK_NB) < 0 && hive_clock_monotonic_ms() < end_ms)
-        poll(NULL, 0, WAIT_MS);
-    close(ready); /* network file systems keep deleted files as long as they are open */
-    int result = hive_file_remove_tree(keeps_data ? "run" : directory, &error);
-    for (int level = 0; level < 2 && !result && !keeps_data; level++) {
-        *strrchr(directory, '/') = '\0'; /* of the cluster, and of all clusters */
-        rmdir(directory);                /* fails if others still use it */
-    }
-    free(directory);
-    return result ? fail("files remain on the host", &error) : EXIT_SUCCESS;
-}
-
 bool remote_main(int argc, char **argv, int *status)
 {
     if (argc > 7 && strcmp(argv[1], REMOTE_RELAY) == 0)
         _exit(relay_main(argv + 2)); /* a late SIGCONT would make LeakSanitizer's check at the exit hang */
     else if (argc == 3 && strcmp(argv[1], REMOTE_AGENT) == 0)
         *status = agent_main(argv[2]);
-    else if (argc == 5 && strcmp(argv[1], REMOTE_KEEPER) == 0)
-        *status = keeper_main(argv[2], strcmp(argv[3], "keep") == 0, strtoll(argv[4], NULL, 10));
+    else if (argc == 6 && strcmp(argv[1], REMOTE_KEEPER) == 0)
+        *status = keeper_main(argv[2], strcmp(argv[3], "keep") == 0, strtoll(argv[4], NULL, 10),
+                              strtoll(argv[5], NULL, 10));
+    else if (argc == 4 && strcmp(argv[1], REMOTE_FEEDER) == 0)
+        *status = feeder_main(argv[2], (int)strtol(argv[3], NULL, 10));
     else
         return false;
     return true;

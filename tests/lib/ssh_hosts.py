@@ -95,3 +95,7 @@ class SshHosts:
     def __exit__(self, *_):
         for name in list(self.servers):
             self.disconnect(name)  # a session on a network that was cut would last for hours
+        for name in self.names:  # the hosts shut down, or keepers would wait for a day
+            for pid in self.processes(name):
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGTERM)

@@ -1,6 +1,7 @@
 """Clusters whose nodes run on other hosts, which the launcher reaches with ssh."""
 
 import contextlib
+import glob
 import os
 import random
 import re
@@ -45,6 +46,10 @@ def await_nothing_left(hosts, *names):
         except AssertionError as error:
             raise AssertionError(f"{error}\n{hosts.describe(name)}") from None
         assert not [file for file in hosts.files() if f"/{name}/" in file]
+
+
+def await_secrets_removed(hosts, name):
+    await_(lambda: not glob.glob(f"{hosts.state}/hive-hosts/*/{name}/run"), f"the nodes on {name} have ended")
 
 
 def state_of(state, name):
@@ -151,16 +156,50 @@ def test_nothing_stays_on_the_hosts_if_the_launcher_is_killed(state, hosts):
 def test_a_host_ends_what_a_silent_launcher_has_left(tmp_path):
     """The connection may stay open for hours if the network is cut."""
     (tmp_path / "clusters" / "cluster" / "host" / "run").mkdir(parents=True)
-    keeper = [LAUNCHER, "remote-keeper", "run/keeper", "end", "500"]
+    keeper = [LAUNCHER, "remote-keeper", "run/keeper", "end", "500", "1"]
     with subprocess.Popen(keeper, cwd=tmp_path / "clusters" / "cluster" / "host", stdin=subprocess.PIPE) as process:
         assert process.wait(PATIENCE_S) == 0
-    assert not (tmp_path / "clusters").exists()
+    await_(lambda: not (tmp_path / "clusters").exists(), "the data is removed after its grace period")
+
+
+def test_the_data_survives_the_loss_of_all_connections(state, hosts):
+    launcher = start(state, hosts, "--queens", "1", "--drones", "0")
+    assert hive("put", "a", "1", environment=state.environment).returncode == 0
+    hosts.disconnect("h1")
+    launcher.await_text("h1 .*the connection is lost")
+    launcher.await_text("q1 .*died")
+    await_secrets_removed(hosts, "h1")
+    hosts.start("h1")
+    state.order("restart", "q1")
+    assert hive("get", "a", environment=state.environment).stdout == b"1"
+    assert launcher.end() == 0
+    await_nothing_left(hosts)
+
+
+def test_the_hosts_get_heartbeats_while_the_launcher_does_nothing(tmp_path):
+    """As after Ctrl-Z."""
+    (tmp_path / "archive").write_bytes(b"programs")
+    command = [LAUNCHER, "remote-feeder", tmp_path / "archive", "1"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as feeder:
+        assert feeder.stdout.read(11) == b"programs..."
+        feeder.stdin.close()
+        assert feeder.stdout.read().lstrip(b".") == b"E"
+
+
+@pytest.mark.parametrize("trouble", ["RemoteCommand", "long path"])
+def test_what_ssh_would_refuse(state, hosts, trouble):
+    if trouble == "RemoteCommand":
+        with open(hosts.configuration, "a", encoding="utf-8") as file:
+            file.write("\nHost *\n  RemoteCommand tmux attach\n")
+    else:
+        state.environment["XDG_STATE_HOME"] = f"{state.home}/%".ljust(94 - len("/hive/hive-a"), "x")
+    assert start(state, hosts, "--queens", "1", "--drones", "0").end() == 0
 
 
 def test_a_host_that_shuts_down_removes_its_files(tmp_path):
     """All processes get SIGTERM there, and then the connection ends."""
     (tmp_path / "clusters" / "cluster" / "host" / "run").mkdir(parents=True)
-    keeper = [LAUNCHER, "remote-keeper", "run/keeper", "end", "60000"]
+    keeper = [LAUNCHER, "remote-keeper", "run/keeper", "end", "60000", "60000"]
     with subprocess.Popen(keeper, cwd=tmp_path / "clusters" / "cluster" / "host", stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"ready: run/keeper\n"
         process.terminate()
@@ -211,7 +250,7 @@ def test_a_lost_host_is_reported_and_the_others_go_on(state, hosts):
     hosts.disconnect("h2")
     launcher.await_text("h2 .*the connection is lost")
     await_(lambda: state_of(state, "q2") == state_of(state, "d2") == "dead", "its nodes are reported as dead")
-    await_(lambda: not hosts.processes("h2"), "they have ended")
+    await_secrets_removed(hosts, "h2")
     leader = await_(lambda: state.run("kill", "leader").returncode == 0, "there is a leader")
     assert leader
     # As after a crash of the host: the old keeper's process id is in use again.
@@ -226,7 +265,8 @@ def test_a_lost_host_is_reported_and_the_others_go_on(state, hosts):
     launcher.await_text("h3 .*the connection is lost")
     assert launcher.end() == 0
     assert re.search("h3 .*files may remain", launcher.text) and not re.search("h2 .*files may remain", launcher.text)
-    await_nothing_left(hosts)
+    await_nothing_left(hosts, "h1", "h2")
+    await_secrets_removed(hosts, "h3")
 
 
 def test_a_host_that_cannot_be_reached_ends_the_start(state, hosts):
