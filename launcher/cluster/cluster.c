@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "cluster/machine.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -125,6 +126,8 @@ static int lock_cluster(const struct hive_cluster_file *cluster_file, struct hiv
 static int remove_if(int (*check)(const struct hive_cluster_file *, struct hive_error *),
                      const struct hive_cluster_file *cluster_file, struct hive_error *error)
 {
+    if (machine_check(cluster_file, error))
+        return -EREMOTE;
     int lock = lock_cluster(cluster_file, error);
     if (lock < 0)
         return lock;
@@ -149,7 +152,7 @@ static int remove_dead_cluster(const struct hive_cluster_file *cluster_file, str
         report_event(report, REPORT_WAIT, "cluster",
                      "removed what was left of %s, whose launcher (process %d) died", cluster_file->name,
                      (int)cluster_file->launcher.pid);
-    return result == -EWOULDBLOCK ? 0 : result;
+    return result == -EWOULDBLOCK || result == -EREMOTE ? 0 : result;
 }
 
 static bool is_empty(const char *path)
@@ -199,7 +202,7 @@ int cluster_remove_fragments(size_t *removed, struct hive_error *error)
             struct hive_error failure = {0};
             int one = remove_if(check_no_data, &fragment, &failure);
             *removed += one == 0;
-            if (one && one != -EWOULDBLOCK)
+            if (one && one != -EWOULDBLOCK && one != -EREMOTE)
                 result = hive_error_set(error, one, "%s", failure.message);
         }
         free(lock);
@@ -404,6 +407,8 @@ static int take_named(struct cluster *cluster, const char *state, const struct c
     if (result && result != -ENOENT)
         return result;
     cluster->is_resumed = result == 0;
+    if (cluster->is_resumed && machine_check(&cluster->cluster_file, error))
+        return -EALREADY;
     if (cluster->is_resumed && hive_cluster_file_is_running(&cluster->cluster_file))
         return hive_error_set(error, -EALREADY,
                               "cluster %s is already running: its launcher is process %d; "
@@ -504,11 +509,15 @@ int cluster_open(struct cluster *cluster, const struct cluster_options *options,
         result = options->name ? take_named(cluster, state, options, report, error)
                                : take_next_name(cluster, state, error);
     if (!result)
+        result = machine_claim(&cluster->cluster_file, error);
+    if (!result)
         result = fill_directory(cluster, options, error);
     if (result) {
         ports_finish(&cluster->ports); /* to remove a directory takes open files, and there may be too many */
         if (cluster->lock >= 0 && !cluster->is_resumed)
             remove_directory(cluster->cluster_file.directory, &cluster->lock, NULL);
+        else if (cluster->lock >= 0)
+            machine_release(&cluster->cluster_file);
         release(cluster);
     }
 out:
@@ -538,6 +547,7 @@ int cluster_close(struct cluster *cluster, struct hive_error *error)
         result = 0;
     } else if (cluster_file->keep) {
         result = hive_cluster_file_save(cluster_file, error);
+        machine_release(cluster_file);
     } else {
         int lock = cluster_lock_all(error);
         result = lock < 0 ? lock : remove_directory(cluster_file->directory, &cluster->lock, error);

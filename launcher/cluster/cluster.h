@@ -46,7 +46,8 @@ bool cluster_is_there(const struct cluster *cluster);
  * close, or a negative errno. */
 int cluster_lock_all(struct hive_error *error);
 
-/* Removes a cluster that is not running, with its data. -EWOULDBLOCK: a launcher has it. */
+/* Removes a cluster that is not running, with its data. -EWOULDBLOCK: a launcher has it. -EREMOTE: another
+ * machine has. */
 int cluster_remove(const struct hive_cluster_file *cluster_file, struct hive_error *error);
 
 /* Removes directories without a cluster file and without data: their launchers were killed while they created

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "cluster/cluster.h"
+#include "cluster/machine.h"
 #include "control/cluster_status.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -111,7 +112,10 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
                          const struct survey_node *leader)
 {
     bool is_running = hive_cluster_file_is_running(cluster_file);
-    if (is_running)
+    struct hive_error elsewhere;
+    if (machine_check(cluster_file, &elsewhere))
+        hive_options_print_error(&elsewhere);
+    else if (is_running)
         printf("cluster %s is running: launcher pid %d, %s\n", cluster_file->name,
                (int)cluster_file->launcher.pid, cluster_file->directory);
     else if (cluster_file->launcher.pid && cluster_file->keep)
@@ -182,8 +186,8 @@ int status_run(const struct hive_command *command, int argc, char **argv)
 
 /* ---- ps ---- */
 
-enum cluster_state { CLUSTER_RUNNING, CLUSTER_ENDED, CLUSTER_DEAD, CLUSTER_DAMAGED };
-static const char *const cluster_state_names[] = {"running", "ended", "dead", "damaged", NULL};
+enum cluster_state { CLUSTER_RUNNING, CLUSTER_ENDED, CLUSTER_DEAD, CLUSTER_DAMAGED, CLUSTER_REMOTE };
+static const char *const cluster_state_names[] = {"running", "ended", "dead", "damaged", "remote", NULL};
 
 struct node_count {
     int up, total;
@@ -242,6 +246,8 @@ static void read_cluster(struct ps_row *row, const char *name, struct hive_http_
     }
     bool is_running = hive_cluster_file_is_running(&file);
     row->state = is_running ? CLUSTER_RUNNING : file.launcher.pid ? CLUSTER_DEAD : CLUSTER_ENDED;
+    if (machine_check(&file, NULL))
+        row->state = CLUSTER_REMOTE;
     row->is_readable = true;
     row->keep = file.keep;
     row->launcher_pid = (int)file.launcher.pid;
@@ -368,6 +374,9 @@ static enum hive_exit add_named(struct candidates *candidates, const char *name)
         free(state);
     } else if (result) {
         return hive_options_fail(result == -ENOENT ? HIVE_EXIT_NOT_FOUND : HIVE_EXIT_FAILED, &error);
+    } else if (machine_check(&cluster_file, &error)) {
+        hive_cluster_file_finish(&cluster_file);
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     } else if (hive_cluster_file_is_running(&cluster_file)) {
         hive_error_set(&error, -EBUSY,
                        "cluster %s is running: end it first with 'launcher stop --cluster %s'", name, name);
@@ -390,6 +399,8 @@ static enum hive_exit add_all(struct candidates *candidates, bool with_kept)
         struct hive_cluster_file cluster_file;
         if (hive_cluster_file_load(names[i], &cluster_file, &error)) {
             hive_options_fail(HIVE_EXIT_FAILED, &error);
+        } else if (machine_check(&cluster_file, NULL)) {
+            hive_cluster_file_finish(&cluster_file);
         } else if (!hive_cluster_file_is_running(&cluster_file) && (with_kept || !cluster_file.keep)) {
             add_candidate(candidates, &cluster_file);
         } else {
