@@ -17,6 +17,7 @@
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
 #include "daemon/server.h"
+#include "daemon/startup.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -25,10 +26,7 @@
 #include "hive/process.h"
 #include "process/children.h"
 
-#define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
-#define NO_LEADER_MS       30000 /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
-#define NO_LEADER_TIMEOUTS 10    /* election timeouts */
-#define REPORT_END_MS      1000  /* how often it reports which nodes it waits for */
+#define REPORT_END_MS      1000 /* how often it reports which nodes it waits for */
 #define CHECK_DIRECTORY_MS 1000
 #define SAVE_AGAIN_MS      1000 /* after a failure: the disk may be full for a while */
 #define IDLE_MS            60000
@@ -42,8 +40,7 @@ struct event_loop {
     /* Standard output, if another program reads it (also a socket); -1: none does. */
     int pipe;
     enum hive_hangup hangup;
-    /* That the start is slow was reported. */
-    bool was_slow;
+    struct startup startup;
     bool has_ended;
     /* Monotonic. */
     int64_t next_report_ms, next_check_ms;
@@ -61,115 +58,6 @@ static void fail(struct event_loop *loop)
     loop->status = HIVE_EXIT_FAILED;
     if (!loop->nodes.is_ending)
         nodes_end(&loop->nodes);
-}
-
-/* ---- the start ---- */
-
-/* For how long no node has come closer to being ready. 0 while one does not answer yet: it may have a long
- * log to read. */
-static int64_t stalled_ms(const struct nodes *nodes, int64_t now_ms)
-{
-    int64_t least_ms = INT64_MAX;
-    for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
-        if (nodes->items[i]->readiness == READINESS_STARTED)
-            return 0;
-        least_ms = earlier(least_ms, now_ms - nodes->items[i]->reached_ms);
-    }
-    return least_ms;
-}
-
-static bool has_ready_queen(const struct nodes *nodes)
-{
-    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
-        if (nodes->items[i]->plan.role == HIVE_ROLE_QUEEN && nodes->items[i]->readiness >= READINESS_READY)
-            return true;
-    return false;
-}
-
-static void report_reasons(const struct nodes *nodes)
-{
-    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
-        if (nodes->items[i]->readiness == READINESS_ANSWERS)
-            report_event(nodes->report, REPORT_WAIT, nodes->cluster_file->nodes[i].name, "is not ready%s%s",
-                         *nodes->items[i]->reason ? ": " : "", nodes->items[i]->reason);
-}
-
-/* Why the cluster will never be ready, or NULL. The caller of a detached cluster waits for it, so more than
- * half of the queens must live, and all of a new cluster. On other hosts, a new cluster needs all nodes: if
- * one host cannot be reached, the user should know at once. */
-static const char *find_hopeless(const struct event_loop *loop)
-{
-    const struct hive_cluster_file *file = loop->nodes.cluster_file;
-    size_t queens = 0, dead = 0;
-    for (size_t i = 0; i < file->node_count; i++) {
-        bool is_queen = file->nodes[i].role == HIVE_ROLE_QUEEN;
-        if ((file->nodes[i].host || (loop->config->detach && is_queen)) &&
-            file->nodes[i].state == HIVE_NODE_DEAD && !file->founded)
-            return "a new cluster needs all of its nodes, and one could not be started";
-        queens += is_queen;
-        dead += is_queen && file->nodes[i].state == HIVE_NODE_DEAD;
-    }
-    return loop->config->detach && dead * 2 >= queens
-               ? "too many queens died at startup: there is no majority left"
-               : NULL;
-}
-
-static void report_ready(struct event_loop *loop, int64_t took_ms)
-{
-    struct nodes *nodes = &loop->nodes;
-    size_t drones = 0;
-    nodes->is_ready = true;
-    report_reasons(nodes);
-    for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
-        nodes->items[i]->is_announced = nodes->items[i]->readiness >= READINESS_READY;
-        drones +=
-            nodes->items[i]->plan.role == HIVE_ROLE_DRONE && nodes->items[i]->readiness >= READINESS_READY;
-    }
-    report_event(nodes->report, REPORT_GOOD, "cluster", "ready in %lld ms: leader %s, term %llu, %zu drone%s",
-                 (long long)took_ms, hive_cluster_file_name_of(nodes->cluster_file, nodes->leader),
-                 (unsigned long long)nodes->term, drones, drones == 1 ? "" : "s");
-    if (loop->config->slow > 1)
-        nodes_slow_down(nodes, loop->config->slow, false);
-    if (loop->config->detach)
-        detach_report_ready(loop->config->detach);
-}
-
-/* Reports once that all nodes that are up are ready, or that the start is slow. Nodes that answer but stay
- * unready, such as a queen that is no longer a member, are not waited for. Returns when to call again; polls
- * of unready nodes cause further calls. */
-static int64_t follow_start(struct event_loop *loop, int64_t now_ms, struct hive_error *error)
-{
-    const struct nodes *nodes = &loop->nodes;
-    struct hive_buffer waiting = {0};
-    int64_t took_ms = now_ms - loop->config->started_ms;
-    if (nodes->is_ready || nodes->is_ending)
-        return INT64_MAX;
-    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
-        if (nodes->items[i]->readiness != READINESS_OFF && nodes->items[i]->readiness < READINESS_READY)
-            hive_buffer_format(&waiting, "%s%s", waiting.size ? ", " : "",
-                               nodes->cluster_file->nodes[i].name);
-    bool is_stalled = has_ready_queen(nodes) && stalled_ms(nodes, now_ms) >= SLOW_START_MS;
-    if (*nodes->leader && (!waiting.size || is_stalled)) {
-        report_ready(loop, took_ms);
-    } else if (took_ms >= SLOW_START_MS && !loop->was_slow) {
-        loop->was_slow = true;
-        report_event(nodes->report, REPORT_WAIT, "cluster", "not ready after %d s: %s%s%s",
-                     SLOW_START_MS / 1000, *nodes->leader ? "there is a leader" : "no leader",
-                     waiting.size ? ", waiting for " : "", waiting.size ? waiting.data : "");
-    }
-    hive_buffer_finish(&waiting);
-    const char *why = nodes->is_ready ? NULL : find_hopeless(loop);
-    int64_t limit_ms = NO_LEADER_MS + NO_LEADER_TIMEOUTS * nodes->command->election_timeout.max_ms;
-    if (!why && !nodes->is_ready && loop->config->detach && stalled_ms(nodes, now_ms) >= limit_ms) {
-        report_reasons(nodes);
-        why = "the queens elect no leader: without --detach, --top and --tmux, the cluster keeps running; "
-              "see docs/majority-lost.md";
-    }
-    if (why) {
-        hive_error_set(error, -EIO, "%s", why);
-        fail(loop);
-    }
-    return loop->was_slow ? INT64_MAX : loop->config->started_ms + SLOW_START_MS;
 }
 
 /* ---- the end ---- */
@@ -284,7 +172,9 @@ static int64_t act(struct event_loop *loop, struct hive_error *error)
     nodes_update(nodes);
     due_ms = earlier(due_ms, save(loop, now_ms));
     due_ms = earlier(due_ms, operations_answer(&loop->operations, now_ms));
-    due_ms = earlier(due_ms, follow_start(loop, now_ms, error));
+    due_ms = earlier(due_ms, startup_follow(&loop->startup, now_ms, error));
+    if (loop->startup.has_failed)
+        fail(loop);
     due_ms = earlier(due_ms, nodes_poll(nodes, now_ms));
     due_ms = earlier(due_ms, follow_end(loop, now_ms));
     return nodes->is_ending == was_ending ? due_ms : now_ms; /* the end has begun: act on it */
@@ -339,6 +229,7 @@ enum hive_exit event_loop_run(const struct event_loop_config *config, struct hiv
     if (open_all(&loop, error)) {
         loop.status = HIVE_EXIT_FAILED;
     } else {
+        loop.startup = (struct startup){.config = config, .nodes = &loop.nodes};
         loop.operations = (struct operations){.nodes = &loop.nodes, .control = loop.control};
         for (int64_t due_ms = act(&loop, error); !loop.has_ended; due_ms = act(&loop, error))
             wait_for_events(&loop, due_ms);

@@ -1,0 +1,116 @@
+/* A start that somebody waits for must end: with a ready cluster, or with the reason why there is none. */
+#include "daemon/startup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+#include "hive/buffer.h"
+
+#define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
+#define NO_LEADER_MS       30000 /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
+#define NO_LEADER_TIMEOUTS 10    /* election timeouts */
+
+/* For how long no node has come closer to being ready. 0 while one does not answer yet: it may have a long
+ * log to read. */
+static int64_t stalled_ms(const struct nodes *nodes, int64_t now_ms)
+{
+    int64_t least_ms = INT64_MAX;
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
+        if (nodes->items[i]->readiness == READINESS_STARTED)
+            return 0;
+        if (now_ms - nodes->items[i]->reached_ms < least_ms)
+            least_ms = now_ms - nodes->items[i]->reached_ms;
+    }
+    return least_ms;
+}
+
+static bool has_ready_queen(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        if (nodes->items[i]->plan.role == HIVE_ROLE_QUEEN && nodes->items[i]->readiness >= READINESS_READY)
+            return true;
+    return false;
+}
+
+static void report_reasons(const struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        if (nodes->items[i]->readiness == READINESS_ANSWERS)
+            report_event(nodes->report, REPORT_WAIT, nodes->cluster_file->nodes[i].name, "is not ready%s%s",
+                         *nodes->items[i]->reason ? ": " : "", nodes->items[i]->reason);
+}
+
+/* Why the cluster will never be ready, or NULL. The caller of a detached cluster waits for it, so more than
+ * half of the queens must live, and all of a new cluster. On other hosts, a new cluster needs all nodes: if
+ * one host cannot be reached, the user should know at once. */
+static const char *find_hopeless(const struct startup *startup)
+{
+    const struct hive_cluster_file *file = startup->nodes->cluster_file;
+    size_t queens = 0, dead = 0;
+    for (size_t i = 0; i < file->node_count; i++) {
+        bool is_queen = file->nodes[i].role == HIVE_ROLE_QUEEN;
+        if ((file->nodes[i].host || (startup->config->detach && is_queen)) &&
+            file->nodes[i].state == HIVE_NODE_DEAD && !file->founded)
+            return "a new cluster needs all of its nodes, and one could not be started";
+        queens += is_queen;
+        dead += is_queen && file->nodes[i].state == HIVE_NODE_DEAD;
+    }
+    return startup->config->detach && dead * 2 >= queens
+               ? "too many queens died at startup: there is no majority left"
+               : NULL;
+}
+
+static void report_ready(struct startup *startup, int64_t took_ms)
+{
+    struct nodes *nodes = startup->nodes;
+    size_t drones = 0;
+    nodes->is_ready = true;
+    report_reasons(nodes);
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
+        nodes->items[i]->is_announced = nodes->items[i]->readiness >= READINESS_READY;
+        drones +=
+            nodes->items[i]->plan.role == HIVE_ROLE_DRONE && nodes->items[i]->readiness >= READINESS_READY;
+    }
+    report_event(nodes->report, REPORT_GOOD, "cluster", "ready in %lld ms: leader %s, term %llu, %zu drone%s",
+                 (long long)took_ms, hive_cluster_file_name_of(nodes->cluster_file, nodes->leader),
+                 (unsigned long long)nodes->term, drones, drones == 1 ? "" : "s");
+    if (startup->config->slow > 1)
+        nodes_slow_down(nodes, startup->config->slow, false);
+    if (startup->config->detach)
+        detach_report_ready(startup->config->detach);
+}
+
+int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_error *error)
+{
+    const struct nodes *nodes = startup->nodes;
+    struct hive_buffer waiting = {0};
+    int64_t took_ms = now_ms - startup->config->started_ms;
+    if (nodes->is_ready || nodes->is_ending)
+        return INT64_MAX;
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        if (nodes->items[i]->readiness != READINESS_OFF && nodes->items[i]->readiness < READINESS_READY)
+            hive_buffer_format(&waiting, "%s%s", waiting.size ? ", " : "",
+                               nodes->cluster_file->nodes[i].name);
+    bool is_stalled = has_ready_queen(nodes) && stalled_ms(nodes, now_ms) >= SLOW_START_MS;
+    if (*nodes->leader && (!waiting.size || is_stalled)) {
+        report_ready(startup, took_ms);
+    } else if (took_ms >= SLOW_START_MS && !startup->was_slow) {
+        startup->was_slow = true;
+        report_event(nodes->report, REPORT_WAIT, "cluster", "not ready after %d s: %s%s%s",
+                     SLOW_START_MS / 1000, *nodes->leader ? "there is a leader" : "no leader",
+                     waiting.size ? ", waiting for " : "", waiting.size ? waiting.data : "");
+    }
+    hive_buffer_finish(&waiting);
+    const char *why = nodes->is_ready ? NULL : find_hopeless(startup);
+    int64_t limit_ms = NO_LEADER_MS + NO_LEADER_TIMEOUTS * nodes->command->election_timeout.max_ms;
+    if (!why && !nodes->is_ready && startup->config->detach && stalled_ms(nodes, now_ms) >= limit_ms) {
+        report_reasons(nodes);
+        why = "the queens elect no leader: without --detach, --top and --tmux, the cluster keeps running; "
+              "see docs/majority-lost.md";
+    }
+    if (why) {
+        hive_error_set(error, -EIO, "%s", why);
+        startup->has_failed = true;
+    }
+    return startup->was_slow ? INT64_MAX : startup->config->started_ms + SLOW_START_MS;
+}
