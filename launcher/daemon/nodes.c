@@ -242,6 +242,7 @@ static void start_polling(struct node *node)
     node->is_polling = false;
     node->readiness = READINESS_STARTED;
     node->reason[0] = '\0';
+    node->useless_since_ms = 0;
     node->started_ms = node->reached_ms = node->poll_at_ms = hive_clock_monotonic_ms();
 }
 
@@ -269,11 +270,31 @@ static void take_health(struct node *node, const struct hive_health *health, int
     }
 }
 
+/* -EAGAIN: the node does not answer. -EINVAL and a message: its answer is useless. */
+static int read_health(const struct hive_http_response *response, const struct hive_cluster_file_node *node,
+                       struct hive_health *health, struct hive_error *error)
+{
+    struct hive_problem problem;
+    if (!response->status && (!response->was_sent || response->error_number == -ETIMEDOUT))
+        return -EAGAIN;
+    if (response->status != 200) {
+        hive_problem_read(response, &problem);
+        return hive_error_set(error, -EINVAL, "/healthz: %s", problem.detail);
+    }
+    if (hive_health_parse(response->body.data, response->body.size, health, error))
+        return -EINVAL;
+    if (!node->host && health->pid != node->process.pid)
+        return hive_error_set(error, -EINVAL,
+                              "/healthz: the answer is from process %d, not %d; a script has to 'exec' hive",
+                              (int)health->pid, (int)node->process.pid);
+    return 0;
+}
+
 static void take_answer(struct hive_http_response *response, void *context)
 {
     struct node *node = context;
     const struct nodes *nodes = node->nodes;
-    struct hive_health health;
+    struct hive_health health = {0};
     int64_t now_ms = hive_clock_monotonic_ms();
     size_t i = 0;
     while (nodes->items[i] != node)
@@ -281,13 +302,16 @@ static void take_answer(struct hive_http_response *response, void *context)
     node->is_polling = false;
     if (node->readiness == READINESS_OFF)
         return;
-    if (response->status == 200 &&
-        hive_health_parse(response->body.data, response->body.size, &health, NULL) == 0) {
-        /* Another process may have taken the port. */
-        const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
-        if (file_node->host || health.pid == file_node->process.pid)
-            take_health(node, &health, now_ms);
-        hive_health_finish(&health);
+    struct hive_error error;
+    int result = read_health(response, &nodes->cluster_file->nodes[i], &health, &error);
+    if (!result)
+        take_health(node, &health, now_ms);
+    hive_health_finish(&health);
+    if (result == -EINVAL) {
+        snprintf(node->reason, sizeof node->reason, "%.*s", HIVE_REASON_BYTES - 1, error.message);
+        node->useless_since_ms = node->useless_since_ms ? node->useless_since_ms : now_ms;
+    } else {
+        node->useless_since_ms = 0;
     }
     int64_t pause_ms = (now_ms - node->started_ms) / PAUSE_DIVISOR;
     pause_ms = pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;

@@ -90,8 +90,10 @@ struct node {
     struct hive_error start_failure;
 
     enum readiness readiness;
-    /* Why it is not ready, as it reports it; or empty. */
+    /* Why it is not ready, as it reports it, or why its answer is useless; or empty. */
     char reason[HIVE_REASON_BYTES];
+    /* Monotonic: since when all its answers were useless; or 0. */
+    int64_t useless_since_ms;
     /* Monotonic: when it was started, and reached its readiness. */
     int64_t started_ms, reached_ms;
     int64_t poll_at_ms;

@@ -7,6 +7,8 @@
 #include "hive/buffer.h"
 
 #define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
+#define USELESS_MS         3000 /* a detached start fails if a node gives only useless answers for this time */
+#define SILENT_MS          60000 /* or none, although it has no data to read */
 #define NO_LEADER_MS       30000 /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
 #define NO_LEADER_TIMEOUTS 10    /* election timeouts */
 
@@ -35,7 +37,8 @@ static bool has_ready_queen(const struct nodes *nodes)
 static void report_reasons(const struct nodes *nodes)
 {
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
-        if (nodes->items[i]->readiness == READINESS_ANSWERS)
+        if (nodes->items[i]->readiness == READINESS_ANSWERS ||
+            (nodes->items[i]->readiness == READINESS_STARTED && nodes->items[i]->useless_since_ms))
             report_event(nodes->report, REPORT_WAIT, nodes->cluster_file->nodes[i].name, "is not ready%s%s",
                          *nodes->items[i]->reason ? ": " : "", nodes->items[i]->reason);
 }
@@ -58,6 +61,26 @@ static const char *find_hopeless(const struct startup *startup)
     return startup->config->detach && dead * 2 >= queens
                ? "too many queens died at startup: there is no majority left"
                : NULL;
+}
+
+/* -EIO and a message if the program of a node runs, but does not answer as hive does. */
+static int check_answers(const struct startup *startup, int64_t now_ms, struct hive_error *error)
+{
+    const struct nodes *nodes = startup->nodes;
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
+        const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
+        const struct node *node = nodes->items[i];
+        bool may_be_loading = nodes->cluster->is_resumed || file_node->host;
+        if (node->readiness != READINESS_STARTED)
+            continue;
+        if (node->useless_since_ms && now_ms - node->useless_since_ms >= USELESS_MS)
+            return hive_error_set(error, -EIO, "cannot use the answers of %s: %s", file_node->name,
+                                  node->reason);
+        if (!may_be_loading && now_ms - node->started_ms >= SILENT_MS)
+            return hive_error_set(error, -EIO, "%s has not answered on %s within %d s", file_node->name,
+                                  file_node->address, SILENT_MS / 1000);
+    }
+    return 0;
 }
 
 static void report_ready(struct startup *startup, int64_t took_ms)
@@ -99,6 +122,7 @@ int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_erro
         report_event(nodes->report, REPORT_WAIT, "cluster", "not ready after %d s: %s%s%s",
                      SLOW_START_MS / 1000, *nodes->leader ? "there is a leader" : "no leader",
                      waiting.size ? ", waiting for " : "", waiting.size ? waiting.data : "");
+        report_reasons(nodes);
     }
     hive_buffer_finish(&waiting);
     const char *why = nodes->is_ready ? NULL : find_hopeless(startup);
@@ -111,6 +135,8 @@ int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_erro
     if (why) {
         hive_error_set(error, -EIO, "%s", why);
         startup->has_failed = true;
+    } else if (!nodes->is_ready && startup->config->detach) {
+        startup->has_failed = check_answers(startup, now_ms, error) != 0;
     }
     return startup->was_slow ? INT64_MAX : startup->config->started_ms + SLOW_START_MS;
 }

@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -62,6 +63,24 @@ def test_queens_that_die_at_the_first_start_end_it(background, option):
     assert result.returncode == 1 and "a new cluster needs all of its nodes" in result.stderr, result
     assert re.search(r"q1 +died \(pid \d+, exit status 7\)", result.stdout)
     assert state.clusters() == []
+
+
+ANSWERING = """#!{python}
+import contextlib, socket, sys
+server = socket.create_server(("127.0.0.1", int(sys.argv[sys.argv.index("--listen") + 1].split(":")[1])))
+while True:
+    with contextlib.suppress(OSError), server.accept()[0] as client:
+        client.recv(4096)
+        client.sendall({answer!r})
+"""
+
+
+@pytest.mark.parametrize("answer", [b'HTTP/1.0 200 OK\r\n\r\n{"health": true}', b"HTTP/1.0 404 No\r\n\r\n", b"hello\n"])
+def test_a_node_whose_health_cannot_be_read_ends_it(background, answer):
+    program = background.script(ANSWERING.format(python=sys.executable, answer=answer))
+    launcher = background.start("--detach", "--queens", "1", "--drones", "0", "--hive", program)
+    assert launcher.await_end() == 1 and "cannot use the answers of q1: /healthz: " in launcher.text
+    assert background.clusters() == []
 
 
 def test_queens_that_die_at_a_later_start_end_it(background):
