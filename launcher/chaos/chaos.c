@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "chaos/clients.h"
 #include "chaos/faults.h"
@@ -204,7 +205,8 @@ static void report_deaths(struct chaos *chaos)
         chaos->last_event = event->number;
         char *text = hive_format("%s died by itself: %s", event->node, event->reason);
         report_progress(chaos, text);
-        if (strstr(event->reason, "SIG") || !event->to)
+        const struct hive_cluster_file_node *node = hive_cluster_file_node(&file, event->node);
+        if (!event->to || (node && WIFSIGNALED(node->exit_status)))
             hive_buffer_format(&chaos->crashes, "%s\n", text);
         free(text);
     }

@@ -12,12 +12,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
 #include "process/children.h"
 #include "process/words.h"
 
-#define POLL_MS 50
+#define POLL_MS  50
+#define QUIET_MS 5000 /* what the launcher reports later explains a slow start */
 
 /* Loads the cluster file of that launcher; false: it has not written it yet. */
 static bool load_own(struct temporary_cluster *cluster, struct hive_cluster_file *cluster_file)
@@ -57,12 +59,11 @@ static int check_ready(const struct hive_cluster_file *cluster_file, const char 
     return 0;
 }
 
-/* Prints what the launcher has reported about a slow start. */
-static void print_delay(FILE *output)
+static void take_reports(FILE *output, bool is_shown)
 {
     char line[512];
     while (fgets(line, sizeof line, output))
-        if (strstr(line, "not ready after"))
+        if (is_shown)
             fputs(line, stderr);
     clearerr(output); /* there may be more later */
 }
@@ -71,6 +72,7 @@ static void print_delay(FILE *output)
 static int await_cluster(struct temporary_cluster *cluster, const char *purpose, FILE *output,
                          struct hive_error *error)
 {
+    int64_t began_ms = hive_clock_monotonic_ms();
     bool is_ready = false;
     int result = 0;
     while (!is_ready && !result) {
@@ -83,7 +85,9 @@ static int await_cluster(struct temporary_cluster *cluster, const char *purpose,
             result = check_ready(&cluster_file, purpose, &is_ready, error);
             hive_cluster_file_finish(&cluster_file);
         }
-        print_delay(output);
+        if (!*cluster->name)
+            began_ms = hive_clock_monotonic_ms();
+        take_reports(output, !is_ready && hive_clock_monotonic_ms() - began_ms >= QUIET_MS);
         if (!is_ready && !result)
             poll(NULL, 0, POLL_MS);
     }
