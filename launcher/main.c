@@ -303,6 +303,7 @@ int main(int argc, char **argv)
     const struct hive_command *verb = hive_options_find_verb(&launcher, argv[1], &error);
     if (!verb)
         return start_usage_error(&launcher, argc, argv, &error);
+    hive_process_fork_if_init();
     status = hive_options_check_output(verb, verb->run(verb, argc - 1, argv + 1));
     if (status == 128 + SIGINT)
         hive_process_end_by_interrupt();
