@@ -21,6 +21,9 @@ struct event_loop_config {
     struct detach *detach;
     /* Slow motion once there is a leader; 0: none. */
     int64_t slow;
+    /* Called once, before the cluster is reported as ready. */
+    void (*on_ready)(const struct event_loop_config *config);
+    const void *context;
 };
 
 /* An exit status; if it is not HIVE_EXIT_OK, `error` has the reason. */

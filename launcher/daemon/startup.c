@@ -88,6 +88,7 @@ static void report_ready(struct startup *startup, int64_t took_ms)
     struct nodes *nodes = startup->nodes;
     size_t drones = 0;
     nodes->is_ready = true;
+    startup->config->on_ready(startup->config);
     report_reasons(nodes);
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
         nodes->items[i]->is_announced = nodes->items[i]->readiness >= READINESS_READY;

@@ -67,3 +67,17 @@ int words_split(const char *text, struct hive_strings *words, struct hive_error 
     hive_buffer_finish(&word);
     return result;
 }
+
+void words_append_quoted(struct hive_buffer *line, const char *word)
+{
+    bool is_plain = *word;
+    for (const char *at = word; *at; at++)
+        is_plain &= isalnum((unsigned char)*at) || strchr("+,-./:=@_", *at);
+    hive_buffer_format(line, "%s%s", line->size ? " " : "", is_plain ? "" : "'");
+    for (const char *at = word; *at; at++)
+        if (*at == '\'')
+            hive_buffer_append_text(line, "'\\''");
+        else
+            hive_buffer_append(line, at, 1);
+    hive_buffer_append_text(line, is_plain ? "" : "'");
+}

@@ -4,6 +4,7 @@
 
 #include <stddef.h>
 
+#include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/options.h"
 
@@ -27,5 +28,8 @@ void words_free(char **items);
 /* Appends the words of `text` to `words`. They are separated by spaces; '…', "…" and \ quote as in a shell,
  * but nothing is expanded. 0, or -EINVAL if a quote is not closed. */
 int words_split(const char *text, struct hive_strings *words, struct hive_error *error);
+
+/* Appends a space, unless `line` is empty, and the word, quoted so that words_split and shells read it. */
+void words_append_quoted(struct hive_buffer *line, const char *word);
 
 #endif

@@ -8,6 +8,7 @@
 #include "hive/log.h"
 #include "internal/control.h"
 #include "process/words.h"
+#include "start/kept_options.h"
 
 #define AT(field) .offset = offsetof(struct start, field)
 #define NODES     "Nodes"
@@ -19,8 +20,10 @@ const struct hive_option start_options[] = {
     {"drones", 'd', HIVE_OPTION_INT, AT(drones), .argument = "M", .min = 0, .max = HIVE_NODES - HIVE_QUEENS,
      .help = "Number of drones (workers); default 3"},
     {"name", 'n', HIVE_OPTION_STRING, AT(name), .argument = "NAME", .completion = "cluster",
-     .help = "Give the cluster a name and keep its data; if it exists, continue with its nodes and data, but "
-             "only with the options that are given now. Default: hive-a, hive-b, …, deleted at the end"},
+     .help = "Give the cluster a name, and keep its data and the options for its nodes; if it exists, "
+             "continue with them. Options given now win. Default: hive-a, hive-b, …, deleted at the end"},
+    {"forget", 0, HIVE_OPTION_LIST, AT(forgotten), .argument = "OPTION", .completion = "all",
+     .help = "With --name: drop these kept options, such as env,hive; or all"},
     {"top", 't', HIVE_OPTION_FLAG, AT(has_top),
      .help = "Open hivetop in this terminal. When you quit it, you can end the cluster or leave it running "
              "in the background. Without a terminal, print one frame once there is a leader"},
@@ -82,12 +85,15 @@ static int split_all(const struct hive_strings *texts, struct hive_strings *word
     return result;
 }
 
-int start_prepare(const struct start *start, struct node_command_options *node, struct hive_error *error)
+int start_prepare(struct start *start, struct hive_error *error)
 {
+    struct node_command_options *node = &start->node;
+    if (kept_options_load(start, error))
+        return -EINVAL;
     *node = (struct node_command_options){
         .election_timeout = start->election_timeout,
         .heartbeat_ms = start->heartbeat_ms,
-        .log_level = hive_log_level_names[start->log_level],
+        .log_level = hive_log_level_names[start->log_level == NOT_GIVEN ? HIVE_LOG_INFO : start->log_level],
         .environment = start->environment,
         .is_insecure = start->is_insecure,
     };
@@ -114,4 +120,18 @@ int start_prepare(const struct start *start, struct node_command_options *node, 
     if (!result)
         result = split_all(&start->drone_arguments, &node->drone_arguments, error);
     return result ? result : words_split(start->ssh ? start->ssh : "ssh", &node->ssh, error);
+}
+
+void start_finish(struct start *start)
+{
+    hive_strings_finish(&start->node.queen_arguments);
+    hive_strings_finish(&start->node.drone_arguments);
+    hive_strings_finish(&start->node.ssh);
+    hive_strings_finish(&start->hosts);
+    hive_strings_finish(&start->programs);
+    hive_strings_finish(&start->environment);
+    hive_strings_finish(&start->queen_arguments);
+    hive_strings_finish(&start->drone_arguments);
+    hive_strings_finish(&start->forgotten);
+    words_free(start->kept.items);
 }

@@ -7,6 +7,7 @@
 
 #include "daemon/node_command.h"
 #include "hive/options.h"
+#include "process/words.h"
 
 #define NOT_GIVEN (-1)
 
@@ -26,11 +27,20 @@ struct start {
     bool is_insecure;
     bool has_no_faults;
     int64_t slow;
+    struct hive_strings forgotten;
+
+    /* Set by start_prepare. */
+    struct words kept; /* the command line of the kept options, into which the members above can point */
+    struct node_command_options node;
 };
+
+/* Before the command line is parsed. */
+#define START_DEFAULTS ((struct start){.queens = NOT_GIVEN, .drones = NOT_GIVEN, .log_level = NOT_GIVEN})
 
 extern const struct hive_option start_options[];
 
-/* Checks the options, and fills those for the nodes. */
-int start_prepare(const struct start *start, struct node_command_options *node, struct hive_error *error);
+/* Adds the kept options, checks all, and fills those for the nodes. 0, or a negative errno and a message. */
+int start_prepare(struct start *start, struct hive_error *error);
+void start_finish(struct start *start);
 
 #endif

@@ -11,10 +11,12 @@
 #include "daemon/event_loop.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "hive/terminal.h"
 #include "process/children.h"
 #include "process/detach.h"
 #include "session/foreground.h"
 #include "session/tmux.h"
+#include "start/kept_options.h"
 #include "start/options.h"
 
 static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE *out, bool has_view,
@@ -34,6 +36,30 @@ static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE 
         fprintf(out, "watch it in another terminal: %.*shivetop --cluster %s\n", directory_bytes, own_name,
                 cluster_file->name);
     fflush(out);
+}
+
+static void print_options(const struct start *start, FILE *out)
+{
+    struct hive_buffer line = {0}, text = {0};
+    kept_options_format(start, &line);
+    if (start->name && line.size) {
+        hive_terminal_escape(&text, line.data, line.size);
+        fprintf(out, "kept options ('--forget all' drops them): %s\n", text.data);
+    }
+    if (!start->name)
+        fprintf(out, "its data is deleted when it ends; --name NAME would keep it\n");
+    fflush(out);
+    hive_buffer_finish(&line);
+    hive_buffer_finish(&text);
+}
+
+/* Only options with which the cluster works are kept. */
+static void keep_options(const struct event_loop_config *config)
+{
+    struct hive_error error;
+    const struct hive_cluster_file *cluster_file = &config->cluster->cluster_file;
+    if (cluster_file->keep && kept_options_save(config->context, cluster_file, &error))
+        report_event(config->report, REPORT_BAD, "cluster", "its options are not kept: %s", error.message);
 }
 
 static int fail(const struct hive_error *error)
@@ -78,6 +104,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     if (opened)
         return hive_options_fail(opened == -EALREADY ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED, &error);
     print_cluster(&cluster, start->is_insecure, report.out, start->has_top || start->has_tmux, own_name);
+    print_options(start, report.out);
     allow_time(&cluster.cluster_file, command, &report);
     if (detach) {
         /* The caller does not use these after this function has returned. */
@@ -92,13 +119,17 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
         .started_ms = started_ms,
         .detach = detach,
         .slow = start->slow,
+        .on_ready = keep_options,
+        .context = start,
     };
     int status = event_loop_run(&config, &error);
     if (status != HIVE_EXIT_OK)
         fail(&error);
     if (status == HIVE_EXIT_OK)
         report_event(&report, REPORT_PLAIN, "cluster", "%s has ended%s", cluster.cluster_file.name,
-                     cluster.cluster_file.keep ? "; its data is kept" : "");
+                     cluster.cluster_file.keep
+                         ? "; its data is kept"
+                         : "; its data is deleted (a cluster started with --name keeps its data)");
     if (report.is_log && !cluster.cluster_file.keep)
         detach_close_log();
     if (cluster_close(&cluster, &error))
@@ -140,6 +171,8 @@ static int start_cluster(const struct start *start, struct node_command_options 
         result = spawn_check(hivetop, NULL, &error);
     if (!result && start->has_tmux)
         result = tmux_check(&error);
+    if (result && start->kept.count > 1)
+        print_options(start, stderr); /* one of them may be the reason */
     int status = result ? fail(&error)
                  : start->is_detached || start->has_tmux || start->has_top
                      ? run_detached(start, &hosts, node, hivetop, own_name)
@@ -164,22 +197,14 @@ int start_usage_error(const struct hive_command *command, int argc, char **argv,
 
 int start_run(const struct hive_command *command, int argc, char **argv)
 {
-    struct start start = {.queens = NOT_GIVEN, .drones = NOT_GIVEN, .log_level = HIVE_LOG_INFO};
-    struct node_command_options node;
+    struct start start = START_DEFAULTS;
     struct hive_error error = {0};
     int result = hive_options_parse(command, argc, argv, &start, NULL, &error);
     if (result)
         return result < 0 ? start_usage_error(command, argc, argv, &error)
                           : hive_options_check_output(command, HIVE_EXIT_OK);
-    int status = start_prepare(&start, &node, &error) ? hive_options_usage_error(command, &error)
-                                                      : start_cluster(&start, &node, argv[0]);
-    hive_strings_finish(&node.queen_arguments);
-    hive_strings_finish(&node.drone_arguments);
-    hive_strings_finish(&node.ssh);
-    hive_strings_finish(&start.hosts);
-    hive_strings_finish(&start.programs);
-    hive_strings_finish(&start.environment);
-    hive_strings_finish(&start.queen_arguments);
-    hive_strings_finish(&start.drone_arguments);
+    int status = start_prepare(&start, &error) ? hive_options_usage_error(command, &error)
+                                               : start_cluster(&start, &start.node, argv[0]);
+    start_finish(&start);
     return status;
 }
