@@ -1,4 +1,4 @@
-/* POST /register and GET /drones. */
+/* POST /register, GET /drones, and drains. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -77,10 +77,23 @@ static int parse(struct registration *registration, struct hive_error *error)
     return 0;
 }
 
+/* ?changed=ID,ID… */
+static void take_changed(const struct registration *registration)
+{
+    for (const char *at = hive_request_query(registration->request, "changed"); at && *at; at += *at == ',') {
+        char id[HIVE_ID_BYTES];
+        size_t bytes = strcspn(at, ",");
+        snprintf(id, sizeof id, "%.*s", (int)bytes, at);
+        controller_task_changed(registration->node->controller, registration->address, fsm_task_number(id));
+        at += bytes;
+    }
+}
+
 static void reply_registered(struct registration *registration)
 {
     struct hive_buffer json = {0};
     raft_term term = 0;
+    take_changed(registration);
     hive_buffer_format(&json, "{\"result\":\"OK\",\"name\":\"%s\",\"queen\":\"%s\"", registration->name,
                        registration->node->address);
     queen_is_leader(registration->node->queen, &term);
@@ -337,12 +350,12 @@ static void on_drained(const struct queen_answer *answer, void *context)
     hive_request_reply_json(request, 200, &json);
 }
 
-static void drain(struct hive_request *request, const struct node *node, bool is_draining)
+static void drain(struct hive_request *request, const struct node *node, enum fsm_drain how)
 {
     if (answer_if_drone(request, node))
         return;
     const char *address = hive_request_segment(request, 0, NULL);
-    struct fsm_command command = {.type = FSM_DRONE_DRAIN, .drone = bytes_of(address), .drain = is_draining};
+    struct fsm_command command = {.type = FSM_DRONE_DRAIN, .drone = bytes_of(address), .drain = how};
     if (!*address || strlen(address) >= HIVE_ADDRESS_BYTES)
         hive_request_reply_problem(request, 404, "not-found", "this is not the address of a drone");
     else if (answer_idempotency_key(request, &command.idempotency_key))
@@ -351,10 +364,45 @@ static void drain(struct hive_request *request, const struct node *node, bool is
 
 void handle_drain_drone(struct hive_request *request, void *context)
 {
-    drain(request, context, true);
+    bool is_forced = false;
+    if (answer_flag(request, "force", &is_forced))
+        drain(request, context, is_forced ? FSM_DRAIN_FORCE : FSM_DRAIN_BEGIN);
 }
 
 void handle_undrain_drone(struct hive_request *request, void *context)
 {
-    drain(request, context, false);
+    drain(request, context, FSM_DRAIN_END);
+}
+
+static void on_drain_read(const struct queen_answer *answer, void *context)
+{
+    struct hive_request *request = context;
+    const struct node *node = hive_request_context(request);
+    const char *address = hive_request_segment(request, 0, NULL);
+    struct drain_progress progress = {.state = "moving"};
+    struct fsm_drone drone = {0};
+    struct hive_buffer json = {0};
+    char id[HIVE_ID_BYTES];
+    if (answer_unless_done(request, answer))
+        return;
+    bool is_registered = fsm_drone_get(answer->fsm, address, &drone);
+    hive_buffer_format(&json, "{\"registered\":%s,\"draining\":%s,\"left\":%" PRIu32,
+                       is_registered ? "true" : "false", drone.is_draining ? "true" : "false",
+                       drone.task_count);
+    if (*address && (drone.is_draining || !is_registered)) {
+        controller_drain_progress(node->controller, address, &progress);
+        hive_buffer_format(&json, ",\"state\":\"%s\",\"progress\":", progress.state);
+        hive_json_append_string(&json, progress.text, strlen(progress.text));
+    }
+    fsm_task_id(progress.task, id);
+    if (progress.task)
+        hive_buffer_format(&json, ",\"task\":\"%s\"", id);
+    hive_buffer_append_text(&json, "}");
+    hive_request_reply_json(request, 200, &json);
+}
+
+void handle_get_drain(struct hive_request *request, void *context)
+{
+    if (!answer_if_drone(request, context))
+        answer_read(request, context, false, on_drain_read, request);
 }

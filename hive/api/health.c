@@ -257,6 +257,7 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     append_log(json, &status, has_token);
     append_peers(json, &status);
     append_tasks(json, &status.tasks, status.waiting_ms);
+    controller_add_warnings(node->controller, &status);
     append_warnings(json, &status);
     append_transitions(json, &status);
     hive_buffer_format(json, ",\"last_event\":%" PRIu64, queen_trace(node->queen)->event_count);

@@ -14,6 +14,7 @@
 #include "queen/queen.h"
 #include "queen/status.h"
 #include "raft/configuration.h"
+#include "scheduler/controller.h"
 
 /* The lines before the values of a metric. */
 static void begin(struct hive_buffer *text, const char *name, const char *type, const char *help)
@@ -167,6 +168,7 @@ void handle_metrics(struct hive_request *request, void *context)
         queen_status(node->queen, &status);
         add_raft(&text, node, &status);
         add_disk(&text, node);
+        controller_add_warnings(node->controller, &status);
         add_warnings(&text, &status);
         add_state(&text, node, &status);
     } else {

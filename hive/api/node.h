@@ -73,6 +73,8 @@ struct node_config {
     int64_t drone_suspect_ms;
     /* … and after this time it is removed. */
     int64_t drone_lost_ms;
+    /* The user has set it, so programs wait no longer for their drone. */
+    bool has_drone_lost;
     /* A write that is not applied after this time is answered "unknown". */
     int64_t request_timeout_ms;
     /* Maximum size of all keys and values; 0: unlimited. */

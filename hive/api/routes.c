@@ -52,6 +52,7 @@ const struct hive_route node_routes[] = {
     {"GET", "/drones", handle_list_drones, HIVE_ACCESS_PUBLIC, 0, "Lists the drones, in pages"},
     {"POST", "/drones/ADDRESS/drain", handle_drain_drone, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Moves services and programs with `restart` to other drones"},
+    {"GET", "/drones/ADDRESS/drain", handle_get_drain, HIVE_ACCESS_TOKEN, 0, "How far that has come"},
     {"DELETE", "/drones/ADDRESS/drain", handle_undrain_drone, HIVE_ACCESS_TOKEN, 0,
      "Lets it get tasks again"},
 
@@ -62,6 +63,8 @@ const struct hive_route node_routes[] = {
      "What a task's program has written, on its drone"},
     {"POST", "/tasks/ID/update", handle_update_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Replaces the instances of a service, one after the other"},
+    {"POST", "/tasks/ID/rollback", handle_rollback_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
+     "Returns a service to an earlier revision"},
     {"POST", "/tasks/ID/scale", handle_scale_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Changes the number of instances of a service"},
     {"POST", "/tasks/ID/restart", handle_restart_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,

@@ -30,6 +30,7 @@ void handle_issue_certificate(struct hive_request *request, void *context);
 void handle_register(struct hive_request *request, void *context);
 void handle_list_drones(struct hive_request *request, void *context);
 void handle_drain_drone(struct hive_request *request, void *context);
+void handle_get_drain(struct hive_request *request, void *context);
 void handle_undrain_drone(struct hive_request *request, void *context);
 
 void handle_get_faults(struct hive_request *request, void *context);
@@ -40,6 +41,7 @@ void handle_list_tasks(struct hive_request *request, void *context);
 void handle_get_task(struct hive_request *request, void *context);
 void handle_release_task(struct hive_request *request, void *context);
 void handle_update_task(struct hive_request *request, void *context);
+void handle_rollback_task(struct hive_request *request, void *context);
 void handle_scale_task(struct hive_request *request, void *context);
 void handle_restart_task(struct hive_request *request, void *context);
 void handle_stop_task(struct hive_request *request, void *context);

@@ -14,6 +14,7 @@
 #include "internal/released_texts.h"
 #include "internal/task.h"
 #include "scheduler/controller.h"
+#include "scheduler/policy.h"
 #include "supervisor/exec_spec.h"
 
 static void append_text_or_null(struct hive_buffer *json, const char *name, const char *text)
@@ -78,16 +79,27 @@ static void fill_program(struct hive_task *document, const struct fsm_task *task
     document->started_at_ms = answer_time(clock, started_at_ms);
     document->restart_at_ms = restart_time(task, clock);
     document->restarts = (int)task->restarts;
+    document->has_started = task->state == FSM_TASK_RUNNING || task->is_unready;
+    document->is_unreachable = task->is_unreachable;
+    document->has_revision = task->is_service || task->service;
+    document->revision = (int)task->revision;
     document->has_lost_output = hive_released_detail_has_lost_output(task->detail);
-    fsm_task_each_event(task, take_outcome, document);
+    if (!fsm_task_is_on_drone(task)) /* else its drone may have restarted this attempt */
+        fsm_task_each_event(task, take_outcome, document);
 }
 
-static void fill_service(struct hive_task *document, const struct fsm_task *task)
+static void fill_service(struct hive_task *document, const struct fsm *fsm, const struct fsm_task *task)
 {
+    struct policy policy;
+    policy_read(task, &policy);
     document->is_service = true;
     document->replicas = (int)task->replicas;
     document->instances = (int)task->instances;
     document->outdated = (int)task->outdated;
+    document->ready = document->running = (int)fsm_ready_instances(fsm, task->number);
+    document->order = policy.is_start_first && fsm_format(fsm) >= 4 ? "start-first" : "stop-first";
+    document->has_stopped_first = task->has_made_room;
+    document->rolled_back_from = (int)task->rolled_back_from;
 }
 
 /* `service_id` holds a text of the document. */
@@ -98,6 +110,8 @@ static void fill_instance(struct hive_task *document, const struct fsm *fsm, con
     fsm_task_id(task->service, service_id);
     document->is_instance = true;
     document->service = service_id;
+    const struct fsm_data *data = fsm_data_of(fsm, task);
+    document->data = data ? data->name : NULL;
     document->is_superseded =
         fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
 }
@@ -126,7 +140,7 @@ static void append_task(struct hive_buffer *json, const struct fsm *fsm, const s
     if (task->spec.size)
         fill_program(&document, task, clock);
     if (task->is_service)
-        fill_service(&document, task);
+        fill_service(&document, fsm, task);
     if (task->service)
         fill_instance(&document, fsm, task, service_id);
     hive_task_append(json, &document);
@@ -184,10 +198,13 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
         return "there is no room for its other instances: the unfinished tasks are too many or too large";
     if (task->state == FSM_TASK_PENDING && !restart_time(task, clock))
         return controller_explain_pending(node->controller, task);
+    if (task->is_unreachable)
+        return "its drone does not answer, but the program may still run";
     if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
         return NULL;
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
-    bool has_check = hive_json_has(spec, "check");
+    bool has_check =
+        hive_json_has(spec, "check") || hive_json_has(spec, "check_http") || hive_json_has(spec, "check_tcp");
     cJSON_Delete(spec);
     if (has_check)
         return "its health check has not succeeded yet";
@@ -195,12 +212,19 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
     return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
 }
 
-/* The fields that only the leader knows. */
+/* The fields that only the leader knows. `progress` holds a text of the document. */
 static struct hive_task observe(const struct node *node, const struct fsm_task *task,
-                                const struct answer_clock *clock, bool must_explain)
+                                const struct answer_clock *clock, bool must_explain,
+                                struct service_progress *progress)
 {
+    bool has_progress =
+        task->state == FSM_TASK_SERVICE && controller_service_progress(node->controller, task, progress);
     bool runs = task->state == FSM_TASK_RUNNING && task->spec.size > 0;
     return (struct hive_task){
+        .has_progress = has_progress,
+        .phase = has_progress ? progress->phase : NULL,
+        .obstacle = has_progress ? progress->obstacle : NULL,
+        .progress = progress->text,
         .has_up = runs,
         .is_up = runs && controller_is_up(node->controller, task->number),
         .has_waiting_for = must_explain,
@@ -245,9 +269,10 @@ static bool add_task(const struct fsm_task *task, void *context)
     hive_buffer_append_text(&page->json, "{");
     bool is_waiting =
         task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED || lacks_instances(task);
+    struct service_progress progress;
     bool must_explain = is_waiting && page->explained++ < EXPLAINED_TASKS;
     append_task(&page->json, page->fsm, task, &page->clock,
-                observe(page->node, task, &page->clock, must_explain));
+                observe(page->node, task, &page->clock, must_explain, &progress));
     hive_buffer_append_text(&page->json, "}");
     return true;
 }
@@ -295,17 +320,31 @@ static void on_list(const struct queen_answer *answer, void *context)
     free(reading);
 }
 
-struct running_instances {
-    uint64_t service;
-    int64_t count;
-};
-
-static bool count_running(const struct fsm_task *task, void *context)
+static void append_revisions(struct hive_buffer *json, const struct fsm_task *service,
+                             const struct answer_clock *clock)
 {
-    struct running_instances *running = context;
-    running->count +=
-        task->service == running->service && task->state == FSM_TASK_RUNNING && !is_being_stopped(task);
-    return true;
+    static const char *const states[] = {"new", "good", "failed", "undone"};
+    struct fsm_revisions revisions;
+    fsm_revisions_of(service, &revisions);
+    hive_buffer_append_text(json, ",\"revisions\":[");
+    for (size_t i = 0; i < revisions.count; i++) {
+        const struct fsm_revision *revision = &revisions.items[i];
+        char *kind = hive_memdup(revision->kind.data, revision->kind.size),
+             *spec = hive_memdup(revision->spec.data, revision->spec.size);
+        char *text = describe_work(&(struct fsm_task){.kind = kind, .spec = {spec, revision->spec.size}});
+        hive_buffer_format(
+            json, "%s{\"revision\":%" PRIu32 ",\"state\":\"%s\",\"created_at_ms\":%" PRId64 ",\"text\":",
+            i ? "," : "", revision->number, states[revision->state],
+            answer_time(clock, revision->created_at_ms));
+        hive_json_append_string(json, text, strlen(text));
+        hive_buffer_append_text(json, ",\"detail\":");
+        hive_json_append_string(json, revision->detail.data, revision->detail.size);
+        hive_buffer_append_text(json, "}");
+        free(kind);
+        free(spec);
+        free(text);
+    }
+    hive_buffer_append_text(json, "]");
 }
 
 static void show_task(struct hive_request *request, const struct node *node, const struct fsm *fsm,
@@ -325,14 +364,12 @@ static void show_task(struct hive_request *request, const struct node *node, con
     }
     struct hive_buffer json = {0};
     hive_buffer_format(&json, "{\"now_ms\":%" PRId64, clock->now_ms);
-    struct hive_task document = observe(node, &task, clock, true);
-    if (task.is_service) {
-        struct running_instances running = {.service = number};
-        fsm_task_each_unfinished(fsm, count_running, &running);
-        document.has_running = true;
-        document.running = (int)running.count;
-    }
+    struct service_progress progress;
+    struct hive_task document = observe(node, &task, clock, true, &progress);
+    document.has_running = task.is_service;
     append_task(&json, fsm, &task, clock, document);
+    if (task.is_service)
+        append_revisions(&json, &task, clock);
     /* Environment variables often contain secrets. */
     if (task.spec.size && hive_request_has_token(request))
         hive_buffer_format(&json, ",\"%s\":%.*s", task.kind, (int)task.spec.size, task.spec.data);

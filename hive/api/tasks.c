@@ -14,7 +14,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "internal/task.h"
-#include "scheduler/controller.h"
+#include "scheduler/policy.h"
 
 static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
 {
@@ -124,6 +124,33 @@ static int parse_task(cJSON *json, struct fsm_command *command, char **spec, str
     return 0;
 }
 
+/* Checks the description of a program against its task and its cluster. */
+static bool answer_if_unfit(struct hive_request *request, const struct node *node,
+                            const struct fsm_command *command)
+{
+    const struct fsm *fsm = queen_state(node->queen);
+    struct fsm_task service;
+    struct policy policy;
+    raft_term term;
+    if (!command->spec.size)
+        return false;
+    policy_read(&(struct fsm_task){.kind = command->kind.data, .spec = command->spec}, &policy);
+    bool is_named_service = command->task ? !fsm_task_get(fsm, command->task, &service) || *service.name
+                                          : command->replicas && command->name.size;
+    if (policy.needs.data && !is_named_service) {
+        hive_request_reply_problem(
+            request, 400, "bad-request",
+            "only a service with a name can have data: it needs \"name\" and \"replicas\"");
+        return true;
+    }
+    if (!policy.needs.protocol || fsm_format(fsm) >= 4 || !queen_is_leader(node->queen, &term))
+        return false;
+    /* A new cluster has format 0 until its queens have reported theirs. */
+    bool is_settled = fsm_format(fsm) && !queen_is_behind(node->queen);
+    return answer_unless_done(
+        request, &(struct queen_answer){.outcome = is_settled ? QUEEN_TOO_OLD : QUEEN_NOT_READY});
+}
+
 /* Programs wait for their turn behind these texts. */
 static bool answer_if_too_many_texts(struct hive_request *request, const struct node *node)
 {
@@ -156,7 +183,7 @@ void handle_submit_task(struct hive_request *request, void *context)
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (spec && !hive_request_has_token(request)) { /* whatever the check above has missed */
         answer_needs_token(request, "run programs");
-    } else if (!answer_if_too_many_texts(request, node) &&
+    } else if (!answer_if_too_many_texts(request, node) && !answer_if_unfit(request, node, &command) &&
                answer_idempotency_key(request, &command.idempotency_key)) {
         queen_propose(node->queen, &command, on_submitted, request);
     }
@@ -196,6 +223,8 @@ static const char *explain_conflict(struct hive_request *request, const char *id
     bool is_restart = result->type == FSM_TASK_RESTART;
     if (!is_restart && !task.is_service)
         return "is no service: 'hive run --replicas' starts one";
+    if (task.state == FSM_TASK_SERVICE)
+        return "has no such revision to return to: 'hive tasks ID' lists those that it has";
     if (!fsm_task_is_finished(task.state))
         return "is being stopped: 'hive tasks --wait' waits for its end";
     if (!is_restart)
@@ -219,8 +248,9 @@ static void on_changed(const struct queen_answer *answer, void *context)
         answer_update_failing(request, answer->result->task);
     } else if (answer->result->status != FSM_OK) {
         const char *id = hive_request_segment(request, 0, NULL);
-        hive_request_reply_problem(request, 409, "finished", "%s %s", id,
-                                   explain_conflict(request, id, answer->result));
+        hive_request_reply_problem(request, 409,
+                                   answer->result->type == FSM_SERVICE_ROLLBACK ? "conflict" : "finished",
+                                   "%s %s", id, explain_conflict(request, id, answer->result));
     } else {
         struct hive_buffer json = {0};
         char id[HIVE_ID_BYTES];
@@ -228,16 +258,18 @@ static void on_changed(const struct queen_answer *answer, void *context)
         hive_buffer_append_text(&json, "{\"result\":\"OK\"");
         if (answer->result->task)
             hive_buffer_format(&json, ",\"id\":\"%s\"", id);
+        if (answer->result->attempt)
+            hive_buffer_format(&json, ",\"revision\":%" PRIu32, answer->result->attempt);
         hive_buffer_append_text(&json, "}");
         hive_request_reply_json(request, 200, &json);
     }
 }
 
-/* Proposes a command that only needs the id in the path. */
-static void propose(struct hive_request *request, const struct node *node, enum fsm_command_type type)
+/* Proposes a command for the task in the path. */
+static void propose(struct hive_request *request, const struct node *node, struct fsm_command command)
 {
     const char *id = hive_request_segment(request, 0, NULL);
-    struct fsm_command command = {.type = type, .task = fsm_task_number(id)};
+    command.task = fsm_task_number(id);
     if (command.task == 0)
         hive_request_reply_problem(request, 404, "not-found", "\"%.40s\" is not the id of a task", id);
     else if (answer_idempotency_key(request, &command.idempotency_key))
@@ -250,14 +282,14 @@ void handle_stop_task(struct hive_request *request, void *context)
     if (node->drone)
         drone_tasks_stop(request, node);
     else
-        propose(request, node, FSM_TASK_STOP);
+        propose(request, node, (struct fsm_command){.type = FSM_TASK_STOP});
 }
 
 void handle_restart_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
     if (!answer_if_drone(request, node))
-        propose(request, node, FSM_TASK_RESTART);
+        propose(request, node, (struct fsm_command){.type = FSM_TASK_RESTART});
 }
 
 void handle_update_task(struct hive_request *request, void *context)
@@ -280,35 +312,31 @@ void handle_update_task(struct hive_request *request, void *context)
     } else if (answer_idempotency_key(request, &command.idempotency_key)) {
         command.type = FSM_TASK_CHANGE;
         command.task = fsm_task_number(id);
-        queen_propose(node->queen, &command, on_changed, request);
+        if (!answer_if_unfit(request, node, &command))
+            queen_propose(node->queen, &command, on_changed, request);
     }
     cJSON_free(spec);
     cJSON_Delete(json);
 }
 
-/* The state machine refuses to scale down while a new instance fails. But it does not know of one that only
- * seems to run. */
-static bool answer_if_unconfirmed(struct hive_request *request, const struct node *node,
-                                  const struct fsm_command *command)
+void handle_rollback_task(struct hive_request *request, void *context)
 {
-    const struct fsm *fsm = queen_state(node->queen);
-    struct fsm_task service;
-    if (!fsm_task_get(fsm, command->task, &service) || !service.outdated || !command->replicas ||
-        command->replicas >= service.instances || fsm_has_session(fsm, command->idempotency_key))
-        return false;
-    bool was_asked;
-    uint64_t instance = controller_find_unconfirmed(node->controller, fsm, &service, &was_asked);
-    if (instance && was_asked) {
-        answer_update_failing(request, instance);
-    } else if (instance) {
-        char id[HIVE_ID_BYTES];
-        fsm_task_id(instance, id);
-        hive_request_set_header(request, "Retry-After", "1");
-        hive_request_reply_problem(
-            request, 503, "busy",
-            "cannot scale down until the drone of the new instance %s has confirmed that it is up", id);
-    }
-    return instance != 0;
+    static const char *const known[] = {"revision", NULL};
+    struct node *node = context;
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    struct hive_error error;
+    int64_t revision = 0;
+    if (answer_if_drone(request, node))
+        return;
+    cJSON *json = bytes ? hive_json_parse_body(body, bytes, &error) : cJSON_CreateObject();
+    if (!json || hive_json_check_names(json, "the request", known, &error) ||
+        hive_json_int(json, "revision", 1, INT32_MAX, &revision, &error) == -EINVAL)
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    else
+        propose(request, node,
+                (struct fsm_command){.type = FSM_SERVICE_ROLLBACK, .revision = (uint32_t)revision});
+    cJSON_Delete(json);
 }
 
 void handle_scale_task(struct hive_request *request, void *context)
@@ -328,8 +356,7 @@ void handle_scale_task(struct hive_request *request, void *context)
         hive_request_reply_problem(request, 404, "not-found", "\"%.40s\" is not the id of a task", id);
     } else if (answer_idempotency_key(request, &command.idempotency_key)) {
         command.replicas = (uint32_t)replicas;
-        if (!answer_if_unconfirmed(request, node, &command))
-            queen_propose(node->queen, &command, on_changed, request);
+        queen_propose(node->queen, &command, on_changed, request);
     }
     cJSON_Delete(json);
 }

@@ -230,6 +230,7 @@ CLI_VERB(logs);
 CLI_VERB(members);
 CLI_VERB(put);
 CLI_VERB(replica);
+CLI_VERB(rollback);
 CLI_VERB(run);
 CLI_VERB(scale);
 CLI_VERB(snapshot);

@@ -1,5 +1,6 @@
 /* hive drones and hive drain. */
 #include <errno.h>
+#include <unistd.h>
 
 #include "cli/task.h"
 #include "hive/address.h"
@@ -10,11 +11,9 @@
 
 struct drones {
     struct cli cli;
-    bool undo, wait;
-    /* Owned. Maps the id of each task that must move to the id of its service, or to "". */
-    cJSON *moved;
-    /* Owned. The ids of those that were confirmed as up there, or have succeeded. */
-    cJSON *confirmed;
+    bool undo, wait, force;
+    /* Without --timeout, only the time counts in which nothing moves. */
+    bool has_timeout;
 };
 
 const struct hive_option cli_drones_options[] = {CLI_OPTIONS};
@@ -23,8 +22,13 @@ const struct hive_option cli_drain_options[] = {
      .letter = 'w',
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct drones, wait),
-     .help = "Wait until the drones have no tasks and others run them, at most --timeout; exit status 9: not "
-             "yet"},
+     .help = "Wait until the drones have no tasks and others run them. Exit status 9: not within --timeout "
+             "or, without one, nothing has moved for 10 seconds"},
+    {.name = "force",
+     .type = HIVE_OPTION_FLAG,
+     .offset = offsetof(struct drones, force),
+     .help = "Also stop instances and programs with --restart that cannot run elsewhere; they wait for room, "
+             "or for --undo"},
     {.name = "undo",
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct drones, undo),
@@ -157,258 +161,119 @@ static enum hive_exit require_drone(const struct cli *cli, const char *word, str
     return exit_status;
 }
 
-static enum hive_exit fail_undone(const struct drone_row *drone)
-{
-    return cli_fail(HIVE_EXIT_CONFLICT, "%s is no longer draining: it gets tasks again",
-                    hive_drone_label(drone->name, drone->address));
-}
+/* GET /drones/ADDRESS/drain. */
+struct drain {
+    bool is_registered, is_draining;
+    int left;
+    char state[16], progress[2 * HIVE_ERROR_BYTES];
+};
 
-/* Prints how many tasks are left, whenever that changes. NOT_FOUND: the drone has left or was lost. */
-static enum hive_exit wait_until_empty(const struct cli *cli, const char *address)
+static const struct hive_json_field drain_fields[] = {
+    {"registered", HIVE_JSON_FLAG, HIVE_JSON_AT(struct drain, is_registered), .is_required = true},
+    {"draining", HIVE_JSON_FLAG, HIVE_JSON_AT(struct drain, is_draining)},
+    {"left", HIVE_JSON_INT, HIVE_JSON_AT(struct drain, left)},
+    {"state", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drain, state)},
+    {"progress", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drain, progress)},
+    {0},
+};
+
+/* A leader of 1.0.0 reports no progress. So any task that was restarted and is not up counts. */
+static enum hive_exit guess_drain(const struct cli *cli, const char *address, struct drain *drain)
 {
-    struct drone_row drone;
-    enum hive_exit exit_status;
-    for (int printed = -1, pause_ms = 0; (exit_status = find_drone(cli, address, &drone)) == HIVE_EXIT_OK;) {
-        if (!drone.is_draining)
-            return fail_undone(&drone);
-        if (drone.assigned != printed && !cli->json)
-            printf("%d task%s left on %s\n", drone.assigned, drone.assigned == 1 ? "" : "s",
-                   hive_drone_label(drone.name, drone.address));
-        fflush(stdout);
-        printed = drone.assigned;
-        if (drone.assigned == 0)
-            break;
-        if (hive_clock_monotonic_ms() >= cli->deadline_ms)
-            return cli_fail(
-                HIVE_EXIT_PENDING,
-                "%s still has %d task%s after %g s: 'hive tasks' shows which, and 'hive restart ID' "
-                "begins one again on another drone; to keep waiting, repeat the command",
-                hive_drone_label(drone.name, drone.address), drone.assigned, drone.assigned == 1 ? "" : "s",
-                (double)cli->timeout_ms / 1000);
-        cli_pause(pause_ms = cli_longer_pause(pause_ms));
+    struct drone_row drone = {0};
+    enum hive_exit exit_status = require_drone(cli, address, &drone);
+    cJSON *json = exit_status == HIVE_EXIT_OK ? cli_task_unfinished(cli, &exit_status) : NULL;
+    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
+    *drain = (struct drain){.is_registered = true, .is_draining = drone.is_draining, .left = drone.assigned};
+    cJSON_ArrayForEach(entry, entries) {
+        struct hive_task task = hive_task_of(entry);
+        if (!hive_task_is(&task, "held") && !cli_task_is_due_again(&task) &&
+            (strcmp(task.drone, address) == 0 || (task.attempt > 1 && !task.is_up)))
+            snprintf(drain->progress, sizeof drain->progress, "%s is not up on another drone yet", task.id);
     }
+    snprintf(drain->state, sizeof drain->state, "%s", *drain->progress ? "waiting" : "done");
+    cJSON_Delete(json);
     return exit_status;
 }
 
-/* What has become of the tasks that have left the drones, from good to bad. */
-enum move { MOVE_ENDED, MOVE_RUNNING, MOVE_UNCONFIRMED, MOVE_WAITING, MOVE_FAILING };
-
-static enum move move_of(const struct hive_task *task)
-{
-    if (task->restart_at_ms)
-        return cli_task_is_due_again(task) ? MOVE_RUNNING : MOVE_FAILING;
-    return strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ? MOVE_WAITING
-                                                                                       : MOVE_RUNNING;
-}
-
-/* True if an earlier attempt of the task was on this drone, or if it has failed so often in a row that its
- * history no longer shows where it ran before. */
-static bool may_have_been_on(const struct cli *cli, const struct hive_task *task, const char *address)
+static enum hive_exit get_drain(struct cli *cli, const char *address, struct drain *drain)
 {
     enum hive_exit exit_status;
-    char *path = cli_path("/tasks/", task->id, "");
-    cJSON *json = cli_get_json(cli, path, &exit_status);
-    const cJSON *event, *events = json ? cJSON_GetObjectItemCaseSensitive(json, "events") : NULL;
-    bool is_found = task->restarts > 0 && cJSON_GetArraySize(events) >= HIVE_TASK_EVENTS;
-    cJSON_ArrayForEach(event, events) {
-        const char *drone = "";
-        hive_json_string(event, "drone", &drone, NULL);
-        is_found = is_found || strcmp(drone, address) == 0;
-    }
+    struct hive_error error;
+    int http_status;
+    char *path = cli_path("/drones/", address, "/drain");
+    cli->harmless_problem = "method-not-allowed";
+    cJSON *json = cli_call_json(cli, (struct hive_call){.method = "GET", .path = path, .is_idempotent = true},
+                                &http_status, &exit_status);
+    *drain = (struct drain){0};
+    if (http_status == 405)
+        exit_status = guess_drain(cli, address, drain);
+    else if (json && hive_json_read(json, drain_fields, drain, &error))
+        exit_status = cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid drain: %s", error.message);
     cJSON_Delete(json);
     free(path);
-    return is_found;
-}
-
-/* Records the tasks that leave the drone, which is being drained. One that waits for another drone still has
- * the address of this one. If the command is repeated, others have left already, and are not up yet. A held
- * task has the address of its drone in the cluster from which it was restored. */
-static enum hive_exit record_moved(const struct drones *drones, const char *address)
-{
-    enum hive_exit exit_status;
-    cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
-    const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
-    cJSON_ArrayForEach(entry, entries) {
-        struct hive_task task;
-        bool is_valid = hive_task_read(entry, &task, NULL) == 0 && strcmp(task.state, "held") != 0;
-        bool is_up = move_of(&task) == MOVE_RUNNING && (task.restart_at_ms || task.is_up);
-        if (is_valid && (strcmp(task.drone, address) == 0 ||
-                         (task.attempt > 1 && !is_up && may_have_been_on(&drones->cli, &task, address))))
-            cJSON_AddStringToObject(drones->moved, task.id, task.service);
-    }
-    cJSON_Delete(json);
     return exit_status;
 }
 
-/* The ids of the services that have lost a moved instance, as in an update. The caller owns them. */
-static cJSON *find_changed_services(const struct drones *drones, const cJSON *entries)
+static void print_changes(const struct cli *cli, const char *label, const struct drain *before,
+                          const struct drain *now)
 {
-    cJSON *gone = cJSON_Duplicate(drones->moved, true), *services = cJSON_CreateObject();
-    const cJSON *entry;
-    cJSON_ArrayForEach(entry, entries) {
-        const char *id = "";
-        hive_json_string(entry, "id", &id, NULL);
-        cJSON_DeleteItemFromObjectCaseSensitive(gone, id);
-    }
-    cJSON_ArrayForEach(entry, gone) {
-        if (*entry->valuestring)
-            cJSON_AddTrueToObject(services, entry->valuestring);
-    }
-    cJSON_Delete(gone);
-    return services;
+    if (before->is_registered && !now->is_registered)
+        cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime", label);
+    if (now->is_registered && now->left != before->left && !cli->json)
+        printf("%d task%s left on %s\n", now->left, now->left == 1 ? "" : "s", label);
+    fflush(stdout);
+    bool is_wanted = strcmp(now->state, "moving") != 0 || isatty(STDERR_FILENO);
+    if (is_wanted && !cli->quiet && *now->progress && strcmp(now->progress, before->progress) != 0)
+        cli_fail(HIVE_EXIT_OK, "%s", now->progress);
 }
 
-/* A task is still listed as running for a while after its drone has died. */
-static enum move confirmed_move_of(const struct drones *drones, const struct hive_task *task)
+/* Until others have run what the drone has run, for as long as in an update. Otherwise a script that restarts
+ * one machine after the other could stop all instances of a service. */
+static enum hive_exit wait_until_drained(struct drones *drones, const struct drone_row *drone)
 {
-    enum move move = move_of(task);
-    if (move != MOVE_RUNNING || hive_json_has(drones->confirmed, task->id))
-        return move;
-    if (!task->is_up && !task->restart_at_ms)
-        return MOVE_UNCONFIRMED;
-    cJSON_AddTrueToObject(drones->confirmed, task->id);
-    return MOVE_RUNNING;
-}
-
-/* Finds the moved task in the worst state. If an instance was replaced, its whole service counts. */
-static enum hive_exit find_moved(const struct drones *drones, char id[HIVE_ID_BYTES], enum move *worst)
-{
-    enum hive_exit exit_status;
-    cJSON *json = cli_task_unfinished(&drones->cli, &exit_status);
-    const cJSON *entry, *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
-    cJSON *services = find_changed_services(drones, entries);
-    *worst = MOVE_ENDED;
-    cJSON_ArrayForEach(entry, entries) {
-        struct hive_task task;
-        enum move move = MOVE_ENDED;
-        bool is_valid = hive_task_read(entry, &task, NULL) == 0;
-        if (is_valid && hive_json_has(services, task.id))
-            move = cli_task_instances(json, task.id) < task.replicas ? MOVE_WAITING : MOVE_ENDED;
-        else if (is_valid && (hive_json_has(drones->moved, task.id) || hive_json_has(services, task.service)))
-            move = confirmed_move_of(drones, &task);
-        if (move > *worst) {
-            snprintf(id, HIVE_ID_BYTES, "%s", task.id);
-            *worst = move;
-        }
-    }
-    cJSON_Delete(services);
-    cJSON_Delete(json);
-    return exit_status;
-}
-
-static enum hive_exit fail_unmoved(const struct drones *drones, const char *id, enum move move)
-{
-    double timeout_s = (double)drones->cli.timeout_ms / 1000;
-    if (move == MOVE_FAILING)
-        return cli_fail(HIVE_EXIT_FAILED,
-                        "%s fails on other drones: 'hive tasks %s' shows why. It may have come from the "
-                        "drained drone: check that before you drain the next one",
-                        id, id);
-    if (move < MOVE_WAITING)
-        return cli_fail(HIVE_EXIT_PENDING,
-                        "%s has started on another drone, but is not confirmed as up after %g s: 'hive tasks "
-                        "%s' shows whether it keeps running",
-                        id, timeout_s, id);
-    return cli_fail(HIVE_EXIT_PENDING,
-                    "no other drone runs %s after %g s: 'hive tasks %s' shows why; to keep waiting, "
-                    "repeat the command; to give up, use --undo",
-                    id, timeout_s, id);
-}
-
-/* After --undo, the moved tasks may run on their old drone again. */
-static enum hive_exit check_still_draining(const struct cli *cli)
-{
-    enum hive_exit exit_status = HIVE_EXIT_OK;
-    for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++) {
-        struct drone_row drone;
-        exit_status = find_drone(cli, cli->arguments.items[i], &drone);
-        if (exit_status == HIVE_EXIT_NOT_FOUND)
-            exit_status = HIVE_EXIT_OK;
-        else if (exit_status == HIVE_EXIT_OK && !drone.is_draining)
-            exit_status = fail_undone(&drone);
-    }
-    return exit_status;
-}
-
-/* Until others have run what the drones have run, for as long as in an update. Otherwise a script that
- * restarts one machine after the other could stop all instances of a service. */
-static enum hive_exit wait_until_moved(const struct drones *drones)
-{
-    char id[HIVE_ID_BYTES], failed[HIVE_ID_BYTES] = "";
-    enum move move;
-    enum hive_exit exit_status;
-    int64_t up_since_ms = 0;
-    for (int pause_ms = 0;; cli_pause(pause_ms = cli_longer_pause(pause_ms))) {
-        exit_status = find_moved(drones, id, &move);
-        if (exit_status == HIVE_EXIT_OK)
-            exit_status = check_still_draining(&drones->cli);
-        if (exit_status != HIVE_EXIT_OK || move == MOVE_ENDED)
+    struct cli *cli = &drones->cli;
+    const char *label = hive_drone_label(drone->name, drone->address);
+    struct drain now, before = {.is_registered = true, .left = -1}, failure = {0};
+    for (int pause_ms = 0;; cli_pause(pause_ms = cli_longer_pause(pause_ms)), before = now) {
+        enum hive_exit exit_status = get_drain(cli, drone->address, &now);
+        if (exit_status == HIVE_EXIT_UNAVAILABLE) /* no exit status may suggest that it is not draining */
+            return cli_fail(
+                HIVE_EXIT_PENDING,
+                "draining has begun, but may not be complete after %g s: to keep waiting, repeat the command",
+                (double)cli->timeout_ms / 1000);
+        if (exit_status != HIVE_EXIT_OK)
             return exit_status;
-        int64_t now_ms = hive_clock_monotonic_ms();
-        up_since_ms = move >= MOVE_WAITING ? 0 : up_since_ms ? up_since_ms : now_ms;
-        if (move == MOVE_RUNNING && now_ms - up_since_ms >= HIVE_UPDATE_UP_MS)
+        if (now.is_registered && !now.is_draining)
+            return cli_fail(HIVE_EXIT_CONFLICT, "%s is no longer draining: it gets tasks again", label);
+        if (strcmp(now.state, "lost") == 0)
+            return cli_fail(HIVE_EXIT_FAILED, "%s", now.progress);
+        print_changes(cli, label, &before, &now);
+        if (strcmp(now.state, "done") == 0)
             return HIVE_EXIT_OK;
-        if (move == MOVE_FAILING)
-            memcpy(failed, id, sizeof failed);
-        if (now_ms >= drones->cli.deadline_ms)
-            return *failed ? fail_unmoved(drones, failed, MOVE_FAILING) : fail_unmoved(drones, id, move);
+        if (strcmp(now.state, "failing") == 0)
+            failure = now;
+        if (strcmp(now.state, "moving") == 0 && !drones->has_timeout && !*failure.state)
+            cli->deadline_ms = hive_clock_monotonic_ms() + cli->timeout_ms;
+        if (hive_clock_monotonic_ms() >= cli->deadline_ms)
+            break;
     }
+    if (*failure.state)
+        return cli_fail(HIVE_EXIT_FAILED, "%s; check that before you drain the next drone", failure.progress);
+    return cli_fail(HIVE_EXIT_PENDING,
+                    "%s is not drained after %g s: %s; to keep waiting, repeat the command; --force stops "
+                    "what can be restarted, and --undo gives up",
+                    label, (double)cli->timeout_ms / 1000, now.progress);
 }
 
 /* Drains a drone, or ends that. */
-static enum hive_exit drain(const struct drones *drones, const char *word)
+static enum hive_exit drain(const struct drones *drones, const char *address)
 {
-    struct drone_row drone;
-    enum hive_exit exit_status = require_drone(&drones->cli, word, &drone);
-    if (exit_status != HIVE_EXIT_OK)
-        return exit_status;
-    char *path = cli_path("/drones/", drone.address, "/drain");
+    enum hive_exit exit_status;
+    char *path = cli_path("/drones/", address, drones->force ? "/drain?force=1" : "/drain");
     struct hive_call call = {.method = drones->undo ? "DELETE" : "POST", .path = path, .is_keyed = true};
     cJSON_Delete(cli_call_json(&drones->cli, call, NULL, &exit_status));
     free(path);
-    if (exit_status == HIVE_EXIT_OK && drones->wait)
-        exit_status = record_moved(drones, drone.address);
-    return exit_status;
-}
-
-/* Fails if one of the tasks was lost with its drone, instead of being moved. */
-static enum hive_exit check_for_lost(const struct drones *drones)
-{
-    enum hive_exit exit_status;
-    cJSON *json = cli_get_pages(&drones->cli, "/tasks?state=lost", "tasks", &exit_status);
-    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
-    cJSON_ArrayForEach(entry, entries) {
-        const char *id = "", *detail = "";
-        hive_json_string(entry, "id", &id, NULL);
-        hive_json_string(entry, "detail", &detail, NULL);
-        if (hive_json_has(drones->moved, id))
-            exit_status =
-                cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", id, detail);
-    }
-    cJSON_Delete(json);
-    return exit_status;
-}
-
-/* The drones are draining, so no exit status may suggest that they are not. */
-static enum hive_exit wait_until_drained(const struct drones *drones)
-{
-    const struct cli *cli = &drones->cli;
-    enum hive_exit exit_status = HIVE_EXIT_OK;
-    for (size_t i = 0; i < cli->arguments.count && exit_status == HIVE_EXIT_OK; i++) {
-        exit_status = wait_until_empty(cli, cli->arguments.items[i]);
-        if (exit_status == HIVE_EXIT_NOT_FOUND)
-            exit_status = cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime",
-                                   cli->arguments.items[i]);
-    }
-    if (exit_status == HIVE_EXIT_OK)
-        exit_status = check_for_lost(drones);
-    if (exit_status == HIVE_EXIT_OK)
-        exit_status = wait_until_moved(drones);
-    if (exit_status == HIVE_EXIT_UNAVAILABLE)
-        return cli_fail(
-            HIVE_EXIT_PENDING,
-            "draining has begun, but may not be complete after %g s: to keep waiting, repeat the command",
-            (double)cli->timeout_ms / 1000);
     return exit_status;
 }
 
@@ -418,34 +283,35 @@ static enum hive_exit drain_all(struct drones *drones)
 {
     const char *const *words = drones->cli.arguments.items;
     size_t count = drones->cli.arguments.count;
-    if (drones->wait && drones->undo)
-        return cli_fail(HIVE_EXIT_USAGE, "--wait and --undo cannot be combined");
+    if ((drones->wait || drones->force) && drones->undo)
+        return cli_fail(HIVE_EXIT_USAGE, "--%s and --undo cannot be combined",
+                        drones->wait ? "wait" : "force");
     enum hive_exit exit_status = HIVE_EXIT_OK;
     int64_t deadline_ms = hive_clock_monotonic_ms() + drones->cli.timeout_ms;
-    drones->moved = cJSON_CreateObject();
-    drones->confirmed = cJSON_CreateObject();
-    struct drone_row drone;
+    struct drone_row *rows = hive_calloc(count, sizeof *rows);
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
-        exit_status = require_drone(&drones->cli, words[i], &drone); /* a wrong name changes nothing */
+        exit_status = require_drone(&drones->cli, words[i], &rows[i]); /* a wrong name changes nothing */
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
-        exit_status = drain(drones, words[i]);
+        exit_status = drain(drones, rows[i].address);
     drones->cli.deadline_ms = deadline_ms;
     drones->cli.reports_outage = true;
-    if (exit_status == HIVE_EXIT_OK && drones->wait)
-        exit_status = wait_until_drained(drones);
+    for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK && drones->wait; i++)
+        exit_status = wait_until_drained(drones, &rows[i]);
     if (exit_status == HIVE_EXIT_OK && drones->cli.json)
         printf("{\"result\":\"OK\"}\n");
-    cJSON_Delete(drones->moved);
-    cJSON_Delete(drones->confirmed);
+    free(rows);
     return exit_status;
 }
 
 int cli_drain(const struct hive_command *command, int argc, char **argv)
 {
-    struct drones drones = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive drones"};
+    struct drones drones = {.cli.check_with = "hive drones"};
     int exit_status;
     if (!cli_begin(&drones.cli, command, argc, argv, &exit_status))
         return exit_status;
+    drones.has_timeout = drones.cli.timeout_ms > 0;
+    if (!drones.has_timeout)
+        drones.cli.timeout_ms = CLI_TIMEOUT_MS;
     exit_status = (int)drain_all(&drones);
     cli_end(&drones.cli);
     return exit_status;

@@ -14,6 +14,20 @@
 
 static const char *const restart_names[] = {"never", "on-failure", "always", NULL};
 static const char *const placement_names[] = {"spread", "binpack", NULL};
+static const char *const order_names[] = {"start-first", "stop-first", NULL};
+
+/* clang-format off */
+#define AVAILABILITY_OPTIONS                                                                                 \
+    {OPTION("order", CHOICE, order, NULL), .choices = order_names, .group = "Availability",                  \
+     .help = "Whether the replacement of an instance starts before that is stopped (default: "               \
+             "start-first for a service with a --port and without --data or --volume)"},                     \
+    {OPTION("data", FLAG, data, NULL), .group = "Availability",                                              \
+     .help = "Give each instance of a service a lasting directory, $HIVE_DATA, and keep it on that "         \
+             "drone. It needs a name"},                                                                      \
+    {OPTION("lost-after", MS, lost_after_ms, "TIME"), .group = "Availability", .max = TIMEOUT_MAX_MS,        \
+     .help = "How long to wait for a lost drone before its program is given up (default: 5m, or "            \
+             "until it can be restarted elsewhere)"}
+/* clang-format on */
 
 const struct hive_option cli_run_options[] = {
     {.name = "wait",
@@ -78,6 +92,7 @@ const struct hive_option cli_run_options[] = {
      .help = "When the program is stopped, the time from SIGTERM to SIGKILL (10s)",
      .max = GRACE_MAX_MS},
     CHECK_OPTIONS,
+    AVAILABILITY_OPTIONS,
     {.name = "image", /* no letter: with -i for --image, the -it of docker would be an image called "t" */
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct run, image),
@@ -159,7 +174,8 @@ const struct hive_option cli_run_options[] = {
 /* clang-format off */
 const struct hive_option cli_update_options[] = {
     {OPTION("wait", FLAG, wait, NULL), .letter = 'w',
-     .help = "Wait until all instances are replaced and have run for 3 seconds, or one does not stay up. "
+     .help = "Wait until all instances are replaced and have run for 3 seconds. If one does not stay up, "
+             "the service returns to its last good revision, and the exit status is 1. "
              CLI_WAIT_LIMIT_HELP},
     {OPTION("file", STRING, file, "FILE"), .letter = 'f', .completion = "file",
      .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
@@ -172,6 +188,7 @@ const struct hive_option cli_update_options[] = {
     {OPTION("grace", MS, grace_ms, "TIME"), .max = GRACE_MAX_MS,
      .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
     CHECK_OPTIONS,
+    AVAILABILITY_OPTIONS,
     {OPTION("image", STRING, image, "IMAGE"), .group = "Container",
      .help = "Run containers of this image"},
     {OPTION("rootfs", STRING, rootfs, "DIR"), .group = "Container",
@@ -334,6 +351,26 @@ static void keep_options(cJSON *exec, const cJSON *old)
     }
 }
 
+/* Returns what is wrong, or NULL. */
+static const char *add_availability(struct run *run, cJSON *exec, bool is_update)
+{
+    if (run->order >= 0)
+        cJSON_AddStringToObject(exec, "order", order_names[run->order]);
+    if (run->data)
+        cJSON_AddTrueToObject(exec, "data");
+    if (run->lost_after_ms >= 0)
+        cJSON_AddNumberToObject(exec, "lost_after_s", (double)run->lost_after_ms / 1000);
+    if (run->data && run->order == 0)
+        return "--data cannot be combined with --order start-first: two programs would use one directory";
+    if (is_update)
+        return NULL;
+    if (run->data && !run->replicas)
+        run->replicas = 1;
+    if (run->data && !run->name)
+        return "--data needs a --name, by which the service finds its data again";
+    return run->order >= 0 && !run->replicas ? "--order is for services: add --replicas" : NULL;
+}
+
 /* "A=1 make" is for shells, but "./a=1" is a program. */
 static bool is_variable(const char *word)
 {
@@ -445,6 +482,8 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
     add_sorted_words(exec, "labels", &run->labels);
     if (run->placement >= 0)
         cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
+    const char *unfit = add_availability(run, exec, service != NULL);
+    wrong = unfit ? unfit : wrong;
     keep_options(exec, old);
     drop_replaced_ports(run, exec);
     drop_replaced_check(run, exec);
@@ -478,7 +517,8 @@ bool cli_program_has_description(const struct run *run, size_t first)
            run->labels.count || run->name || run->cwd || run->user || run->check || run->check_http ||
            run->check_tcp || run->check_port || run->check_timeout_ms || run->start_timeout_ms ||
            run->image || run->rootfs || run->network || run->cpus || run->timeout_ms || run->grace_ms >= 0 ||
-           run->memory_mb || run->replicas || run->restart || run->placement >= 0;
+           run->memory_mb || run->replicas || run->restart || run->placement >= 0 || run->order >= 0 ||
+           run->data || run->lost_after_ms >= 0;
 }
 
 char *cli_program_read_body(const struct run *run, size_t first)

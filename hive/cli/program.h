@@ -16,8 +16,12 @@ struct run {
     int64_t timeout_ms, grace_ms; /* grace_ms -1: the default */
     int64_t memory_mb, replicas;  /* 0: none */
     int restart, placement;       /* placement -1: not given */
-    bool wait;
+    int order;                    /* -1: not given */
+    int64_t lost_after_ms;        /* the same */
+    bool data, wait;
 };
+
+#define RUN_DEFAULTS .grace_ms = -1, .placement = -1, .order = -1, .lost_after_ms = -1
 
 #define OPTION(option_name, option_type, member, value)                                                      \
     .name = option_name, .type = HIVE_OPTION_##option_type, .offset = offsetof(struct run, member),          \

@@ -87,8 +87,7 @@ static bool is_for_service(const char *body)
 
 int cli_run(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {
-        .cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
+    struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", RUN_DEFAULTS};
     char id[HIVE_ID_BYTES] = "";
     int exit_status;
     struct hive_error error = {{0}};

@@ -1,4 +1,4 @@
-/* hive update, stop, restart and scale: the verbs that change services and programs. */
+/* hive update, rollback, stop, restart and scale: the verbs that change services and programs. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -13,7 +13,7 @@
 /* Sends a change of a service, and prints the answer with --json if `is_printed`. Returns the HTTP
  * status. */
 static int change_service(const struct cli *cli, const char *id, const char *change, const char *body,
-                          bool is_printed, enum hive_exit *result)
+                          bool is_printed, int *revision, enum hive_exit *result)
 {
     int http_status;
     char *path = cli_path("/tasks/", id, change);
@@ -25,6 +25,8 @@ static int change_service(const struct cli *cli, const char *id, const char *cha
                                                    .body_bytes = strlen(body),
                                                    .is_keyed = true},
                                 &http_status, result);
+    if (revision)
+        *revision = hive_task_of(json).revision;
     if (json && cli->json && is_printed)
         cli_print_json(json);
     else
@@ -37,14 +39,14 @@ static enum hive_exit set_replicas(const struct cli *cli, const char *id, int64_
 {
     enum hive_exit result;
     char *body = hive_format("{\"replicas\":%" PRId64 "}", replicas);
-    change_service(cli, id, "/scale", body, is_printed, &result);
+    change_service(cli, id, "/scale", body, is_printed, NULL, &result);
     free(body);
     return result;
 }
 
 int cli_update(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {.cli.check_with = "hive tasks", .grace_ms = -1, .placement = -1};
+    struct run run = {.cli.check_with = "hive tasks", RUN_DEFAULTS};
     char id[HIVE_ID_BYTES], *body = NULL;
     int exit_status;
     if (!cli_begin(&run.cli, command, argc, argv, &exit_status)) {
@@ -69,7 +71,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         result = cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
     if (body && result == HIVE_EXIT_OK) {
         body = cli_program_seal(&run.cli, body);
-        int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &result);
+        int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &wait.revision, &result);
         if (http_status == 422 && result == HIVE_EXIT_FAILED) { /* the key was used for another write */
             result = HIVE_EXIT_CONFLICT;                        /* scripts roll back after FAILED */
             if (!run.file) /* the request contains what the service has now */
@@ -109,6 +111,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
 struct change {
     struct cli cli;
     bool wait;
+    int64_t revision;
 };
 
 #define WAIT_OPTION(text)                                                                                    \
@@ -133,7 +136,7 @@ struct changed_task {
     char id[HIVE_ID_BYTES]; /* the task to wait for */
     /* The task before a restart, as its wait may begin much later; owned, or NULL. */
     cJSON *before;
-    int replicas;
+    int replicas, revision;
 };
 
 /* Sends POST /tasks/ID/stop or /restart for the task that was named. */
@@ -154,6 +157,7 @@ static enum hive_exit change_task(const struct change *change, const char *name,
     char *path = cli_path("/tasks/", id, is_restart ? "/restart" : "/stop");
     cJSON *answer = cli_call_json(cli, (struct hive_call){.method = "POST", .path = path, .is_keyed = true},
                                   NULL, &result);
+    changed->revision = hive_task_of(answer).revision;
     if (answer && is_restart)
         result = cli_task_print_id(cli, change->wait, answer, id);
     else
@@ -202,6 +206,7 @@ static int change_tasks(const struct hive_command *command, int argc, char **arg
     for (size_t i = 0; change.wait && i < done; i++) {
         wait.update = changed[i].before;
         wait.replicas = changed[i].replicas;
+        wait.revision = changed[i].revision;
         result = cli_wait_for_goal(wait, changed[i].id);
         keep_first_failure(&failure, &problem, result);
         is_complete &= result == HIVE_EXIT_OK;
@@ -267,4 +272,42 @@ int cli_scale(const struct hive_command *command, int argc, char **argv)
         result = cli_wait_for_goal(wait, id);
     cli_end(cli);
     return result;
+}
+
+/* ---- rollback ---- */
+
+const struct hive_option cli_rollback_options[] = {
+    {.name = "to",
+     .type = HIVE_OPTION_INT,
+     .offset = offsetof(struct change, revision),
+     .argument = "REVISION",
+     .min = 1,
+     .max = INT32_MAX,
+     .help = "One of those that 'hive tasks SERVICE' lists (default: the last good one before this one)"},
+    WAIT_OPTION("Wait until all instances are replaced, as for 'hive update'"),
+    CLI_KEY_OPTION,
+    CLI_OPTIONS,
+};
+
+int cli_rollback(const struct hive_command *command, int argc, char **argv)
+{
+    struct change change = {.cli.check_with = "hive tasks"};
+    struct cli *cli = &change.cli;
+    char id[HIVE_ID_BYTES], body[48] = "{}";
+    int exit_status;
+    if (!cli_begin(cli, command, argc, argv, &exit_status))
+        return exit_status;
+    struct cli_wait wait = cli_wait_prepare(cli, CLI_GOAL_UP);
+    if (change.revision)
+        snprintf(body, sizeof body, "{\"revision\":%" PRId64 "}", change.revision);
+    enum hive_exit result = cli_task_find(cli, cli->arguments.items[0], false, id);
+    if (result == HIVE_EXIT_OK)
+        change_service(cli, id, "/rollback", body, !change.wait, &wait.revision, &result);
+    if (result == HIVE_EXIT_OK && !cli->json && !cli->quiet)
+        printf("%s returns to revision %d\n", cli->arguments.items[0], wait.revision);
+    cli_wait_begin(cli, &wait);
+    if (result == HIVE_EXIT_OK && change.wait)
+        result = cli_wait_for_goal(wait, id);
+    cli_end(cli);
+    return (int)result;
 }

@@ -58,7 +58,7 @@ int cli_task_running_instances(const cJSON *json, const char *service, bool must
     cJSON_ArrayForEach(entry, entries) {
         struct hive_task task = hive_task_of(entry);
         running += strcmp(task.service, service) == 0 && hive_task_is(&task, "running") &&
-                   !task.is_stopping && (task.is_up || !must_be_up);
+                   !task.is_stopping && !task.is_unreachable && (task.is_up || !must_be_up);
     }
     return running;
 }
@@ -249,5 +249,5 @@ const char *cli_task_drone(const struct hive_task *task)
 
 const char *cli_task_state(const struct hive_task *task)
 {
-    return task->is_stopping ? "stopping" : task->state;
+    return task->is_stopping ? "stopping" : task->is_unreachable ? "unreachable" : task->state;
 }

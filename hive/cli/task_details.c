@@ -69,6 +69,56 @@ static enum hive_exit print_events(const cJSON *json)
     return cli_print_rows("events", CLI_TABLE_WITH_REASONS(event_columns), json, events, add_event);
 }
 
+static const struct cli_table_column revision_columns[] = {
+    {"REVISION", true},
+    {"AGE", true},
+    {"STATE", false},
+    {"COMMAND", false},
+};
+
+static int add_revision(struct cli_table *table, const cJSON *json, const cJSON *entry,
+                        struct hive_error *error)
+{
+    const char *state, *text;
+    int64_t number, created_at_ms;
+    if (hive_json_int(entry, "revision", 1, INT32_MAX, &number, error) ||
+        hive_json_int(entry, "created_at_ms", 0, INT64_MAX, &created_at_ms, error) ||
+        hive_json_string(entry, "state", &state, error) || hive_json_string(entry, "text", &text, error))
+        return -EINVAL;
+    cli_table_add(table, "%d", (int)number);
+    cli_table_add_age(table, cli_table_age_ms(cli_now_ms(json), created_at_ms));
+    cli_table_add(table, "%s", number == hive_task_of(json).revision ? "current" : state);
+    cli_table_add(table, "%s", text);
+    return 0;
+}
+
+static enum hive_exit print_revisions(const cJSON *json)
+{
+    const cJSON *revisions = cJSON_GetObjectItemCaseSensitive(json, "revisions");
+    if (cJSON_GetArraySize(revisions) < 2)
+        return HIVE_EXIT_OK;
+    puts("");
+    return cli_print_rows("revisions", CLI_TABLE(revision_columns), json, revisions, add_revision);
+}
+
+static void print_progress(const struct hive_task *task)
+{
+    if (task->rolled_back_from)
+        printf("%-10s %d, rolled back from %d\n", "revision", task->revision, task->rolled_back_from);
+    else if (task->has_revision)
+        printf("%-10s %d\n", "revision", task->revision);
+    if (*task->order)
+        print_line("order", task->has_stopped_first ? "start-first, but the last update had no room for that"
+                                                    : task->order);
+    if (*task->data)
+        print_line("data", task->data);
+    if (task->has_progress) {
+        char *text = hive_format("%s: %s", task->phase, task->progress);
+        print_line("progress", text);
+        free(text);
+    }
+}
+
 static void print_ports(const cJSON *ports)
 {
     const cJSON *port;
@@ -112,6 +162,7 @@ static enum hive_exit print_task(const cJSON *json)
             printf("%-10s %d\n", "replicas", task.replicas);
         if (task.outdated)
             printf("%-10s %d\n", "outdated", task.outdated);
+        print_progress(&task);
         print_ports(task.ports);
         if (*task.restart && !is_service) {
             char result_text[64];
@@ -126,8 +177,9 @@ static enum hive_exit print_task(const cJSON *json)
             print_time("started", task.started_at_ms, cli_now_ms(json));
         print_time("finished", task.finished_at_ms, cli_now_ms(json));
     }
-    return result ? cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message)
-                  : print_events(json);
+    return result            ? cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message)
+           : task.is_service ? print_revisions(json)
+                             : print_events(json);
 }
 
 static const struct cli_table_column instance_columns[] = {
@@ -165,7 +217,10 @@ static int add_instance(struct cli_table *table, const cJSON *json, const cJSON 
         char left[HIVE_AGE_BYTES] = "";
         if (is_pausing)
             hive_format_age(task.restart_at_ms - now_ms, left);
-        cli_table_add(table, "%s%s%s", has_ended ? cli_task_failure(&task) : cli_or_dash(task.detail),
+        cli_table_add(table, "%s%s%s",
+                      has_ended            ? cli_task_failure(&task)
+                      : task.is_superseded ? "outdated"
+                                           : cli_or_dash(task.detail),
                       is_pausing ? "; next attempt in " : "", left);
     }
     return result;

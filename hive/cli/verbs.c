@@ -26,13 +26,13 @@ const struct hive_command cli_verbs[] = {
                  "Remove all keys that start with tmp/\n"},
     {VERB(drain), .known_as = "cordon uncordon", .completion = "drone",
      .summary = "Move the tasks of drones to others", .synopsis = "NAME|ADDRESS...",
-     .description = "A drone that is drained gets no more tasks. Programs that were started with --restart "
-                    "or --replicas are stopped there, and started on other drones once these have room. All "
-                    "others run to their end. This lasts until 'hive drain --undo', or until the drone was "
-                    "away for so long that it is removed.\n\nWith --wait, prints how many tasks are left "
-                    "whenever that changes, and returns once those that had to move have run elsewhere for 3 "
-                    "seconds. If one keeps failing there until --timeout, the exit status is 1. If the "
-                    "drain is undone meanwhile, the exit status is 6.",
+     .description =
+         "A drone that is drained gets no more tasks. Instances of services and programs with --restart go "
+         "to other drones, and keep running until one has room. Instances with --data stay, and all other "
+         "programs run to their end. This lasts until 'hive drain --undo', or until the drone was away for "
+         "so long that it is removed.\n\nWith --wait, prints the progress, and returns once those that had "
+         "to move have run elsewhere for 3 seconds. If one keeps failing there, the exit status is 1. If the "
+         "drain is undone meanwhile, it is 6.",
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive drain d2 --wait --timeout 10m\n    Before the machine of d2 is restarted\nhive drain "
                  "d2 --undo\n    After that\n"},
@@ -158,6 +158,14 @@ const struct hive_command cli_verbs[] = {
          "object for each.",
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive restart web\n    Restart the service with this name, or else the newest such task\n"},
+    {VERB(rollback), .completion = "service", .summary = "Return a service to an earlier revision",
+     .synopsis = "ID|NAME",
+     .description =
+         "A service keeps its last ten descriptions, which 'hive tasks NAME' lists. This replaces its "
+         "instances as an update does; those that still have that revision stay. The number of instances and "
+         "their data do not change. If there is no such revision, the exit status is 6.",
+     .arguments_min = 1, .arguments_max = 1,
+     .examples = "hive rollback web --wait\n    Undo the last update\n"},
     {VERB(run), .known_as = "exec", .completion = "command file",
      .summary = "Run a program or a container on one of the drones",
      .synopsis = "[--] PROGRAM [ARGUMENT...] | --image IMAGE [-- ARGUMENT...] | --file FILE",
@@ -187,9 +195,8 @@ const struct hive_command cli_verbs[] = {
     {VERB(scale), .completion = "service -", .summary = "Change the number of instances of a service",
      .synopsis = "ID|NAME N",
      .description = "Services are started with 'hive run --replicas'. If there are too many instances, those "
-                    "that do not run are stopped first, and then the newest ones. While a failing new "
-                    "instance halts an update, the number can only be raised or set to 0; otherwise the exit "
-                    "status is 6. First update the service again.",
+                    "that are not ready or not reachable are stopped first. With --data, the last ones are "
+                    "stopped, and their data is kept.",
      .arguments_min = 2, .arguments_max = 2, .examples = "hive scale web 5\n    Run five instances\n"},
     {VERB(snapshot), .known_as = "backup restore",
      .summary = "Save or verify a backup of the cluster's state", .synopsis = "save|verify FILE",
@@ -281,10 +288,9 @@ const struct hive_command cli_verbs[] = {
          "remove an option, describe the whole program in a --file. "
          "The instances are replaced even if nothing has changed. Of two updates at the same moment, one can "
          "undo the other, even if they change different options: 'hive lock' prevents that.\n\n"
-         "A new instance starts while the old one is still being stopped. The next one is replaced once the "
-         "new ones have run for 3 seconds. So if a new one does not stay up, the others go on as they were: "
-         "update again, for example with the old program. --wait waits "
-         "until all are replaced and stay up; if a new one has failed three times, the exit status is "
+         "With --order start-first, an instance is stopped once its replacement has run for 3 seconds. With "
+         "stop-first, or without room for both, the replacement starts after its end. If a new instance "
+         "fails three times, the service returns to its last good revision, and the exit status of --wait is "
          "1. If another update replaces this one, or the service is stopped meanwhile, it is 6: do not roll "
          "back then.\n\nThe name of a service cannot be changed. 'hive scale' changes the number of "
          "instances, and so does \"replicas\" in a --file. If only that part fails, the exit status is 8.",

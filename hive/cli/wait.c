@@ -1,12 +1,13 @@
 /* Polls the leader until a change of a task or a service is complete, or cannot be completed any more. */
 #include "cli/wait.h"
 
+#include <unistd.h>
+
 #include "hive/clock.h"
 #include "hive/json.h"
 
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
-#define LIST_POLLS      4  /* during an update; shorter than the pause after the end of an instance */
 
 struct cli_wait cli_wait_prepare(struct cli *cli, enum cli_goal goal)
 {
@@ -25,60 +26,55 @@ void cli_wait_begin(struct cli *cli, const struct cli_wait *wait)
     cli->reports_outage = true;
 }
 
-/* Reports why a new instance of the service does not run, unless that was the last thing to be reported. */
-static void explain_instance(struct cli_wait *wait, const cJSON *json, const char *service)
+static bool is_in(const struct hive_task *service, const char *phase)
 {
-    const cJSON *entry;
-    bool is_explained = false;
-    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
-        struct hive_task listed = hive_task_of(entry), task;
-        cJSON *instance = NULL;
-        if (is_explained || strcmp(listed.service, service) != 0 || hive_task_is(&listed, "running") ||
-            listed.is_superseded)
-            continue;
-        is_explained = cli_task_get(wait->cli, listed.id, &task, &instance) == HIVE_EXIT_OK &&
-                       cli_task_explain(&task, wait->explained);
-        cJSON_Delete(instance);
+    return strcmp(service->phase, phase) == 0;
+}
+
+/* A terminal gets all progress. Others get that of updates, and of what takes longer than a start should. */
+static void show_progress(struct cli_wait *wait, const struct hive_task *service)
+{
+    if (service->has_stopped_first && (is_in(service, "updating") || is_in(service, "rolling-back")) &&
+        !wait->has_stopped_first) {
+        cli_fail(HIVE_EXIT_OK, "there is no room for a spare instance: falling back to stop-first");
+        wait->has_stopped_first = true;
     }
+    bool is_notable = *service->obstacle || service->ready < service->replicas ||
+                      is_in(service, "updating") || is_in(service, "rolling-back");
+    bool is_wanted = (++wait->polls >= LOOK_POLLS && is_notable) || isatty(STDERR_FILENO);
+    if (cli_task_explain(service, wait->explained) || !is_wanted ||
+        (wait->cli->quiet && !*service->obstacle) || !service->has_progress ||
+        strcmp(service->progress, wait->explained) == 0)
+        return;
+    cli_fail(HIVE_EXIT_OK, "%s %s: %s", *service->name ? service->name : service->id, service->phase,
+             service->progress);
+    snprintf(wait->explained, sizeof wait->explained, "%s", service->progress);
 }
 
-/* Records that this attempt of an instance has ended by itself. Returns how many have during the wait. */
-static int record_end(struct cli_wait *wait, const struct hive_task *task)
+/* A leader of 1.0.0 reports no progress. */
+static bool seems_settled(const struct cli_wait *wait, const struct hive_task *service,
+                          enum hive_exit *result)
 {
-    cJSON *attempts = cJSON_GetObjectItemCaseSensitive(wait->ends, task->id);
-    if (!attempts)
-        attempts = cJSON_AddArrayToObject(wait->ends, task->id);
-    int count = cJSON_GetArraySize(attempts);
-    if (count == 0 || cJSON_GetArrayItem(attempts, count - 1)->valueint != task->attempt)
-        cJSON_AddItemToArray(attempts, cJSON_CreateNumber(task->attempt));
-    return cJSON_GetArraySize(attempts);
-}
-
-/* Reports a new instance that ends again and again. `restarts` is not enough, because a success resets it. */
-static bool find_broken(struct cli_wait *wait, const cJSON *json, const char *service)
-{
-    const cJSON *entry;
-    bool is_found = false;
-    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
+    cJSON *all = cli_task_unfinished(wait->cli, result);
+    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(all, "tasks");
+    cJSON_ArrayForEach(entry, entries) {
         struct hive_task task = hive_task_of(entry);
-        if (is_found || strcmp(task.service, service) != 0 || task.is_superseded || !task.restart_at_ms)
-            continue;
-        int ends = record_end(wait, &task);
-        if (task.restarts < ends)
-            task.restarts = ends;
-        is_found = hive_task_keeps_failing(&task, cli_now_ms(json));
-        if (is_found)
-            cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
-                     cli_task_failure(&task), task.id);
+        if (*result == HIVE_EXIT_OK && strcmp(task.service, service->id) == 0 && !task.is_superseded &&
+            task.restart_at_ms && hive_task_keeps_failing(&task, cli_now_ms(all)))
+            *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
+                               cli_task_failure(&task), task.id);
     }
-    return is_found;
+    bool has_surplus =
+        wait->goal == CLI_GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
+    bool is_up = cli_task_running_instances(all, service->id, true) >= service->replicas;
+    cJSON_Delete(all);
+    return *result != HIVE_EXIT_OK || (is_up && !service->outdated && !has_surplus);
 }
 
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
  * If a later change is the reason, it is CONFLICT: scripts roll back after FAILED, which would undo it. */
 static bool is_settled(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
-    bool must_look = ++wait->polls % LOOK_POLLS == 0;
     if (hive_task_is_finished(service)) {
         *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", service->id, service->state);
         return true;
@@ -91,22 +87,17 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
     wait->replicas = service->replicas;
     if (wait->goal == CLI_GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
         cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
-    bool is_explained = cli_task_explain(service, wait->explained);
-    if (service->outdated && !must_look && wait->polls % LIST_POLLS != 0)
-        return false;
-    cJSON *all = cli_task_unfinished(wait->cli, result);
-    bool has_surplus =
-        wait->goal == CLI_GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
-    bool is_over = !all || (!service->outdated && !has_surplus &&
-                            cli_task_running_instances(all, service->id, true) >= service->replicas);
-    if (!is_over && find_broken(wait, all, service->id)) {
-        *result = HIVE_EXIT_FAILED;
-        is_over = true;
+    if (!service->has_revision)
+        return seems_settled(wait, service, result);
+    if (strcmp(service->obstacle, "failing") == 0 || (wait->has_failed && *service->obstacle)) {
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s", service->progress);
+        return true;
     }
-    if (!is_over && must_look && !is_explained)
-        explain_instance(wait, all, service->id);
-    cJSON_Delete(all);
-    return is_over;
+    if (is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
+        (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED))
+        return true;
+    show_progress(wait, service);
+    return false;
 }
 
 /* The same for a task that was restarted. Its old attempt is being stopped from the request on, and is
@@ -151,25 +142,56 @@ static bool is_replaced(const cJSON *service, const cJSON *update)
                           cJSON_GetObjectItemCaseSensitive(update, kind), true);
 }
 
+/* True if the last change of the service is the leader's rollback of this revision. */
+static bool has_failed(const cJSON *json, const struct hive_task *service, int revision)
+{
+    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "revisions");
+    cJSON_ArrayForEach(entry, entries) {
+        struct hive_task listed = hive_task_of(entry);
+        if (listed.revision == revision && service->rolled_back_from == revision)
+            return hive_task_is(&listed, "failed");
+    }
+    return false;
+}
+
+/* CONFLICT: another change has replaced the awaited one. After a failure, the wait is for the rollback. */
+static enum hive_exit follow_revision(struct cli_wait *wait, const cJSON *json, const struct hive_task *task)
+{
+    if (has_failed(json, task, wait->revision)) {
+        if (!wait->has_failed)
+            cli_fail(HIVE_EXIT_FAILED, "%s; returning to revision %d", task->detail, task->revision);
+        wait->has_failed = true;
+        return HIVE_EXIT_OK;
+    }
+    if (wait->has_failed || is_replaced(json, wait->update))
+        return cli_fail(HIVE_EXIT_CONFLICT,
+                        wait->goal == CLI_GOAL_SCALED
+                            ? "%s was scaled, but an update has begun before all its instances were up"
+                            : "another update of %s has replaced this change",
+                        task->id);
+    wait->revision = task->revision;
+    return HIVE_EXIT_OK;
+}
+
 enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
 {
     const struct cli *cli = wait.cli;
     cJSON *first = NULL;
     enum hive_exit result;
-    wait.ends = cJSON_CreateObject();
     for (;; cli_pause(SERVICE_POLL_MS)) {
         struct hive_task task;
         cJSON *json;
         result = cli_task_get(cli, id, &task, &json);
         if (result == HIVE_EXIT_OK && !wait.update && wait.goal != CLI_GOAL_ENDED)
             wait.update = first = cJSON_Duplicate(json, true);
-        if (result == HIVE_EXIT_OK && is_replaced(json, wait.update))
-            result = cli_fail(HIVE_EXIT_CONFLICT,
-                              wait.goal == CLI_GOAL_SCALED
-                                  ? "%s was scaled, but an update has begun before all its instances were up"
-                                  : "another update of %s has replaced this change",
-                              id);
+        if (result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED)
+            result = follow_revision(&wait, json, &task);
         bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, &result);
+        bool is_late = wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms;
+        if (wait.has_failed && result != HIVE_EXIT_CONFLICT && (is_over || is_late)) {
+            result = HIVE_EXIT_FAILED;
+            is_over = true;
+        }
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED)
             cli_print_json(json);
         else
@@ -177,7 +199,7 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         /* The change was made, so no exit status may suggest that it was not. */
         if (is_over && result != HIVE_EXIT_UNAVAILABLE)
             break;
-        if (wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms) {
+        if (is_late) {
             result = cli_fail(
                 HIVE_EXIT_PENDING,
                 "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", id,
@@ -186,7 +208,6 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             break;
         }
     }
-    cJSON_Delete(wait.ends);
     cJSON_Delete(first);
     return result;
 }

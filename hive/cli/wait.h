@@ -16,8 +16,9 @@ struct cli_wait {
     int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     int polls;
-    cJSON *ends;                      /* by the ids of instances: see record_end */
-    char explained[HIVE_ERROR_BYTES]; /* the last reason that was printed */
+    int revision;                       /* of the service after the change; 0: the one found first */
+    bool has_failed, has_stopped_first; /* both were printed */
+    char explained[HIVE_ERROR_BYTES];   /* the last reason that was printed */
 };
 
 /* For verbs whose --timeout has no default while they wait: call it before the first request. */

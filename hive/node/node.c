@@ -149,6 +149,7 @@ static void start_controller(struct node *node)
         .heartbeat_ms = config->drone_heartbeat_ms,
         .suspect_ms = config->drone_suspect_ms,
         .lost_ms = config->drone_lost_ms,
+        .is_loss_final = config->has_drone_lost,
     };
     node->controller = controller_start(&controller);
 }

@@ -155,6 +155,11 @@ static int check_origin(const struct cli_node *node, struct hive_error *error)
     return 0;
 }
 
+static int64_t drone_lost_ms(const struct cli_node *node)
+{
+    return node->drone_lost_ms ? node->drone_lost_ms : 5000;
+}
+
 static int check_times(const struct cli_node *node, struct hive_error *error)
 {
     if (node->heartbeat_ms >= node->election_timeout.min_ms)
@@ -168,12 +173,12 @@ static int check_times(const struct cli_node *node, struct hive_error *error)
             error, -EINVAL,
             "--read-lease needs an --election-timeout of %d ms or more, which is the length of the lease",
             HIVE_READ_LEASE_MS);
-    if (node->drone_heartbeat_ms >= node->drone_suspect_ms || node->drone_suspect_ms >= node->drone_lost_ms)
+    if (node->drone_heartbeat_ms >= node->drone_suspect_ms || node->drone_suspect_ms >= drone_lost_ms(node))
         return hive_error_set(error, -EINVAL,
                               "--drone-heartbeat (%lld ms), --drone-suspect (%lld ms) and --drone-lost (%lld "
                               "ms) must each be longer than the one before",
                               (long long)node->drone_heartbeat_ms, (long long)node->drone_suspect_ms,
-                              (long long)node->drone_lost_ms);
+                              (long long)drone_lost_ms(node));
     return 0;
 }
 
@@ -524,7 +529,8 @@ int cli_node_configure(struct cli_node *node, struct node_config *config, struct
         .heartbeat_ms = node->heartbeat_ms,
         .drone_heartbeat_ms = node->drone_heartbeat_ms,
         .drone_suspect_ms = node->drone_suspect_ms,
-        .drone_lost_ms = node->drone_lost_ms,
+        .drone_lost_ms = drone_lost_ms(node),
+        .has_drone_lost = node->drone_lost_ms > 0,
         .request_timeout_ms = node->request_timeout_ms,
         .standby = node->standby,
         .restore = node->restore,
@@ -671,7 +677,8 @@ const struct hive_option cli_node_options[] = {
      .help = "A drone that has not answered for this long, or refuses connections, gets no new tasks (2s)",
      .min = 10, .max = DAY_MS},
     {OPTION("drone-lost", MS, drone_lost_ms, "TIME"), .group = QUEENS,
-     .help = "A drone that has not answered for this long is removed, and its tasks are reassigned (5s)",
+     .help = "A drone that has not answered for this long is removed, and its tasks are reassigned (5s). "
+             "Unless this is given, programs that nothing replaces wait 5 more minutes for it",
      .min = 10, .max = DAY_MS},
     {OPTION("certificate-lifetime", MS, certificate_lifetime_ms, "TIME"), .group = QUEENS,
      .help = "How long the certificates are valid that this queen makes for nodes (2160h, which is 90 days). "

@@ -43,7 +43,6 @@ struct cli_node {
                        .heartbeat_ms = 50,                                                                   \
                        .drone_heartbeat_ms = 1000,                                                           \
                        .drone_suspect_ms = 2000,                                                             \
-                       .drone_lost_ms = 5000,                                                                \
                        .request_timeout_ms = 5000,                                                           \
                        .register_ms = 1000,                                                                  \
                        .on_exit = -1,                                                                        \

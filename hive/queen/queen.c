@@ -702,7 +702,7 @@ static void applied(void *context, const struct raft_entry *entry, const struct 
     struct queen *queen = context;
     if (result->replayed)
         return; /* the result of an earlier command: this one has changed nothing */
-    if (result->type >= FSM_DRONE_REGISTER && result->type <= FSM_TASK_RESTART)
+    if (fsm_is_for_scheduler(result->type))
         observe_command(queen, command, result);
     else if (result->status == FSM_OK && result->type == FSM_TXN)
         fsm_txn_each(command, result, publish_step, &(struct publication){queen, entry->index});

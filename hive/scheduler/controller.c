@@ -13,8 +13,9 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "internal/drone_features.h"
 #include "scheduler/drone_health.h"
-#include "scheduler/scheduler.h"
+#include "scheduler/services.h"
 
 /* Requests to drones that are begun in one turn of the loop: each takes up to 0.1 ms. The others follow. */
 #define REQUESTS_AT_ONCE 20
@@ -49,6 +50,8 @@ struct pending_request {
     bool is_about_strays;
     uint32_t attempt;
     enum fsm_task_state state; /* of the task when this was sent */
+    uint32_t local_restarts;   /* the same */
+    bool has_started;          /* the same, whether it is ready or not */
     int64_t longest_pause_ms;  /* before the next request about the task */
     bool is_program;           /* its reports have an exit code */
     bool is_old;               /* it had begun to run HIVE_UPDATE_UP_MS or more before */
@@ -57,6 +60,7 @@ struct pending_request {
     bool is_first_order;       /* no earlier order of this attempt can have reached the drone */
     bool has_second_key;       /* signed with the drone's key of the second token */
     hive_http_done *done;
+    char data[FSM_DATA_NAME_BYTES]; /* that is being deleted */
     char address[HIVE_ADDRESS_BYTES];
 };
 
@@ -73,6 +77,7 @@ struct controller {
     bool is_leading;
     raft_term term;
     uint64_t cluster; /* as fsm_log_hash's group */
+    unsigned format;  /* of the state */
     int64_t due_ms;   /* when the timer expires; INT64_MAX: it is not set */
     struct drone_health drone_health;
     struct scheduler scheduler;
@@ -83,6 +88,7 @@ struct controller {
     /* In this turn of the loop. */
     int requests_left, proposals;
     uint64_t turn_end_ns;
+    char explanation[HIVE_ERROR_BYTES];
 };
 
 static void run(struct controller *controller);
@@ -157,6 +163,8 @@ static void on_proposed(const struct queen_answer *answer, void *context)
         scheduler_set_unsent(&controller->scheduler, request->task, true);
     if (request->task)
         scheduler_done(&controller->scheduler, request->task, retry_ms);
+    else if (drone && *request->data)
+        drone->is_deleting = false;
     else if (drone)
         drone_health_keep(&controller->drone_health, drone, retry_ms);
     finish_request(request);
@@ -253,7 +261,8 @@ struct drone_report {
     char detail[HIVE_ERROR_BYTES];
     uint32_t exit_code, signal;
     char ports[HIVE_TASK_PORTS_BYTES];
-    bool is_ending;
+    bool is_ending, is_ready;
+    uint32_t restarts;
 };
 
 /* Appends "http=80" to the list, unless the drone has sent what no drone of ours sends. */
@@ -271,13 +280,17 @@ static void read_report(const struct hive_buffer *body, struct drone_report *rep
 {
     const char *name = "", *why = "";
     const cJSON *ports = NULL, *port;
-    int64_t exit_code = FSM_NO_EXIT_CODE, signal = 0;
+    int64_t exit_code = FSM_NO_EXIT_CODE, signal = 0, restarts = 0;
     cJSON *answer = hive_json_parse_object(body->data, body->size, NULL);
     if (!answer)
         return;
     hive_json_string(answer, "state", &name, NULL);
     hive_json_string(answer, "detail", &why, NULL);
     hive_json_bool(answer, "ending", &report->is_ending, NULL);
+    report->is_ready = true;
+    hive_json_bool(answer, "ready", &report->is_ready, NULL);
+    hive_json_int(answer, "restarts", 0, INT32_MAX, &restarts, NULL);
+    report->restarts = (uint32_t)restarts;
     hive_json_object(answer, "ports", &ports, NULL);
     cJSON_ArrayForEach(port, ports) {
         add_port(report, port);
@@ -328,8 +341,7 @@ static bool is_stray(const struct fsm *fsm, const char *address, uint64_t number
         *task = (struct fsm_task){.attempt = HIVE_ALL_ATTEMPTS};
         return true;
     }
-    bool is_on_drone = task->state == FSM_TASK_ASSIGNED || task->state == FSM_TASK_RUNNING;
-    return task->spec.size > 0 && (!is_on_drone || strcmp(task->drone, address) != 0);
+    return task->spec.size > 0 && (!fsm_task_is_on_drone(task) || strcmp(task->drone, address) != 0);
 }
 
 /* This state has all that was committed before the drone answered. Each stop waits for the answer to the last
@@ -410,6 +422,38 @@ static void take_running(const struct queen_answer *answer, void *context)
     queen_read(controller->config.queen, false, on_stray_confirmed, request);
 }
 
+/* ---- deleting data ---- */
+
+static void on_deleted(struct hive_http_response *response, void *context)
+{
+    struct pending_request *request = context;
+    struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
+    if (response->status == 200) {
+        propose(request, &(struct fsm_command){.type = FSM_DATA_DELETED, .key = bytes_of(request->data)});
+        return;
+    }
+    if (drone)
+        drone->is_deleting = false; /* its next heartbeat repeats the request */
+    finish_request(request);
+}
+
+static void delete_data(struct controller *controller, struct live_drone *drone)
+{
+    const struct fsm_data *data =
+        fsm_data_to_delete(queen_state(controller->config.queen), drone->offer.store);
+    if (!data || drone->is_deleting)
+        return;
+    struct pending_request *request = new_request(controller, drone->address);
+    char *path = hive_format("/data/%s?cluster=%016" PRIx64 "&term=%" PRIu64, data->directory,
+                             controller->cluster, controller->term);
+    memcpy(request->data, data->name, sizeof request->data);
+    drone->is_deleting = true;
+    send_request(request, drone->name, "DELETE", path, NULL, on_deleted);
+    free(path);
+}
+
+/* ---- heartbeats ---- */
+
 static void take_warnings(struct live_drone *drone, const struct hive_health *health)
 {
     struct hive_buffer json = {0};
@@ -433,7 +477,7 @@ static void warn_of_signature(struct live_drone *drone, const struct hive_http_r
     drone->warnings = is_unsigned ? hive_strdup(warning) : NULL;
 }
 
-/* A drone answers an order only once the program is healthy, so a timeout is normal if it has the task. If
+/* A drone may answer an order only once the program is healthy, so a timeout is normal if it has the task. If
  * not, the order may still arrive, so no other drone can get the task while this one answers heartbeats. */
 static void warn_of_lost_order(struct live_drone *drone, const struct hive_health *health, int64_t now_ms)
 {
@@ -464,9 +508,11 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
     struct controller *controller = request->controller;
     struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
     struct hive_health health = {0};
-    bool is_alive = response->status == 200 &&
-                    hive_health_parse(response->body.data, response->body.size, &health, NULL) == 0 &&
-                    health.mode == HIVE_MODE_DRONE;
+    struct drone_features features = {0};
+    bool is_alive =
+        response->status == 200 &&
+        health_parse_with_features(response->body.data, response->body.size, &health, &features, NULL) == 0 &&
+        health.mode == HIVE_MODE_DRONE;
     int64_t now_ms = hive_clock_monotonic_ms();
     if (drone && has_moved(controller, drone, &health, now_ms))
         is_alive = false;
@@ -482,12 +528,16 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         struct resources offer = {.exec = health.allows_exec,
                                   .container = health.allows_container,
                                   .cpus_milli = health.cpus * INT64_C(1000),
-                                  .memory_mb = health.memory_mb};
+                                  .memory_mb = health.memory_mb,
+                                  .protocol = features.protocol,
+                                  .data = *features.store};
+        snprintf(offer.store, sizeof offer.store, "%s", features.store);
         snprintf(offer.labels, sizeof offer.labels, "%s", health.labels);
         bool was_suspect = drone->is_suspect;
         warn_of_lost_order(drone, &health, now_ms);
         drone_health_seen(&controller->drone_health, drone, health.running, &offer, now_ms);
         take_warnings(drone, &health);
+        delete_data(controller, drone);
         if (was_suspect)
             scheduler_wake(&controller->scheduler, drone);
         has_news = was_suspect || scheduler_has_homeless(&controller->scheduler);
@@ -540,6 +590,26 @@ static void record(struct pending_request *request, const struct drone_report *r
     propose(request, &command);
 }
 
+/* Records a start without readiness, or restarts by the drone. False: the report has neither. */
+static bool record_progress(struct pending_request *request, const struct drone_report *report)
+{
+    bool is_running = report->state == FSM_TASK_RUNNING;
+    bool is_newly_unready =
+        is_running && !report->is_ready && (!request->has_started || request->state == FSM_TASK_RUNNING);
+    if (request->controller->format < 4 || !request->is_program || request->is_stop || !report->state ||
+        (!is_newly_unready && report->restarts <= request->local_restarts))
+        return false;
+    propose(request, &(struct fsm_command){.type = FSM_TASK_PROGRESS,
+                                           .drone = bytes_of(request->address),
+                                           .task = request->task,
+                                           .attempt = request->attempt,
+                                           .ready = is_running && report->is_ready,
+                                           .restarts = report->restarts,
+                                           .detail = bytes_of(report->detail),
+                                           .ports = bytes_of(report->ports)});
+    return true;
+}
+
 /* The drone does not have the task: another one shall get it. */
 static void give_back(struct pending_request *request)
 {
@@ -581,22 +651,21 @@ static void on_sent(struct hive_http_response *response, void *context)
     } else if (response->status == 400) {
         report.state = FSM_TASK_FAILED;
         snprintf(report.detail, sizeof report.detail, "the drone refused the task (HTTP status 400)");
-    } else if (response->status == 404 && request->is_program && request->state == FSM_TASK_RUNNING) {
+    } else if (response->status == 404 && request->is_program && request->has_started) {
         report.state = FSM_TASK_LOST;
         snprintf(report.detail, sizeof report.detail, "its drone has lost its data");
     }
+    if (record_progress(request, &report))
+        return;
     /* In the answer to a stop, "running" only means that it has not ended: it may never have been healthy. */
-    bool is_ending = request->is_stop && report.state == FSM_TASK_RUNNING;
-    if (report.state && report.state != request->state && !is_ending) {
+    bool is_unready = (request->is_stop || !report.is_ready) && report.state == FSM_TASK_RUNNING;
+    if (report.state && report.state != request->state && !is_unready) {
         record(request, &report);
         return;
     }
-    if (request->is_old && !request->is_stop) { /* without an answer, it stays as it was */
-        bool is_up =
-            report.state ? !report.is_ending : scheduler_is_up(&controller->scheduler, request->task);
-        scheduler_set_up(&controller->scheduler, request->task, is_up);
-    }
-    bool was_refused = response->status > 0 && !report.state && request->state == FSM_TASK_ASSIGNED;
+    if (request->is_old && !request->is_stop && report.state)
+        scheduler_set_up(&controller->scheduler, request->task, !report.is_ending);
+    bool was_refused = response->status > 0 && !report.state && !request->has_started;
     if (was_refused &&
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {
         struct hive_problem problem;
@@ -604,7 +673,7 @@ static void on_sent(struct hive_http_response *response, void *context)
         take_refusal(request, response->status, *report.detail ? report.detail : problem.detail);
         return;
     }
-    if (drone && response->error_number == -ETIMEDOUT && request->state == FSM_TASK_ASSIGNED)
+    if (drone && response->error_number == -ETIMEDOUT && !request->has_started)
         drone->unanswered_task = request->task;
     if (request->is_first_order && !response->status && !response->was_sent) {
         scheduler_set_unsent(&controller->scheduler, request->task, true);
@@ -618,7 +687,7 @@ static void on_sent(struct hive_http_response *response, void *context)
                    scheduler_pause(&controller->scheduler, request->task, request->longest_pause_ms);
     scheduler_done(&controller->scheduler, request->task, retry_ms);
     finish_request(request);
-    run_by(controller, retry_ms);
+    run_by(controller, scheduler_due_ms(&controller->scheduler));
 }
 
 /* Begins an order: drones refuse those of a queen that no longer leads. */
@@ -656,6 +725,25 @@ static void append_program(struct pending_request *request, const struct fsm_tas
     hive_buffer_finish(&program);
 }
 
+/* What the drone may do by itself. Older drones ignore it. */
+static void append_terms(struct controller *controller, const struct fsm_task *task, struct hive_buffer *body)
+{
+    const struct scheduler_item *item = scheduler_find(&controller->scheduler, task->number);
+    int64_t patience_ms = scheduler_patience_ms(&controller->scheduler, item);
+    bool is_replaced = task->restart != FSM_RESTART_NEVER && !task->slot && item->policy.lost_after_ms < 0;
+    int64_t keep_ms =
+        patience_ms == INT64_MAX ? 0 : controller_lost_ms(controller) + (is_replaced ? 0 : patience_ms);
+    const struct fsm_data *data = fsm_data_of(controller->scheduler.fsm, task);
+    hive_buffer_format(body, "\"protocol\":%d,", POLICY_PROTOCOL);
+    if (!keep_ms || keep_ms > HIVE_TASK_ORPHAN_MS)
+        hive_buffer_format(body, "\"keep_ms\":%" PRId64 ",", keep_ms);
+    if (task->restart != FSM_RESTART_NEVER)
+        hive_buffer_format(body, "\"restart\":\"%s\",",
+                           task->restart == FSM_RESTART_ALWAYS ? "always" : "on-failure");
+    if (data)
+        hive_buffer_format(body, "\"data\":\"%s\",\"store\":\"%s\",", data->directory, data->store);
+}
+
 /* Sends the task to its drone. The answer to a repeated order is the task's state, but the order of a program
  * is not repeated once it runs: a drone that has lost its data would start it again. */
 static void send_task(struct pending_request *request, const struct fsm_task *task,
@@ -669,7 +757,7 @@ static void send_task(struct pending_request *request, const struct fsm_task *ta
         send_stop(request, drone->name, task->number, task->attempt, on_sent);
         return;
     }
-    if (request->is_program && task->state == FSM_TASK_RUNNING) {
+    if (request->is_program && request->has_started) {
         snprintf(path, sizeof path, "/tasks/%s?attempt=%" PRIu32 "&cluster=%016" PRIx64, id, task->attempt,
                  request->controller->cluster);
         send_request(request, drone->name, "GET", path, NULL, on_sent);
@@ -678,6 +766,8 @@ static void send_task(struct pending_request *request, const struct fsm_task *ta
     begin_order(request->controller, task->attempt, &body);
     hive_buffer_format(&body, ",\"id\":\"%s\",\"queen\":\"%s\"%s,", id, request->controller->config.address,
                        task->service ? ",\"instance\":true" : "");
+    if (request->is_program && request->controller->format >= 4)
+        append_terms(request->controller, task, &body);
     if (request->is_program) {
         append_program(request, task, drone->name, &body);
     } else {
@@ -694,40 +784,24 @@ static bool turn_is_over(const struct controller *controller)
     return controller->requests_left <= 0 || uv_hrtime() >= controller->turn_end_ns;
 }
 
-/* Proposes a change of the task, or of one of the instances of a service. */
-static void propose_step(struct controller *controller, enum fsm_command_type type,
-                         const struct fsm_task *task, uint64_t number, const char *drone)
+/* The answer ends the step of `task`, unless that is 0. */
+static void propose_step(struct controller *controller, uint64_t task, const struct fsm_command *command)
 {
-    struct pending_request *request = new_request(controller, drone);
-    request->task = task->number;
+    struct pending_request *request = new_request(controller, "");
+    request->task = task;
     controller->proposals++;
-    propose(request,
-            &(struct fsm_command){.type = type, .task = number, .drone = bytes_of(request->address)});
+    propose(request, command);
 }
 
-/* A service gets many missing instances at once: the state machine makes no more than it lacks. */
-static void spawn(struct controller *controller, const struct fsm *fsm, const struct fsm_task *service,
-                  int64_t now_ms)
+static void plan_service(struct controller *controller, const struct fsm_task *service, int64_t now_ms)
 {
-    uint32_t missing = service->replicas - service->instances;
-    if (fsm_task_room(fsm, service->spec.size) != FSM_TASKS_HAVE_ROOM) {
-        scheduler_done(&controller->scheduler, service->number, now_ms + RETRY_MS);
-        return;
-    }
-    do
-        propose_step(controller, FSM_TASK_SPAWN, service, service->number, "");
-    while (--missing > 0 && !turn_is_over(controller));
-}
-
-static void replace(struct controller *controller, const struct fsm *fsm, const struct fsm_task *service,
-                    int64_t now_ms)
-{
-    uint64_t outdated =
-        scheduler_replace(&controller->scheduler, fsm, service, now_ms + controller->scheduler.offset_ms);
-    if (outdated)
-        propose_step(controller, FSM_TASK_STOP, service, outdated, "");
-    else
-        scheduler_done(&controller->scheduler, service->number, now_ms + RETRY_MS);
+    struct fsm_command commands[SERVICES_STEPS];
+    size_t count = services_plan(&controller->scheduler, service, now_ms, commands);
+    if (count && commands[0].step == FSM_STEP_FAIL)
+        hive_log_warning("update has failed, rolling it back", LOG_S("service", service->name),
+                         LOG_N("revision", service->revision));
+    for (size_t i = 0; i < count; i++)
+        propose_step(controller, i + 1 == count ? service->number : 0, &commands[i]);
 }
 
 static struct pending_request *new_task_request(struct controller *controller, const struct fsm_task *task,
@@ -739,6 +813,8 @@ static struct pending_request *new_task_request(struct controller *controller, c
     request->task = task->number;
     request->attempt = task->attempt;
     request->state = task->state;
+    request->has_started = task->state == FSM_TASK_RUNNING || task->is_unready;
+    request->local_restarts = task->local_restarts;
     request->longest_pause_ms = scheduler_longest_pause(scheduler, task, now_ms);
     request->is_program = task->spec.size > 0;
     request->is_old = task->state == FSM_TASK_RUNNING &&
@@ -759,13 +835,23 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
     case SCHEDULER_NOTHING:
         break;
     case SCHEDULER_ASSIGN:
-        propose_step(controller, FSM_TASK_ASSIGN, &task, number, drone->address);
+        propose_step(controller, number,
+                     &(struct fsm_command){.type = task.slot ? FSM_DATA_ASSIGN : FSM_TASK_ASSIGN,
+                                           .task = number,
+                                           .drone = bytes_of(drone->address),
+                                           .store = bytes_of(drone->offer.store)});
         break;
-    case SCHEDULER_SPAWN:
-        spawn(controller, fsm, &task, now_ms);
+    case SCHEDULER_PLAN:
+        plan_service(controller, &task, now_ms);
         break;
-    case SCHEDULER_REPLACE:
-        replace(controller, fsm, &task, now_ms);
+    case SCHEDULER_MOVE:
+        propose_step(controller, number,
+                     &(struct fsm_command){.type = FSM_TASK_MOVE, .task = number, .attempt = task.attempt});
+        break;
+    case SCHEDULER_GIVE_UP:
+        propose_step(
+            controller, number,
+            &(struct fsm_command){.type = FSM_TASK_GIVE_UP, .task = number, .attempt = task.attempt});
         break;
     case SCHEDULER_SEND:
         send_task(new_task_request(controller, &task, drone, now_ms), &task, drone);
@@ -816,6 +902,8 @@ static void take_drone(struct controller *controller, const struct fsm *fsm, con
             scheduler_leave_drone(&controller->scheduler, item);
             take_task(controller, fsm, item->task);
         }
+        while ((item = LIST_FIRST(&drone->reservations)))
+            scheduler_reserve(&controller->scheduler, item, NULL);
         drone_health_remove(health, drone);
     }
 }
@@ -838,18 +926,25 @@ static void on_replaced(void *context, const struct fsm *fsm)
     notify(controller);
 }
 
+static bool take_visited(const struct fsm_task *task, void *context)
+{
+    struct controller *controller = context;
+    take_task(controller, queen_state(controller->config.queen), task->number);
+    return true;
+}
+
 /* Takes a change of a drone, and those of its tasks that come with it. */
 static void take_drone_command(struct controller *controller, const struct fsm *fsm,
                                const struct fsm_command *command)
 {
     char address[HIVE_ADDRESS_BYTES];
-    struct scheduler_item *item;
     snprintf(address, sizeof address, "%.*s", (int)command->drone.size, command->drone.data);
     take_drone(controller, fsm, address);
     struct live_drone *drone = drone_health_find(&controller->drone_health, address);
-    if (drone && command->type == FSM_DRONE_DRAIN)
-        LIST_FOREACH(item, &drone->tasks, on_drone)
-            take_task(controller, fsm, item->task);
+    if (!drone || !controller->is_leading || command->task)
+        return;
+    fsm_task_each_on_drone(fsm, address, take_visited, controller);
+    scheduler_wake(&controller->scheduler, drone);
 }
 
 static void on_applied(void *context, const struct fsm *fsm, const struct fsm_command *command,
@@ -862,7 +957,8 @@ static void on_applied(void *context, const struct fsm *fsm, const struct fsm_co
     if (!controller->is_leading)
         return;
     bool is_of_service = command->task && fsm_task_get(fsm, command->task, &task) && task.is_service;
-    if (command->type == FSM_TASK_RELEASE || (is_of_service && command->type != FSM_TASK_SPAWN))
+    if (command->type == FSM_TASK_RELEASE ||
+        (is_of_service && (command->type == FSM_TASK_STOP || command->type == FSM_TASK_SCALE)))
         controller->load_from = 1; /* it may have changed any number of tasks */
     if (command->task)
         take_task(controller, fsm, command->task);
@@ -950,6 +1046,10 @@ static void on_state(const struct queen_answer *answer, void *context)
     }
     controller->scheduler.offset_ms = queen_clock_offset_ms(controller->config.queen);
     controller->cluster = fsm_log_hash(answer->fsm).group;
+    controller->scheduler.fsm = answer->fsm;
+    if (controller->format != fsm_format(answer->fsm))
+        controller->load_from = 1; /* services may have other steps now */
+    controller->format = fsm_format(answer->fsm);
     if (controller->is_dirty)
         take_role(controller, now_ms);
     if (!controller->is_leading)
@@ -987,6 +1087,7 @@ struct controller *controller_start(const struct controller_config *config)
         .heartbeat_ms = config->heartbeat_ms, .suspect_ms = config->suspect_ms, .lost_ms = config->lost_ms};
     drone_health_init(&controller->drone_health);
     scheduler_init(&controller->scheduler, &controller->drone_health);
+    controller->scheduler.lost_after_ms = config->is_loss_final ? 0 : POLICY_LOST_AFTER_MS;
     uv_timer_init(config->loop, &controller->timer);
     uv_idle_init(config->loop, &controller->soon);
     controller->timer.data = controller->soon.data = controller;
@@ -1031,7 +1132,7 @@ static struct drone_status describe(const struct controller *controller, const s
         .silent_ms = is_known ? hive_clock_monotonic_ms() - live->last_seen_ms : -1,
         .running = !controller->is_leading        ? 0
                    : is_known && live->has_strays ? live->running
-                                                  : (int)live->task_count,
+                                                  : (int)(live->task_count - live->reservation_count),
         .cpus_used_milli = controller->is_leading ? live->cpus_used_milli : 0,
         .memory_used_mb = controller->is_leading ? live->memory_used_mb : 0,
         .warnings = controller->is_leading ? live->warnings : NULL,
@@ -1058,6 +1159,15 @@ void controller_drone_renewed(struct controller *controller, const char *address
     run_by(controller, drone_health_due_ms(&controller->drone_health));
 }
 
+void controller_task_changed(struct controller *controller, const char *address, uint64_t task)
+{
+    const struct live_drone *drone = drone_health_find(&controller->drone_health, address);
+    if (!drone || !controller->is_leading)
+        return;
+    scheduler_ask(&controller->scheduler, drone, task);
+    run_soon(controller);
+}
+
 int64_t controller_lost_ms(struct controller *controller)
 {
     return drone_health_lost_ms(&controller->drone_health);
@@ -1065,9 +1175,9 @@ int64_t controller_lost_ms(struct controller *controller)
 
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task)
 {
-    struct resources needs;
-    scheduler_read_needs(task, &needs);
-    return controller->is_leading ? drone_health_explain(&controller->drone_health, &needs) : NULL;
+    return controller->is_leading
+               ? progress_explain_pending(&controller->scheduler, task, controller->explanation)
+               : NULL;
 }
 
 bool controller_is_up(struct controller *controller, uint64_t task)
@@ -1075,15 +1185,36 @@ bool controller_is_up(struct controller *controller, uint64_t task)
     return scheduler_is_up(&controller->scheduler, task);
 }
 
-uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
-                                     const struct fsm_task *service, bool *was_asked)
+bool controller_service_progress(struct controller *controller, const struct fsm_task *service,
+                                 struct service_progress *progress)
 {
-    struct scheduler *scheduler = &controller->scheduler;
-    int64_t now_ms = hive_clock_monotonic_ms() + scheduler->offset_ms;
-    uint64_t instance =
-        controller->is_leading ? scheduler_find_unconfirmed(scheduler, fsm, service, now_ms) : 0;
-    *was_asked = scheduler_was_asked(scheduler, instance);
-    return instance;
+    if (controller->is_leading)
+        progress_of_service(&controller->scheduler, service, hive_clock_monotonic_ms(), progress);
+    return controller->is_leading;
+}
+
+bool controller_drain_progress(struct controller *controller, const char *address,
+                               struct drain_progress *progress)
+{
+    if (controller->is_leading)
+        progress_of_drain(&controller->scheduler, address, hive_clock_monotonic_ms(), progress);
+    return controller->is_leading;
+}
+
+void controller_add_warnings(const struct controller *controller, struct queen_status *status)
+{
+    const struct scheduler_item *item = LIST_FIRST(&controller->scheduler.crowded);
+    struct fsm_task service;
+    char id[HIVE_ID_BYTES];
+    if (!item || status->warning_count == QUEEN_WARNINGS ||
+        !fsm_task_get(controller->scheduler.fsm, item->task, &service))
+        return;
+    struct queen_warning *warning = &status->warnings[status->warning_count++];
+    fsm_task_id(service.number, id);
+    warning->type = "tasks-crowded";
+    snprintf(warning->detail, sizeof warning->detail,
+             "instances of %s share a drone while another has none: %s", *service.name ? service.name : id,
+             item->policy.needs.data ? "see 'hive data'" : "'hive restart' spreads them");
 }
 
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)

@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "queen/queen.h"
+#include "scheduler/progress.h"
 
 struct controller;
 
@@ -21,6 +22,8 @@ struct controller_config {
     const char *address;      /* of this queen */
     struct faults *faults;    /* or NULL */
     int64_t heartbeat_ms, suspect_ms, lost_ms;
+    /* Programs are lost with their drone, unless they have data or a time of their own. */
+    bool is_loss_final;
 };
 
 /* Never NULL. */
@@ -60,16 +63,25 @@ bool controller_find_drone(struct controller *controller, const char *address, s
 /* The drone at `address` has renewed its registration without a change, so nothing was written. */
 void controller_drone_renewed(struct controller *controller, const char *address);
 
+/* That drone reports that its task has ended, become ready or restarted. */
+void controller_task_changed(struct controller *controller, const char *address, uint64_t task);
+
 /* See drone_health_lost_ms. */
 int64_t controller_lost_ms(struct controller *controller);
 
-/* Why a program is not assigned to a drone; NULL on a follower, which does not know. */
+/* Why a program is not assigned to a drone; NULL on a follower, which does not know. Valid until the next call. */
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task);
 
 /* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */
 bool controller_is_up(struct controller *controller, uint64_t task);
-/* See scheduler_find_unconfirmed. 0 on a follower. `*was_asked` is false until its drone was asked. */
-uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *fsm,
-                                     const struct fsm_task *service, bool *was_asked);
+
+/* Both return false on a follower. */
+bool controller_service_progress(struct controller *controller, const struct fsm_task *service,
+                                 struct service_progress *progress);
+bool controller_drain_progress(struct controller *controller, const char *address,
+                               struct drain_progress *progress);
+
+/* Adds the warning of services that are crowded, and are not spread by themselves. */
+void controller_add_warnings(const struct controller *controller, struct queen_status *status);
 
 #endif

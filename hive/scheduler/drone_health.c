@@ -153,7 +153,10 @@ struct live_drone *drone_health_register(struct drone_health *health, const stru
     }
     bool has_more = registered->capacity > drone->capacity;
     drone->capacity = registered->capacity;
+    if (drone->is_draining)
+        drone->steady_since_ms = now_ms;
     drone->is_draining = registered->is_draining;
+    drone->is_forced = registered->is_forced;
     settle(health, drone, has_more);
     return drone;
 }
@@ -168,7 +171,7 @@ static void free_drone(struct live_drone *drone)
 
 void drone_health_remove(struct drone_health *health, struct live_drone *drone)
 {
-    assert(LIST_EMPTY(&drone->tasks));
+    assert(LIST_EMPTY(&drone->tasks) && LIST_EMPTY(&drone->reservations));
     leave_list(health, drone);
     end_heartbeat(health, drone);
     RB_REMOVE(drone_heartbeats, &health->by_heartbeat, drone);
@@ -239,7 +242,7 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         leave_list(health, drone);
         free(drone->warnings); /* of an earlier term */
         drone->warnings = NULL;
-        drone->was_seen = drone->is_leaving = drone->has_renewed = false;
+        drone->was_seen = drone->is_deleting = drone->is_leaving = drone->has_renewed = false;
         drone->is_suspect = drone->is_awaited = true;
         health->awaited++;
         drone->missed = 0;
@@ -266,7 +269,8 @@ struct live_drone *drone_health_ask(struct drone_health *health, int64_t now_ms)
 static bool is_equal(const struct resources *a, const struct resources *b)
 {
     return a->exec == b->exec && a->container == b->container && a->cpus_milli == b->cpus_milli &&
-           a->memory_mb == b->memory_mb && a->binpack == b->binpack && strcmp(a->labels, b->labels) == 0;
+           a->memory_mb == b->memory_mb && a->binpack == b->binpack && strcmp(a->labels, b->labels) == 0 &&
+           a->protocol == b->protocol && strcmp(a->store, b->store) == 0;
 }
 
 void drone_health_seen(struct drone_health *health, struct live_drone *drone, int running,
@@ -276,6 +280,8 @@ void drone_health_seen(struct drone_health *health, struct live_drone *drone, in
         hive_log_info("drone answers again", LOG_S("drone", drone->name), LOG_S("address", drone->address));
     end_heartbeat(health, drone);
     leave_list(health, drone);
+    if (drone->is_suspect)
+        drone->steady_since_ms = now_ms;
     drone->was_seen = true;
     drone->is_suspect = drone->has_strays = drone->has_renewed = false;
     drone->missed = 0;
@@ -416,11 +422,40 @@ static bool has_labels(const char *offered, const char *wanted)
     return true;
 }
 
+static bool has_store(const struct live_drone *drone, const struct resources *needs)
+{
+    return (drone->offer.data || !needs->data) &&
+           (!*needs->store || strcmp(drone->offer.store, needs->store) == 0);
+}
+
 static bool fits(const struct live_drone *drone, const struct resources *needs)
 {
-    return runs(drone, needs) && drone->cpus_used_milli + needs->cpus_milli <= drone->offer.cpus_milli &&
+    return runs(drone, needs) && drone->offer.protocol >= needs->protocol && has_store(drone, needs) &&
+           drone->cpus_used_milli + needs->cpus_milli <= drone->offer.cpus_milli &&
            drone->memory_used_mb + needs->memory_mb <= drone->offer.memory_mb &&
            has_labels(drone->offer.labels, needs->labels);
+}
+
+bool drone_health_fits_instead(const struct live_drone *drone, const struct resources *needs,
+                               const struct resources *leaving)
+{
+    struct resources more = *needs;
+    more.cpus_milli -= leaving->cpus_milli;
+    more.memory_mb -= leaving->memory_mb;
+    return !drone->is_suspect && !drone->is_draining && !drone->avoid_until_ms &&
+           drone->task_count - drone->reservation_count <= drone->capacity && fits(drone, &more);
+}
+
+bool drone_health_has_empty(const struct drone_health *health, const struct resources *needs,
+                            int64_t since_ms)
+{
+    for (size_t i = 0; i < health->open_count; i++) {
+        const struct live_drone *drone = health->drones[i];
+        if (!drone->instances && drone->steady_since_ms <= since_ms && !drone->avoid_until_ms &&
+            fits(drone, needs))
+            return true;
+    }
+    return false;
 }
 
 void drone_health_count(struct drone_health *health, struct live_drone *drone, const struct resources *needs,
@@ -444,6 +479,8 @@ const char *drone_health_explain(struct drone_health *health, const struct resou
         needs->container
             ? "no drone runs containers: start one with a token and --allow container, or see 'hive drones'"
             : "no drone runs programs: start one with a token and --allow exec, or see 'hive drones'",
+        "it has options that the drones do not know: upgrade them",
+        "no drone keeps data: start one with --data-dir",
         "no drone that runs such tasks has all of its labels",
         "no drone offers as many CPUs or as much memory",
         "all drones that could run it are full, drained or do not answer: see 'hive drones'",
@@ -458,12 +495,14 @@ const char *drone_health_explain(struct drone_health *health, const struct resou
         bool has_room = i < health->open_count && fits(drone, needs);
         if (has_room && !drone->avoid_until_ms)
             return NULL;
-        size_t passed = !drone->was_seen      ? (drone->missed ? 3 : 4) /* its offer is unknown */
+        size_t passed = !drone->was_seen      ? (drone->missed ? 5 : 6) /* its offer is unknown */
                         : !runs(drone, needs) ? 0
-                        : !has_labels(drone->offer.labels, needs->labels) ? 1
-                        : !is_large_enough                                ? 2
-                        : !has_room                                       ? 3
-                                                                          : 5;
+                        : drone->offer.protocol < needs->protocol         ? 1
+                        : !has_store(drone, needs)                        ? 2
+                        : !has_labels(drone->offer.labels, needs->labels) ? 3
+                        : !is_large_enough                                ? 4
+                        : !has_room                                       ? 5
+                                                                          : 7;
         reason = passed > reason ? passed : reason;
     }
     return reasons[reason];

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "state/state_machine.h"
+#include "state/services.h"
 
 /* What a program needs of its drone, and what a drone offers. */
 struct resources {
@@ -21,6 +21,11 @@ struct resources {
     char labels[HIVE_LABELS_BYTES];
     /* Only of a program: it prefers the drone with the most tasks, so that others stay empty. */
     bool binpack;
+    /* See POLICY_PROTOCOL. */
+    int protocol;
+    /* Lasting data, and its store (struct fsm_data). A program whose store is empty takes any. */
+    bool data;
+    char store[FSM_STORE_BYTES];
 };
 
 /* The drones on which a task has failed lately, once for each time. */
@@ -44,8 +49,10 @@ struct live_drone {
     bool is_suspect;
     /* Its removal was proposed. */
     bool is_leaving;
-    /* An administrator has requested that it gets no more tasks. */
-    bool is_draining;
+    /* An administrator has requested that it gets no more tasks; see struct fsm_drone. */
+    bool is_draining, is_forced;
+    /* A request to delete data is in progress. */
+    bool is_deleting;
     /* It still runs tasks that were assigned to others since. It gets no new ones until they have ended. */
     bool has_strays;
     /* It has refused the key of the cluster's token: its key is that of the second one. */
@@ -58,6 +65,8 @@ struct live_drone {
     int64_t last_seen_ms;
     int64_t renewed_ms; /* the same for its last registration */
     int64_t heartbeat_due_ms;
+    /* Since then, it was neither suspect nor draining. */
+    int64_t steady_since_ms;
     /* Until then it gets no tasks, because it has rejected some although it is healthy. */
     int64_t avoid_until_ms;
     /* Until then, further refusals are not logged. */
@@ -67,6 +76,9 @@ struct live_drone {
     /* The tasks that the drone has or will get, their number, and what they reserve. */
     LIST_HEAD(, scheduler_item) tasks;
     uint32_t task_count;
+    /* Those that it keeps room for; they are part of `task_count`. */
+    LIST_HEAD(, scheduler_item) reservations;
+    uint32_t reservation_count;
     /* While a drone for an instance is being selected: how many others of its service it has; else 0. */
     uint32_t instances;
     int64_t cpus_used_milli, memory_used_mb;
@@ -176,6 +188,13 @@ void drone_health_keep(struct drone_health *health, struct live_drone *drone, in
  * most tasks. `needs` is NULL if it is not a program. */
 struct live_drone *drone_health_pick(struct drone_health *health, const struct resources *needs,
                                      const struct failures *failures, int64_t now_ms);
+
+/* True if the drone could take a program with these needs once it has lost the one with `leaving`. */
+bool drone_health_fits_instead(const struct live_drone *drone, const struct resources *needs,
+                               const struct resources *leaving);
+/* True if a drone without `instances` has room for the program, and has been steady since that time. */
+bool drone_health_has_empty(const struct drone_health *health, const struct resources *needs,
+                            int64_t since_ms);
 
 /* A task was given to the drone (1) or is not there any more (-1). `needs` as above. */
 void drone_health_count(struct drone_health *health, struct live_drone *drone, const struct resources *needs,

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "hive/json.h"
 #include "hive/memory.h"
 
 /* After this number of refusals, a task goes to another drone. A drone that is busy for a moment may keep
@@ -11,9 +10,6 @@
 #define REFUSALS_MAX 10
 
 #define FIRST_PAUSE_MS 20
-/* A task whose drone does not answer, or a service that is being updated, is looked at again after this
- * time. */
-#define LOOK_MS 200
 
 static int compare_task(const struct scheduler_item *a, const struct scheduler_item *b)
 {
@@ -47,7 +43,7 @@ RB_GENERATE_INTERNAL(scheduler_waiting, scheduler_item, in_queue, compare_time,
 RB_GENERATE_INTERNAL(scheduler_homeless, scheduler_item, in_queue, compare_homeless,
                      __attribute__((unused)) static)
 
-static struct scheduler_item *find(struct scheduler *scheduler, uint64_t task)
+struct scheduler_item *scheduler_find(struct scheduler *scheduler, uint64_t task)
 {
     return RB_FIND(scheduler_tasks, &scheduler->tasks, &(struct scheduler_item){.task = task});
 }
@@ -87,9 +83,49 @@ static void move_to(struct scheduler *scheduler, struct scheduler_item *item, in
     wait_until(scheduler, item, not_before_ms);
 }
 
+/* Makes the next step due. */
+static void hasten(struct scheduler *scheduler, struct scheduler_item *item)
+{
+    if (item->is_busy)
+        item->has_news = true;
+    else
+        move_to(scheduler, item, item->next_plan_ms);
+}
+
+static void hasten_service(struct scheduler *scheduler, const struct scheduler_item *instance)
+{
+    struct scheduler_item *service = instance->service ? scheduler_find(scheduler, instance->service) : NULL;
+    if (service)
+        hasten(scheduler, service);
+}
+
+void scheduler_reserve(struct scheduler *scheduler, struct scheduler_item *item, struct live_drone *drone)
+{
+    if (item->reserved) {
+        LIST_REMOVE(item, on_reserved);
+        item->reserved->reservation_count--;
+        drone_health_count(scheduler->health, item->reserved, &item->policy.needs, -1);
+    }
+    item->reserved = drone;
+    if (drone) {
+        LIST_INSERT_HEAD(&drone->reservations, item, on_reserved);
+        drone->reservation_count++;
+        drone_health_count(scheduler->health, drone, &item->policy.needs, 1);
+    }
+}
+
+void scheduler_set_crowded(struct scheduler *scheduler, struct scheduler_item *item, bool is_crowded)
+{
+    if (is_crowded && !item->is_crowded)
+        LIST_INSERT_HEAD(&scheduler->crowded, item, among_crowded);
+    if (!is_crowded && item->is_crowded)
+        LIST_REMOVE(item, among_crowded);
+    item->is_crowded = is_crowded;
+}
+
 static void put_on(struct scheduler *scheduler, struct scheduler_item *item, struct live_drone *drone)
 {
-    const struct resources *needs = item->is_program ? &item->needs : NULL;
+    const struct resources *needs = item->is_program ? &item->policy.needs : NULL;
     struct live_drone *before = item->drone;
     if (before == drone)
         return;
@@ -107,6 +143,8 @@ static void put_on(struct scheduler *scheduler, struct scheduler_item *item, str
 static void drop(struct scheduler *scheduler, struct scheduler_item *item)
 {
     put_on(scheduler, item, NULL);
+    scheduler_reserve(scheduler, item, NULL);
+    scheduler_set_crowded(scheduler, item, false);
     RB_REMOVE(scheduler_tasks, &scheduler->tasks, item);
     if (item->service)
         RB_REMOVE(scheduler_instances, &scheduler->instances, item);
@@ -123,39 +161,16 @@ void scheduler_clear(struct scheduler *scheduler)
     struct scheduler_item *item;
     while ((item = RB_ROOT(&scheduler->tasks)))
         drop(scheduler, item);
-    *scheduler = (struct scheduler){.health = scheduler->health, .offset_ms = scheduler->offset_ms};
+    *scheduler = (struct scheduler){.health = scheduler->health,
+                                    .offset_ms = scheduler->offset_ms,
+                                    .fsm = scheduler->fsm,
+                                    .lost_after_ms = scheduler->lost_after_ms};
 }
 
 /* ---- changes ---- */
 
-void scheduler_read_needs(const struct fsm_task *task, struct resources *needs)
-{
-    cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
-    const cJSON *cpus = cJSON_GetObjectItemCaseSensitive(spec, "cpus"), *labels = NULL, *label;
-    const char *placement = "";
-    size_t used = 0;
-    bool is_container = strcmp(task->kind, "container") == 0;
-    *needs = (struct resources){.exec = spec && !is_container,
-                                .container = is_container,
-                                .cpus_milli = cpus ? (int64_t)(cpus->valuedouble * 1000) : 0};
-    if (spec) {
-        hive_json_int(spec, "memory_mb", 0, INT32_MAX, &needs->memory_mb, NULL);
-        hive_json_array(spec, "labels", &labels, NULL);
-        hive_json_string(spec, "placement", &placement, NULL);
-        needs->binpack = strcmp(placement, "binpack") == 0;
-    }
-    cJSON_ArrayForEach(label, labels) {
-        if (cJSON_IsString(label) && used < sizeof needs->labels)
-            used += (size_t)snprintf(needs->labels + used, sizeof needs->labels - used, "%s%s",
-                                     used ? "," : "", label->valuestring);
-    }
-    cJSON_Delete(spec);
-}
-
 static bool needs_steps(const struct fsm_task *task)
 {
-    if (task->state == FSM_TASK_SERVICE)
-        return task->instances < task->replicas || task->outdated;
     return task->state != FSM_TASK_HELD && !fsm_task_is_finished(task->state);
 }
 
@@ -166,7 +181,8 @@ static struct scheduler_item *add(struct scheduler *scheduler, const struct fsm_
     item->service = task->service;
     item->is_program = task->spec.size > 0;
     if (item->is_program)
-        scheduler_read_needs(task, &item->needs);
+        policy_read(task, &item->policy);
+    item->changed_index = task->changed_index;
     RB_INSERT(scheduler_tasks, &scheduler->tasks, item);
     if (item->service)
         RB_INSERT(scheduler_instances, &scheduler->instances, item);
@@ -174,9 +190,22 @@ static struct scheduler_item *add(struct scheduler *scheduler, const struct fsm_
     return item;
 }
 
+static void take_service(struct scheduler *scheduler, struct scheduler_item *item,
+                         const struct fsm_task *service)
+{
+    if (item->changed_index != service->changed_index) {
+        scheduler_reserve(scheduler, item, NULL);
+        policy_read(service, &item->policy);
+        item->changed_index = service->changed_index;
+        item->spread_ms = 0;
+    }
+    item->state = service->state;
+    hasten(scheduler, item);
+}
+
 void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct fsm_task *task)
 {
-    struct scheduler_item *item = find(scheduler, number);
+    struct scheduler_item *item = scheduler_find(scheduler, number);
     if (!task || !needs_steps(task)) {
         if (item && !item->is_busy) {
             leave_queue(scheduler, item);
@@ -189,11 +218,19 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
     }
     if (!item)
         item = add(scheduler, task);
-    bool is_on_drone = task->state == FSM_TASK_ASSIGNED || task->state == FSM_TASK_RUNNING;
+    if (task->state == FSM_TASK_SERVICE) {
+        take_service(scheduler, item, task);
+        return;
+    }
+    bool is_on_drone = fsm_task_is_on_drone(task) && !task->is_unreachable;
     bool is_stopping = task->is_stopping || task->is_moving;
     /* The user waits for a stop, and for a restart, which ends the pause after a failure. */
     bool is_restarted = task->state == FSM_TASK_PENDING && !task->not_before_ms;
-    bool has_changed = item->state != task->state || is_restarted || (is_stopping && !item->is_stopping);
+    bool has_changed = item->state != task->state || is_restarted || (is_stopping && !item->is_stopping) ||
+                       item->is_unreachable != task->is_unreachable ||
+                       item->local_restarts != task->local_restarts;
+    item->is_unreachable = task->is_unreachable;
+    item->local_restarts = task->local_restarts;
     item->is_gone = false;
     item->is_unsent &= task->state == FSM_TASK_ASSIGNED;
     item->state = task->state;
@@ -202,11 +239,12 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
     else if (!item->is_assigning)
         put_on(scheduler, item, NULL);
     if (has_changed) {
-        item->pause_ms = 0;
-        item->is_up = item->was_asked = false;
+        item->pause_ms = item->unreachable_ms = 0;
+        item->is_up = item->is_ending = false;
     }
     if (has_changed && !item->is_busy)
         move_to(scheduler, item, 0);
+    item->has_news |= item->is_busy && is_stopping && !item->is_stopping;
     item->is_stopping = is_stopping;
 }
 
@@ -218,9 +256,19 @@ void scheduler_leave_drone(struct scheduler *scheduler, struct scheduler_item *i
 void scheduler_wake(struct scheduler *scheduler, struct live_drone *drone)
 {
     struct scheduler_item *item;
-    LIST_FOREACH(item, &drone->tasks, on_drone)
-        if (!item->is_busy && item->state == FSM_TASK_ASSIGNED)
-            move_to(scheduler, item, 0);
+    LIST_FOREACH(item, &drone->tasks, on_drone) {
+        hasten(scheduler, item);
+        hasten_service(scheduler, item);
+    }
+}
+
+void scheduler_ask(struct scheduler *scheduler, const struct live_drone *drone, uint64_t task)
+{
+    struct scheduler_item *item = scheduler_find(scheduler, task);
+    if (!item || item->drone != drone)
+        return;
+    item->pause_ms = FIRST_PAUSE_MS;
+    hasten(scheduler, item);
 }
 
 /* ---- steps ---- */
@@ -262,13 +310,42 @@ static void add_failure(const struct fsm_task_event *event, void *context)
         failures->drones[failures->count++] = event->drone;
 }
 
-/* Adds `change` to the count of each drone that has an instance of the service, once for each of them. Those
- * that are being stopped will be gone soon: an update starts the next instance meanwhile. */
-static void count_instances(struct scheduler *scheduler, uint64_t service, int change)
+void scheduler_count_instances(struct scheduler *scheduler, uint64_t service,
+                               const struct scheduler_item *like, int change)
 {
     for (struct scheduler_item *item = NULL; (item = next_instance(scheduler, service, item));)
-        if (item->drone && !item->is_stopping)
+        if (item->drone && !item->is_stopping && (!like || like->changed_index == item->changed_index))
             item->drone->instances += (uint32_t)change;
+}
+
+/* The best drone for the next attempt, or NULL. */
+static struct live_drone *pick(struct scheduler *scheduler, struct scheduler_item *item,
+                               const struct fsm_task *task, int64_t now_ms)
+{
+    struct resources *needs = &item->policy.needs;
+    struct failures failures = {.count = 0};
+    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
+    if (task->slot)
+        snprintf(needs->store, sizeof needs->store, "%s", data ? data->store : "");
+    fsm_task_each_event(task, add_failure, &failures);
+    /* Outdated instances will be gone soon, and only matter if they may hold a port. */
+    const struct scheduler_item *like = item->policy.is_start_first ? item : NULL;
+    bool is_kept_apart = item->service && !needs->binpack && scheduler->health->open_count;
+    if (is_kept_apart)
+        scheduler_count_instances(scheduler, item->service, like, 1);
+    struct live_drone *drone =
+        drone_health_pick(scheduler->health, item->is_program ? needs : NULL, &failures, now_ms);
+    if (is_kept_apart)
+        scheduler_count_instances(scheduler, item->service, like, -1);
+    return drone;
+}
+
+static enum scheduler_step begin(struct scheduler *scheduler, struct scheduler_item *item,
+                                 enum scheduler_step step)
+{
+    leave_queue(scheduler, item);
+    item->is_busy = true;
+    return step;
 }
 
 /* Finds a drone for a pending task, which otherwise waits until one has room. */
@@ -279,14 +356,18 @@ static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_
         move_to(scheduler, item, now_ms + FIRST_PAUSE_MS);
         return SCHEDULER_NOTHING;
     }
-    struct failures failures = {.count = 0};
-    fsm_task_each_event(task, add_failure, &failures);
-    bool is_kept_apart = item->service && !item->needs.binpack;
-    if (is_kept_apart)
-        count_instances(scheduler, item->service, 1);
-    *drone = drone_health_pick(scheduler->health, item->is_program ? &item->needs : NULL, &failures, now_ms);
-    if (is_kept_apart)
-        count_instances(scheduler, item->service, -1);
+    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
+    if (data && fsm_data_is_busy(scheduler->fsm, data)) {
+        move_to(scheduler, item, now_ms + SCHEDULER_LOOK_MS);
+        return SCHEDULER_NOTHING;
+    }
+    struct scheduler_item *service = item->service ? scheduler_find(scheduler, item->service) : NULL;
+    scheduler_reserve(scheduler, item, NULL);
+    if (service)
+        scheduler_reserve(scheduler, service, NULL);
+    *drone = pick(scheduler, item, task, now_ms);
+    if (!*drone && !item->is_homeless)
+        hasten_service(scheduler, item);
     leave_queue(scheduler, item);
     if (!*drone) {
         item->is_homeless = true;
@@ -317,10 +398,45 @@ static void wait_for_end(struct scheduler *scheduler, struct scheduler_item *ite
     move_to(scheduler, item, now_ms + item->pause_ms);
 }
 
+int64_t scheduler_patience_ms(const struct scheduler *scheduler, const struct scheduler_item *item)
+{
+    if (item->policy.lost_after_ms >= 0)
+        return item->policy.lost_after_ms;
+    return item->policy.needs.data ? INT64_MAX : scheduler->lost_after_ms;
+}
+
+/* The program may still run, so it is only given up for a replacement, on request, or after its time. */
+static enum scheduler_step await_drone(struct scheduler *scheduler, struct scheduler_item *item,
+                                       const struct fsm_task *task, int64_t now_ms)
+{
+    if (!item->unreachable_ms)
+        item->unreachable_ms = now_ms;
+    int64_t left_ms = scheduler_patience_ms(scheduler, item) - (now_ms - item->unreachable_ms);
+    if (item->is_stopping || left_ms <= 0)
+        return begin(scheduler, item, SCHEDULER_GIVE_UP);
+    if (task->restart != FSM_RESTART_NEVER && item->policy.lost_after_ms < 0)
+        scheduler_reserve(scheduler, item, pick(scheduler, item, task, now_ms));
+    if (item->reserved)
+        return begin(scheduler, item, SCHEDULER_GIVE_UP);
+    int64_t interval_ms = drone_health_interval_ms(scheduler->health);
+    move_to(scheduler, item, now_ms + (left_ms < interval_ms ? left_ms : interval_ms));
+    return SCHEDULER_NOTHING;
+}
+
+/* True if a program that is no instance can leave its draining drone now. It must not run twice. */
+static bool prepare_move(struct scheduler *scheduler, struct scheduler_item *item,
+                         const struct fsm_task *task, int64_t now_ms)
+{
+    if (!item->drone->is_draining || item->service || item->is_stopping || task->restart == FSM_RESTART_NEVER)
+        return false;
+    scheduler_reserve(scheduler, item, pick(scheduler, item, task, now_ms));
+    return item->reserved || item->drone->is_forced;
+}
+
 enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fsm_task *task, int64_t now_ms,
                                     struct live_drone **drone)
 {
-    struct scheduler_item *item = find(scheduler, task->number);
+    struct scheduler_item *item = scheduler_find(scheduler, task->number);
     *drone = NULL;
     if (!item || item->is_busy)
         return SCHEDULER_NOTHING;
@@ -332,107 +448,45 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
     }
     if (task->state == FSM_TASK_PENDING)
         return assign(scheduler, item, task, now_ms, drone);
-    bool is_service = task->state == FSM_TASK_SERVICE;
-    bool is_stranded = !is_service && (!item->drone || item->drone->is_suspect);
+    if (task->state == FSM_TASK_SERVICE)
+        return begin(scheduler, item, SCHEDULER_PLAN);
+    if (task->is_unreachable)
+        return await_drone(scheduler, item, task, now_ms);
+    bool is_stranded = !item->drone || item->drone->is_suspect;
     if (is_stranded && !(item->drone && item->is_unsent)) {
-        move_to(scheduler, item, now_ms + LOOK_MS); /* the drone answers again or is lost */
+        move_to(scheduler, item, now_ms + SCHEDULER_LOOK_MS); /* the drone answers again or is lost */
         return SCHEDULER_NOTHING;
     }
-    if (is_service && task->instances >= task->replicas &&
-        drone_health_is_awaiting(scheduler->health, now_ms)) {
-        move_to(scheduler, item, now_ms + LOOK_MS); /* which instance to replace depends on their drones */
-        return SCHEDULER_NOTHING;
-    }
+    if (!is_stranded && prepare_move(scheduler, item, task, now_ms))
+        return begin(scheduler, item, SCHEDULER_MOVE);
     if (task->state == FSM_TASK_RUNNING && !item->is_stopping && !item->pause_ms) {
         wait_for_end(scheduler, item, task, now_ms);
         return SCHEDULER_NOTHING;
     }
-    leave_queue(scheduler, item);
-    item->is_busy = true;
     *drone = item->drone;
-    return is_stranded                        ? SCHEDULER_GIVE_BACK
-           : !is_service                      ? SCHEDULER_SEND
-           : task->instances < task->replicas ? SCHEDULER_SPAWN
-                                              : SCHEDULER_REPLACE;
+    return begin(scheduler, item, is_stranded ? SCHEDULER_GIVE_BACK : SCHEDULER_SEND);
 }
 
 void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up)
 {
-    struct scheduler_item *item = find(scheduler, task);
+    struct scheduler_item *item = scheduler_find(scheduler, task);
     if (!item || item->state != FSM_TASK_RUNNING)
         return;
+    if (item->is_up != is_up || item->is_ending == is_up)
+        hasten_service(scheduler, item);
     item->is_up = is_up;
-    item->was_asked = true;
-}
-
-bool scheduler_was_asked(struct scheduler *scheduler, uint64_t task)
-{
-    const struct scheduler_item *item = find(scheduler, task);
-    return item && item->was_asked;
+    item->is_ending = !is_up;
 }
 
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task)
 {
-    const struct scheduler_item *item = find(scheduler, task);
+    const struct scheduler_item *item = scheduler_find(scheduler, task);
     return item && item->is_up;
-}
-
-struct instances {
-    struct scheduler *scheduler;
-    const struct fsm_task *service;
-    int64_t now_ms;
-    uint64_t running, suspect, broken; /* outdated ones */
-    uint32_t up_to_date;
-    uint64_t unconfirmed;
-};
-
-static bool add_instance(const struct fsm_task *task, void *context)
-{
-    struct instances *instances = context;
-    if (task->service != instances->service->number || task->is_stopping)
-        return true;
-    bool is_up = fsm_task_is_up(task, instances->now_ms);
-    bool is_new = task->changed_index == instances->service->changed_index;
-    const struct live_drone *drone = drone_health_find(instances->scheduler->health, task->drone);
-    bool is_suspect = drone && drone->is_suspect;
-    if (is_new && is_up && (is_suspect || !scheduler_is_up(instances->scheduler, task->number)))
-        instances->unconfirmed = task->number;
-    else if (is_new)
-        instances->up_to_date += is_up;
-    else if (is_up && is_suspect)
-        instances->suspect = task->number;
-    else if (is_up)
-        instances->running = task->number;
-    else
-        instances->broken = task->number;
-    return true;
-}
-
-uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, const struct fsm_task *service,
-                           int64_t now_ms)
-{
-    struct instances instances = {.scheduler = scheduler, .service = service, .now_ms = now_ms};
-    struct fsm_task task;
-    /* Not all tasks: this is repeated for as long as an update waits. */
-    for (struct scheduler_item *item = NULL; (item = next_instance(scheduler, service->number, item));)
-        if (fsm_task_get(fsm, item->task, &task) && !fsm_task_is_finished(task.state))
-            add_instance(&task, &instances);
-    if (instances.up_to_date < service->instances - service->outdated)
-        return 0;
-    return instances.broken ? instances.broken : instances.suspect ? instances.suspect : instances.running;
-}
-
-uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fsm *fsm,
-                                    const struct fsm_task *service, int64_t now_ms)
-{
-    struct instances instances = {.scheduler = scheduler, .service = service, .now_ms = now_ms};
-    fsm_task_each_unfinished(fsm, add_instance, &instances);
-    return instances.unconfirmed;
 }
 
 bool scheduler_set_unsent(struct scheduler *scheduler, uint64_t task, bool is_unsent)
 {
-    struct scheduler_item *item = find(scheduler, task);
+    struct scheduler_item *item = scheduler_find(scheduler, task);
     bool was_unsent = item && item->is_unsent;
     if (item)
         item->is_unsent = is_unsent && item->state == FSM_TASK_ASSIGNED;
@@ -441,13 +495,17 @@ bool scheduler_set_unsent(struct scheduler *scheduler, uint64_t task, bool is_un
 
 void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_before_ms)
 {
-    struct scheduler_item *item = find(scheduler, task);
+    struct scheduler_item *item = scheduler_find(scheduler, task);
     if (!item || !item->is_busy)
         return;
     item->is_busy = false;
     if (item->is_assigning && item->state == FSM_TASK_PENDING)
         put_on(scheduler, item, NULL);
-    item->is_assigning = false;
+    if (item->state != FSM_TASK_PENDING && item->state != FSM_TASK_SERVICE && !item->is_stopping)
+        scheduler_reserve(scheduler, item, NULL); /* the step has failed */
+    if (item->has_news)
+        not_before_ms = 0;
+    item->is_assigning = item->has_news = false;
     if (item->is_gone)
         drop(scheduler, item);
     else
@@ -456,7 +514,7 @@ void scheduler_done(struct scheduler *scheduler, uint64_t task, int64_t not_befo
 
 bool scheduler_is_refused(struct scheduler *scheduler, uint64_t task)
 {
-    struct scheduler_item *item = find(scheduler, task);
+    struct scheduler_item *item = scheduler_find(scheduler, task);
     if (!item || ++item->refusals < REFUSALS_MAX)
         return false;
     item->refusals = 0;
@@ -465,7 +523,7 @@ bool scheduler_is_refused(struct scheduler *scheduler, uint64_t task)
 
 int64_t scheduler_pause(struct scheduler *scheduler, uint64_t task, int64_t most_ms)
 {
-    struct scheduler_item *item = find(scheduler, task);
+    struct scheduler_item *item = scheduler_find(scheduler, task);
     if (!item)
         return most_ms;
     item->pause_ms = item->pause_ms ? 2 * item->pause_ms : FIRST_PAUSE_MS;
@@ -476,9 +534,10 @@ int64_t scheduler_pause(struct scheduler *scheduler, uint64_t task, int64_t most
 
 void scheduler_confirm(struct scheduler *scheduler, uint64_t task, int64_t most_ms, int64_t not_before_ms)
 {
-    struct scheduler_item *item = find(scheduler, task);
+    struct scheduler_item *item = scheduler_find(scheduler, task);
     if (item && !item->is_busy && !item->is_homeless && item->pause_ms >= most_ms &&
-        (item->is_up || !item->is_program))
+        (item->is_up || !item->is_program) && item->not_before_ms &&
+        !(item->drone && item->drone->is_draining))
         move_to(scheduler, item, not_before_ms);
 }
 

@@ -3,23 +3,33 @@
 #ifndef SCHEDULER_H
 #define SCHEDULER_H
 
-#include "scheduler/drone_health.h"
+#include "scheduler/policy.h"
+
+/* What waits for something that sends no notice is looked at again after this time. */
+#define SCHEDULER_LOOK_MS 200
 
 enum scheduler_step {
     SCHEDULER_NOTHING,
     SCHEDULER_ASSIGN,  /* propose to assign it to `drone` */
-    SCHEDULER_SPAWN,   /* propose one more instance of this service */
-    SCHEDULER_REPLACE, /* stop one outdated instance of this service, if it is time: see scheduler_replace */
+    SCHEDULER_PLAN,    /* it is a service: see services_plan */
+    SCHEDULER_MOVE,    /* propose to take it from its draining drone */
+    SCHEDULER_GIVE_UP, /* propose that its unreachable attempt is lost */
     SCHEDULER_SEND,    /* send it to `drone`, which answers a repeated id and attempt with the task's state */
     SCHEDULER_GIVE_BACK, /* propose to take it from `drone`, which is suspect and has never received it */
 };
 
-/* An unfinished task, or a service that lacks instances or has outdated ones. */
+/* An unfinished task or service. */
 struct scheduler_item {
     uint64_t task;
     /* Of an instance; else 0. */
     uint64_t service;
     enum fsm_task_state state;
+    /* As in the task. */
+    uint64_t changed_index;
+    uint32_t local_restarts;
+    bool is_unreachable;
+    /* Monotonic: since when this leader waits for its lost drone; 0: it does not. */
+    int64_t unreachable_ms;
     /* A step is in progress. */
     bool is_busy;
     /* That step assigns it to `drone`. */
@@ -33,23 +43,29 @@ struct scheduler_item {
     /* Its drone has reported that the program still runs after HIVE_UPDATE_UP_MS. Its age alone does not
      * prove that: no report may have arrived meanwhile. */
     bool is_up;
-    /* This leader has requested that report, whatever the answer was. */
-    bool was_asked;
+    /* According to that report, the program has ended, and its other processes are being stopped. */
+    bool is_ending;
+    /* Something has changed during its step, so the next one follows at once. */
+    bool has_news;
     /* Monotonic: the next step is delayed until then, because the last one had no effect. */
     int64_t not_before_ms;
     /* How often its drone has rejected it. */
     int refusals;
     /* Time between the last two status requests. */
     int64_t pause_ms;
-    /* What a program reserves. */
     bool is_program;
-    struct resources needs;
+    struct policy policy;
     /* The drone that has the task, or gets it in this step. NULL: none. */
     struct live_drone *drone;
+    /* The drone that keeps room for its next attempt, or for the next instance of this service; or NULL. */
+    struct live_drone *reserved;
+    /* Of a service; monotonic: changes of its instances are not planned before the first time, and it is not spread before the second. */
+    int64_t next_plan_ms, spread_ms;
 
     /* ---- for scheduler.c ---- */
 
-    LIST_ENTRY(scheduler_item) on_drone;
+    LIST_ENTRY(scheduler_item) on_drone, on_reserved, among_crowded;
+    bool is_crowded;
     RB_ENTRY(scheduler_item) by_task;
     /* In the tree `instances`, if it is one. */
     RB_ENTRY(scheduler_item) by_service;
@@ -67,6 +83,11 @@ struct scheduler {
     struct drone_health *health;
     /* How far the clock of the replicated state is ahead of the monotonic one. Set by the caller. */
     int64_t offset_ms;
+    /* Also set by the caller: the present state, and how long programs without a time of their own wait for a lost drone. */
+    const struct fsm *fsm;
+    int64_t lost_after_ms;
+    /* Services whose instances could be spread, but not without stopping one first. */
+    LIST_HEAD(, scheduler_item) crowded;
     struct scheduler_tasks tasks;
     struct scheduler_instances instances;
     /* By not_before_ms. */
@@ -83,16 +104,18 @@ void scheduler_init(struct scheduler *scheduler, struct drone_health *health);
 /* Forgets all tasks. Steps that are in progress end without effect. */
 void scheduler_clear(struct scheduler *scheduler);
 
-/* Reads what a program needs: "cpus", "memory_mb", "labels" and "placement" of its specification. */
-void scheduler_read_needs(const struct fsm_task *task, struct resources *needs);
+/* NULL: the task has ended, is held, or was not taken yet. */
+struct scheduler_item *scheduler_find(struct scheduler *scheduler, uint64_t task);
 
 /* The task `number` is new or has changed; NULL: it does not exist any more. */
 void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct fsm_task *task);
 
 /* The drone of the task is gone. */
 void scheduler_leave_drone(struct scheduler *scheduler, struct scheduler_item *item);
-/* The drone was suspect, and answers again: it can get the tasks that are assigned to it. */
+/* The drone answers again, or its drain has begun or ended: its tasks and their services are due. */
 void scheduler_wake(struct scheduler *scheduler, struct live_drone *drone);
+/* The drone reports that the task has changed: its state is requested at once. */
+void scheduler_ask(struct scheduler *scheduler, const struct live_drone *drone, uint64_t task);
 
 /* True if a drone has room again, and there are tasks that waited for that. */
 bool scheduler_has_homeless(struct scheduler *scheduler);
@@ -106,19 +129,18 @@ uint64_t scheduler_next_waiting(struct scheduler *scheduler, int64_t now_ms);
 enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fsm_task *task, int64_t now_ms,
                                     struct live_drone **drone);
 
-/* Of the instances of a service that has outdated ones: the one to replace now, first those that do not run
- * anyway, then those on suspect drones. 0: none, since not all that were replaced have run long enough.
- * `now_ms` is on the clock of the replicated state. */
-uint64_t scheduler_replace(struct scheduler *scheduler, const struct fsm *fsm, const struct fsm_task *service,
-                           int64_t now_ms);
+/* Replaces the reservation of the item; NULL: none. It ends with the next assignment that it is for. */
+void scheduler_reserve(struct scheduler *scheduler, struct scheduler_item *item, struct live_drone *drone);
+/* Adds `change` to live_drone.instances for each instance of the service that is not being stopped. If `like` is not NULL, only those of its revision count. */
+void scheduler_count_instances(struct scheduler *scheduler, uint64_t service,
+                               const struct scheduler_item *like, int change);
+void scheduler_set_crowded(struct scheduler *scheduler, struct scheduler_item *item, bool is_crowded);
 
-/* An instance of the service's present program that should be up by its age, but is not; 0: none. */
-uint64_t scheduler_find_unconfirmed(struct scheduler *scheduler, const struct fsm *fsm,
-                                    const struct fsm_task *service, int64_t now_ms);
+/* How long the leader waits for the lost drone of this program, unless it replaces it; INT64_MAX: for ever. */
+int64_t scheduler_patience_ms(const struct scheduler *scheduler, const struct scheduler_item *item);
 
-/* Set and read `is_up` and `was_asked` of the task. Each new leader begins with false. */
+/* Takes the report about a task that has run for HIVE_UPDATE_UP_MS: it is either up or ending. For each new leader, it is neither at first. */
 void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up);
-bool scheduler_was_asked(struct scheduler *scheduler, uint64_t task);
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);
 
 /* Sets `is_unsent` of the task, and returns what it was. Each new leader begins with false. */

@@ -36,10 +36,19 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_TXN] = txn_apply,
     [FSM_KV_COMPARE] = kv_look,
     [FSM_KV_GET] = kv_look,
+    [FSM_SERVICE_STEP] = tasks_step,
+    [FSM_SERVICE_ROLLBACK] = tasks_rollback,
+    [FSM_TASK_PROGRESS] = tasks_progress,
+    [FSM_TASK_MOVE] = tasks_move,
+    [FSM_TASK_GIVE_UP] = tasks_give_up,
+    [FSM_DATA_ASSIGN] = tasks_assign,
+    [FSM_DATA_DELETE] = data_delete,
+    [FSM_DATA_DELETED] = data_forget,
+    [FSM_DATA_ABANDON] = data_forget,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {
-    &kv_table, &drones_table, &tasks_table, &results_table, &entries_table, &leases_table,
+    &kv_table, &drones_table, &tasks_table, &results_table, &entries_table, &leases_table, &data_table,
 };
 
 struct fsm *fsm_create(void)
@@ -51,6 +60,7 @@ struct fsm *fsm_create(void)
     fsm->sessions = results_create();
     fsm->entries = entries_create();
     fsm->leases = leases_create();
+    fsm->data = data_create();
     dump_init(&fsm->dump);
     return fsm;
 }
@@ -65,6 +75,7 @@ void fsm_destroy(struct fsm *fsm)
     results_destroy(fsm->sessions);
     entries_destroy(fsm->entries);
     leases_destroy(fsm->leases);
+    data_destroy(fsm->data);
     hive_buffer_finish(&fsm->txn_details);
     dump_finish(&fsm->dump);
     free(fsm);

@@ -38,16 +38,25 @@
  *     TXN             compare success failure
  *     KV_COMPARE      key value condition
  *     KV_GET          key
+ *     SERVICE_STEP    task step instance slot revision replicas instances ready
+ *     SERVICE_ROLLBACK task revision
+ *     TASK_PROGRESS   task attempt drone ready restarts detail ports
+ *     TASK_MOVE       task attempt
+ *     TASK_GIVE_UP    task attempt
+ *     DATA_ASSIGN     task drone store
+ *     DATA_DELETE, DATA_DELETED, DATA_ABANDON  key
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
- *     drone, name, version,
+ *     drone, name, version, store,
  *     kind, detail, ports    the same, without NUL
  *     unused                 the same, written empty and ignored: the drone's secret, up to version 0.3
  *     condition              1 byte: enum fsm_condition; FSM_IF_INDEX alone is followed by 8: the index
- *     task, lease            8 bytes
+ *     task, lease, instance  8 bytes
  *     capacity, attempt,
  *     exit_code, signal,
  *     replicas, drain,
+ *     step, slot, revision,
+ *     instances, ready, restarts,
  *     external, ttl_ms       4 bytes
  *     compare, success,
  *     failure                4 bytes: length; then commands, each after its own length in 4 bytes
@@ -61,6 +70,7 @@
 #include <errno.h>
 
 #include "state/bytes.h"
+#include "state/services.h"
 
 enum { VERSION_PLAIN = 1, VERSION_KEYED = 2 };
 
@@ -152,6 +162,30 @@ static const struct field fields[][FIELDS_MAX] = {
                         {FIELD(KIND_BYTES, value), 0, HIVE_VALUE_BYTES},
                         {.kind = KIND_CONDITION, .name = "condition"}},
     [FSM_KV_GET] = {{FIELD(KIND_BYTES, key), 1, HIVE_KEY_BYTES}},
+    [FSM_SERVICE_STEP] = {{FIELD(KIND_U64, task), 0, 0},
+                          {FIELD(KIND_U32, step), 0, 0},
+                          {FIELD(KIND_U64, instance), 0, 0},
+                          {FIELD(KIND_U32, slot), 0, 0},
+                          {FIELD(KIND_U32, revision), 0, 0},
+                          {FIELD(KIND_U32, replicas), 0, 0},
+                          {FIELD(KIND_U32, instances), 0, 0},
+                          {FIELD(KIND_U32, ready), 0, 0}},
+    [FSM_SERVICE_ROLLBACK] = {{FIELD(KIND_U64, task), 0, 0}, {FIELD(KIND_U32, revision), 0, 0}},
+    [FSM_TASK_PROGRESS] = {{FIELD(KIND_U64, task), 0, 0},
+                           {FIELD(KIND_U32, attempt), 0, 0},
+                           {FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
+                           {FIELD(KIND_U32, ready), 0, 0},
+                           {FIELD(KIND_U32, restarts), 0, 0},
+                           {FIELD(KIND_TEXT, detail), 0, HIVE_ERROR_BYTES - 1},
+                           {FIELD(KIND_TEXT, ports), 0, HIVE_TASK_PORTS_BYTES - 1}},
+    [FSM_TASK_MOVE] = {{FIELD(KIND_U64, task), 0, 0}, {FIELD(KIND_U32, attempt), 0, 0}},
+    [FSM_TASK_GIVE_UP] = {{FIELD(KIND_U64, task), 0, 0}, {FIELD(KIND_U32, attempt), 0, 0}},
+    [FSM_DATA_ASSIGN] = {{FIELD(KIND_U64, task), 0, 0},
+                         {FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
+                         {FIELD(KIND_TEXT, store), 1, FSM_STORE_BYTES - 1}},
+    [FSM_DATA_DELETE] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
+    [FSM_DATA_DELETED] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
+    [FSM_DATA_ABANDON] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)
@@ -302,7 +336,16 @@ int fsm_command_decode(const void *data, size_t bytes, struct fsm_command *comma
 unsigned fsm_command_format(const void *data, size_t bytes)
 {
     unsigned type = bytes > 1 ? ((const unsigned char *)data)[1] : 0;
-    return type >= FSM_TXN ? 3 : type >= FSM_TASK_CREATE ? 2 : type >= FSM_TASK_RELEASE ? 1 : 0;
+    return type >= FSM_SERVICE_STEP   ? 4
+           : type >= FSM_TXN          ? 3
+           : type >= FSM_TASK_CREATE  ? 2
+           : type >= FSM_TASK_RELEASE ? 1
+                                      : 0;
+}
+
+bool fsm_is_for_scheduler(enum fsm_command_type type)
+{
+    return (type >= FSM_DRONE_REGISTER && type <= FSM_TASK_RESTART) || type >= FSM_SERVICE_STEP;
 }
 
 uint64_t fsm_command_fingerprint(const void *data, size_t bytes)

@@ -84,7 +84,7 @@ static void row_encode(const struct drone_row *row, unsigned format, struct hive
     bytes_put_string(out, fsm_bytes_of(row->drone.version));
     bytes_put_string(out, (struct fsm_bytes){0}); /* unused */
     if (format >= 2)
-        bytes_put_number(out, row->drone.is_draining, 1);
+        bytes_put_number(out, row->drone.is_forced ? FSM_DRAIN_FORCE : row->drone.is_draining, 1);
     dump_row_end(out, at);
 }
 
@@ -115,6 +115,7 @@ void drones_register(struct fsm *fsm, uint64_t index, const struct fsm_command *
         result->created = true;
         row = row_add(drones, command->drone);
         row->dump = fsm->dump.number;
+        row->drone.task_count = tasks_on_drone_added(fsm, row->drone.address);
     } else
         row_save(fsm, row);
     fsm_text_replace(&row->drone.name, command->name);
@@ -150,9 +151,11 @@ void drones_drain(struct fsm *fsm, uint64_t index, const struct fsm_command *com
         return;
     }
     row_save(fsm, row);
-    row->drone.is_draining = command->drain;
-    if (row->drone.is_draining)
+    if (command->drain && (fsm->format < 4 || !row->drone.is_draining))
         tasks_on_drone_drained(fsm, row->drone.address);
+    row->drone.is_draining = command->drain;
+    if (fsm->format >= 4 && command->drain != FSM_DRAIN_BEGIN)
+        row->drone.is_forced = command->drain;
 }
 
 void drones_clear(struct fsm *fsm)
@@ -242,7 +245,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
         !bytes_get_text(reader, 0, HIVE_TOKEN_BYTES - 1, &unused))
         return "one of its texts is too long, too short or not valid text";
     uint64_t is_draining = fsm->format >= 2 ? bytes_get_number(reader, 1) : 0;
-    if (reader->is_short || is_draining > 1)
+    if (reader->is_short || is_draining > (fsm->format >= 4 ? FSM_DRAIN_FORCE : FSM_DRAIN_BEGIN))
         return "it is neither drained nor not";
     if (registered_index < 1 || registered_index > fsm->applied_index)
         return "its index is out of range";
@@ -258,6 +261,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     row->drone.registered_at_ms = registered_at_ms;
     row->drone.registered_index = registered_index;
     row->drone.is_draining = is_draining;
+    row->drone.is_forced = is_draining == FSM_DRAIN_FORCE;
     return NULL;
 }
 

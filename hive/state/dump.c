@@ -2,12 +2,12 @@
  * is saved before a command changes or removes it, and rows that are younger than the dump are skipped. So a
  * dump costs a command only the encoding of the rows that it changes.
  *
- * The format, version 2, or 3 if the cluster's format (state_machine.h) is not 0. Numbers are
+ * The version is 2 in the cluster's format 0 (state_machine.h), 3 in formats 1 to 3, and then 4. Numbers are
  * little-endian, and unsigned unless stated otherwise. First the head:
  *
  *     offset  bytes
  *          0      8  "hivedump"
- *          8      4  version of this format: 2 or 3
+ *          8      4  version of this format: 2 to 4
  *         12      8  applied_index
  *         20      8  time_ms, signed: fsm_time_ms
  *         28      8  stamp_ms, signed: the time stamp that last moved time_ms
@@ -17,10 +17,11 @@
  *         60      8  of table 4, sessions
  *         68     32  4 times 8: how many tasks have ever succeeded, failed, been stopped, been lost
  *        100     24  3 times 8: index, hash and group of the log hash
- *        124      4  the cluster's format; only in version 3, which alone may have held tasks
+ *        124      4  the cluster's format; from version 3 on, as are held tasks
  *        128     48  from the cluster's format 2 on: number of rows of table 5, entries; index of the last
  *                    entry that is no longer kept; index of the program's state; number of rows of table 6,
  *                    leases; their clock, signed; the term of the command that moved it last
+ *        176      8  in version 4: number of rows of table 7, data
  *
  * Then the rows of all tables, in any order, and nothing after them. A row:
  *
@@ -32,18 +33,22 @@
  *               lease 8
  *     drones    registered_index 8, registered_at_ms 8 signed, capacity 4, address, name, version,
  *               unused (empty; a secret up to version 0.3); and from the cluster's format 2 on: is_draining 1
+ *               (enum fsm_drain)
  *     tasks     number 8, state 1 (enum fsm_task_state), attempt 4, submitted_at_ms 8, assigned_at_ms 8,
  *               finished_at_ms 8 (all signed), end 8 (its position among all tasks that finished, from 1;
  *               0: unfinished), name, text, drone, detail; and from the cluster's format 2 on: kind, spec,
  *               restart 1 (enum fsm_restart), is_stopping 1, started_at_ms 8, not_before_ms 8 (both signed),
  *               restarts 4, exit_code 4, signal 4, events (tasks.c), is_moving 1 (2: and must_restart),
- *               is_service 1, replicas 4, service 8, changed_index 8, ports
+ *               is_service 1, replicas 4, service 8, changed_index 8, ports; and for programs in version 4:
+ *               flags 1 (tasks.c), failures 4, local_restarts 4, slot 4, replaces 8, revision 4,
+ *               good_revision 4, rolled_back_from 4, drained_from, revisions (revisions.c)
  *     sessions  index 8 (of the log entry), time_ms 8 signed, fingerprint 8, and the result: status 1 (enum
  *               fsm_status), type 1 (enum fsm_command_type), created 1, index 8, task 8, attempt 4; then the
  *               idempotency key; and from the cluster's format 3 on: details, as bytes (txn.c)
  *
  *     entries   0 1, index 8, term 8, is_external 1, text; or, for a part of the program's state: 1 1, bytes
  *     leases    id 8, ttl_ms 8, ends_at_ms 8 signed (by their clock)
+ *     data      task 8, is_deleting 1, name, directory, store, drone, drone_name
  *
  * Keys, values and texts are their length in 4 bytes, then the bytes; command.c has the limits. A fingerprint
  * is fsm_command_fingerprint.
@@ -61,9 +66,9 @@
 
 #define DUMP_MAGIC         "hivedump"
 #define DUMP_MAGIC_BYTES   8
-#define DUMP_VERSION       3
+#define DUMP_VERSION       4
 #define DUMP_VERSION_FIRST 2   /* of groups of the first format */
-#define DUMP_HEAD_BYTES    124 /* and more in version 3 */
+#define DUMP_HEAD_BYTES    124 /* and more from version 3 on */
 #define OLD_TABLES         4   /* whose numbers of rows all versions have */
 #define DUMP_FRAME_BYTES   5   /* before the fields of a row: its table, and their size */
 
@@ -170,12 +175,17 @@ void dump_row_end(struct hive_buffer *buffer, size_t at)
 
 /* ---- the dump ---- */
 
+static unsigned version_of(unsigned format)
+{
+    return format >= 4 ? DUMP_VERSION : format ? 3 : DUMP_VERSION_FIRST;
+}
+
 static void put_head(const struct fsm *fsm, struct hive_buffer *out)
 {
     struct fsm_task_counts counts = fsm_task_counts(fsm);
 
     hive_buffer_append(out, DUMP_MAGIC, DUMP_MAGIC_BYTES);
-    bytes_put_number(out, fsm->format ? DUMP_VERSION : DUMP_VERSION_FIRST, 4);
+    bytes_put_number(out, version_of(fsm->format), 4);
     bytes_put_number(out, fsm->applied_index, 8);
     bytes_put_number(out, (uint64_t)fsm->time_ms, 8);
     bytes_put_number(out, (uint64_t)fsm->stamp_ms, 8);
@@ -197,6 +207,8 @@ static void put_head(const struct fsm *fsm, struct hive_buffer *out)
         bytes_put_number(out, (uint64_t)fsm->lease_time_ms, 8);
         bytes_put_number(out, fsm->lease_term, 8);
     }
+    if (fsm->format >= 4)
+        bytes_put_number(out, data_table.count(fsm), 8);
 }
 
 void fsm_dump_begin(struct fsm *fsm)
@@ -327,9 +339,9 @@ static int load_head(struct fsm_loader *loader, struct bytes_reader *reader)
     if (memcmp(bytes_get(reader, DUMP_MAGIC_BYTES), DUMP_MAGIC, DUMP_MAGIC_BYTES) != 0)
         return refuse(loader, "this is not a dump of a state: it does not start like one");
     uint64_t version = bytes_get_number(reader, 4);
-    if (version != DUMP_VERSION && version != DUMP_VERSION_FIRST)
+    if (version < DUMP_VERSION_FIRST || version > DUMP_VERSION)
         return refuse(loader,
-                      "a dump of version %" PRIu64 ": this hive reads versions %d and %d; use a newer one",
+                      "a dump of version %" PRIu64 ": this hive reads versions %d to %d; use a newer one",
                       version, DUMP_VERSION_FIRST, DUMP_VERSION);
     fsm->applied_index = bytes_get_number(reader, 8);
     if (fsm->applied_index >
@@ -349,11 +361,13 @@ static int load_head(struct fsm_loader *loader, struct bytes_reader *reader)
     fsm->log_hash.index = bytes_get_number(reader, 8);
     fsm->log_hash.hash = bytes_get_number(reader, 8);
     fsm->log_hash.group = bytes_get_number(reader, 8);
-    if (version == DUMP_VERSION)
+    if (version > DUMP_VERSION_FIRST)
         fsm->format = (unsigned)bytes_get_number(reader, 4);
     if (fsm->format > FSM_FORMAT)
         return refuse(loader, "a dump of state format %u: this hive reads formats up to %d; use a newer one",
                       fsm->format, FSM_FORMAT);
+    if (version != version_of(fsm->format))
+        return refuse(loader, "the dump is damaged: its version does not match its state format");
     if (fsm->format >= 2) {
         loader->rows[OLD_TABLES] = bytes_get_number(reader, 8);
         entries_load_head(fsm, reader);
@@ -363,6 +377,8 @@ static int load_head(struct fsm_loader *loader, struct bytes_reader *reader)
         if (fsm->lease_time_ms < 0 || fsm->lease_time_ms > fsm->time_ms)
             return refuse(loader, "the dump is damaged: the time of its leases is out of range");
     }
+    if (fsm->format >= 4)
+        loader->rows[OLD_TABLES + 2] = bytes_get_number(reader, 8);
     for (size_t i = 0; i < FSM_TABLES; i++)
         if (__builtin_add_overflow(loader->rows_left, loader->rows[i], &loader->rows_left))
             return refuse(loader, "the dump is damaged: it has an impossible number of rows");
@@ -391,11 +407,12 @@ static size_t head_bytes(const struct bytes_reader *reader)
 {
     struct bytes_reader ahead = *reader;
     bytes_get(&ahead, DUMP_MAGIC_BYTES);
-    if (bytes_get_number(&ahead, 4) != DUMP_VERSION)
+    uint64_t version = bytes_get_number(&ahead, 4);
+    if (version <= DUMP_VERSION_FIRST || version > DUMP_VERSION)
         return DUMP_HEAD_BYTES;
     bytes_get(&ahead, DUMP_HEAD_BYTES - DUMP_MAGIC_BYTES - 4);
     bool has_entries = bytes_get_number(&ahead, 4) >= 2;
-    return DUMP_HEAD_BYTES + 4 + (has_entries ? 48 : 0);
+    return DUMP_HEAD_BYTES + 4 + (has_entries ? 48 : 0) + (version >= 4 ? 8 : 0);
 }
 
 /* Reads the head or a row if it is complete. Returns 1 if it was, and 0 if more bytes are needed. */

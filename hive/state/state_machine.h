@@ -1,8 +1,8 @@
 /* The replicated state machine. Pure: no I/O, no clock, no randomness. Queens that have applied the same
  * commands have equal states; all times are the leaders' time stamps in the commands.
  *
- * apply.c applies commands to six tables, each with a file of its own: kv.c, drones.c, tasks.c,
- * idempotency.c, entries.c, leases.c. txn.c has transactions. Threads: none; the consensus thread owns the
+ * apply.c applies commands to seven tables, each with a file of its own: kv.c, drones.c, tasks.c,
+ * idempotency.c, entries.c, leases.c, data.c. txn.c has transactions. Threads: none; the consensus thread owns the
  * state machine. */
 #ifndef STATE_STATE_MACHINE_H
 #define STATE_STATE_MACHINE_H
@@ -27,8 +27,10 @@ void fsm_destroy(struct fsm *fsm);
  *   1: FSM_TASK_RELEASE and held tasks; limits in bytes for tasks
  *   2: tasks that are more than a text, and services: the commands from FSM_TASK_CREATE on; events of tasks;
  *      entries for the users' own state machine; leases
- *   3: transactions; more results of commands with an idempotency key */
-#define FSM_FORMAT 3
+ *   3: transactions; more results of commands with an idempotency key
+ *   4: the commands from FSM_SERVICE_STEP on. Scaling and draining stop nothing by themselves; programs
+ *      outlive the loss of their drone; revisions and data of services (services.h) */
+#define FSM_FORMAT 4
 
 /* The cluster uses this format from the next command on. */
 void fsm_set_format(struct fsm *fsm, unsigned format);
@@ -39,7 +41,7 @@ enum fsm_command_type {
     FSM_KV_PUT = 1,
     FSM_KV_DELETE = 2,
     FSM_DRONE_REGISTER = 3, /* adds the drone, or replaces the one with that address */
-    FSM_DRONE_REMOVE = 4,   /* its assigned tasks are pending again, its running ones lost */
+    FSM_DRONE_REMOVE = 4,   /* its assigned tasks are pending again, started ones unreachable */
     FSM_TASK_SUBMIT = 5,
     FSM_TASK_ASSIGN = 6,  /* pending -> assigned */
     FSM_TASK_UPDATE = 7,  /* assigned -> running, -> finished, or -> pending (returned) */
@@ -49,7 +51,7 @@ enum fsm_command_type {
     FSM_TASK_STOP = 11,   /* stops it: at once if no drone has it, else when its drone has reported the end */
     FSM_TASK_SPAWN = 12,  /* adds an instance to a service that has too few */
     FSM_TASK_SCALE = 13,  /* changes the number of instances that a service should have */
-    FSM_DRONE_DRAIN = 14, /* gives it no more tasks, and moves those that can be restarted; or ends that */
+    FSM_DRONE_DRAIN = 14, /* gives it no more tasks, and wants those that it has elsewhere; or ends that */
     FSM_TASK_CHANGE = 15, /* changes what a service runs: its instances are outdated then */
     FSM_TASK_RESTART = 16, /* begins it again: as a new attempt or, if it has ended, as a new task */
     FSM_ENTRY = 17,        /* appends an entry for the users' own state machine */
@@ -61,11 +63,40 @@ enum fsm_command_type {
     FSM_TXN = 23,           /* several of the others as one; see txn.c */
     FSM_KV_COMPARE = 24,    /* only in an FSM_TXN, as the next */
     FSM_KV_GET = 25,
-    FSM_COMMAND_TYPES /* more than all of them */
+    FSM_SERVICE_STEP = 26,     /* one step of the leader towards what is wanted: enum fsm_step */
+    FSM_SERVICE_ROLLBACK = 27, /* returns to an earlier revision */
+    FSM_TASK_PROGRESS = 28,    /* its program has started but is not ready, or was restarted by its drone */
+    FSM_TASK_MOVE = 29,        /* stops the attempt on a draining drone; then it is pending again */
+    FSM_TASK_GIVE_UP = 30,     /* the unreachable attempt is lost */
+    FSM_DATA_ASSIGN = 31,      /* like FSM_TASK_ASSIGN, for an instance with data */
+    FSM_DATA_DELETE = 32,      /* requests that its drone deletes it */
+    FSM_DATA_DELETED = 33,     /* its drone has done so */
+    FSM_DATA_ABANDON = 34,     /* forgets where it is, and stops its instance */
+    FSM_COMMAND_TYPES          /* more than all of them */
 };
 
 /* The oldest format in which the encoded command may be used. */
 unsigned fsm_command_format(const void *data, size_t bytes);
+
+/* True if such commands are about drones, tasks or their data. */
+bool fsm_is_for_scheduler(enum fsm_command_type type);
+
+/* Fixed numbers, as in the next one. */
+enum fsm_step {
+    FSM_STEP_NONE = 0,
+    FSM_STEP_START = 1, /* adds an instance, perhaps as a spare for `instance` */
+    FSM_STEP_STOP = 2,
+    FSM_STEP_MAKE_ROOM = 3, /* the same, before its replacement, since there is no room for a spare */
+    FSM_STEP_MOVE = 4,      /* like FSM_TASK_MOVE */
+    FSM_STEP_COMPLETE = 5,  /* the present revision is good */
+    FSM_STEP_FAIL = 6,      /* `instance` does not stay up: back to the last good revision */
+};
+
+enum fsm_drain {
+    FSM_DRAIN_END = 0,
+    FSM_DRAIN_BEGIN = 1,
+    FSM_DRAIN_FORCE = 2, /* programs are also stopped if they cannot run elsewhere */
+};
 
 /* The condition of a KV_PUT, KV_DELETE or KV_COMPARE. */
 enum fsm_condition {
@@ -121,7 +152,7 @@ struct fsm_command {
     enum fsm_command_type type;
     /* Unix time of the proposal, by the leader's clock. */
     int64_t time_ms;
-    /* KV: 1 to HIVE_KEY_BYTES; up to HIVE_VALUE_BYTES. */
+    /* KV: 1 to HIVE_KEY_BYTES; up to HIVE_VALUE_BYTES. DATA_DELETE and later: `key` is its name. */
     struct fsm_bytes key, value;
     enum fsm_condition condition;
     /* Only for FSM_IF_INDEX. */
@@ -154,8 +185,17 @@ struct fsm_command {
     /* TASK_CREATE, TASK_SCALE: the number of instances of a service, up to HIVE_REPLICAS; 0: the task is no
      * service. */
     uint32_t replicas;
-    /* DRONE_DRAIN: 0 ends it. */
+    /* DRONE_DRAIN: enum fsm_drain. */
     uint32_t drain;
+    /* SERVICE_STEP: enum fsm_step, the slot of a new instance, and the instance that the step is about. */
+    uint32_t step, slot;
+    uint64_t instance;
+    /* SERVICE_STEP: what the leader has observed, with `replicas`. The step is refused if one of them has changed, or fewer instances are ready; `ready` is 0 if `instance` was not. SERVICE_ROLLBACK: `revision` is the goal; 0: the previous one. */
+    uint32_t revision, instances, ready;
+    /* TASK_PROGRESS: how often its drone has restarted this attempt. `ready` is 0 or 1. */
+    uint32_t restarts;
+    /* DATA_ASSIGN: see struct fsm_data. */
+    struct fsm_bytes store;
     /* TASK_REPORT: "NAME=PORT NAME=PORT…", up to HIVE_TASK_PORTS_BYTES - 1. */
     struct fsm_bytes ports;
     /* TASK_UPDATE, TASK_REPORT: why it failed, up to HIVE_ERROR_BYTES - 1. */
@@ -211,7 +251,7 @@ struct fsm_result {
      * instance that prevents it, if any. */
     uint64_t task;
     /* TASK_ASSIGN: number of this assignment, from 1; TASK_RELEASE: how many tasks were released; TXN: the
-     * first comparison that did not hold, from 1, or 0: all did. */
+     * first comparison that did not hold, from 1, or 0: all did; TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK: the service's revision, from format 4 on. */
     uint32_t attempt;
     /* TXN: for fsm_txn_each. Valid until the next fsm_apply. */
     struct fsm_bytes details;
@@ -337,8 +377,8 @@ struct fsm_drone {
     uint64_t registered_index;
     /* Assigned or running on it. */
     uint32_t task_count;
-    /* It gets no more tasks. */
-    bool is_draining;
+    /* It gets no more tasks; with FSM_DRAIN_FORCE. */
+    bool is_draining, is_forced;
 };
 
 struct fsm_task {
@@ -387,6 +427,30 @@ struct fsm_task {
     uint32_t exit_code, signal;
     /* For fsm_task_each_event. */
     struct fsm_bytes events;
+
+    /* ---- from format 4 on ---- */
+
+    /* It is assigned, and its program has started, but is not ready. */
+    bool is_unready;
+    /* It has started, and its drone is not registered any more. */
+    bool is_unreachable;
+    /* Attempts that have ended by themselves since one has run for HIVE_RESTART_STABLE_MS. */
+    uint32_t failures;
+    /* How often its drone has restarted the present attempt. */
+    uint32_t local_restarts;
+    /* The drone that had it when that one's last drain began, or empty; never NULL. */
+    const char *drained_from;
+    /* Of an instance: its place among those with data, from 1; and the one that it is a spare for. 0: none. */
+    uint32_t slot;
+    uint64_t replaces;
+    /* The number of its description, from 1. */
+    uint32_t revision;
+    /* Of a service: the last revision that has stayed up, and the one that the last change has undone; or 0. */
+    uint32_t good_revision, rolled_back_from;
+    /* Its last change is not complete; that change has needed FSM_STEP_MAKE_ROOM. */
+    bool is_changing, has_made_room;
+    /* For fsm_revisions_of. */
+    struct fsm_bytes revisions;
 };
 
 /* A change of a task's state. Only the newest HIVE_TASK_EVENTS are kept. */
@@ -400,6 +464,11 @@ struct fsm_task_event {
 /* Oldest first. Clusters of format 0 and 1 record no events. */
 void fsm_task_each_event(const struct fsm_task *task,
                          void (*visit)(const struct fsm_task_event *event, void *context), void *context);
+
+/* True if it is assigned or running. */
+bool fsm_task_is_on_drone(const struct fsm_task *task);
+/* True if clients can use it: it runs, has passed its check, is reachable, and is not being stopped. */
+bool fsm_task_is_ready(const struct fsm_task *task);
 
 /* True if the task seems to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state, and is
  * not moving. */
@@ -435,6 +504,12 @@ void fsm_task_each(const struct fsm *fsm, uint64_t after,
 /* Unfinished tasks only. The cost does not depend on the number of finished ones. */
 void fsm_task_each_unfinished(const struct fsm *fsm,
                               bool (*visit)(const struct fsm_task *task, void *context), void *context);
+/* The unfinished instances of a service, and the tasks on a drone, by rising numbers. */
+void fsm_task_each_instance(const struct fsm *fsm, uint64_t service,
+                            bool (*visit)(const struct fsm_task *task, void *context), void *context);
+void fsm_task_each_on_drone(const struct fsm *fsm, const char *address,
+                            bool (*visit)(const struct fsm_task *task, void *context), void *context);
+uint32_t fsm_ready_instances(const struct fsm *fsm, uint64_t service);
 struct fsm_task_counts {
     /* Now. */
     uint64_t pending, assigned, running, held, services;

@@ -7,14 +7,14 @@
 #include <bsd/sys/tree.h>
 
 #include "state/bytes.h"
-#include "state/state_machine.h"
+#include "state/services.h"
 
 /* The functions of a red-black tree, for one file: RB_GENERATE_STATIC, which needs an `__unused` that libbsd
  * leaves undefined on Linux. */
 #define TABLE_TREE(name, row, link, compare)                                                                 \
     RB_GENERATE_INTERNAL(name, row, link, compare, __attribute__((unused)) static)
 
-enum { FSM_TABLES = 6 };
+enum { FSM_TABLES = 7 };
 
 struct kv;
 struct drones;
@@ -22,6 +22,7 @@ struct tasks;
 struct sessions;
 struct entries;
 struct leases;
+struct data;
 
 /* Rows that a dump saved before they changed. In small parts, since all of them together can be as large as
  * the state: freeing that at once would block the thread that owns the state machine. */
@@ -68,6 +69,7 @@ struct fsm {
     struct sessions *sessions;
     struct entries *entries;
     struct leases *leases;
+    struct data *data;
     /* The clock of leases, and the term of the last command that moved it; see leases.c. */
     int64_t lease_time_ms;
     uint64_t lease_term;
@@ -94,7 +96,8 @@ struct fsm_table {
     /* Continues `hash` with the whole table. `scratch` is for the table's use. */
     uint64_t (*digest)(const struct fsm *fsm, uint64_t hash, struct hive_buffer *scratch);
 };
-extern const struct fsm_table kv_table, drones_table, tasks_table, results_table, entries_table, leases_table;
+extern const struct fsm_table kv_table, drones_table, tasks_table, results_table, entries_table, leases_table,
+    data_table;
 extern const struct fsm_table *const fsm_tables[FSM_TABLES];
 
 /* True if the current dump still lacks this row, which the caller then appends. `row_dump` is the row's
@@ -122,6 +125,8 @@ struct entries *entries_create(void);
 void entries_destroy(struct entries *entries);
 struct leases *leases_create(void);
 void leases_destroy(struct leases *leases);
+struct data *data_create(void);
+void data_destroy(struct data *table);
 
 /* Each applies one command, of log entry `index`. `*result` is FSM_OK at first. */
 typedef void fsm_apply_function(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
@@ -130,7 +135,9 @@ fsm_apply_function kv_put, kv_delete, kv_expire, kv_look;
 fsm_apply_function txn_apply;
 fsm_apply_function drones_register, drones_remove, drones_drain;
 fsm_apply_function tasks_submit, tasks_assign, tasks_update, tasks_release, tasks_stop, tasks_spawn,
-    tasks_scale, tasks_change, tasks_restart;
+    tasks_scale, tasks_change, tasks_restart, tasks_step, tasks_rollback, tasks_progress, tasks_move,
+    tasks_give_up;
+fsm_apply_function data_delete, data_forget;
 fsm_apply_function entries_append;
 fsm_apply_function leases_grant, leases_renew, leases_revoke;
 
@@ -162,15 +169,34 @@ void drones_drop_task(struct drones *drones, struct fsm_bytes address);
 /* Counts a task from a dump. False if there is no such drone. */
 bool drones_load_task(struct drones *drones, struct fsm_bytes address);
 
-/* The drone was removed: its assigned tasks are pending again, its running ones are lost. */
+/* The drone was removed: its assigned tasks are pending again, its started ones unreachable or lost. */
 void tasks_on_drone_removed(struct fsm *fsm, const char *drone, int64_t time_ms);
-/* The drone is drained: its tasks that can be restarted move to other drones. */
+/* The drone was added: its unreachable tasks are its own again. Returns their number. */
+uint32_t tasks_on_drone_added(struct fsm *fsm, const char *drone);
+/* The drain of the drone begins. Before format 4, its tasks that can be restarted move at once. */
 void tasks_on_drone_drained(struct fsm *fsm, const char *drone);
 /* For a restored cluster; see fsm_begin_at. */
 void tasks_hold(struct fsm *fsm);
 void drones_clear(struct fsm *fsm);
 /* Sets the numbers of all tasks that ever finished, from the head of a dump. The rows give the others. */
 void tasks_load_counts(struct tasks *tasks, const struct fsm_task_counts *ever);
+
+/* The newest unfinished instance whose data has this name; 0: none. */
+uint64_t tasks_find_with_data(const struct fsm *fsm, const char *name);
+/* Whether a pending instance with a slot may be assigned to the drone that has this store. */
+enum fsm_status data_check(const struct fsm *fsm, const struct fsm_task *instance, struct fsm_bytes store);
+/* It was assigned. */
+void data_bind(struct fsm *fsm, const struct fsm_task *instance, struct fsm_bytes store);
+
+/* Gives the service a new revision: the command's description, or its own again if the command has none. */
+void revisions_add(struct fsm_task *service, uint64_t index, const struct fsm_command *command);
+/* Records what has become of the present revision, and goes on with the existing revision `next`. */
+void revisions_judge(struct fsm_task *service, enum fsm_revision_state state, const char *detail,
+                     uint32_t next);
+/* The goal of a rollback to `wanted` (0: the previous description), or 0 if there is none. */
+uint32_t revisions_choose(const struct fsm_task *service, uint32_t wanted);
+/* For a task from a dump. */
+bool revisions_are_valid(const struct fsm_task *task);
 
 /* What the head of a dump has of the entries, besides their number: 16 bytes. */
 void entries_put_head(const struct fsm *fsm, struct hive_buffer *out);

@@ -1,9 +1,11 @@
-/* The table of tasks. A tree finds them by number, and another one those that are on a drone. Each is also in
+/* The table of tasks. Trees find them by number, by drone, and by service. Each is also in
  * one of three lists: the unfinished ones, so that the scheduler does not visit finished ones, and finished
  * texts and programs in the order of their end, so that the oldest can be removed.
  *
- * The fields that came with format 2 change only in clusters of this format: otherwise, a queen that has
+ * The fields that came with a format change only in clusters of this format: otherwise, a queen that has
  * loaded a snapshot of an older format would differ from one that has applied the same commands. */
+#include <inttypes.h>
+
 #include "hive/memory.h"
 #include "state/tables.h"
 
@@ -11,6 +13,8 @@ struct task_row {
     RB_ENTRY(task_row) by_number;
     /* Only while it is assigned or running. */
     RB_ENTRY(task_row) by_drone;
+    /* Only while it is an unfinished instance. */
+    RB_ENTRY(task_row) by_service;
     /* In one of the three lists. */
     TAILQ_ENTRY(task_row) link;
     /* See struct dump. */
@@ -23,6 +27,7 @@ struct task_row {
 
 RB_HEAD(task_tree, task_row);
 RB_HEAD(drone_tasks, task_row);
+RB_HEAD(instance_tree, task_row);
 TAILQ_HEAD(task_list, task_row);
 
 /* Ordered by their end. Only the newest are kept. */
@@ -36,6 +41,7 @@ struct tasks {
     struct task_tree rows;
     size_t count;
     struct drone_tasks on_drones;
+    struct instance_tree instances;
     /* Ordered by number. */
     struct task_list unfinished;
     uint64_t unfinished_bytes; /* sum of row_bytes */
@@ -48,10 +54,10 @@ struct tasks {
 };
 
 /* What counts against the limits in bytes: what the client sent, and an estimate of the rest. It is the same
- * on all queens, and changes only in tasks_change. */
+ * on all queens, and changes only with the description of a service. */
 static uint64_t row_bytes(const struct task_row *row)
 {
-    return 512 + row->task.text.size + row->task.spec.size;
+    return 512 + row->task.text.size + row->task.spec.size + row->task.revisions.size;
 }
 
 /* Called before the row changes or is removed, so that a dump gets the old version. */
@@ -69,6 +75,13 @@ static int row_compare_drone(const struct task_row *a, const struct task_row *b)
     return order ? order : row_compare(a, b);
 }
 
+static int row_compare_service(const struct task_row *a, const struct task_row *b)
+{
+    int order = (a->task.service > b->task.service) - (a->task.service < b->task.service);
+    return order ? order : row_compare(a, b);
+}
+
+TABLE_TREE(instance_tree, task_row, by_service, row_compare_service)
 TABLE_TREE(task_tree, task_row, by_number, row_compare)
 TABLE_TREE(drone_tasks, task_row, by_drone, row_compare_drone)
 
@@ -91,6 +104,8 @@ static void row_destroy(struct task_row *row)
     free((void *)row->task.ports);
     free((void *)row->task.drone);
     free((void *)row->task.detail);
+    free((void *)row->task.drained_from);
+    free((void *)row->task.revisions.data);
     free(row);
 }
 
@@ -117,6 +132,15 @@ static struct task_row *row_find(struct tasks *tasks, uint64_t number)
     return RB_FIND(task_tree, &tasks->rows, &(struct task_row){.task.number = number});
 }
 
+/* The first unfinished instance of the service, or the one after `row`; NULL: there is none. */
+static struct task_row *next_instance(const struct fsm *fsm, uint64_t service, struct task_row *row)
+{
+    struct task_row *next =
+        row ? RB_NEXT(instance_tree, , row)
+            : RB_NFIND(instance_tree, &fsm->tasks->instances, &(struct task_row){.task.service = service});
+    return next && next->task.service == service ? next : NULL;
+}
+
 /* The counter for tasks of that state. */
 static uint64_t *count_of(struct fsm_task_counts *counts, enum fsm_task_state state)
 {
@@ -139,8 +163,12 @@ static bool is_on_drone(enum fsm_task_state state)
 static void set_state(struct fsm *fsm, struct task_row *row, enum fsm_task_state state)
 {
     row_save(fsm, row);
-    if (is_on_drone(row->task.state) && !is_on_drone(state))
+    if (is_on_drone(row->task.state) && !is_on_drone(state)) {
         RB_REMOVE(drone_tasks, &fsm->tasks->on_drones, row);
+        row->task.is_unreachable = false;
+        row->task.local_restarts = 0;
+    }
+    row->task.is_unready &= state == FSM_TASK_ASSIGNED;
     --*count_of(&fsm->tasks->counts, row->task.state);
     ++*count_of(&fsm->tasks->counts, state);
     row->task.state = state;
@@ -256,6 +284,8 @@ static void finish(struct fsm *fsm, struct task_row *row, enum fsm_task_state st
     fsm_text_replace(&row->task.detail, detail);
     row->task.finished_at_ms = time_ms;
     row->end = ++tasks->finished_ever;
+    if (row->task.service)
+        RB_REMOVE(instance_tree, &tasks->instances, row);
     TAILQ_REMOVE(&tasks->unfinished, row, link);
     tasks->unfinished_bytes -= row_bytes(row);
     struct finished_tasks *finished = add_finished(tasks, row);
@@ -314,6 +344,9 @@ static void add(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     row->task.replicas = command->replicas;
     row->task.service = service ? service->number : 0;
     row->task.changed_index = service ? service->changed_index : 0;
+    row->task.revision = service ? service->revision : 1;
+    row->task.slot = command->slot;
+    row->task.replaces = command->instance;
     row->task.submitted_at_ms = command->time_ms;
     row->task.restart = command->restart;
     row->task.exit_code = FSM_NO_EXIT_CODE;
@@ -324,6 +357,9 @@ static void add(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     fsm_text_replace(&row->task.drone, fsm_bytes_of(""));
     fsm_text_replace(&row->task.detail, fsm_bytes_of(""));
     fsm_text_replace(&row->task.ports, fsm_bytes_of(""));
+    fsm_text_replace(&row->task.drained_from, fsm_bytes_of(""));
+    if (service)
+        RB_INSERT(instance_tree, &tasks->instances, row);
     row->dump = fsm->dump.number;
     RB_INSERT(task_tree, &tasks->rows, row);
     tasks->count++;
@@ -341,6 +377,19 @@ void tasks_submit(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     add(fsm, index, command, NULL, result);
 }
 
+static void add_instance(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                         const struct fsm_task *service, struct fsm_result *result)
+{
+    const struct fsm_command instance = {.time_ms = command->time_ms,
+                                         .name = fsm_bytes_of(service->name),
+                                         .kind = fsm_bytes_of(service->kind),
+                                         .spec = service->spec,
+                                         .restart = service->restart,
+                                         .slot = command->slot,
+                                         .instance = command->instance};
+    add(fsm, index, &instance, service, result);
+}
+
 void tasks_spawn(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                  struct fsm_result *result)
 {
@@ -351,12 +400,7 @@ void tasks_spawn(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
         result->status = service ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;
     }
-    const struct fsm_command instance = {.time_ms = command->time_ms,
-                                         .name = fsm_bytes_of(service->task.name),
-                                         .kind = fsm_bytes_of(service->task.kind),
-                                         .spec = service->task.spec,
-                                         .restart = service->task.restart};
-    add(fsm, index, &instance, &service->task, result);
+    add_instance(fsm, index, command, &service->task, result);
 }
 
 void tasks_assign(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
@@ -369,7 +413,11 @@ void tasks_assign(struct fsm *fsm, uint64_t index, const struct fsm_command *com
         result->status = FSM_CONFLICT;
         return;
     }
-    result->status = row ? drones_add_task(fsm->drones, command->drone) : FSM_NOT_FOUND;
+    result->status = !row             ? FSM_NOT_FOUND
+                     : row->task.slot ? data_check(fsm, &row->task, command->store)
+                                      : FSM_OK;
+    if (result->status == FSM_OK)
+        result->status = drones_add_task(fsm->drones, command->drone);
     if (result->status != FSM_OK)
         return;
     set_state(fsm, row, FSM_TASK_ASSIGNED);
@@ -378,6 +426,8 @@ void tasks_assign(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     row->task.assigned_at_ms = command->time_ms;
     row->task.attempt++;
     result->attempt = row->task.attempt;
+    if (row->task.slot)
+        data_bind(fsm, &row->task, command->store);
     if (fsm->format < 2)
         return;
     fsm_text_replace(&row->task.detail, fsm_bytes_of(""));
@@ -404,12 +454,13 @@ static bool has_run_well(const struct fsm_task *task, enum fsm_task_state end, i
 }
 
 /* The pause before the next attempt, which is longer each time. */
-static int64_t restart_pause_ms(struct fsm_task *task)
+static int64_t restart_pause_ms(const struct fsm *fsm, struct fsm_task *task)
 {
     int64_t pause_ms = HIVE_RESTART_FIRST_MS;
     for (uint32_t i = 0; i < task->restarts && pause_ms < HIVE_RESTART_MOST_MS; i++)
         pause_ms *= 2;
     task->restarts++;
+    task->failures += fsm->format >= 4;
     return pause_ms < HIVE_RESTART_MOST_MS ? pause_ms : HIVE_RESTART_MOST_MS;
 }
 
@@ -428,9 +479,11 @@ static void end_attempt(struct fsm *fsm, struct task_row *row, enum fsm_task_sta
         task->assigned_at_ms = 0;
         if (has_run_well(task, state, time_ms))
             task->restarts = 0;
+        if (has_run_well(task, FSM_TASK_FAILED, time_ms))
+            task->failures = 0;
         /* The loss of a drone, or that it is drained, is no fault of the program. */
         bool must_pause = state != FSM_TASK_LOST && state != FSM_TASK_STOPPED && !task->must_restart;
-        task->not_before_ms = must_pause ? time_ms + restart_pause_ms(task) : 0;
+        task->not_before_ms = must_pause ? time_ms + restart_pause_ms(fsm, task) : 0;
         task->is_moving = task->must_restart = false;
     }
     fsm_text_replace(&task->ports, fsm_bytes_of(""));
@@ -473,7 +526,7 @@ static enum worth worth_of(const struct fsm_task *task, const struct fsm_task *s
     return task->changed_index != service->changed_index ? WORTH_OUTDATED : WORTH_UP;
 }
 
-/* Stops instances of a service that has too many: those that are needed least, and the newest of them. */
+/* Stops instances of a service that has too many: those that are needed least, and the newest of them. From format 4 on, this only stops all: otherwise, the leader chooses. */
 static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_t time_ms)
 {
     struct task_row *row, *before;
@@ -544,8 +597,8 @@ void tasks_scale(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;
     }
-    /* A failing instance is what halts an update. Without it, a healthy one would be replaced next. */
-    if (row->task.outdated && command->replicas && command->replicas < row->task.instances)
+    /* Before format 4, a failing instance is what halts an update. Without it, a healthy one would be replaced next. */
+    if (fsm->format < 4 && row->task.outdated && command->replicas && command->replicas < row->task.instances)
         result->task = find_failing(fsm->tasks, &row->task, command->time_ms);
     if (result->task) {
         result->status = FSM_CONFLICT;
@@ -553,7 +606,158 @@ void tasks_scale(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
     }
     set_state(fsm, row, row->task.state);
     row->task.replicas = command->replicas;
-    stop_surplus(fsm, row, command->time_ms);
+    if (fsm->format < 4 || !command->replicas)
+        stop_surplus(fsm, row, command->time_ms);
+}
+
+/* ---- revisions and steps of services ---- */
+
+static void judge(struct fsm *fsm, struct task_row *service, enum fsm_revision_state state,
+                  const char *detail, uint32_t next)
+{
+    row_save(fsm, service);
+    fsm->tasks->unfinished_bytes -= row_bytes(service);
+    revisions_judge(&service->task, state, detail, next);
+    fsm->tasks->unfinished_bytes += row_bytes(service);
+}
+
+/* The service has got another revision. After a rollback, instances of that one may still be there. */
+static void begin_change(struct fsm *fsm, struct fsm_task *service, uint32_t rolled_back_from,
+                         const char *detail)
+{
+    service->is_changing = true;
+    service->has_made_room = false;
+    service->rolled_back_from = rolled_back_from;
+    fsm_text_replace(&service->detail, fsm_bytes_of(detail));
+    service->outdated = 0;
+    for (struct task_row *row = NULL; (row = next_instance(fsm, service->number, row));)
+        service->outdated += !row->task.is_stopping && row->task.changed_index != service->changed_index;
+}
+
+static bool seems_to_work(const struct fsm *fsm, const struct fsm_task *service)
+{
+    for (struct task_row *row = NULL; (row = next_instance(fsm, service->number, row));)
+        if (row->task.changed_index == service->changed_index && fsm_task_is_ready(&row->task) &&
+            !row->task.failures)
+            return true;
+    return false;
+}
+
+static void revise(struct fsm *fsm, uint64_t index, struct task_row *service,
+                   const struct fsm_command *command, struct fsm_result *result)
+{
+    struct fsm_task *task = &service->task;
+
+    /* A full table must not prevent updates, but old descriptions must not grow without a limit either. */
+    if (fsm->tasks->unfinished_bytes > HIVE_TASKS_UNFINISHED_BYTES + HIVE_TASKS_UNFINISHED_BYTES / 8) {
+        result->status = FSM_FULL;
+        return;
+    }
+    /* An update that comes before the leader has completed any revision needs a way back, too. */
+    if (!task->good_revision && seems_to_work(fsm, task))
+        judge(fsm, service, FSM_REVISION_GOOD, "", task->revision);
+    row_save(fsm, service);
+    fsm->tasks->unfinished_bytes -= row_bytes(service);
+    revisions_add(task, index, command);
+    fsm->tasks->unfinished_bytes += row_bytes(service);
+    begin_change(fsm, task, 0, "");
+    result->attempt = task->revision;
+}
+
+static void roll_back(struct fsm *fsm, struct task_row *service, enum fsm_revision_state state,
+                      const char *detail, uint32_t goal)
+{
+    uint32_t from = service->task.revision;
+    judge(fsm, service, state, detail, goal);
+    begin_change(fsm, &service->task, from, detail);
+}
+
+void tasks_rollback(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                    struct fsm_result *result)
+{
+    struct task_row *row = row_find(fsm->tasks, command->task);
+
+    (void)index;
+    if (row && row->task.state == FSM_TASK_SERVICE)
+        result->attempt = revisions_choose(&row->task, command->revision);
+    if (!row || !result->attempt)
+        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+    else if (result->attempt != row->task.revision)
+        roll_back(fsm, row, FSM_REVISION_UNDONE, "", result->attempt);
+}
+
+/* False if there is no revision to return to. */
+static bool fail_revision(struct fsm *fsm, struct task_row *service, const struct fsm_task *instance)
+{
+    char detail[HIVE_ERROR_BYTES];
+
+    if (!service->task.good_revision || service->task.good_revision == service->task.revision)
+        return false;
+    snprintf(detail, sizeof detail,
+             "task-%" PRIu64 " does not stay up: %.400s; see 'hive logs task-%" PRIu64 "'", instance->number,
+             *instance->detail ? instance->detail : "exit code 0", instance->number);
+    roll_back(fsm, service, FSM_REVISION_FAILED, detail, service->task.good_revision);
+    return true;
+}
+
+/* False if it is not on a draining drone. */
+static bool move(struct fsm *fsm, struct task_row *row)
+{
+    struct fsm_drone drone;
+
+    if (!is_on_drone(row->task.state) || !fsm_drone_get(fsm, row->task.drone, &drone) || !drone.is_draining)
+        return false;
+    row_save(fsm, row);
+    row->task.is_moving = true;
+    return true;
+}
+
+/* False if the step is not possible. */
+static bool step_instance(struct fsm *fsm, struct task_row *service, const struct fsm_command *command)
+{
+    struct task_row *row = row_find(fsm->tasks, command->instance);
+
+    if (!row || row->task.service != service->task.number || row->end || row->task.is_stopping)
+        return false;
+    if (!command->ready && fsm_task_is_ready(&row->task)) /* it was not when the leader chose it */
+        return false;
+    if (command->step == FSM_STEP_FAIL)
+        return fail_revision(fsm, service, &row->task);
+    if (command->step == FSM_STEP_MOVE)
+        return move(fsm, row);
+    if (command->step != FSM_STEP_STOP && command->step != FSM_STEP_MAKE_ROOM)
+        return false;
+    row_save(fsm, service);
+    service->task.has_made_room |= command->step == FSM_STEP_MAKE_ROOM;
+    stop(fsm, row, command->time_ms);
+    return true;
+}
+
+/* Other commands can come between the leader's decision and its step, and a step can be proposed twice. */
+static bool is_as_observed(const struct fsm *fsm, const struct fsm_task *service,
+                           const struct fsm_command *command)
+{
+    return service->state == FSM_TASK_SERVICE && service->revision == command->revision &&
+           service->replicas == command->replicas && service->instances == command->instances &&
+           (!command->ready || fsm_ready_instances(fsm, service->number) >= command->ready);
+}
+
+void tasks_step(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
+{
+    struct task_row *service = row_find(fsm->tasks, command->task);
+
+    if (!service || !is_as_observed(fsm, &service->task, command)) {
+        result->status = service ? FSM_CONFLICT : FSM_NOT_FOUND;
+    } else if (command->step == FSM_STEP_START) {
+        add_instance(fsm, index, command, &service->task, result);
+    } else if (command->step == FSM_STEP_COMPLETE) {
+        judge(fsm, service, FSM_REVISION_GOOD, "", service->task.revision);
+        service->task.is_changing = false;
+    } else if (step_instance(fsm, service, command)) {
+        result->task = command->instance;
+    } else {
+        result->status = FSM_CONFLICT;
+    }
 }
 
 void tasks_change(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
@@ -569,6 +773,10 @@ void tasks_change(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     if (command->spec.size > row->task.spec.size &&
         tasks->unfinished_bytes + command->spec.size - row->task.spec.size > HIVE_TASKS_UNFINISHED_BYTES) {
         result->status = FSM_FULL;
+        return;
+    }
+    if (fsm->format >= 4) {
+        revise(fsm, index, row, command, result);
         return;
     }
     set_state(fsm, row, row->task.state);
@@ -609,7 +817,9 @@ void tasks_restart(struct fsm *fsm, uint64_t index, const struct fsm_command *co
     }
     set_state(fsm, row, task->state);
     result->task = task->number;
-    if (task->state == FSM_TASK_SERVICE) {
+    if (task->state == FSM_TASK_SERVICE && fsm->format >= 4) {
+        revise(fsm, index, row, command, result);
+    } else if (task->state == FSM_TASK_SERVICE) {
         task->changed_index = index;
         task->outdated = task->instances;
     } else if (task->state == FSM_TASK_PENDING) {
@@ -621,7 +831,7 @@ void tasks_restart(struct fsm *fsm, uint64_t index, const struct fsm_command *co
 }
 
 /* The first task on the drone, or the one after `row`; NULL: there is none. */
-static struct task_row *next_on_drone(struct fsm *fsm, const char *drone, struct task_row *row)
+static struct task_row *next_on_drone(const struct fsm *fsm, const char *drone, struct task_row *row)
 {
     struct task_row *next =
         row ? RB_NEXT(drone_tasks, , row)
@@ -629,8 +839,37 @@ static struct task_row *next_on_drone(struct fsm *fsm, const char *drone, struct
     return next && strcmp(next->task.drone, drone) == 0 ? next : NULL;
 }
 
+/* The progress of a drain is that of the programs which the drone had when it began. */
+static void mark_drained(struct fsm *fsm, const char *drone)
+{
+    struct task_row *row;
+
+    RB_FOREACH(row, task_tree, &fsm->tasks->rows) {
+        const struct fsm_task *task = &row->task;
+        bool is_there =
+            task->spec.size && !row->end && task->state != FSM_TASK_HELD && strcmp(task->drone, drone) == 0;
+        if (is_there == (strcmp(task->drained_from, drone) == 0))
+            continue;
+        row_save(fsm, row);
+        fsm_text_replace(&row->task.drained_from, fsm_bytes_of(is_there ? drone : ""));
+    }
+}
+
+void tasks_move(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
+{
+    struct task_row *row = row_find(fsm->tasks, command->task);
+
+    (void)index;
+    if (!row || row->task.attempt != command->attempt || !move(fsm, row))
+        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+}
+
 void tasks_on_drone_drained(struct fsm *fsm, const char *drone)
 {
+    if (fsm->format >= 4) {
+        mark_drained(fsm, drone);
+        return;
+    }
     for (struct task_row *row = next_on_drone(fsm, drone, NULL); row; row = next_on_drone(fsm, drone, row)) {
         if (row->task.restart == FSM_RESTART_NEVER)
             continue;
@@ -689,15 +928,20 @@ void tasks_release(struct fsm *fsm, uint64_t index, const struct fsm_command *co
     }
 }
 
-/* True if the command is about the current assignment, and moves its state forward or returns the task before
- * it has started. */
+/* ---- reports of drones ---- */
+
+static bool is_about_assignment(const struct fsm_task *task, const struct fsm_command *command)
+{
+    return is_on_drone(task->state) && !task->is_unreachable && command->attempt == task->attempt &&
+           fsm_bytes_compare(command->drone, fsm_bytes_of(task->drone)) == 0;
+}
+
+/* True if the command moves the state forward, or returns the task before it has started. */
 static bool update_fits(const struct fsm_task *task, const struct fsm_command *command)
 {
-    if (!is_on_drone(task->state))
-        return false;
-    bool is_returned = command->state == FSM_TASK_PENDING && task->state == FSM_TASK_ASSIGNED;
-    return (command->state > task->state || is_returned) && command->attempt == task->attempt &&
-           fsm_bytes_compare(command->drone, fsm_bytes_of(task->drone)) == 0;
+    bool is_returned =
+        command->state == FSM_TASK_PENDING && task->state == FSM_TASK_ASSIGNED && !task->is_unready;
+    return is_about_assignment(task, command) && (command->state > task->state || is_returned);
 }
 
 static void note_last_end(const struct fsm_task_event *event, void *context)
@@ -751,21 +995,137 @@ void tasks_update(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     bool must_pause = command->state == FSM_TASK_LOST && is_lost_again(&row->task, command->time_ms);
     end_attempt(fsm, row, command->state, command->detail, command->time_ms);
     if (must_pause)
-        row->task.not_before_ms = command->time_ms + restart_pause_ms(&row->task);
+        row->task.not_before_ms = command->time_ms + restart_pause_ms(fsm, &row->task);
 }
+
+static void count_local_restarts(struct fsm *fsm, struct task_row *row, const struct fsm_command *command)
+{
+    struct fsm_task *task = &row->task;
+
+    if (has_run_well(task, FSM_TASK_FAILED, command->time_ms))
+        task->restarts = task->failures = 0;
+    task->restarts += command->restarts - task->local_restarts;
+    task->failures += command->restarts - task->local_restarts;
+    task->local_restarts = command->restarts;
+    add_event(fsm, row, FSM_TASK_FAILED, command->detail, command->time_ms);
+}
+
+void tasks_progress(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                    struct fsm_result *result)
+{
+    struct task_row *row = row_find(fsm->tasks, command->task);
+
+    (void)index;
+    if (!row || !row->task.spec.size || !is_about_assignment(&row->task, command)) {
+        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+        return;
+    }
+    set_state(fsm, row, command->ready ? FSM_TASK_RUNNING : FSM_TASK_ASSIGNED);
+    if (command->restarts > row->task.local_restarts)
+        count_local_restarts(fsm, row, command);
+    row->task.is_unready = !command->ready;
+    row->task.started_at_ms = command->ready ? command->time_ms : 0;
+    fsm_text_replace(&row->task.ports, command->ready ? command->ports : fsm_bytes_of(""));
+    if (command->ready)
+        add_event(fsm, row, FSM_TASK_RUNNING, fsm_bytes_of(""), command->time_ms);
+}
+
+/* ---- lost drones ---- */
+
+#define LOST_WHILE_RUNNING "its drone was lost while it ran"
 
 void tasks_on_drone_removed(struct fsm *fsm, const char *drone, int64_t time_ms)
 {
     const char *unreported = "its drone was lost before it reported a start";
-    struct task_row *row;
 
-    while ((row = next_on_drone(fsm, drone, NULL)))
-        if (row->task.state == FSM_TASK_RUNNING)
-            end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of("its drone was lost while it ran"), time_ms);
-        else if (row->task.is_stopping) /* it may run without having passed its check */
+    for (struct task_row *row = next_on_drone(fsm, drone, NULL), *next; row; row = next) {
+        struct fsm_task *task = &row->task;
+        bool has_started = task->state == FSM_TASK_RUNNING || task->is_unready;
+        next = next_on_drone(fsm, drone, row);
+        row_save(fsm, row);
+        if (has_started && fsm->format >= 4 && task->spec.size)
+            task->is_unreachable = true;
+        else if (has_started)
+            end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of(LOST_WHILE_RUNNING), time_ms);
+        else if (task->is_stopping) /* it may run without having passed its check */
             end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of(unreported), time_ms);
         else
             return_task(fsm, row, unreported, time_ms);
+    }
+}
+
+uint32_t tasks_on_drone_added(struct fsm *fsm, const char *drone)
+{
+    uint32_t count = 0;
+
+    for (struct task_row *row = NULL; (row = next_on_drone(fsm, drone, row)); count++) {
+        row_save(fsm, row);
+        row->task.is_unreachable = false;
+    }
+    return count;
+}
+
+void tasks_give_up(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                   struct fsm_result *result)
+{
+    struct task_row *row = row_find(fsm->tasks, command->task);
+
+    (void)index;
+    if (!row || !row->task.is_unreachable || row->task.attempt != command->attempt)
+        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+    else
+        end_attempt(fsm, row, FSM_TASK_LOST, fsm_bytes_of(LOST_WHILE_RUNNING), command->time_ms);
+}
+
+/* ---- reading ---- */
+
+bool fsm_task_is_on_drone(const struct fsm_task *task)
+{
+    return is_on_drone(task->state);
+}
+
+bool fsm_task_is_ready(const struct fsm_task *task)
+{
+    return task->state == FSM_TASK_RUNNING && !task->is_stopping && !task->is_moving && !task->is_unreachable;
+}
+
+uint32_t fsm_ready_instances(const struct fsm *fsm, uint64_t service)
+{
+    uint32_t count = 0;
+
+    for (struct task_row *row = NULL; (row = next_instance(fsm, service, row));)
+        count += fsm_task_is_ready(&row->task);
+    return count;
+}
+
+void fsm_task_each_instance(const struct fsm *fsm, uint64_t service,
+                            bool (*visit)(const struct fsm_task *task, void *context), void *context)
+{
+    struct task_row *row = next_instance(fsm, service, NULL);
+
+    while (row && visit(&row->task, context))
+        row = next_instance(fsm, service, row);
+}
+
+void fsm_task_each_on_drone(const struct fsm *fsm, const char *address,
+                            bool (*visit)(const struct fsm_task *task, void *context), void *context)
+{
+    struct task_row *row = next_on_drone(fsm, address, NULL);
+
+    while (row && visit(&row->task, context))
+        row = next_on_drone(fsm, address, row);
+}
+
+uint64_t tasks_find_with_data(const struct fsm *fsm, const char *name)
+{
+    const struct task_row *row;
+
+    TAILQ_FOREACH_REVERSE(row, &fsm->tasks->unfinished, task_list, link) {
+        const struct fsm_data *data = fsm_data_of(fsm, &row->task);
+        if (data && strcmp(data->name, name) == 0)
+            return row->task.number;
+    }
+    return 0;
 }
 
 bool fsm_task_get(const struct fsm *fsm, uint64_t number, struct fsm_task *task)
@@ -805,6 +1165,24 @@ struct fsm_task_counts fsm_task_counts(const struct fsm *fsm)
 
 /* ---- dump ---- */
 
+enum { FLAG_UNREADY = 1, FLAG_UNREACHABLE = 2, FLAG_CHANGING = 4, FLAG_MADE_ROOM = 8, FLAGS_END = 16 };
+
+static void encode_format_4(const struct fsm_task *task, struct hive_buffer *out)
+{
+    unsigned flags = (task->is_unready ? FLAG_UNREADY : 0) | (task->is_unreachable ? FLAG_UNREACHABLE : 0) |
+                     (task->is_changing ? FLAG_CHANGING : 0) | (task->has_made_room ? FLAG_MADE_ROOM : 0);
+    bytes_put_number(out, flags, 1);
+    bytes_put_number(out, task->failures, 4);
+    bytes_put_number(out, task->local_restarts, 4);
+    bytes_put_number(out, task->slot, 4);
+    bytes_put_number(out, task->replaces, 8);
+    bytes_put_number(out, task->revision, 4);
+    bytes_put_number(out, task->good_revision, 4);
+    bytes_put_number(out, task->rolled_back_from, 4);
+    bytes_put_string(out, fsm_bytes_of(task->drained_from));
+    bytes_put_string(out, task->revisions);
+}
+
 static void row_encode(const struct task_row *row, unsigned format, struct hive_buffer *out)
 {
     const struct fsm_task *task = &row->task;
@@ -838,6 +1216,8 @@ static void row_encode(const struct task_row *row, unsigned format, struct hive_
         bytes_put_number(out, task->changed_index, 8);
         bytes_put_string(out, fsm_bytes_of(task->ports));
     }
+    if (format >= 4 && task->spec.size)
+        encode_format_4(task, out);
     dump_row_end(out, at);
 }
 
@@ -932,10 +1312,36 @@ static const char *load_more(struct bytes_reader *reader, struct fsm_task *task,
     return events < 0 || events > HIVE_TASK_EVENTS ? "its events are not valid" : NULL;
 }
 
+/* The same for format 4. */
+static const char *load_format_4(struct bytes_reader *reader, struct fsm_task *task,
+                                 struct fsm_bytes *drained_from)
+{
+    uint64_t flags = bytes_get_number(reader, 1);
+    task->is_unready = flags & FLAG_UNREADY;
+    task->is_unreachable = flags & FLAG_UNREACHABLE;
+    task->is_changing = flags & FLAG_CHANGING;
+    task->has_made_room = flags & FLAG_MADE_ROOM;
+    task->failures = (uint32_t)bytes_get_number(reader, 4);
+    task->local_restarts = (uint32_t)bytes_get_number(reader, 4);
+    task->slot = (uint32_t)bytes_get_number(reader, 4);
+    task->replaces = bytes_get_number(reader, 8);
+    task->revision = (uint32_t)bytes_get_number(reader, 4);
+    task->good_revision = (uint32_t)bytes_get_number(reader, 4);
+    task->rolled_back_from = (uint32_t)bytes_get_number(reader, 4);
+    if (!bytes_get_text(reader, 0, HIVE_ADDRESS_BYTES - 1, drained_from) ||
+        !bytes_get_string(reader, 0, SIZE_MAX, &task->revisions))
+        return "it is cut short";
+    if (flags >= FLAGS_END || (task->is_unready && task->state != FSM_TASK_ASSIGNED) ||
+        (task->is_unreachable && !is_on_drone(task->state)))
+        return "its flags do not match its state";
+    return revisions_are_valid(task) ? NULL : "its revisions are not valid";
+}
+
 static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
     struct tasks *tasks = fsm->tasks;
-    struct fsm_task task = {.exit_code = FSM_NO_EXIT_CODE};
+    struct fsm_task task = {.exit_code = FSM_NO_EXIT_CODE, .revision = 1};
+    struct fsm_bytes drained_from = fsm_bytes_of("");
     struct fsm_bytes name, drone, detail, kind = fsm_bytes_of("text"), ports = fsm_bytes_of("");
 
     task.number = bytes_get_number(reader, 8);
@@ -951,6 +1357,8 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
         !bytes_get_text(reader, 0, HIVE_ERROR_BYTES - 1, &detail))
         return "one of its texts is too long or not valid text";
     const char *fault = fsm->format >= 2 ? load_more(reader, &task, &kind, &ports) : NULL;
+    if (!fault && fsm->format >= 4 && task.spec.size)
+        fault = load_format_4(reader, &task, &drained_from);
     if (!fault)
         fault = check(fsm, &task, end);
     if (fault)
@@ -968,6 +1376,8 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     row->task.name = hive_memdup(name.data, name.size);
     row->task.drone = hive_memdup(drone.data, drone.size);
     row->task.detail = hive_memdup(detail.data, detail.size);
+    row->task.drained_from = hive_memdup(drained_from.data, drained_from.size);
+    row->task.revisions.data = hive_memdup(task.revisions.data, task.revisions.size);
     row->end = end;
     RB_INSERT(task_tree, &tasks->rows, row);
     tasks->count++;
@@ -984,12 +1394,14 @@ static const char *add_unfinished(struct fsm *fsm, struct task_row *row)
     ++*count_of(&tasks->counts, row->task.state);
     if (!row->task.is_stopping)
         count_instance(fsm, row, 1);
+    if (row->task.service)
+        RB_INSERT(instance_tree, &tasks->instances, row);
     if (!is_on_drone(row->task.state))
         return NULL;
     RB_INSERT(drone_tasks, &tasks->on_drones, row);
-    if (!drones_load_task(fsm->drones, fsm_bytes_of(row->task.drone)))
-        return "a task is on a drone that does not exist";
-    return NULL;
+    if (drones_load_task(fsm->drones, fsm_bytes_of(row->task.drone)))
+        return row->task.is_unreachable ? "an unreachable task is on a drone that exists" : NULL;
+    return row->task.is_unreachable ? NULL : "a task is on a drone that does not exist";
 }
 
 static int compare_end(const void *first, const void *second)

@@ -19,16 +19,24 @@ struct hive_task {
     bool is_program;
     int exit_code, signal; /* -1 and 0: none */
     const char *restart, *last_outcome;
-    bool is_stopping, has_lost_output;
+    bool is_stopping, has_lost_output, has_started, is_unreachable;
     int64_t started_at_ms, restart_at_ms;
     int restarts;
     const cJSON *ports;
 
     bool is_service;
-    int replicas, instances, outdated;
+    int replicas, instances, outdated, ready, rolled_back_from;
+    const char *order;
+    bool has_stopped_first;
+
+    bool has_revision;
+    int revision;
+
+    bool has_progress;
+    const char *phase, *obstacle, *progress;
 
     bool is_instance;
-    const char *service;
+    const char *service, *data;
     bool is_superseded;
 
     bool has_up, is_up;

@@ -283,6 +283,8 @@ def tasks(api, cluster, queen):
     service = api.call(queen, "POST", "/submit_task", {"exec": program, "replicas": 1}).json()["id"]
     api.call(queen, "POST", f"/tasks/{service}/update", {"exec": {"argv": ["sleep", "1000"]}})
     api.call(queen, "POST", f"/tasks/{text}/update", {"container": container}, status=409)
+    api.call(queen, "POST", f"/tasks/{service}/rollback", {"revision": 1})
+    api.call(queen, "GET", f"/tasks/{service}")
     api.call(queen, "POST", f"/tasks/{service}/scale", {"replicas": 2})
     instance = await_(lambda: [task for task in api.call(queen, "GET", "/tasks").json()["tasks"] if task.get("service")], "it runs")
     api.call(queen, "GET", f"/tasks/{instance[0]['id']}")
@@ -314,9 +316,11 @@ def tasks(api, cluster, queen):
 
 
 def drones(api, cluster, queen):
-    address = cluster.drones[1].address
     api.call(queen, "GET", "/drones?limit=1")
-    api.call(queen, "POST", f"/drones/{address}/drain")
+    job = api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["sleep", "600"]}}).json()["id"]
+    address = cluster.await_task(job, "running")["drone"]
+    api.call(queen, "POST", f"/drones/{address}/drain?force=1")
+    assert api.call(queen, "GET", f"/drones/{address}/drain").json()["task"] == job
     await_(lambda: queen.health()["drones"][address].get("draining"), "the drone is drained")
     unwell = cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/unwell", "--engine", "/nowhere")
     await_(lambda: queen.health()["drones"].get(unwell.address, {}).get("warnings"), "a drone warns")

@@ -99,14 +99,29 @@ bool controller_is_up(struct controller *controller, uint64_t task)
     return false;
 }
 
-uint64_t controller_find_unconfirmed(struct controller *controller, const struct fsm *state,
-                                     const struct fsm_task *service, bool *was_asked)
+bool controller_service_progress(struct controller *controller, const struct fsm_task *service,
+                                 struct service_progress *progress)
 {
-    (void)controller;
-    (void)state;
-    (void)service;
-    *was_asked = false;
-    return 0;
+    (void)controller, (void)service, (void)progress;
+    return false;
+}
+
+bool controller_drain_progress(struct controller *controller, const char *address,
+                               struct drain_progress *progress)
+{
+    (void)controller, (void)address, (void)progress;
+    return false;
+}
+
+void controller_task_changed(struct controller *controller, const char *address, uint64_t task)
+{
+    (void)controller, (void)address, (void)task;
+}
+
+bool queen_is_behind(const struct queen *queen)
+{
+    (void)queen;
+    return false;
 }
 
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task)

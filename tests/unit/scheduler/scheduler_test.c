@@ -69,6 +69,13 @@ static struct live_drone *pick(const struct resources *needs, int64_t now_ms)
     return drone_health_pick(&health, needs, &no_failures, now_ms);
 }
 
+static struct resources needs_of(const struct fsm_task *task)
+{
+    struct policy policy;
+    policy_read(task, &policy);
+    return policy.needs;
+}
+
 static int set_up(void **state)
 {
     (void)state;
@@ -192,7 +199,7 @@ static void binpack_fills_a_drone_before_it_begins_another(void **state)
     struct resources needs;
     (void)state;
     tasks[0] = (struct fsm_task){.kind = "exec", .spec = {spec, sizeof spec - 1}};
-    scheduler_read_needs(&tasks[0], &needs);
+    needs = needs_of(&tasks[0]);
     for (int round = 0; round < 50; round++) { /* the first drone is a random one */
         start(3, 0);
         answers("a", &large, 0);
@@ -275,19 +282,13 @@ static void a_new_leader_waits_for_its_drones_before_it_chooses_among_them(void 
         start(3, 0);
         answers("a", &(struct resources){.exec = true}, 0);
         tasks[0].spec = (struct fsm_bytes){"{}", 2};
-        tasks[1] = (struct fsm_task){
-            .number = 2, .state = FSM_TASK_SERVICE, .replicas = 1, .instances = 1, .outdated = 1};
         take(0);
-        take(1);
         misses("b", 1);
         assert_int_equal(scheduler_begin(&scheduler, &tasks[0], 0, &drone), SCHEDULER_NOTHING);
-        assert_int_equal(scheduler_begin(&scheduler, &tasks[1], 0, &drone), SCHEDULER_NOTHING);
         if (!is_late)
             drone_health_remove(&health, drone_at("c"));
         assert_int_equal(scheduler_begin(&scheduler, &tasks[0], is_late * HEARTBEAT_MS, &drone),
                          SCHEDULER_ASSIGN);
-        assert_int_equal(scheduler_begin(&scheduler, &tasks[1], is_late * HEARTBEAT_MS, &drone),
-                         SCHEDULER_REPLACE);
     }
 }
 
@@ -577,12 +578,14 @@ static void a_program_goes_to_a_drone_that_offers_what_it_needs(void **state)
         {"{\"labels\":[\"disk=s\"]}", NULL, "labels"},
         {"{\"labels\":[\"zone=12\"]}", NULL, "labels"},
         {"{\"cpus\":3}", NULL, "CPUs"},
+        {"{\"start_timeout_s\":70}", "b", NULL},
+        {"{\"data\":true}", NULL, "keeps data"},
     };
     const struct resources small = {.exec = true, .cpus_milli = 1000, .memory_mb = 100},
                            large = {.exec = true,
                                     .cpus_milli = 2000,
                                     .memory_mb = 1000,
-                                    .labels = "zone=1,disk=ssd"};
+                                    .protocol = POLICY_PROTOCOL, .labels = "zone=1,disk=ssd"};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct resources needs;
@@ -591,7 +594,7 @@ static void a_program_goes_to_a_drone_that_offers_what_it_needs(void **state)
         answers("b", &large, 0);
         drone_health_count(&health, drone_at("b"), NULL, 1); /* so the other one is preferred */
         tasks[0].spec = (struct fsm_bytes){cases[i].spec, strlen(cases[i].spec)};
-        scheduler_read_needs(&tasks[0], &needs);
+        needs = needs_of(&tasks[0]);
         struct live_drone *drone = pick(&needs, 0);
         assert_string_equal(drone ? drone->address : "none", cases[i].drone ? cases[i].drone : "none");
         const char *reason = drone_health_explain(&health, &needs);
@@ -667,114 +670,6 @@ static void programs_that_no_drone_could_take_come_before_texts(void **state)
     assert_int_equal(scheduler_next_homeless(&scheduler), 0);
 }
 
-struct machine {
-    struct fsm *fsm;
-    uint64_t index;
-};
-
-static uint64_t apply(struct machine *machine, struct fsm_command command)
-{
-    struct hive_buffer bytes = {0};
-    struct fsm_result result;
-    fsm_command_encode(&command, &bytes);
-    fsm_apply(machine->fsm, ++machine->index, bytes.data, bytes.size, &result);
-    assert_int_equal(result.status, FSM_OK);
-    hive_buffer_finish(&bytes);
-    return result.task;
-}
-
-static struct fsm_bytes text(const char *value)
-{
-    return (struct fsm_bytes){value, strlen(value)};
-}
-
-static uint64_t start_instance(struct machine *machine, uint64_t service, const char *drone, int64_t time_ms)
-{
-    uint64_t task = apply(machine, (struct fsm_command){.type = FSM_TASK_SPAWN, .task = service});
-    apply(machine, (struct fsm_command){.type = FSM_TASK_ASSIGN, .task = task, .drone = text(drone)});
-    apply(machine, (struct fsm_command){.type = FSM_TASK_REPORT,
-                                        .task = task,
-                                        .drone = text(drone),
-                                        .attempt = 1,
-                                        .state = FSM_TASK_RUNNING,
-                                        .time_ms = time_ms});
-    struct fsm_task instance;
-    fsm_task_get(machine->fsm, task, &instance);
-    scheduler_take(&scheduler, task, &instance);
-    return task;
-}
-
-static void an_update_replaces_an_instance_when_all_new_ones_are_up(void **state)
-{
-    struct machine machine = {.fsm = fsm_create()};
-    struct fsm_task service;
-    (void)state;
-    start(0, 0);
-    fsm_set_format(machine.fsm, FSM_FORMAT);
-    apply(&machine, (struct fsm_command){
-                        .type = FSM_DRONE_REGISTER, .drone = text("a:1"), .name = text("a"), .capacity = 9});
-    uint64_t number = apply(&machine, (struct fsm_command){.type = FSM_TASK_CREATE,
-                                                           .kind = text("exec"),
-                                                           .spec = text("{}"),
-                                                           .restart = FSM_RESTART_ALWAYS,
-                                                           .replicas = 2});
-    start_instance(&machine, number, "a:1", 1);
-    uint64_t second = start_instance(&machine, number, "a:1", 1);
-    apply(&machine, (struct fsm_command){
-                        .type = FSM_TASK_CHANGE, .task = number, .kind = text("exec"), .spec = text("{} ")});
-    fsm_task_get(machine.fsm, number, &service);
-    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1 + HIVE_UPDATE_KNOWN_UP_MS),
-                     second);
-    apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = second});
-    struct fsm_task instance;
-    fsm_task_get(machine.fsm, start_instance(&machine, number, "a:1", 1000), &instance);
-    fsm_task_get(machine.fsm, number, &service);
-    /* Its age is not enough: its drone may be silent. */
-    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS), 0);
-    scheduler_set_up(&scheduler, instance.number, true);
-    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, 999 + HIVE_UPDATE_KNOWN_UP_MS), 0);
-    assert_int_not_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 + HIVE_UPDATE_KNOWN_UP_MS),
-                         0);
-    assert_int_not_equal(scheduler_replace(&scheduler, machine.fsm, &service, 1000 - HIVE_UPDATE_KNOWN_UP_MS),
-                         0);
-    fsm_destroy(machine.fsm);
-}
-
-static void an_update_does_not_rely_on_instances_on_suspect_drones(void **state)
-{
-    struct machine machine = {.fsm = fsm_create()};
-    struct fsm_task service, instance;
-    const int64_t later_ms = 1 + HIVE_UPDATE_KNOWN_UP_MS;
-    (void)state;
-    start(2, 0);
-    answers("b", &nothing, 0);
-    fsm_set_format(machine.fsm, FSM_FORMAT);
-    for (size_t i = 0; i < 2; i++)
-        apply(&machine, (struct fsm_command){.type = FSM_DRONE_REGISTER,
-                                             .drone = text(drones[i].address),
-                                             .name = text("name"),
-                                             .capacity = 9});
-    uint64_t number = apply(&machine, (struct fsm_command){.type = FSM_TASK_CREATE,
-                                                           .kind = text("exec"),
-                                                           .spec = text("{}"),
-                                                           .restart = FSM_RESTART_ALWAYS,
-                                                           .replicas = 2});
-    uint64_t silent = start_instance(&machine, number, "a", 1),
-             healthy = start_instance(&machine, number, "b", 1);
-    apply(&machine, (struct fsm_command){
-                        .type = FSM_TASK_CHANGE, .task = number, .kind = text("exec"), .spec = text("{} ")});
-    fsm_task_get(machine.fsm, number, &service);
-    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), silent);
-    apply(&machine, (struct fsm_command){.type = FSM_TASK_STOP, .task = silent});
-    fsm_task_get(machine.fsm, start_instance(&machine, number, "a", 1), &instance);
-    fsm_task_get(machine.fsm, number, &service);
-    scheduler_set_up(&scheduler, instance.number, true);
-    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), 0);
-    answers("a", &nothing, 0);
-    assert_int_equal(scheduler_replace(&scheduler, machine.fsm, &service, later_ms), healthy);
-    fsm_destroy(machine.fsm);
-}
-
 static void a_task_is_returned_after_several_refusals(void **state)
 {
     int refusals = 1;
@@ -815,7 +710,6 @@ int main(void)
         TEST(a_task_goes_where_it_has_failed_least_often),
         TEST(instances_of_a_service_are_kept_apart),
         TEST(a_new_leader_waits_for_its_drones_before_it_chooses_among_them),
-        TEST(an_update_does_not_rely_on_instances_on_suspect_drones),
         TEST(a_drone_that_refuses_tasks_gets_none_for_a_while),
         TEST(a_new_leader_does_not_know_what_drones_offer),
         TEST(a_heartbeat_from_before_the_registration_is_not_the_last_one),
@@ -835,7 +729,6 @@ int main(void)
         TEST(reservations_count_while_programs_are_on_a_drone),
         TEST(tasks_that_no_drone_could_take_are_tried_again_in_their_order),
         TEST(programs_that_no_drone_could_take_come_before_texts),
-        TEST(an_update_replaces_an_instance_when_all_new_ones_are_up),
         TEST(a_task_is_returned_after_several_refusals),
         TEST(a_task_that_ends_during_a_step_takes_no_other),
     };

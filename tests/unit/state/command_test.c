@@ -115,6 +115,31 @@ static struct fsm_command random_command(enum fsm_command_type type)
     case FSM_TASK_SPAWN:
         c.task = random_bits();
         break;
+    case FSM_SERVICE_STEP:
+        c.instance = random_bits();
+        c.slot = (uint32_t)random_bits();
+        /* fall through */
+    case FSM_SERVICE_ROLLBACK:
+        c.task = random_bits();
+        c.revision = (uint32_t)random_bits();
+        break;
+    case FSM_TASK_PROGRESS:
+        c.drone = random_text(1, HIVE_ADDRESS_BYTES - 1);
+        c.restarts = (uint32_t)random_bits();
+        /* fall through */
+    case FSM_TASK_MOVE:
+    case FSM_TASK_GIVE_UP:
+        c.attempt = (uint32_t)random_bits();
+        break;
+    case FSM_DATA_ASSIGN:
+        c.drone = random_text(1, HIVE_ADDRESS_BYTES - 1);
+        c.store = random_text(1, 16);
+        break;
+    case FSM_DATA_DELETE:
+    case FSM_DATA_DELETED:
+    case FSM_DATA_ABANDON:
+        c.key = random_text(1, 20);
+        break;
     case FSM_COMMAND_TYPES:
         break;
     }
@@ -145,13 +170,13 @@ static struct fsm_bytes random_list(bool is_comparison)
     return (struct fsm_bytes){hive_buffer_take(&list), size};
 }
 
-enum { STRINGS = 14 };
+enum { STRINGS = 15 };
 
 static struct fsm_bytes *string_of(struct fsm_command *c, size_t i)
 {
-    return (struct fsm_bytes *[STRINGS]){&c->key,   &c->value,   &c->drone,   &c->name,   &c->version,
-                                         &c->text,  &c->detail,  &c->kind,    &c->spec,   &c->idempotency_key,
-                                         &c->ports, &c->compare, &c->success, &c->failure}[i];
+    return (struct fsm_bytes *[STRINGS]){
+        &c->key,  &c->value,           &c->drone, &c->name,    &c->version, &c->text,    &c->detail, &c->kind,
+        &c->spec, &c->idempotency_key, &c->ports, &c->compare, &c->success, &c->failure, &c->store}[i];
 }
 
 static void finish(struct fsm_command *command)
@@ -180,6 +205,8 @@ static void assert_equal(struct fsm_command *a, struct fsm_command *b)
     assert_int_equal(a->exit_code, b->exit_code);
     assert_int_equal(a->signal, b->signal);
     assert_true(a->lease == b->lease);
+    assert_true(a->instance == b->instance && a->slot == b->slot);
+    assert_true(a->revision == b->revision && a->restarts == b->restarts);
     assert_int_equal(a->ttl_ms, b->ttl_ms);
 }
 

@@ -115,6 +115,15 @@ static inline void stream_next(struct stream *stream, uint64_t index)
         command.state = FSM_TASK_PENDING;
     if (command.type == FSM_DRONE_REMOVE && stream_below(stream, 64)) /* few, so that tasks can run */
         command.type = FSM_TASK_UPDATE;
+    if (command.type >= FSM_SERVICE_STEP) {
+        command.step = stream_below(stream, 2) ? FSM_STEP_START : (uint32_t)stream_below(stream, 8);
+        command.instance = stream->tasks[stream_below(stream, STREAM_TASKS)];
+        command.revision = command.type == FSM_SERVICE_STEP;
+        command.slot = command.restarts = (uint32_t)stream_below(stream, 2);
+        command.store = command.drone;
+        snprintf(key + command.key.size, sizeof key - command.key.size, ".1");
+        command.key = bytes_of(key);
+    }
     if (command.type == FSM_TXN) {
         command.compare = stream_list(stream, 0, command);
         command.success = stream_list(stream, 1, command);

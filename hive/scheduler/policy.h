@@ -1,0 +1,24 @@
+/* What the description of a program means for the scheduler. Pure. */
+#ifndef SCHEDULER_POLICY_H
+#define SCHEDULER_POLICY_H
+
+#include "scheduler/drone_health.h"
+
+/* Drones from this protocol on report starts, restart programs, and know the fields that 1.0.0 lacks. */
+#define POLICY_PROTOCOL 2
+
+/* How long the leader waits for a lost drone that has a program, by default. */
+#define POLICY_LOST_AFTER_MS (INT64_C(5) * 60 * 1000)
+
+struct policy {
+    struct resources needs;
+    /* A replacement starts before the instance is stopped. */
+    bool is_start_first;
+    /* The task's own POLICY_LOST_AFTER_MS; -1: none. */
+    int64_t lost_after_ms;
+};
+
+/* Reads the kind and the specification, which was checked when it was submitted. */
+void policy_read(const struct fsm_task *task, struct policy *policy);
+
+#endif

@@ -1,0 +1,37 @@
+/* How far the changes of a service, and the drain of a drone, have come. Only the leader knows that. The codes
+ * are those of the API. `scheduler->fsm` must be the present state. */
+#ifndef SCHEDULER_PROGRESS_H
+#define SCHEDULER_PROGRESS_H
+
+#include "state/state_machine.h"
+
+struct scheduler;
+
+struct service_progress {
+    /* "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the first of these that applies. */
+    const char *phase;
+    /* "room", "drone", "data", "failing", or NULL. */
+    const char *obstacle;
+    char text[HIVE_ERROR_BYTES];
+};
+
+void progress_of_service(struct scheduler *scheduler, const struct fsm_task *service, int64_t now_ms,
+                         struct service_progress *progress);
+
+struct drain_progress {
+    /* "done", "moving", "waiting", "failing" or "lost": that of the task that is worst off. */
+    const char *state;
+    /* That task; 0 if it is done. */
+    uint64_t task;
+    char text[HIVE_ERROR_BYTES];
+};
+
+/* The drone need not be registered any more. */
+void progress_of_drain(struct scheduler *scheduler, const char *address, int64_t now_ms,
+                       struct drain_progress *progress);
+
+/* Why no drone takes a pending task, or a new instance of a service; NULL: one can. The result may be `text`. */
+const char *progress_explain_pending(struct scheduler *scheduler, const struct fsm_task *task,
+                                     char text[HIVE_ERROR_BYTES]);
+
+#endif

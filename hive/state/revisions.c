@@ -1,0 +1,164 @@
+/* The descriptions that a service has had. They are one piece of memory in its row, the oldest first, each
+ * as: number 4, state 1, changed_index 8, created_at_ms 8 signed, kind, spec, detail. The present one has an
+ * empty spec, since the row has that. A service that has only had one may have no bytes at all. */
+#include <assert.h>
+
+#include "state/tables.h"
+
+static bool get_revision(struct bytes_reader *reader, struct fsm_revision *revision)
+{
+    revision->number = (uint32_t)bytes_get_number(reader, 4);
+    revision->state = (enum fsm_revision_state)bytes_get_number(reader, 1);
+    revision->changed_index = bytes_get_number(reader, 8);
+    revision->created_at_ms = (int64_t)bytes_get_number(reader, 8);
+    return bytes_get_text(reader, 1, HIVE_TASK_KIND_BYTES - 1, &revision->kind) &&
+           bytes_get_string(reader, 0, HIVE_TASK_TEXT_BYTES, &revision->spec) &&
+           bytes_get_text(reader, 0, HIVE_ERROR_BYTES - 1, &revision->detail) &&
+           revision->state <= FSM_REVISION_UNDONE;
+}
+
+static struct fsm_revision *find(struct fsm_revisions *revisions, uint32_t number)
+{
+    for (size_t i = 0; i < revisions->count; i++)
+        if (revisions->items[i].number == number)
+            return &revisions->items[i];
+    return NULL;
+}
+
+/* False if the bytes are not valid. */
+static bool decode(const struct fsm_task *service, struct fsm_revisions *revisions)
+{
+    struct bytes_reader reader = {.data = (const unsigned char *)service->revisions.data,
+                                  .left = service->revisions.size};
+    uint32_t last = 0;
+    for (revisions->count = 0; reader.left && revisions->count < FSM_REVISIONS; revisions->count++) {
+        struct fsm_revision *revision = &revisions->items[revisions->count];
+        if (!get_revision(&reader, revision) || revision->number <= last)
+            return false;
+        last = revision->number;
+        if (revision->number == service->revision)
+            revision->spec = service->spec;
+    }
+    return !reader.left && last < INT32_MAX;
+}
+
+bool revisions_are_valid(const struct fsm_task *task)
+{
+    struct fsm_revisions revisions;
+    if (!task->revisions.size)
+        return task->revision > 0 && task->revision < INT32_MAX && !task->good_revision;
+    return decode(task, &revisions) && find(&revisions, task->revision) &&
+           (!task->good_revision || find(&revisions, task->good_revision));
+}
+
+void fsm_revisions_of(const struct fsm_task *service, struct fsm_revisions *revisions)
+{
+    decode(service, revisions);
+    if (!revisions->count)
+        revisions->items[revisions->count++] =
+            (struct fsm_revision){.number = service->revision,
+                                  .changed_index = service->changed_index,
+                                  .created_at_ms = service->submitted_at_ms,
+                                  .kind = fsm_bytes_of(service->kind),
+                                  .spec = service->spec,
+                                  .detail = fsm_bytes_of("")};
+}
+
+/* Stores the list, and gives the service the description `present`. Both may point into the service. */
+static void store(struct fsm_task *service, const struct fsm_revisions *revisions,
+                  const struct fsm_revision *present)
+{
+    struct hive_buffer bytes = {0};
+    const struct fsm_task old = *service;
+    for (size_t i = 0; i < revisions->count; i++) {
+        const struct fsm_revision *revision = &revisions->items[i];
+        bytes_put_number(&bytes, revision->number, 4);
+        bytes_put_number(&bytes, revision->state, 1);
+        bytes_put_number(&bytes, revision->changed_index, 8);
+        bytes_put_number(&bytes, (uint64_t)revision->created_at_ms, 8);
+        bytes_put_string(&bytes, revision->kind);
+        bytes_put_string(&bytes, revision == present ? fsm_bytes_of("") : revision->spec);
+        bytes_put_string(&bytes, revision->detail);
+    }
+    service->revision = present->number;
+    service->changed_index = present->changed_index;
+    service->kind = service->spec.data = NULL;
+    fsm_text_replace(&service->kind, present->kind);
+    fsm_bytes_replace(&service->spec, present->spec);
+    fsm_bytes_replace(&service->revisions, (struct fsm_bytes){bytes.data, bytes.size});
+    free((void *)old.kind);
+    free((void *)old.spec.data);
+    hive_buffer_finish(&bytes);
+}
+
+static bool are_alike(const struct fsm_revision *a, const struct fsm_revision *b)
+{
+    return fsm_bytes_compare(a->kind, b->kind) == 0 && fsm_bytes_compare(a->spec, b->spec) == 0;
+}
+
+/* Drops one that a restart has repeated, so that restarts push out no other descriptions; else the oldest. */
+static void make_room(struct fsm_revisions *revisions, uint32_t good)
+{
+    struct fsm_revision *items = revisions->items;
+    size_t dropped = items[0].number == good ? 1 : 0;
+    for (size_t i = revisions->count - 1; i-- > 0;)
+        if (items[i].number != good && items[i].state == items[i + 1].state &&
+            are_alike(&items[i], &items[i + 1]))
+            dropped = i;
+    revisions->count--;
+    memmove(&items[dropped], &items[dropped + 1], (revisions->count - dropped) * sizeof *items);
+}
+
+void revisions_add(struct fsm_task *service, uint64_t index, const struct fsm_command *command)
+{
+    struct fsm_revisions revisions;
+    fsm_revisions_of(service, &revisions);
+    const struct fsm_revision added = {
+        .number = revisions.items[revisions.count - 1].number + 1,
+        .changed_index = index,
+        .created_at_ms = command->time_ms,
+        .kind = command->spec.size ? command->kind : fsm_bytes_of(service->kind),
+        .spec = command->spec.size ? command->spec : service->spec,
+    };
+    if (revisions.count == FSM_REVISIONS)
+        make_room(&revisions, service->good_revision);
+    revisions.items[revisions.count++] = added;
+    store(service, &revisions, &revisions.items[revisions.count - 1]);
+}
+
+void revisions_judge(struct fsm_task *service, enum fsm_revision_state state, const char *detail,
+                     uint32_t next)
+{
+    struct fsm_revisions revisions;
+    fsm_revisions_of(service, &revisions);
+    struct fsm_revision *judged = find(&revisions, service->revision), *present = find(&revisions, next);
+    assert(judged && present);
+    present->state = present->state == FSM_REVISION_GOOD || next == service->good_revision ? FSM_REVISION_GOOD
+                                                                                           : FSM_REVISION_NEW;
+    present->detail = fsm_bytes_of("");
+    judged->state = state;
+    judged->detail = fsm_bytes_of(detail);
+    if (state == FSM_REVISION_GOOD)
+        service->good_revision = service->revision;
+    store(service, &revisions, present);
+}
+
+uint32_t revisions_choose(const struct fsm_task *service, uint32_t wanted)
+{
+    struct fsm_revisions revisions;
+    uint32_t good = 0, untried = 0;
+    fsm_revisions_of(service, &revisions);
+    if (wanted)
+        return find(&revisions, wanted) ? wanted : 0;
+    if (service->good_revision && service->good_revision < service->revision)
+        return service->good_revision;
+    const struct fsm_revision *present = find(&revisions, service->revision);
+    assert(present);
+    for (const struct fsm_revision *older = revisions.items; older < present; older++) {
+        if (older->state == FSM_REVISION_GOOD && !are_alike(older, present))
+            good = older->number;
+        if (older->state == FSM_REVISION_NEW && !are_alike(older, present))
+            untried = older->number;
+    }
+    return good ? good : untried;
+}
