@@ -80,6 +80,7 @@ TOPLIB    := $(BUILD)/lib/hivetop.a
 LAUNCHLIB := $(BUILD)/lib/launcher.a
 SIMLIB    := $(BUILD)/lib/sim.a
 SIM      := $(BUILD)/sim/simulator
+SERVICES_SIM := $(BUILD)/sim/services
 PROGRAMS := $(BIN)/hive $(BIN)/hivetop $(BIN)/launcher
 UNITS    := $(patsubst tests/unit/%.c,$(BUILD)/unit/%,$(UNIT_SOURCES))
 CHECKER  := $(BUILD)/tests/check_history
@@ -87,7 +88,7 @@ FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-units test-debian test-asan test-tsan check sim mutants fuzz fuzzers bench lint format docs install \
+.PHONY: all programs libraries units benches help run test test-units test-debian test-asan test-tsan check sim sim-services mutants fuzz fuzzers bench lint format docs install \
         install-path install-target install-programs install-manual install-library static dist deb uninstall deps test-deps clean
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -213,6 +214,13 @@ $(CHECKER): $(OBJ)/tests/system/check_history.o $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
+SERVICES_SIM_WRAPPED := hive_clock_monotonic_ms hive_random_below hive_log_write hive_seal \
+                        hive_http_client_attach hive_http_client_start hive_http_client_destroy
+$(SERVICES_SIM): $(call objects,$(wildcard tests/sim/services/*.c hive/scheduler/*.c hive/state/*.c) \
+                                tests/sim/events.c tests/sim/random.c) $(COMMON)
+	@mkdir -p $(@D)
+	$(call show,LD,$@)$(LINK) $(foreach f,$(SERVICES_SIM_WRAPPED),-Wl,--wrap=$(f)) -o $@ $^ $(LIBS)
+
 $(SIM): LINKER = $(foreach f,$(SIM_WRAPPED),-Wl,--wrap=$(f))
 $(SIM): $(call objects,$(SIM_SOURCES) $(SIM_TESTED)) $(COMMON)
 	@mkdir -p $(@D)
@@ -237,7 +245,7 @@ RUN_TESTS = $(PYTHON) tests/run --build $(BUILD) $(ONLY:%=--only '%') $(TEST_JOB
 test: test-deps ## Install what the tests need (if missing), build, and run every test, or ONLY="raft keys"
 	@$(MAKE) --no-print-directory check
 
-check: programs libraries units docs fuzzers $(SIM)
+check: programs libraries units docs fuzzers $(SIM) $(SERVICES_SIM)
 	@$(RUN_TESTS)
 
 test-units: test-deps ## Only the unit tests; with VARIANT=asan, under AddressSanitizer and UBSan
@@ -260,6 +268,9 @@ test-tsan: test-deps ## The tests under ThreadSanitizer
 RUNS ?= 1000
 sim: $(SIM) ## Simulate whole clusters: RUNS=10000 runs, or one with its trace: SEED=42 [SIM_OPTIONS=…]
 	@$(SIM) $(if $(SEED),--seed $(SEED) --trace -,--runs $(RUNS)) $(SIM_OPTIONS)
+
+sim-services: $(SERVICES_SIM) ## Simulate services under updates and faults: RUNS=10000, or SEED=42
+	@$(SERVICES_SIM) $(if $(SEED),--seed $(SEED),--runs $(RUNS))
 
 mutants: test-deps ## Seed a bug at a time into the core, and show which test finds it
 	@$(PYTHON) tests/mutants/run

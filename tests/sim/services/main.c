@@ -1,0 +1,263 @@
+/* Runs the simulator of services: the user's commands and the faults, and then the repair. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+#include "hive/options.h"
+#include "hive/process.h"
+#include "sim/services/world.h"
+#include "state/bytes.h"
+
+#define FAULTS_MS 120000
+/* Longer than the pause after a failed spare. */
+#define CONVERGE_MS 900000
+#define EVENTS_MOST 2000000
+
+struct world *world;
+
+void world_after(int64_t delay_ms, sim_run *run, uint64_t number, void *argument)
+{
+    sim_events_add(&world->events, &(struct sim_event){.at_us = (world->now_ms + delay_ms) * 1000,
+                                                       .run = run,
+                                                       .number = number,
+                                                       .argument = argument,
+                                                       .owns_argument = true});
+}
+
+int64_t world_between(int64_t least, int64_t most)
+{
+    return sim_random_between(&world->random, least, most);
+}
+
+void world_trace(const char *format, ...)
+{
+    va_list arguments;
+    if (!world->is_traced)
+        return;
+    printf("%8.3f ", (double)world->now_ms / 1000);
+    va_start(arguments, format);
+    vprintf(format, arguments);
+    va_end(arguments);
+    putchar('\n');
+}
+
+void world_fail(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vprintf(format, arguments);
+    va_end(arguments);
+    printf("\nto repeat it: make sim-services SEED=%" PRIu64 "\n", world->seed);
+    fflush(stdout);
+    _exit(1);
+}
+
+static void run_for(int64_t time_ms)
+{
+    int64_t until_ms = world->now_ms + time_ms;
+    while (sim_events_next_us(&world->events) <= until_ms * 1000) {
+        struct sim_event event = sim_events_take(&world->events);
+        world->now_ms = event.at_us / 1000;
+        event.run(world, 0, event.number, event.argument);
+        if (world->events.added > EVENTS_MOST)
+            world_fail("convergence: the leader is in an endless loop");
+    }
+    world->now_ms = until_ms;
+}
+
+/* ---- the user and the faults ---- */
+
+/* Valid until the next call. */
+static struct fsm_command describe(enum fsm_command_type type, enum service_kind kind, bool is_broken)
+{
+    static const char *const names[] = {"web", "worker", "database"};
+    static const char *const options[] = {",\"ports\":[\"http\"]", "", ",\"data\":true"};
+    static char spec[128];
+    snprintf(spec, sizeof spec, "{\"argv\":[\"%s\",\"%" PRId64 "\"]%s}", is_broken ? "broken" : "good",
+             world->now_ms, options[kind]);
+    return (struct fsm_command){.type = type,
+                                .task = world->services[kind],
+                                .name = fsm_bytes_of(names[kind]),
+                                .kind = fsm_bytes_of("exec"),
+                                .spec = fsm_bytes_of(spec),
+                                .restart = FSM_RESTART_ALWAYS,
+                                .replicas =
+                                    (uint32_t)world_between(type == FSM_TASK_SCALE ? 0 : 1, REPLICAS_MOST)};
+}
+
+static void change_service(void)
+{
+    static const enum fsm_command_type types[] = {FSM_TASK_CHANGE, FSM_TASK_CHANGE,  FSM_TASK_SCALE,
+                                                  FSM_TASK_SCALE,  FSM_TASK_RESTART, FSM_SERVICE_ROLLBACK};
+    enum fsm_command_type type = types[world_between(0, 5)];
+    enum service_kind kind = (enum service_kind)(world_between(0, SERVICES) % SERVICES);
+    struct fsm_command command = describe(type, kind, !world_between(0, 2));
+    leader_write(&command);
+}
+
+static void drain(const struct drone *drone, enum fsm_drain how)
+{
+    leader_write(
+        &(struct fsm_command){.type = FSM_DRONE_DRAIN, .drone = fsm_bytes_of(drone->address), .drain = how});
+}
+
+static void end_programs(struct drone *drone, enum fsm_task_state end, unsigned per_mille)
+{
+    for (struct attempt *attempt = drone->attempts; attempt < drone->attempts + drone->count; attempt++) {
+        if (attempt_is_alive(attempt) && sim_random_chance(&world->random, per_mille)) {
+            attempt->end_ms = world->now_ms;
+            attempt->end = end;
+        }
+    }
+}
+
+static void disturb(void)
+{
+    struct drone *drone = &world->drones[world_between(world->is_roomy, DRONES - 1)];
+    int64_t choice = world_between(0, 11);
+    if (choice < 5) {
+        change_service();
+    } else if (choice < 8) {
+        drain(drone, (enum fsm_drain)world_between(FSM_DRAIN_END,
+                                                   world->is_roomy ? FSM_DRAIN_BEGIN : FSM_DRAIN_FORCE));
+    } else if (choice < 10) {
+        drone->cut_until_ms = world->now_ms + world_between(500, 20000);
+        world_trace("%s %s", drone->address, choice == 8 ? "is cut off" : "loses power");
+        end_programs(drone, FSM_TASK_LOST, choice == 8 ? 0 : 1000);
+    } else if (choice == 10) {
+        end_programs(drone, FSM_TASK_FAILED, 500);
+    } else {
+        leader_fail(false);
+    }
+}
+
+/* Does only what Hive cannot do by itself. */
+static void repair(void)
+{
+    drain(&world->drones[0], FSM_DRAIN_END);
+    for (const struct fsm_data *data = NULL; (data = fsm_data_after(world->fsm, data ? data->name : ""));)
+        leader_write(&(struct fsm_command){.type = FSM_DRONE_DRAIN, .drone = fsm_bytes_of(data->drone)});
+    for (enum service_kind kind = WEB; kind < SERVICES; kind++) {
+        struct fsm_task service;
+        struct fsm_revisions revisions;
+        struct fsm_command good = describe(FSM_TASK_CHANGE, kind, false);
+        bool has_way_back = false;
+        fsm_task_get(world->fsm, world->services[kind], &service);
+        fsm_revisions_of(&service, &revisions);
+        for (const struct fsm_revision *at = revisions.items; at < revisions.items + revisions.count; at++)
+            has_way_back |=
+                at->number == service.good_revision && memmem(at->spec.data, at->spec.size, "good", 4);
+        if (!has_way_back)
+            leader_write(&good);
+    }
+}
+
+static void converge(bool has_room)
+{
+    const char *divergence;
+    for (int64_t until_ms = world->now_ms + CONVERGE_MS; (divergence = find_divergence(has_room));
+         run_for(2000))
+        if (world->now_ms > until_ms)
+            world_fail("convergence: %s", divergence);
+}
+
+static void run(uint64_t seed, bool is_traced, struct counts *counts)
+{
+    world = hive_calloc(1, sizeof *world);
+    world->seed = seed;
+    world->random = sim_random_stream(seed, 1);
+    world->now_ms = 1000;
+    world->is_traced = is_traced;
+    world->is_roomy = seed % 3;
+    world->counts = counts;
+    world->fsm = fsm_create();
+    fsm_set_format(world->fsm, FSM_FORMAT);
+    for (enum service_kind kind = WEB; kind < SERVICES; kind++) {
+        struct fsm_command command = describe(FSM_TASK_CREATE, kind, false);
+        world->services[kind] = leader_apply(&command);
+    }
+    leader_start();
+    drones_start();
+    run_for(2000);
+    for (int64_t pause_ms = world_between(1000, 12000); world->now_ms < FAULTS_MS; disturb())
+        run_for(world_between(0, world_between(0, 3) ? pause_ms : 50));
+
+    world->is_healed = true;
+    run_for(25000);
+    world_trace("all faults are over");
+    repair();
+    run_for(1000);
+    converge(false);
+    for (size_t i = 0; i < DRONES; i++)
+        world->drones[i].capacity = ROOMY_CAPACITY;
+    run_for(3000);
+    converge(true);
+    uint64_t index = fsm_applied_index(world->fsm);
+    run_for(35000);
+    if (fsm_applied_index(world->fsm) != index)
+        world_fail("convergence: the leader goes on after the goal is reached");
+
+    leader_fail(true);
+    sim_events_finish(&world->events);
+    fsm_destroy(world->fsm);
+    free(world);
+}
+
+struct options {
+    int64_t seed, runs;
+};
+
+static const struct hive_option options_table[] = {
+    {.name = "seed",
+     .type = HIVE_OPTION_INT,
+     .offset = offsetof(struct options, seed),
+     .argument = "N",
+     .min = 1,
+     .max = INT32_MAX,
+     .help = "Run this seed, and print a trace"},
+    {.name = "runs",
+     .type = HIVE_OPTION_INT,
+     .offset = offsetof(struct options, runs),
+     .argument = "N",
+     .min = 1,
+     .max = INT32_MAX,
+     .help = "Run the first N seeds (100)"},
+    {0},
+};
+
+int main(int argc, char **argv)
+{
+    static const struct hive_command command = {.name = "services",
+                                                .summary = "Simulate services in virtual time",
+                                                .synopsis = "",
+                                                .options = options_table};
+    static struct counts counts;
+    struct options options = {.runs = 100};
+    struct hive_error error;
+    hive_process_begin();
+    int code = hive_options_parse(&command, argc, argv, &options, NULL, &error);
+    if (code)
+        return code > 0 ? HIVE_EXIT_OK : hive_options_usage_error(&command, &error);
+    for (int64_t seed = options.seed ? options.seed : 1; seed <= (options.seed ? options.seed : options.runs);
+         seed++)
+        run((uint64_t)seed, options.seed, &counts);
+    const struct {
+        const char *name;
+        uint64_t count;
+    } rows[] = {
+        {"starts", counts.steps[FSM_STEP_START]},
+        {"stops", counts.steps[FSM_STEP_STOP]},
+        {"stops to make room", counts.steps[FSM_STEP_MAKE_ROOM]},
+        {"moves", counts.steps[FSM_STEP_MOVE]},
+        {"complete revisions", counts.steps[FSM_STEP_COMPLETE]},
+        {"failed revisions", counts.steps[FSM_STEP_FAIL]},
+        {"steps that came too late", counts.refused_steps},
+        {"lost drones", counts.commands[FSM_DRONE_REMOVE]},
+        {"attempts that were given up", counts.commands[FSM_TASK_GIVE_UP]},
+        {"assignments with data", counts.commands[FSM_DATA_ASSIGN]},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        printf("%10" PRIu64 " %s\n", rows[i].count, rows[i].name);
+    return 0;
+}
