@@ -1,5 +1,7 @@
 /* The command line. Help, man page and completions are generated from the tables. */
+#include <errno.h>
 #include <signal.h>
+#include <string.h>
 
 #include "chaos/chaos.h"
 #include "hive/process.h"
@@ -301,8 +303,10 @@ int main(int argc, char **argv)
     if (argc < 2 || argv[1][0] == '-')
         return start_run(&launcher, argc, argv);
     const struct hive_command *verb = hive_options_find_verb(&launcher, argv[1], &error);
+    if (!verb && strcmp(argv[1], "restore") == 0)
+        hive_error_set(&error, -EINVAL, "a backup is restored at the start: 'launcher --restore FILE'");
     if (!verb)
-        return start_usage_error(&launcher, argc, argv, &error);
+        return hive_options_usage_error(&launcher, &error);
     hive_process_fork_if_init();
     status = hive_options_check_output(verb, verb->run(verb, argc - 1, argv + 1));
     if (status == 128 + SIGINT)

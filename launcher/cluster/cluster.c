@@ -415,6 +415,11 @@ static int take_named(struct cluster *cluster, const char *state, const struct c
                               "'hivetop --cluster %s' shows it, 'launcher stop --cluster %s' ends it",
                               options->name, (int)cluster->cluster_file.launcher.pid, options->name,
                               options->name);
+    if (cluster->is_resumed && options->is_restored)
+        return hive_error_set(error, -EALREADY,
+                              "cluster %s exists, and --restore replaces no data: choose another --name, or "
+                              "delete it with 'launcher prune %s'",
+                              options->name, options->name);
     result = take_directory(cluster, state, options->name, error);
     if (!result && cluster->is_resumed)
         result = check_nodes_ended(&cluster->cluster_file, error);
@@ -465,7 +470,7 @@ static int fill_directory(struct cluster *cluster, const struct cluster_options 
     cluster_file->supervisor = hive_strdup(getenv("HIVE_SUPERVISOR"));
     cluster_file->can_fault = options->can_fault;
     if (has_no_data(cluster_file))
-        cluster_file->founded = false;
+        cluster_file->founded = options->is_restored; /* the others join the queen that restores */
     for (size_t i = 0; i < cluster_file->node_count; i++) {
         cluster_file->nodes[i].state = HIVE_NODE_STOPPED;
         cluster_file->nodes[i].process = (struct hive_process){0};
@@ -492,7 +497,7 @@ static void release(struct cluster *cluster)
 int cluster_open(struct cluster *cluster, const struct cluster_options *options, struct report *report,
                  struct hive_error *error)
 {
-    *cluster = (struct cluster){.lock = -1};
+    *cluster = (struct cluster){.lock = -1, .is_restoring = options->is_restored};
     char *state = hive_file_state_directory(error);
     if (!state)
         return -ENOENT;
@@ -545,7 +550,7 @@ int cluster_close(struct cluster *cluster, struct hive_error *error)
     cluster_file->launcher = (struct hive_process){0};
     if (!cluster_is_there(cluster)) {
         result = 0;
-    } else if (cluster_file->keep) {
+    } else if (cluster_file->keep && !cluster->is_restoring) {
         result = hive_cluster_file_save(cluster_file, error);
         machine_release(cluster_file);
     } else {

@@ -20,6 +20,8 @@ struct cluster {
     int lock;
     /* It existed before, with data. */
     bool is_resumed;
+    /* Its backup is not restored yet. If it ends now, it is removed even if it has a name. */
+    bool is_restoring;
 };
 
 struct cluster_options {
@@ -27,6 +29,8 @@ struct cluster_options {
     const char *name;
     /* Nodes are started with --enable-faults. */
     bool can_fault;
+    /* Its data comes from a backup, so it must be new. */
+    bool is_restored;
     struct layout_options layout;
 };
 

@@ -82,8 +82,10 @@ char **node_command_make(const struct hive_cluster_file *cluster_file,
     words_copy(&command, node->host ? REMOTE_HIVE : program);
     if (is_queen) {
         words_copy(&command, "--queen");
-        if (!cluster_file->founded ||
-            add_queens(&command, "--join", cluster_file, (size_t)(node - cluster_file->nodes)) == 0)
+        if (options->backup && node == cluster_file->nodes && node->starts == 0)
+            words_copy(&command, "--restore", node->host ? REMOTE_BACKUP : options->backup);
+        else if (!cluster_file->founded ||
+                 add_queens(&command, "--join", cluster_file, (size_t)(node - cluster_file->nodes)) == 0)
             add_queens(&command, "--queen-list", cluster_file, SIZE_MAX);
         words_copy(&command, "--data-dir", data);
         add_timers(&command, options);

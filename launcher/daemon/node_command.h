@@ -14,6 +14,8 @@ struct node_command_options {
     /* The program, for nodes that have none of their own; and whether the user chose it. */
     const char *hive;
     bool is_foreign;
+    /* The first queen restores this file at its first start; or NULL. */
+    const char *backup;
     /* Zeroed: the node's defaults. */
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;

@@ -105,8 +105,8 @@ int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_c
         nodes->items[i] = create(nodes, cluster_file->nodes[i].role);
     int result = hive_cluster_file_token(cluster_file, nodes->token, error);
     return result ? result
-                  : hosts_open(cluster_file, command->hive, &command->ssh, command->is_insecure, report,
-                               &nodes->hosts, error);
+                  : hosts_open(cluster_file, command->hive, command->backup, &command->ssh,
+                               command->is_insecure, report, &nodes->hosts, error);
 }
 
 void nodes_close(struct nodes *nodes)
@@ -263,6 +263,8 @@ static void take_health(struct node *node, const struct hive_health *health, int
         nodes->term = health->term;
         memcpy(nodes->leader, health->leader, sizeof nodes->leader);
     }
+    if (health->tasks.held > nodes->held_tasks)
+        nodes->held_tasks = health->tasks.held;
     memcpy(node->reason, health->reason, sizeof node->reason);
     if (readiness > node->readiness) {
         node->readiness = readiness;

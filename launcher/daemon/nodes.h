@@ -118,6 +118,8 @@ struct nodes {
     /* The leader that the queens last reported, by address, and its term; or empty. */
     char leader[HIVE_ADDRESS_BYTES];
     uint64_t term;
+    /* The most that a starting queen has reported. */
+    int64_t held_tasks;
     /* The start is complete, and was reported. */
     bool is_ready;
     bool is_ending;

@@ -52,6 +52,8 @@ static const char *find_hopeless(const struct startup *startup)
     size_t queens = 0, dead = 0;
     for (size_t i = 0; i < file->node_count; i++) {
         bool is_queen = file->nodes[i].role == HIVE_ROLE_QUEEN;
+        if (startup->nodes->cluster->is_restoring && is_queen && file->nodes[i].state == HIVE_NODE_DEAD)
+            return "cannot restore the backup: a queen died, and the end of its log is above";
         if ((file->nodes[i].host || (startup->config->detach && is_queen)) &&
             file->nodes[i].state == HIVE_NODE_DEAD && !file->founded)
             return "a new cluster needs all of its nodes, and one could not be started";
@@ -70,7 +72,7 @@ static int check_answers(const struct startup *startup, int64_t now_ms, struct h
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
         const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
         const struct node *node = nodes->items[i];
-        bool may_be_loading = nodes->cluster->is_resumed || file_node->host;
+        bool may_be_loading = nodes->cluster->is_resumed || nodes->cluster->is_restoring || file_node->host;
         if (node->readiness != READINESS_STARTED)
             continue;
         if (node->useless_since_ms && now_ms - node->useless_since_ms >= USELESS_MS)
@@ -88,6 +90,10 @@ static void report_ready(struct startup *startup, int64_t took_ms)
     struct nodes *nodes = startup->nodes;
     size_t drones = 0;
     nodes->is_ready = true;
+    if (nodes->cluster->is_restoring)
+        report_event(nodes->report, REPORT_GOOD, "cluster", "restored %s%s", nodes->command->backup,
+                     nodes->held_tasks ? "; its tasks are held until 'hive tasks release --all'" : "");
+    nodes->cluster->is_restoring = false;
     startup->config->on_ready(startup->config);
     report_reasons(nodes);
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
@@ -108,11 +114,13 @@ int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_erro
 {
     const struct nodes *nodes = startup->nodes;
     struct hive_buffer waiting = {0};
+    /* After a restore, the first queen is the only voter until the others have joined. */
+    enum readiness wanted = nodes->cluster->is_restoring ? READINESS_JOINED : READINESS_READY;
     int64_t took_ms = now_ms - startup->config->started_ms;
     if (nodes->is_ready || nodes->is_ending)
         return INT64_MAX;
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
-        if (nodes->items[i]->readiness != READINESS_OFF && nodes->items[i]->readiness < READINESS_READY)
+        if (nodes->items[i]->readiness != READINESS_OFF && nodes->items[i]->readiness < wanted)
             hive_buffer_format(&waiting, "%s%s", waiting.size ? ", " : "",
                                nodes->cluster_file->nodes[i].name);
     bool is_stalled = has_ready_queen(nodes) && stalled_ms(nodes, now_ms) >= SLOW_START_MS;

@@ -221,7 +221,7 @@ static int add_link(const char *directory, const char *folder, const char *name,
 }
 
 /* The archive is made from a directory of links to the files. */
-static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
+static int pack(struct hosts *hosts, const char *hive, const char *backup, struct hive_error *error)
 {
     char absolute[PATH_MAX];
     if (!realpath(hive, absolute)) /* a relative link would start at its own directory */
@@ -238,6 +238,10 @@ static int pack(struct hosts *hosts, const char *hive, struct hive_error *error)
     int result = add_link(directory, "bin", "hive", absolute, error);
     if (!result)
         result = add_link(directory, "bin", "launcher", launcher, error);
+    if (!result && backup)
+        result = realpath(backup, absolute)
+                     ? add_link(directory, "share", "backup", absolute, error)
+                     : hive_error_set(error, -errno, "cannot read %s: %s", backup, strerror(errno));
     if (!result && lib)
         result = add_link(directory, "lib", "hive", lib, error);
     if (!result)
@@ -270,8 +274,9 @@ static int make_authority(struct hosts *hosts, struct hive_error *error)
     return result ? result : hive_cluster_file_trust(hosts->cluster_file, error);
 }
 
-int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, const struct hive_strings *ssh,
-               bool is_insecure, struct report *report, struct hosts **opened, struct hive_error *error)
+int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, const char *backup,
+               const struct hive_strings *ssh, bool is_insecure, struct report *report, struct hosts **opened,
+               struct hive_error *error)
 {
     bool has_hosts = false;
     *opened = NULL;
@@ -288,7 +293,7 @@ int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, c
     char *authority = hive_cluster_file_path(cluster_file, HIVE_CLUSTER_AUTHORITY);
     unlink(authority); /* of a launcher that was killed */
     free(authority);
-    int result = pack(hosts, hive, error);
+    int result = pack(hosts, hive, backup, error);
     return result || is_insecure ? result : make_authority(hosts, error);
 }
 

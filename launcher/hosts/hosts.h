@@ -41,9 +41,11 @@ char *hosts_directory(const struct hive_cluster_file *cluster_file, const char *
 struct hosts;
 
 /* Packs the programs, and makes a certificate authority, if nodes of the cluster run on other hosts. `hive`:
- * the program for nodes. The arguments must outlive the result. 0, or a negative errno and a message. */
-int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, const struct hive_strings *ssh,
-               bool is_insecure, struct report *report, struct hosts **hosts, struct hive_error *error);
+ * the program for nodes. `backup`: a file that is sent with it, or NULL.
+ * The arguments must outlive the result. 0, or a negative errno and a message. */
+int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, const char *backup,
+               const struct hive_strings *ssh, bool is_insecure, struct report *report, struct hosts **hosts,
+               struct hive_error *error);
 void hosts_close(struct hosts *hosts);
 
 /* Connects to the node's host, if necessary. Returns the command line of a relay, which starts the node there

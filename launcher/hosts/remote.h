@@ -35,6 +35,7 @@
 #define REMOTE_CERTIFICATE "./run/%s.pem"
 #define REMOTE_KEY         "./run/%s-key.pem"
 #define REMOTE_DATA        "./data/%s"
+#define REMOTE_BACKUP      "./run/share/backup"
 #define REMOTE_HIVE        "./run/bin/hive"
 
 /* If the arguments are those of one of these processes, runs as that, sets the exit status and returns true.

@@ -24,6 +24,8 @@ const struct hive_option start_options[] = {
              "continue with them. Options given now win. Default: hive-a, hive-b, …, deleted at the end"},
     {"forget", 0, HIVE_OPTION_LIST, AT(forgotten), .argument = "OPTION", .completion = "all",
      .help = "With --name: drop these kept options, such as env,hive; or all"},
+    {"restore", 0, HIVE_OPTION_STRING, AT(backup), .argument = "FILE", .completion = "file",
+     .help = "Start a new cluster with the data of this backup, made by 'hive snapshot save'"},
     {"top", 't', HIVE_OPTION_FLAG, AT(has_top),
      .help = "Open hivetop in this terminal. When you quit it, you can end the cluster or leave it running "
              "in the background. Without a terminal, print one frame once there is a leader"},
@@ -95,6 +97,7 @@ int start_prepare(struct start *start, struct hive_error *error)
         .heartbeat_ms = start->heartbeat_ms,
         .log_level = hive_log_level_names[start->log_level == NOT_GIVEN ? HIVE_LOG_INFO : start->log_level],
         .environment = start->environment,
+        .backup = start->backup,
         .is_insecure = start->is_insecure,
     };
     if (start->has_top && (start->is_detached || start->has_tmux))

@@ -28,6 +28,7 @@ struct start {
     bool has_no_faults;
     int64_t slow;
     struct hive_strings forgotten;
+    const char *backup;
 
     /* Set by start_prepare. */
     struct words kept; /* the command line of the kept options, into which the members above can point */

@@ -5,11 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cluster/cluster.h"
 #include "daemon/event_loop.h"
 #include "hive/clock.h"
+#include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "process/children.h"
@@ -85,6 +87,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
 {
     const struct cluster_options options = {
         .name = start->name,
+        .is_restored = start->backup != NULL,
         .can_fault = !start->has_no_faults,
         .layout = {.queens = start->queens,
                    .drones = start->drones,
@@ -127,7 +130,8 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
         fail(&error);
     if (status == HIVE_EXIT_OK)
         report_event(&report, REPORT_PLAIN, "cluster", "%s has ended%s", cluster.cluster_file.name,
-                     cluster.cluster_file.keep
+                     cluster.is_restoring ? " before the backup was restored"
+                     : cluster.cluster_file.keep
                          ? "; its data is kept"
                          : "; its data is deleted (a cluster started with --name keeps its data)");
     if (report.is_log && !cluster.cluster_file.keep)
@@ -156,6 +160,17 @@ static int run_detached(const struct start *start, const struct host_list *hosts
     return status;
 }
 
+/* The first queen checks the content. */
+static int check_backup(const char *path, struct hive_error *error)
+{
+    struct stat status;
+    if (access(path, R_OK) < 0 || stat(path, &status) < 0)
+        return hive_error_set(error, -errno, "cannot read the backup '%s': %s", path, strerror(errno));
+    if (!S_ISREG(status.st_mode))
+        return hive_error_set(error, -EINVAL, "the backup %s is not a regular file", path);
+    return hive_file_check_owner(path, error); /* other hosts see only a copy */
+}
+
 static int start_cluster(const struct start *start, struct node_command_options *node, const char *own_name)
 {
     struct hive_error error = {0};
@@ -165,6 +180,8 @@ static int start_cluster(const struct start *start, struct node_command_options 
     node->is_foreign = start->hive != NULL;
     struct host_list hosts = {0};
     int result = spawn_check(hive, "--hive", &error);
+    if (!result && start->backup)
+        result = check_backup(start->backup, &error);
     if (!result && start->hosts.count)
         result = host_list_read(&start->hosts, &node->ssh, &hosts, &error);
     if (!result && (start->has_top || start->has_tmux))
@@ -183,25 +200,13 @@ static int start_cluster(const struct start *start, struct node_command_options 
     return status;
 }
 
-int start_usage_error(const struct hive_command *command, int argc, char **argv, struct hive_error *error)
-{
-    bool wants_restore = argc > 1 && strcmp(argv[1], "restore") == 0;
-    for (int i = 1; i < argc; i++)
-        wants_restore |= strcmp(argv[i], "--restore") == 0 || strstr(argv[i], "--restore=") == argv[i];
-    if (wants_restore)
-        hive_error_set(error, -EINVAL,
-                       "cannot restore a backup into its clusters: 'hive --queen --port 9000 --data-dir new "
-                       "--restore FILE' starts a new cluster from one (see docs/operations.md)");
-    return hive_options_usage_error(command, error);
-}
-
 int start_run(const struct hive_command *command, int argc, char **argv)
 {
     struct start start = START_DEFAULTS;
     struct hive_error error = {0};
     int result = hive_options_parse(command, argc, argv, &start, NULL, &error);
     if (result)
-        return result < 0 ? start_usage_error(command, argc, argv, &error)
+        return result < 0 ? hive_options_usage_error(command, &error)
                           : hive_options_check_output(command, HIVE_EXIT_OK);
     int status = start_prepare(&start, &error) ? hive_options_usage_error(command, &error)
                                                : start_cluster(&start, &start.node, argv[0]);

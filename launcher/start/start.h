@@ -6,7 +6,4 @@
 
 int start_run(const struct hive_command *command, int argc, char **argv);
 
-/* Backups are restored by hive, but users look for that here first. */
-int start_usage_error(const struct hive_command *command, int argc, char **argv, struct hive_error *error);
-
 #endif

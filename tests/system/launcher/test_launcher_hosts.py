@@ -393,6 +393,16 @@ def test_packed_programs_are_sent_without_their_neighbours(state, hosts, tmp_pat
     state.order("stop")
 
 
+def test_a_backup_is_restored_on_the_hosts(state, hosts, tmp_path):
+    backup, original = str(tmp_path / "backup"), state.cluster(1)
+    for words in (("put", "a", "1"), ("snapshot", "save", backup)):
+        assert hive(*words, environment=state.environment).returncode == 0
+    assert original.end() == 0
+    launcher = start(state, hosts, "--restore", backup, "--drones", "0")
+    assert hive("get", "a", environment=state.environment).stdout == b"1"
+    assert launcher.end() == 0
+
+
 def test_a_missing_ssh_is_named(state):
     refused = state.run("--hosts", "a", "--ssh", "no-such-ssh")
     assert refused.returncode and "no-such-ssh is not installed" in refused.stderr
