@@ -18,13 +18,13 @@
 #include "chaos/observer.h"
 #include "chaos/plan.h"
 #include "chaos/report.h"
+#include "chaos/schedule.h"
 #include "control/experiment.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
-#include "hive/random.h"
 #include "session/temporary_cluster.h"
 
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
@@ -35,33 +35,26 @@
 #define POLL_MS        50
 #define RETRY_MS       500
 #define TEXT_COLUMNS   40
-#define SEED_MAX       (INT64_C(1) << 53) /* the largest number that JSON keeps exactly */
-#define ALL_KINDS      ((1U << CHAOS_KINDS) - 1)
-#define LINK_KINDS     (1U << CHAOS_CUT | 1U << CHAOS_DELAY | 1U << CHAOS_LOSE)
-
-/* Kinds that take no queen away. */
-#define FREE_KINDS (1U << CHAOS_DELAY | 1U << CHAOS_LOSE | 1U << CHAOS_TRANSFER)
 
 struct options {
     const char *cluster;
-    int64_t for_ms, every_ms, seed;
-    struct hive_strings kinds;
-    bool is_harsh, is_json;
+    struct chaos_choice choice;
+    bool is_json;
 };
 
 #define AT(field) offsetof(struct options, field)
 const struct hive_option chaos_options[] = {
-    {"for", 0, HIVE_OPTION_MS, AT(for_ms), .argument = "TIME", .min = 1000, .max = INT64_C(86400000),
+    {"for", 0, HIVE_OPTION_MS, AT(choice.for_ms), .argument = "TIME", .min = 1000, .max = INT64_C(86400000),
      .help = "How long to inject faults; default 60s"},
-    {"every", 0, HIVE_OPTION_MS, AT(every_ms), .argument = "TIME", .min = 200, .max = 3600000,
+    {"every", 0, HIVE_OPTION_MS, AT(choice.every_ms), .argument = "TIME", .min = 200, .max = 3600000,
      .help = "Average time between faults; default 3s"},
-    {"kinds", 'k', HIVE_OPTION_LIST, AT(kinds), .argument = "KIND",
+    {"kinds", 'k', HIVE_OPTION_LIST, AT(choice.kinds), .argument = "KIND",
      .help = "Kinds of faults, separated by commas: kill, pause, stop, wipe, cut, delay, lose, transfer; "
              "default: all"},
-    {"seed", 's', HIVE_OPTION_INT, AT(seed), .argument = "N", .min = 0, .max = SEED_MAX,
+    {"seed", 's', HIVE_OPTION_INT, AT(choice.seed), .argument = "N", .min = 0, .max = CHAOS_SEED_MAX,
      .help =
          "Seed of the fault schedule: the same seed repeats the same faults. Default: random; it is printed"},
-    {"harsh", 0, HIVE_OPTION_FLAG, AT(is_harsh),
+    {"harsh", 0, HIVE_OPTION_FLAG, AT(choice.is_harsh),
      .help = "Also take down a majority of the queens, so that the cluster is unavailable for a while"},
     {"cluster", 'c', HIVE_OPTION_STRING, AT(cluster), .argument = "NAME", .completion = "cluster",
      .help = "The cluster to use; default: the only running one, or else a temporary one with 5 queens"},
@@ -76,9 +69,7 @@ struct chaos {
     struct temporary_cluster temporary;
     struct hive_cluster_file cluster_file;
     struct hive_target target;
-    struct chaos_settings settings;
-    struct chaos_plan plan;
-    char (*names)[HIVE_NAME_BYTES]; /* of the queens */
+    struct chaos_schedule schedule;
     struct observer *observer;
     struct chaos_clients *clients;
     int64_t began_ms; /* monotonic */
@@ -103,7 +94,7 @@ static void report_progress(void *context, const char *text)
         extra_bytes += ((unsigned char)*at & 0xc0) == 0x80; /* printf counts bytes, not characters */
     fprintf(chaos->out, "%6.1fs  %-*s %6zu acknowledged, leader %s\n",
             (double)(hive_clock_monotonic_ms() - chaos->began_ms) / 1000, TEXT_COLUMNS + extra_bytes, text,
-            chaos_clients_acknowledged(chaos->clients), leader < 0 ? "-" : chaos->names[leader]);
+            chaos_clients_acknowledged(chaos->clients), leader < 0 ? "-" : chaos->schedule.names[leader]);
     fflush(chaos->out);
 }
 
@@ -131,62 +122,6 @@ static int find_cluster(struct chaos *chaos)
                : 0;
 }
 
-static void find_queens(struct chaos *chaos)
-{
-    const struct hive_cluster_file *cluster_file = &chaos->cluster_file;
-    chaos->names = hive_calloc(cluster_file->node_count + 1, sizeof *chaos->names);
-    for (size_t i = 0; i < cluster_file->node_count; i++) {
-        const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
-        if (node->role != HIVE_ROLE_QUEEN)
-            continue;
-        if (node->state != HIVE_NODE_RUNNING)
-            chaos->settings.down |= UINT64_C(1) << chaos->settings.queens;
-        memcpy(chaos->names[chaos->settings.queens++], node->name, sizeof *chaos->names);
-    }
-}
-
-static int make_plan(struct chaos *chaos)
-{
-    const struct options *options = chaos->options;
-    struct chaos_settings *settings = &chaos->settings;
-    struct hive_error error = {0};
-    unsigned kinds = ALL_KINDS;
-    if (options->kinds.count)
-        chaos_kinds_parse(&options->kinds, &kinds, NULL);
-    find_queens(chaos);
-    settings->for_ms = options->for_ms;
-    settings->every_ms = options->every_ms;
-    settings->is_harsh = options->is_harsh;
-    settings->seed = options->seed >= 0 ? (uint64_t)options->seed : hive_random_below(UINT32_MAX);
-    if (!chaos->cluster_file.can_fault && options->kinds.count && kinds & LINK_KINDS) {
-        hive_error_set(&error, -EINVAL,
-                       "cluster %s was started with --no-faults: cut, delay and lose are not available",
-                       chaos->cluster_file.name);
-        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
-    }
-    if (!chaos->cluster_file.can_fault)
-        kinds &= ~LINK_KINDS;
-    size_t up = settings->queens - (size_t)__builtin_popcountll(settings->down);
-    if (chaos_plan_spare(settings) <= settings->queens - up)
-        kinds &= FREE_KINDS;
-    if (settings->queens < 2)
-        kinds &= ~(FREE_KINDS | LINK_KINDS);
-    if (!kinds && settings->queens < 2 && options->is_harsh) {
-        hive_error_set(&error, -EINVAL, "these faults need a second queen: run 'launcher add queen'");
-        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
-    }
-    if (!kinds) {
-        hive_error_set(&error, -EINVAL,
-                       "%zu of %zu queens are up: no such fault would leave a majority. Start those that are "
-                       "down, add others with 'launcher add queen', or use --harsh to inject them anyway",
-                       up, settings->queens);
-        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
-    }
-    settings->kinds = kinds;
-    chaos_plan_make(&chaos->plan, settings);
-    return 0;
-}
-
 /* ---- the run ---- */
 
 /* Queens that died without a fault are restarted at the end, which would hide that. An exit before a
@@ -198,8 +133,8 @@ static void report_deaths(struct chaos *chaos)
     for (size_t i = 0; i < file.event_count; i++) {
         const struct hive_event *event = &file.events[i];
         bool is_queen = false;
-        for (size_t queen = 0; queen < chaos->settings.queens; queen++)
-            is_queen |= strcmp(event->node, chaos->names[queen]) == 0;
+        for (size_t queen = 0; queen < chaos->schedule.settings.queens; queen++)
+            is_queen |= strcmp(event->node, chaos->schedule.names[queen]) == 0;
         if (event->kind != HIVE_EVENT_DIED || event->number <= chaos->last_event || !is_queen)
             continue;
         chaos->last_event = event->number;
@@ -228,24 +163,15 @@ static void sleep_until(struct chaos *chaos, int64_t until_ms)
 
 static void inject_faults(struct chaos *chaos, struct chaos_report *report)
 {
-    const struct injector_config config = {.cluster_file = &chaos->cluster_file,
-                                           .target = &chaos->target,
-                                           .observer = chaos->observer,
-                                           .names = chaos->names,
-                                           .queens = chaos->settings.queens,
-                                           .spare = chaos_plan_spare(&chaos->settings),
-                                           .down = chaos->settings.down,
-                                           .began_ms = chaos->began_ms,
-                                           .report = report_progress,
-                                           .context = chaos};
-    struct injector *injector = injector_create(&config);
-    for (size_t i = 0; i < chaos->plan.count; i++) {
-        sleep_until(chaos, chaos->began_ms + chaos->plan.faults[i].at_ms);
+    struct injector *injector = chaos_schedule_injector(&chaos->schedule, &chaos->target, chaos->observer,
+                                                        chaos->began_ms, report_progress, chaos);
+    for (size_t i = 0; i < chaos->schedule.plan.count; i++) {
+        sleep_until(chaos, chaos->began_ms + chaos->schedule.plan.faults[i].at_ms);
         if (interrupted_by || !hive_cluster_file_is_running(&chaos->cluster_file))
             break;
-        report->skipped += !injector_start(injector, &chaos->plan.faults[i]);
+        report->skipped += !injector_start(injector, &chaos->schedule.plan.faults[i]);
     }
-    sleep_until(chaos, chaos->began_ms + chaos->settings.for_ms);
+    sleep_until(chaos, chaos->began_ms + chaos->schedule.settings.for_ms);
     report->was_unavailable = !chaos_clients_acknowledged(chaos->clients);
     injector_stop(injector);
     for (int kind = 0; kind < CHAOS_KINDS; kind++)
@@ -313,10 +239,10 @@ static int run(struct chaos *chaos)
 {
     struct hive_error error = {0};
     struct chaos_report report = {.cluster = chaos->cluster_file.name,
-                                  .seed = chaos->settings.seed,
-                                  .plan = &chaos->plan,
-                                  .names = chaos->names,
-                                  .down = chaos->settings.down};
+                                  .seed = chaos->schedule.settings.seed,
+                                  .plan = &chaos->schedule.plan,
+                                  .names = chaos->schedule.names,
+                                  .down = chaos->schedule.settings.down};
     struct hive_buffer trouble = {0};
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
@@ -327,14 +253,14 @@ static int run(struct chaos *chaos)
         return hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
     fprintf(chaos->out,
             "chaos on cluster %s: %zu queens, %.0f s, seed %" PRIu64 " (watch it: hivetop --cluster %s)\n",
-            report.cluster, chaos->settings.queens, (double)chaos->settings.for_ms / 1000, report.seed,
-            report.cluster);
+            report.cluster, chaos->schedule.settings.queens, (double)chaos->schedule.settings.for_ms / 1000,
+            report.seed, report.cluster);
     fflush(chaos->out);
     chaos->began_ms = hive_clock_monotonic_ms();
     if (chaos->cluster_file.event_count)
         chaos->last_event = chaos->cluster_file.events[chaos->cluster_file.event_count - 1].number;
     chaos->observer = observer_create(&chaos->cluster_file);
-    chaos->clients = chaos_clients_start(&chaos->target, report.seed, chaos->settings.for_ms);
+    chaos->clients = chaos_clients_start(&chaos->target, report.seed, chaos->schedule.settings.for_ms);
     inject_faults(chaos, &report);
     recover(chaos, &report, &trouble);
     report_deaths(chaos);
@@ -357,28 +283,27 @@ static int run(struct chaos *chaos)
 
 int chaos_run(const struct hive_command *command, int argc, char **argv)
 {
-    struct options options = {.for_ms = FOR_DEFAULT, .every_ms = EVERY_DEFAULT, .seed = -1};
+    struct options options = {.choice = {.for_ms = FOR_DEFAULT, .every_ms = EVERY_DEFAULT, .seed = -1}};
     struct hive_error error = {0};
     unsigned kinds;
     int result = hive_options_parse(command, argc, argv, &options, NULL, &error);
     if (!result) /* before a cluster is started */
-        result = chaos_kinds_parse(&options.kinds, &kinds, &error);
+        result = chaos_kinds_parse(&options.choice.kinds, &kinds, &error);
     if (result) {
-        hive_strings_finish(&options.kinds);
+        hive_strings_finish(&options.choice.kinds);
         return result < 0 ? hive_options_usage_error(command, &error) : HIVE_EXIT_OK;
     }
     struct chaos chaos = {.options = &options, .out = options.is_json ? stderr : stdout};
     int status = find_cluster(&chaos);
-    if (!status)
-        status = make_plan(&chaos);
+    if (!status && chaos_schedule_init(&chaos.schedule, &chaos.cluster_file, &options.choice, &error))
+        status = hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     if (!status)
         status = run(&chaos);
-    chaos_plan_finish(&chaos.plan);
+    chaos_schedule_finish(&chaos.schedule);
     hive_buffer_finish(&chaos.crashes);
-    free(chaos.names);
     hive_target_finish(&chaos.target);
     hive_cluster_file_finish(&chaos.cluster_file);
     temporary_cluster_end(&chaos.temporary);
-    hive_strings_finish(&options.kinds);
+    hive_strings_finish(&options.choice.kinds);
     return status;
 }
