@@ -7,6 +7,7 @@
 #include "hive/process.h"
 #include "hosts/remote.h"
 #include "lessons/lesson.h"
+#include "run/run.h"
 #include "start/options.h"
 #include "start/start.h"
 #include "verbs/client.h"
@@ -200,6 +201,25 @@ static const struct hive_command verbs[] = {
     {NODE_VERB("resume"), .known_as = "continue unpause", .summary = "Resume paused nodes (SIGCONT)",
      .description =
          "NODE is a name, random, queens, drones or all. (A paused queen is neither leader nor follower.)"},
+    {.name = "run",
+     .known_as = "exec test",
+     .summary = "Run a command with a cluster of its own, for example a test suite",
+     .synopsis = "-- COMMAND [ARGUMENT...]",
+     .description =
+         "Starts a cluster on free ports, runs the command, and then stops the cluster and all processes "
+         "that the command has left. hive and launcher in the command use that cluster. For other programs, "
+         "HIVE_CONNECT has the addresses of the queens, HIVE_URL the URL of the first one, HIVE_TOKEN the "
+         "token, and HIVE_CLUSTER the name.\n\nThe exit status is that of the command; 128 + N after signal "
+         "N, 127 if it was not found, 126 if it cannot be run. Unless it is 0, the logs, the seed and a "
+         "recording for hivetop are kept, and their place is printed.",
+     .options = run_options,
+     .arguments_min = 1,
+     .arguments_max = -1,
+     .program_argument = 1,
+     .completion = "command file",
+     .examples = "launcher run -- make test\n    Test against a new cluster\nlauncher run --chaos --seed 7 "
+                 "-- pytest\n    The same while queens and links fail\n",
+     .run = run_main},
     {.name = "slow",
      .summary = "Slow motion: elections in seconds, and heartbeats that one can count",
      .synopsis = "[FACTOR|off]",
@@ -299,6 +319,7 @@ int main(int argc, char **argv)
     hive_process_begin();
     if (remote_main(argc, argv, &status))
         return status;
+    run_options_init();
     hive_options_accept_help(argc, argv);
     if (argc < 2 || argv[1][0] == '-')
         return start_run(&launcher, argc, argv);

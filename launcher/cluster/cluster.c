@@ -314,13 +314,17 @@ static int take_directory(struct cluster *cluster, const char *state, const char
 
 /* Takes the next free name. A directory that has no cluster file, but cannot be taken, belongs to a launcher
  * that is just ending, to another user, or to a node. */
-static int take_next_name(struct cluster *cluster, const char *state, struct hive_error *error)
+static int take_next_name(struct cluster *cluster, const char *state, bool is_random,
+                          struct hive_error *error)
 {
     char **taken = NULL, name[HIVE_NAME_BYTES];
     size_t count = 0;
     int result = hive_cluster_file_names(&taken, &count, error);
     while (!result) {
-        names_choose(taken, count, name);
+        if (is_random)
+            snprintf(name, sizeof name, "run-%06x", (unsigned)hive_random_below(1 << 24));
+        else
+            names_choose(taken, count, name);
         char *path = hive_format("%s/%s", state, name);
         bool was_there = access(path, F_OK) == 0;
         free(path);
@@ -512,7 +516,7 @@ int cluster_open(struct cluster *cluster, const struct cluster_options *options,
     result = remove_dead_clusters(report, error);
     if (!result)
         result = options->name ? take_named(cluster, state, options, report, error)
-                               : take_next_name(cluster, state, error);
+                               : take_next_name(cluster, state, options->layout.is_private, error);
     if (!result)
         result = machine_claim(&cluster->cluster_file, error);
     if (!result)

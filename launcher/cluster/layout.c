@@ -12,12 +12,16 @@
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "hive/random.h"
 #include "process/children.h"
 
 #define QUEENS_DEFAULT     5
 #define DRONES_DEFAULT     3
 #define QUEEN_PORT_DEFAULT 8080
 #define DRONE_PORT_DEFAULT 5001
+/* Below the kernel's range for outgoing connections. */
+#define PRIVATE_PORT_FIRST 30000
+#define PRIVATE_PORTS      2000
 
 uint16_t layout_port(const struct hive_cluster_file_node *node)
 {
@@ -54,12 +58,13 @@ static int make_here(struct hive_cluster_file *cluster_file, struct ports *ports
 {
     size_t queens = options->queens < 0 ? QUEENS_DEFAULT : (size_t)options->queens;
     size_t drones = options->drones < 0 ? DRONES_DEFAULT : (size_t)options->drones;
+    uint16_t random = (uint16_t)(PRIVATE_PORT_FIRST + hive_random_below(PRIVATE_PORTS));
     uint16_t *chosen = hive_calloc(queens + drones, sizeof *chosen);
-    int result =
-        ports_choose(ports, QUEEN_PORT_DEFAULT, options->queen_port, queens, "--port-queens", chosen, error);
+    int result = ports_choose(ports, options->is_private ? random : QUEEN_PORT_DEFAULT, options->queen_port,
+                              queens, "--port-queens", chosen, error);
     if (!result)
-        result = ports_choose(ports, DRONE_PORT_DEFAULT, options->drone_port, drones, "--port-drones",
-                              chosen + queens, error);
+        result = ports_choose(ports, options->is_private ? random : DRONE_PORT_DEFAULT, options->drone_port,
+                              drones, "--port-drones", chosen + queens, error);
     if (!result) {
         cluster_file->nodes = hive_calloc(queens + drones, sizeof *cluster_file->nodes);
         add_nodes(cluster_file, HIVE_ROLE_QUEEN, chosen, queens);

@@ -16,6 +16,8 @@ struct layout_options {
     int64_t queens, drones;
     /* 0: not given. */
     uint16_t queen_port, drone_port;
+    /* The cluster serves one command. Its name and ports are random, and leave the usual ones to others. */
+    bool is_private;
     /* NODE=PATH for each node that runs another program; or NULL. */
     const struct hive_strings *programs;
     /* Where a new cluster's nodes run; empty: here. */

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -56,6 +57,13 @@ static void close_all_but(int kept)
     close_range((unsigned)kept + 1, ~0U, 0);
 }
 
+static void print_output(int output)
+{
+    char text[4096];
+    for (ssize_t at = 0, bytes; (bytes = pread(output, text, sizeof text, at)) > 0; at += bytes)
+        fwrite(text, 1, (size_t)bytes, stderr);
+}
+
 bool detach_begin(struct detach *detach, int *status, char name[HIVE_NAME_BYTES])
 {
     int ends[2];
@@ -66,9 +74,14 @@ bool detach_begin(struct detach *detach, int *status, char name[HIVE_NAME_BYTES]
         return false;
     }
     int signals = await_signals(&before);
+    int output = detach->is_quiet ? memfd_create("start", MFD_CLOEXEC) : -1;
     pid_t pid = fork();
     if (pid == 0) {
         sigprocmask(SIG_SETMASK, &before, NULL);
+        if (output >= 0) {
+            dup2(output, STDOUT_FILENO);
+            dup2(output, STDERR_FILENO);
+        }
         close_all_but(ends[1]);
         setsid();
         signal(SIGHUP, SIG_DFL); /* without a terminal it means log rotation, also after nohup */
@@ -85,6 +98,10 @@ bool detach_begin(struct detach *detach, int *status, char name[HIVE_NAME_BYTES]
         *status = exit_of(pid);
     if (*status != HIVE_EXIT_OK || !detach->is_held)
         detach_release(detach);
+    if (output >= 0 && *status != HIVE_EXIT_OK)
+        print_output(output);
+    if (output >= 0)
+        close(output);
     close(signals);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return false;

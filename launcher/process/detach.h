@@ -12,6 +12,8 @@ struct detach {
     /* Set before detach_begin: the cluster ends with the process in the foreground until that calls
      * detach_release. */
     bool is_held;
+    /* Set before, too: what the launcher prints during the start is shown only if that fails. */
+    bool is_quiet;
     /* Socket between the two processes; -1: closed. */
     int line;
     /* In the background, set after detach_begin. */

@@ -30,6 +30,10 @@ struct start {
     struct hive_strings forgotten;
     const char *backup;
 
+    /* If set, the cluster starts quietly in the background, and ends with this process at the latest. Once it
+ * is ready, this is called with its name, and returns the exit status. */
+    int (*use)(const struct start *start, const char *cluster);
+
     /* Set by start_prepare. */
     struct words kept; /* the command line of the kept options, into which the members above can point */
     struct node_command_options node;

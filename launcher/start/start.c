@@ -93,6 +93,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
                    .drones = start->drones,
                    .queen_port = (uint16_t)start->queen_port,
                    .drone_port = (uint16_t)start->drone_port,
+                   .is_private = start->use != NULL,
                    .programs = &start->programs,
                    .hosts = *hosts},
     };
@@ -106,7 +107,8 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     int opened = cluster_open(&cluster, &options, &report, &error);
     if (opened)
         return hive_options_fail(opened == -EALREADY ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED, &error);
-    print_cluster(&cluster, start->is_insecure, report.out, start->has_top || start->has_tmux, own_name);
+    print_cluster(&cluster, start->is_insecure, report.out, start->has_top || start->has_tmux || start->use,
+                  own_name);
     print_options(start, report.out);
     allow_time(&cluster.cluster_file, command, &report);
     if (detach) {
@@ -146,11 +148,16 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
 static int run_detached(const struct start *start, const struct host_list *hosts,
                         struct node_command_options *command, const char *hivetop, const char *own_name)
 {
-    struct detach detach = {.is_held = start->has_top};
+    struct detach detach = {.is_held = start->has_top || start->use, .is_quiet = start->use != NULL};
     char name[HIVE_NAME_BYTES];
     int status;
     if (detach_begin(&detach, &status, name))
         return run_cluster(start, hosts, command, own_name, &detach);
+    if (status == HIVE_EXIT_OK && start->use) {
+        if (start->name)
+            print_options(start, stderr);
+        return start->use(start, name);
+    }
     if (status == HIVE_EXIT_OK && start->has_top)
         return top_run(name, hivetop, &detach);
     if (status == HIVE_EXIT_OK && start->has_tmux)
@@ -171,8 +178,9 @@ static int check_backup(const char *path, struct hive_error *error)
     return hive_file_check_owner(path, error); /* other hosts see only a copy */
 }
 
-static int start_cluster(const struct start *start, struct node_command_options *node, const char *own_name)
+int start_cluster(struct start *start, const char *own_name)
 {
+    struct node_command_options *node = &start->node;
     struct hive_error error = {0};
     char *hive = start->hive ? hive_strdup(start->hive) : spawn_path_beside("hive");
     char *hivetop = spawn_path_beside("hivetop");
@@ -191,7 +199,7 @@ static int start_cluster(const struct start *start, struct node_command_options 
     if (result && start->kept.count > 1)
         print_options(start, stderr); /* one of them may be the reason */
     int status = result ? fail(&error)
-                 : start->is_detached || start->has_tmux || start->has_top
+                 : start->use || start->is_detached || start->has_tmux || start->has_top
                      ? run_detached(start, &hosts, node, hivetop, own_name)
                      : run_cluster(start, &hosts, node, own_name, NULL);
     host_list_finish(&hosts);
@@ -209,7 +217,7 @@ int start_run(const struct hive_command *command, int argc, char **argv)
         return result < 0 ? hive_options_usage_error(command, &error)
                           : hive_options_check_output(command, HIVE_EXIT_OK);
     int status = start_prepare(&start, &error) ? hive_options_usage_error(command, &error)
-                                               : start_cluster(&start, &start.node, argv[0]);
+                                               : start_cluster(&start, argv[0]);
     start_finish(&start);
     return status;
 }

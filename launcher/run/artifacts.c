@@ -1,0 +1,162 @@
+/* Each failed run gets a directory TIME-CLUSTER. The token and the data are not among its files. */
+#include "run/artifacts.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "hive/buffer.h"
+#include "hive/clock.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+#include "process/words.h"
+#include "run/recorder.h"
+
+#define RUNS_KEPT   100 /* in the default directory */
+#define CHUNK_BYTES 65536
+
+struct artifact {
+    char *name; /* owned */
+    int descriptor;
+};
+
+static void hold(struct artifacts *artifacts, const char *directory, const char *name)
+{
+    for (size_t i = 0; i < artifacts->count; i++)
+        if (strcmp(artifacts->files[i].name, name) == 0)
+            return;
+    char *path = hive_format("%s/%s", directory, name);
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC);
+    free(path);
+    if (descriptor < 0)
+        return;
+    artifacts->files = hive_realloc(artifacts->files, artifacts->count + 1, sizeof *artifacts->files);
+    artifacts->files[artifacts->count++] = (struct artifact){hive_strdup(name), descriptor};
+}
+
+void artifacts_hold(struct artifacts *artifacts, const struct hive_cluster_file *cluster_file)
+{
+    char *logs = hive_cluster_file_path(cluster_file, "logs");
+    DIR *directory = opendir(logs);
+    hold(artifacts, cluster_file->directory, RECORDING_NAME);
+    for (struct dirent *entry; directory && (entry = readdir(directory));)
+        if (entry->d_name[0] != '.')
+            hold(artifacts, logs, entry->d_name);
+    if (directory)
+        closedir(directory);
+    free(logs);
+}
+
+void artifacts_finish(struct artifacts *artifacts)
+{
+    for (size_t i = 0; i < artifacts->count; i++) {
+        close(artifacts->files[i].descriptor);
+        free(artifacts->files[i].name);
+    }
+    free(artifacts->files);
+}
+
+static int copy(const struct artifact *file, const char *directory, struct hive_error *error)
+{
+    char chunk[CHUNK_BYTES], *path = hive_format("%s/%s", directory, file->name);
+    int output = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int result = output < 0 ? -errno : 0;
+    for (ssize_t bytes; !result && (bytes = read(file->descriptor, chunk, sizeof chunk)) != 0;)
+        result = bytes < 0 ? -errno : hive_file_write_all(output, chunk, (size_t)bytes);
+    if (output >= 0)
+        close(output);
+    if (result)
+        hive_error_set(error, result, "cannot write %s: %s", path, strerror(-result));
+    free(path);
+    return result;
+}
+
+static int write_seed(int64_t seed, const char *directory, struct hive_error *error)
+{
+    char *path = hive_format("%s/seed", directory), *text = hive_format("%" PRId64 "\n", seed);
+    int result = hive_file_write(path, text, strlen(text), 0600, error);
+    free(text);
+    free(path);
+    return result;
+}
+
+static int is_run(const struct dirent *entry)
+{
+    return fnmatch("[0-9]*-*-*T??????Z-*", entry->d_name, 0) == 0;
+}
+
+/* Makes room for one more. */
+static void remove_old_runs(const char *parent)
+{
+    struct dirent **runs = NULL;
+    int count = scandir(parent, &runs, is_run, alphasort);
+    for (int i = 0; i < count; i++) {
+        char *path = hive_format("%s/%s", parent, runs[i]->d_name);
+        if (count - i >= RUNS_KEPT)
+            hive_file_remove_tree(path, NULL);
+        free(path);
+        free(runs[i]);
+    }
+    free(runs);
+}
+
+/* The caller owns the path. It has no colons, which some CI services refuse. */
+static char *choose_directory(const struct hive_cluster_file *cluster_file, const char *parent)
+{
+    char when[32];
+    struct tm utc;
+    const time_t now = hive_clock_unix_ms() / 1000;
+    strftime(when, sizeof when, "%FT%H%M%SZ", gmtime_r(&now, &utc));
+    int state_bytes = (int)(strrchr(cluster_file->directory, '/') - cluster_file->directory);
+    char *runs = hive_format("%.*s-runs", state_bytes, cluster_file->directory);
+    if (!parent)
+        remove_old_runs(runs);
+    char *directory = hive_format("%s/%s-%s", parent ? parent : runs, when, cluster_file->name);
+    for (int number = 2; access(directory, F_OK) == 0; number++) { /* a named cluster, in the same second */
+        free(directory);
+        directory = hive_format("%s/%s-%s.%d", parent ? parent : runs, when, cluster_file->name, number);
+    }
+    free(runs);
+    return directory;
+}
+
+static void print_place(const char *directory, int64_t seed)
+{
+    struct hive_buffer quoted = {0};
+    char *recording = hive_format("%s/" RECORDING_NAME, directory);
+    words_append_quoted(&quoted, recording);
+    fprintf(stderr, "launcher: the logs are kept in %s\n", directory);
+    if (access(recording, F_OK) == 0)
+        fprintf(stderr, "launcher: to watch the run: hivetop --replay %s\n", quoted.data);
+    if (seed >= 0)
+        fprintf(stderr, "launcher: to repeat the faults: the same command with --seed %" PRId64 "\n", seed);
+    hive_buffer_finish(&quoted);
+    free(recording);
+}
+
+void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file *cluster_file,
+                    const char *parent, int64_t seed)
+{
+    struct hive_error error;
+    char *directory = choose_directory(cluster_file, parent);
+    int result = hive_file_make_directories(directory, 0700, &error);
+    artifacts_hold(artifacts, cluster_file);
+    if (!result && seed >= 0)
+        result = write_seed(seed, directory, &error);
+    for (size_t i = 0; i < artifacts->count && !result; i++)
+        result = copy(&artifacts->files[i], directory, &error);
+    if (result) {
+        hive_error_prefix(&error, result, "cannot keep the logs");
+        hive_options_print_error(&error);
+    } else {
+        print_place(directory, seed);
+    }
+    free(directory);
+}

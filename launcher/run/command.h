@@ -1,0 +1,32 @@
+/* The user's command, as a child that shares the terminal and the open files. Main thread only. */
+#ifndef RUN_COMMAND_H
+#define RUN_COMMAND_H
+
+#include <stdbool.h>
+
+#include "hive/api.h"
+#include "hive/cluster_file.h"
+#include "hive/process.h"
+
+struct command {
+    pid_t pid;
+    int signals; /* signalfd */
+    bool has_ended;
+    int status; /* then: as a shell reports it */
+};
+
+/* Sets the variables by which programs find the cluster, in this process. */
+void command_set_environment(const struct hive_cluster_file *cluster_file, const struct hive_target *target);
+
+/* Call it before threads start. From here on, the signals that would end this process go to the command.
+ * 0, or a negative errno and a message. A program that cannot be run ends with status 126 or 127. */
+int command_start(struct command *command, const struct hive_strings *words, struct hive_error *error);
+
+/* Call it when `signals` is readable. */
+void command_take_signals(struct command *command);
+
+/* Ends what the command has left: all descendants that began at `since` (see started_at) or later. Older
+ * ones are those of a shell that became this process. Does nothing if it is zeroed. */
+void command_finish(struct command *command, uint64_t since);
+
+#endif

@@ -1,0 +1,83 @@
+/* The plan does not depend on how long the command runs, so a seed always begins with the same faults. */
+#include "run/faults.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "hive/clock.h"
+
+#define PLANNED_FAULTS 100000 /* more than a day at the default rate */
+
+int run_faults_init(struct run_faults *faults, const struct hive_cluster_file *cluster_file,
+                    struct chaos_choice choice, struct hive_error *error)
+{
+    choice.for_ms = choice.every_ms * PLANNED_FAULTS;
+    int result = chaos_schedule_init(&faults->schedule, cluster_file, &choice, error);
+    if (result)
+        return result;
+    char *path = hive_cluster_file_path(cluster_file, "logs/chaos.log");
+    faults->log = fopen(path, "ae");
+    if (faults->log)
+        fprintf(stderr, "launcher: chaos on cluster %s, seed %" PRIu64 "\n", cluster_file->name,
+                faults->schedule.settings.seed);
+    else
+        result = hive_error_set(error, -errno, "cannot open %s: %s", path, strerror(errno));
+    free(path);
+    return result;
+}
+
+static void log_fault(void *context, const char *text)
+{
+    char when[HIVE_CLOCK_TEXT_BYTES];
+    hive_clock_format(hive_clock_unix_ms(), when);
+    fprintf(context, "%s info %s\n", when, text);
+    fflush(context);
+}
+
+void run_faults_start(struct run_faults *faults, const struct hive_target *target)
+{
+    assert(faults->log);
+    faults->began_ms = hive_clock_monotonic_ms();
+    faults->observer = observer_create(faults->schedule.cluster_file);
+    faults->injector = chaos_schedule_injector(&faults->schedule, target, faults->observer, faults->began_ms,
+                                               log_fault, faults->log);
+}
+
+int run_faults_inject(struct run_faults *faults)
+{
+    const struct chaos_schedule *schedule = &faults->schedule;
+    for (; faults->next < schedule->plan.count; faults->next++) {
+        const struct chaos_fault *fault = &schedule->plan.faults[faults->next];
+        int64_t left_ms = faults->began_ms + fault->at_ms - hive_clock_monotonic_ms();
+        if (left_ms > 0)
+            return (int)left_ms;
+        /* After Ctrl-Z, the missed faults must not come all at once. */
+        if (-left_ms > schedule->settings.every_ms)
+            continue;
+        if (hive_cluster_file_is_running(schedule->cluster_file))
+            injector_start(faults->injector, fault);
+    }
+    return -1;
+}
+
+void run_faults_finish(struct run_faults *faults)
+{
+    if (faults->injector) {
+        int count = 0;
+        injector_stop(faults->injector);
+        for (int kind = 0; kind < CHAOS_KINDS; kind++)
+            count += injector_count(faults->injector, (enum chaos_kind)kind);
+        fprintf(stderr, "launcher: %d fault%s injected%s\n", count, count == 1 ? " was" : "s were",
+                faults->next ? "" : ": the command ended before the first one");
+        injector_destroy(faults->injector);
+        observer_destroy(faults->observer);
+    }
+    if (faults->log)
+        fclose(faults->log);
+    chaos_schedule_finish(&faults->schedule);
+    *faults = (struct run_faults){0};
+}

@@ -1,0 +1,177 @@
+/* The cluster has its launcher in the background, so Ctrl-C reaches only the command, which can still use
+ * the cluster while it ends. Standard output belongs to the command. */
+#include "run/run.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "hive/api.h"
+#include "process/children.h"
+#include "run/artifacts.h"
+#include "run/command.h"
+#include "run/faults.h"
+#include "run/recorder.h"
+#include "start/start.h"
+
+#define EVERY_DEFAULT_MS 1000
+#define END_TIMEOUT_MS   30000 /* more than drones, queens and hosts get together */
+#define OPTIONS_MAX      64
+
+struct run {
+    struct start start;
+    bool has_chaos;
+    struct chaos_choice chaos;
+    const char *artifacts;
+    struct hive_strings words;
+};
+static_assert(offsetof(struct run, start) == 0, "start_options are also options of a run");
+
+/* ---- options ---- */
+
+#define AT(field) .offset = offsetof(struct run, field)
+#define FAULTS    "Faults"
+
+/* These replace the options of the same name in start_options. */
+static const struct hive_option own_options[] = {
+    {"name", 'n', HIVE_OPTION_STRING, AT(start.name), .argument = "NAME", .completion = "cluster",
+     .help = "Start the cluster of this name, and keep its data; default: a new one, deleted at the end"},
+    {"port-queens", 0, HIVE_OPTION_INT, AT(start.queen_port), .argument = "PORT", .min = 1, .max = UINT16_MAX,
+     .help = "Port of the first queen; default: any free one"},
+    {"port-drones", 0, HIVE_OPTION_INT, AT(start.drone_port), .argument = "PORT", .min = 1, .max = UINT16_MAX,
+     .help = "Port of the first drone; default: any free one"},
+    {"artifacts", 0, HIVE_OPTION_STRING, AT(artifacts), .argument = "DIR", .completion = "directory",
+     .help =
+         "Where the files of a failed run are kept; default: $XDG_STATE_HOME/hive-runs, for the last 100"},
+    {"chaos", 0, HIVE_OPTION_FLAG, AT(has_chaos), .group = FAULTS,
+     .help = "Inject random faults while the command runs, as 'launcher chaos' does, but write no keys"},
+    {"seed", 0, HIVE_OPTION_INT, AT(chaos.seed), .argument = "N", .max = CHAOS_SEED_MAX, .group = FAULTS,
+     .help = "The same seed repeats the same faults. Default: random; it is printed"},
+    {"every", 0, HIVE_OPTION_MS, AT(chaos.every_ms), .argument = "TIME", .min = 200, .max = 3600000,
+     .group = FAULTS, .help = "Average time between faults; default 1s"},
+    {"kinds", 'k', HIVE_OPTION_LIST, AT(chaos.kinds), .argument = "KIND", .group = FAULTS,
+     .help = "Only these faults: kill, pause, stop, wipe, cut, delay, lose, transfer"},
+    {"harsh", 0, HIVE_OPTION_FLAG, AT(chaos.is_harsh), .group = FAULTS,
+     .help = "Also take down a majority of the queens"},
+    {0},
+};
+
+struct hive_option run_options[OPTIONS_MAX];
+
+static bool is_inherited(const char *name)
+{
+    for (const struct hive_option *own = own_options; own->name; own++)
+        if (strcmp(own->name, name) == 0)
+            return false;
+    return strcmp(name, "top") != 0 && strcmp(name, "tmux") != 0 && strcmp(name, "detach") != 0;
+}
+
+void run_options_init(void)
+{
+    size_t count = sizeof own_options / sizeof *own_options - 1;
+    memcpy(run_options, own_options, sizeof own_options);
+    for (const struct hive_option *option = start_options; option->name; option++) {
+        assert(count + 1 < OPTIONS_MAX);
+        if (is_inherited(option->name))
+            run_options[count++] = *option;
+    }
+}
+
+static int prepare(struct run *run, struct hive_error *error)
+{
+    struct chaos_choice *chaos = &run->chaos;
+    unsigned kinds;
+    if (!run->has_chaos && (chaos->seed >= 0 || chaos->every_ms || chaos->kinds.count || chaos->is_harsh))
+        return hive_error_set(error, -EINVAL, "--seed, --every, --kinds and --harsh need --chaos");
+    if (run->has_chaos && run->start.queens == 1 && !chaos->is_harsh)
+        return hive_error_set(error, -EINVAL, "one queen survives no fault: use --queens 3, or --harsh");
+    if (run->artifacts && !*run->artifacts)
+        return hive_error_set(error, -EINVAL, "--artifacts is empty, perhaps a variable that is not set");
+    if (!chaos->every_ms)
+        chaos->every_ms = EVERY_DEFAULT_MS;
+    int result = chaos_kinds_parse(&chaos->kinds, &kinds, error);
+    return result ? result : start_prepare(&run->start, error);
+}
+
+/* ---- the run ---- */
+
+static void await_command(struct command *command, struct recorder *recorder, struct run_faults *faults)
+{
+    while (!command->has_ended) {
+        struct pollfd polled[] = {{.fd = command->signals, .events = POLLIN},
+                                  {.fd = recorder->frames, .events = POLLIN}};
+        poll(polled, 2, run_faults_inject(faults));
+        if (polled[1].revents)
+            recorder_read(recorder);
+        command_take_signals(command);
+    }
+}
+
+static int run_command(const struct run *run, const struct hive_cluster_file *cluster_file,
+                       const struct hive_target *target, struct command *command)
+{
+    struct hive_error error = {0};
+    struct run_faults faults = {0};
+    struct artifacts artifacts = {0};
+    struct recorder recorder;
+    if (run->has_chaos && run_faults_init(&faults, cluster_file, run->chaos, &error)) {
+        run_faults_finish(&faults);
+        return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
+    }
+    int64_t seed = run->has_chaos ? (int64_t)faults.schedule.settings.seed : -1;
+    recorder_start(&recorder, cluster_file);
+    artifacts_hold(&artifacts, cluster_file);
+    command_set_environment(cluster_file, target);
+    int result = command_start(command, &run->words, &error);
+    if (!result && run->has_chaos)
+        run_faults_start(&faults, target);
+    if (!result)
+        await_command(command, &recorder, &faults);
+    recorder_stop(&recorder, command->status != 0);
+    run_faults_finish(&faults);
+    if (command->status) {
+        fprintf(stderr, "launcher: the command failed with status %d\n", command->status);
+        artifacts_keep(&artifacts, cluster_file, run->artifacts, seed);
+    }
+    artifacts_finish(&artifacts);
+    return result ? hive_options_fail(HIVE_EXIT_FAILED, &error) : command->status;
+}
+
+static int use_cluster(const struct start *start, const char *cluster)
+{
+    struct hive_error error = {0};
+    struct hive_cluster_file cluster_file;
+    struct hive_target target;
+    struct command command = {0};
+    if (hive_cluster_file_load(cluster, &cluster_file, &error))
+        return hive_options_fail(HIVE_EXIT_FAILED, &error);
+    int status = hive_target_find(NULL, cluster, &target, &error)
+                     ? hive_options_fail(HIVE_EXIT_FAILED, &error)
+                     : run_command((const struct run *)start, &cluster_file, &target, &command);
+    if (!hive_process_signal(cluster_file.launcher, SIGTERM))
+        await_end(cluster_file.launcher, END_TIMEOUT_MS);
+    command_finish(&command, cluster_file.launcher.started_at + 1);
+    hive_target_finish(&target);
+    hive_cluster_file_finish(&cluster_file);
+    return status;
+}
+
+int run_main(const struct hive_command *command, int argc, char **argv)
+{
+    struct run run = {.start = START_DEFAULTS, .chaos.seed = -1};
+    struct hive_error error = {0};
+    int result = hive_options_parse(command, argc, argv, &run, &run.words, &error);
+    if (result)
+        return result < 0 ? hive_options_usage_error(command, &error) : HIVE_EXIT_OK;
+    run.start.use = use_cluster;
+    int status = prepare(&run, &error) ? hive_options_usage_error(command, &error)
+                                       : start_cluster(&run.start, argv[0]);
+    start_finish(&run.start);
+    hive_strings_finish(&run.chaos.kinds);
+    hive_strings_finish(&run.words);
+    return status;
+}
