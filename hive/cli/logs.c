@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cli/task.h"
@@ -13,9 +14,15 @@
 #include "hive/signature.h"
 #include "state/state_machine.h"
 
-/* The interval between requests grows. Once it has reached this value, a task that is still waiting needs the
- * user's attention. */
-#define EXPLAIN_PAUSE_MS 300
+/* A task that still waits after this time and as many requests needs an explanation. */
+#define EXPLAIN_MS     600
+#define EXPLAIN_ROUNDS 5
+
+/* The pause between requests is this share of the time without output, so that the end of a short program is
+ * noticed at once. */
+#define PAUSE_SHARE       30
+#define SHORTEST_PAUSE_MS 20
+#define LONGEST_PAUSE_MS  500
 
 /* ---- output ---- */
 
@@ -23,6 +30,7 @@
 struct reader {
     int attempt;
     char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES]; /* of the attempt */
+    char cluster[HIVE_CLUSTER_ID_BYTES]; /* of the task: its drone may have joined another one */
     uint64_t from;
     uint64_t end;      /* of the output when it was read first */
     bool has_begun;    /* it has output, or had none yet */
@@ -34,6 +42,13 @@ struct reader {
     int64_t lines;
     struct hive_buffer held;
 };
+
+static void take_cluster(struct reader *reader, const cJSON *task)
+{
+    const char *cluster = "";
+    hive_json_string(task, "cluster", &cluster, NULL);
+    snprintf(reader->cluster, sizeof reader->cluster, "%s", cluster);
+}
 
 /* Prints the output before `reader->from`. */
 static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
@@ -103,8 +118,8 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     int64_t from = 0, next = 0, end = 0;
     if (*cli->target.token)
         hive_drone_key(cli->target.token, reader->drone_name, key);
-    char *url = hive_format("http://%s/tasks/%s/output?attempt=%d&from=%" PRIu64, reader->drone, task->id,
-                            reader->attempt, reader->from);
+    char *url = hive_format("http://%s/tasks/%s/output?attempt=%d&from=%" PRIu64 "&cluster=%s", reader->drone,
+                            task->id, reader->attempt, reader->from, reader->cluster);
     int result = hive_http_call(
         &(struct hive_http_request){.method = "GET", .url = url, .token = key, .timeout_ms = cli->timeout_ms},
         &response, &error);
@@ -198,6 +213,7 @@ static bool print_earlier_attempts(const struct cli *cli, const struct hive_task
     ended.state = ""; /* it is that of the last attempt */
     for (int attempt = last->attempt ? last->attempt : 1; attempt < task->attempt; attempt++) {
         struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1};
+        take_cluster(&reader, json);
         bool is_last = attempt == last->attempt;
         if (is_last) {
             reader.from = last->from;
@@ -244,6 +260,7 @@ static int print_output(const struct cli *cli, const struct hive_task *task, con
         snprintf(reader->drone, sizeof reader->drone, "%s", task->drone);
         snprintf(reader->drone_name, sizeof reader->drone_name, "%s", task->drone_name);
     }
+    take_cluster(reader, json);
     int64_t bytes = print_parts(cli, task, reader);
     return bytes < 0 ? (int)bytes : bytes > 0;
 }
@@ -272,9 +289,8 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
                                   struct reader *reader, struct hive_task *task, cJSON **json)
 {
     char explained[HIVE_ERROR_BYTES] = "";
-    int pause_ms = 0;
-    int64_t give_up_ms = 0, grace_end_ms = 0; /* monotonic */
-    for (;;) {
+    int64_t printed_ms = hive_clock_monotonic_ms(), give_up_ms = 0, grace_end_ms = 0; /* monotonic */
+    for (int64_t rounds = 0;; rounds++) {
         enum hive_exit exit_status = cli_task_get(cli, id, task, json);
         int printed = exit_status == HIVE_EXIT_OK && with_output ? print_output(cli, task, *json, reader) : 0;
         if (exit_status == HIVE_EXIT_OK && printed == -EPIPE)
@@ -289,13 +305,16 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
         if (exit_status == HIVE_EXIT_OK && is_over &&
             (printed >= 0 || hive_clock_monotonic_ms() >= give_up_ms))
             return printed < 0 ? HIVE_EXIT_FAILED : reader->has_gap ? HIVE_EXIT_INCOMPLETE : HIVE_EXIT_OK;
-        if (exit_status == HIVE_EXIT_OK && pause_ms >= EXPLAIN_PAUSE_MS)
+        if (printed > 0)
+            printed_ms = hive_clock_monotonic_ms();
+        int64_t quiet_ms = hive_clock_monotonic_ms() - printed_ms;
+        if (exit_status == HIVE_EXIT_OK && quiet_ms >= EXPLAIN_MS && rounds >= EXPLAIN_ROUNDS)
             cli_task_explain(task, explained);
         cJSON_Delete(*json);
         *json = NULL;
         if (exit_status != HIVE_EXIT_OK)
             return exit_status;
-        pause_ms = printed > 0 ? cli_longer_pause(0) : cli_longer_pause(pause_ms);
+        int pause_ms = (int)MIN(MAX(quiet_ms / PAUSE_SHARE, SHORTEST_PAUSE_MS), LONGEST_PAUSE_MS);
         if (reader->wants_status)
             pause_with_grace(pause_ms, &grace_end_ms);
         else
@@ -348,6 +367,7 @@ static enum hive_exit print_attempt(const struct cli *cli, const char *id, int a
     struct hive_task task;
     cJSON *json;
     enum hive_exit exit_status = cli_task_get(cli, id, &task, &json);
+    take_cluster(&reader, json);
     find_attempt(json, &reader);
     if (exit_status == HIVE_EXIT_OK && !*reader.drone) {
         exit_status =

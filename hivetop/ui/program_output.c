@@ -177,11 +177,11 @@ static void take_part(struct hive_http_response *response, void *context)
 
 static void request_part(struct output *output)
 {
-    char path[128], key[HIVE_TOKEN_BYTES] = "";
+    char path[192], key[HIVE_TOKEN_BYTES] = "";
     if (output->source->token[0])
         hive_drone_key(output->source->token, output->drone_name, key);
-    snprintf(path, sizeof path, "/tasks/%s/output?attempt=%" PRId64 "&from=%" PRId64, output->opened,
-             output->attempt, output->from);
+    snprintf(path, sizeof path, "/tasks/%s/output?attempt=%" PRId64 "&from=%" PRId64 "&cluster=%s",
+             output->opened, output->attempt, output->from, output->cluster);
     request(output, output->drone, path, key, take_part);
 }
 
@@ -198,6 +198,9 @@ static void take_task(struct hive_http_response *response, void *context)
     hive_json_string(json, "drone", &drone, NULL);
     hive_json_string(json, "drone_name", &drone_name, NULL);
     hive_json_int(json, "attempt", 0, INT32_MAX, &attempt, NULL);
+    const char *cluster = "";
+    hive_json_string(json, "cluster", &cluster, NULL);
+    snprintf(output->cluster, sizeof output->cluster, "%s", cluster);
     bool is_next = output->attempt && attempt != output->attempt;
     /* The last lines of an attempt often say why it has ended. */
     if (is_next && output->drone_name[0] && !output->has_asked_for_rest) {

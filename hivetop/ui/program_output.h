@@ -33,7 +33,7 @@ struct output {
     /* What the program wrote before the first look is in the file, so that later lines have a time. */
     bool is_ready;
     /* The drone that runs this attempt, and the first byte of its output that was not fetched yet. */
-    char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES];
+    char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES], cluster[HIVE_CLUSTER_ID_BYTES];
     int64_t attempt, from;
     /* The next attempt has begun, and the rest of this one was requested. */
     bool has_asked_for_rest;

@@ -206,6 +206,18 @@ def test_a_cluster_does_not_get_the_result_of_another_one_from_a_drone_that_was_
     assert home.task(identity)["state"] == "lost"
 
 
+def test_logs_does_not_show_the_output_of_another_cluster_that_the_drone_has_joined(start_cluster):
+    home, other = (start_cluster(queens=1, queen_options=["--drone-lost", "10m"]) for _ in range(2))
+    drone = start_drone(home)
+    home.await_drones()
+    identity = run_to_end(home)
+    move_drone(drone, home, other)
+    assert other.await_task(run(other, "echo", "foreign")[0])["id"] == identity
+    for options in ([], ["--attempt", "1"]):
+        result = verb(home, "logs", *options, identity)
+        assert (result.returncode, result.stdout) == (1, b"")
+
+
 def test_a_drone_that_moves_to_another_cluster_stops_its_programs_and_leaves_the_first_one(cluster, start_cluster):
     other = start_cluster(queens=1)
     identity, mark = run(cluster, "sleep", "600")
