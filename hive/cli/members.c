@@ -4,7 +4,7 @@
 #include <poll.h>
 
 #include "cli/cli.h"
-#include "cli/status.h"
+#include "cli/seek.h"
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"

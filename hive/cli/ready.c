@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "cli/status.h"
+#include "cli/seek.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 

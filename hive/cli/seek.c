@@ -1,5 +1,5 @@
 /* Each round of the search surveys all queens, and remembers those that it finds. */
-#include "cli/status.h"
+#include "cli/seek.h"
 
 #include <signal.h>
 #include <stdio.h>

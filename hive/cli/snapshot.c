@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/status.h"
+#include "cli/seek.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/file.h"

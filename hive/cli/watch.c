@@ -17,7 +17,7 @@
 
 #include "cli/child.h"
 #include "cli/cli.h"
-#include "cli/status.h"
+#include "cli/seek.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/file.h"

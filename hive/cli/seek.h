@@ -1,6 +1,6 @@
 /* The search for a queen that can serve a long request: a stream or a snapshot. */
-#ifndef CLI_STATUS_H
-#define CLI_STATUS_H
+#ifndef CLI_SEEK_H
+#define CLI_SEEK_H
 
 #include "cli/cli.h"
 #include "internal/survey.h"
