@@ -78,7 +78,7 @@ def test_only_the_last_hundred_failures_are_kept(state):
 def test_chaos_is_repeated_by_its_seed_and_writes_no_keys(state):
     def first_fault(*seed):
         script = 'until grep -q delay "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/logs/chaos.log"; do sleep 0.1; done; '
-        result = run(state, script + "hive ls; exit 42", "--queens=3", "--chaos", "--kinds=delay", *seed, status=42)
+        result = run(state, script + "hive get --all; exit 42", "--queens=3", "--chaos", "--kinds=delay", *seed, status=42)
         seed = (kept(result) / "seed").read_text().strip()
         assert f"--seed {seed}\n" in result.stderr and re.search("[1-9].* injected", result.stderr)
         assert "chaos" not in result.stdout
