@@ -7,23 +7,8 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 
 #include <cmocka.h>
-
-/* cmocka 2 has a macro `stop`, and warns of assert_in_range, whose successor cmocka 1 lacks. */
-#undef stop
-#ifdef assert_uint_in_range
-#undef assert_in_range
-#define assert_in_range(value, minimum, maximum) assert_uint_in_range(value, minimum, maximum)
-#endif
-
-/* Skips the test. tests/run reports the reason. */
-#define SKIP(reason)                                                                                         \
-    do {                                                                                                     \
-        puts("# skipped: " reason);                                                                          \
-        skip();                                                                                              \
-    } while (0)
 
 #define TEST(name)                                                                                           \
     static void name(void);                                                                                  \
