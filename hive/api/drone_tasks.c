@@ -226,15 +226,6 @@ void drone_tasks_delete_data(struct hive_request *request, struct node *node)
     hive_request_reply_json(request, 200, &json);
 }
 
-void handle_delete_data(struct hive_request *request, void *context)
-{
-    struct node *node = context;
-    if (node->drone)
-        drone_tasks_delete_data(request, node);
-    else
-        hive_request_reply_problem(request, 400, "wrong-mode", "the data of services is on drones");
-}
-
 /* ---- output ---- */
 
 #define OUTPUT_BYTES (256 * 1024) /* maximum size of one answer */

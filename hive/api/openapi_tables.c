@@ -115,6 +115,9 @@ const struct api_document api_documents[] = {
                   "id text, attempt int, queen text, cluster? text, term? int, instance? flag, text? text, "
                   "protocol? int, keep_ms? int, restart? Restart, data? text, store? text, "
                   "exec? task_exec, container? task_container, sealed? text"},
+    {"Data",
+     .fields = "name text, directory text, drone text, drone_name text, task text|null, deleting flag"},
+    {"DataPage", .fields = "directories [Data], next text|null"},
     {"StopOrder", .fields = "attempt? int, cluster? text, term? int"},
     {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT
                           "ports? {int}, ending? flag, "
@@ -203,6 +206,9 @@ const struct api_meaning api_meanings[] = {
     {"created", "The key did not exist before"},
     {"cut", "All messages are dropped"},
     {"data", "In base64. Of a task: the name of its lasting directory"},
+    {"directories", "The lasting directories of services"},
+    {"deleting", "Its drone has not confirmed the deletion yet"},
+    {"directory", "Its name in the folder service-data of its drone"},
     {"delay_ms", "How much later messages arrive"},
     {"deleted", "There was such a key"},
     {"detail", "One sentence for people"},
@@ -353,6 +359,7 @@ const struct api_meaning api_meanings[] = {
     {"ending", "The program has ended soon after its start, and its other processes are being stopped"},
     {"Transaction.success", "What is done if all comparisons hold"},
     {"tasks", "The tasks"},
+    {"task", "The id of a task"},
     {"term", "Of Raft: counts the elections"},
     {"text", "What the task prints, or its command line"},
     {"tie", "The next timeout of the queen is the shortest possible"},
@@ -412,6 +419,7 @@ const struct api_parameter api_parameters[] = {
     {"name", "query", "text", "Only tasks with this name"},
     {"state", "query", "text", "Only tasks in this state"},
     {"attempt", "query", "int", "Asks a drone about this attempt of the task"},
+    {"abandon", "query", "int", "1: forget the data without its drone, and replace its instance"},
     {"term", "query", "int", "In an order to a drone: the term of the leader"},
     {"changed", "query", "text", "Tasks that have changed on the drone, separated by commas"},
     {"cluster", "query", "text", "Asks a drone only about the task of this cluster"},
@@ -532,7 +540,9 @@ const struct api_operation api_operations[] = {
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(release_task), .parameters = WRITE, .answer = "Released",
      .problems = "404 409 " WRITE_PROBLEMS},
-    {OPERATION(delete_data), .parameters = "cluster term", .answer = "Done", .problems = "409 503"},
+    {OPERATION(list_data), .parameters = PAGE, .answer = "DataPage", .problems = READ_PROBLEMS},
+    {OPERATION(delete_data), .parameters = "abandon cluster term " WRITE, .answer = "Done",
+     .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(do_task), .body = "Order", .answer = "Outcome", .problems = "404 409 503"},
 
     {OPERATION(list_keys), .parameters = "prefix values " PAGE, .answer = "KeyPage",

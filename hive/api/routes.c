@@ -72,6 +72,7 @@ const struct hive_route node_routes[] = {
     {"POST", "/tasks/ID/stop", handle_stop_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES, "Stops a task"},
     {"POST", "/tasks/ID/release", handle_release_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Releases one held task, or all"},
+    {"GET", "/data", handle_list_data, HIVE_ACCESS_PUBLIC, 0, "Lists the lasting directories of services"},
     {"DELETE", "/data/NAME", handle_delete_data, HIVE_ACCESS_TOKEN, 0,
      "Deletes the lasting directory of an instance"},
     {"POST", "/do_task", handle_do_task, HIVE_ACCESS_NODE, HIVE_BODY_BYTES, "Assigns a task to this drone"},

@@ -219,6 +219,7 @@ void cli_add_bytes(cJSON *object, const char *name, const void *data, size_t byt
     int cli_##verb(const struct hive_command *command, int argc, char **argv)
 
 CLI_VERB(append);
+CLI_VERB(data);
 CLI_VERB(del);
 CLI_VERB(drain);
 CLI_VERB(drones);

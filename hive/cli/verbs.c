@@ -14,6 +14,15 @@ const struct hive_command cli_verbs[] = {
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive append PUT pizzatoppings pepperoni cheddar\n    Set a key; 'hive get pizzatoppings' "
                  "reads it\n"},
+    {VERB(data), .known_as = "volume volumes", .completion = "delete|abandon -",
+     .summary = "List, delete or abandon the data of services", .synopsis = "[delete NAME | abandon NAME]",
+     .description = "Each instance of a service with --data has a directory in the --data-dir of its drone. "
+                    "It stays when the service is stopped, and the next service with that name gets it.\n\n"
+                    "'delete' removes one that no instance uses, as soon as its drone can be reached. "
+                    "'abandon' is for a drone that will not return: the cluster forgets the directory, and "
+                    "its instance starts again with an empty one. Neither can be undone.",
+     .arguments_max = 2,
+     .examples = "hive stop --wait redis && hive data delete redis.1\n    Remove a service and its data\n"},
     {VERB(del), .known_as = "delete rm unset", .completion = "key", .summary = "Remove keys from the store",
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "

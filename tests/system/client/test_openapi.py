@@ -301,6 +301,11 @@ def tasks(api, cluster, queen):
     api.call(drone, "POST", "/do_task", {**stranger, "container": container}, status=409)
     api.call(drone, "POST", "/do_task", {**stranger, "sealed": "c29tZXRoaW5n"}, status=400)
     api.call(drone, "POST", "/tasks/task-4711/stop", {"attempt": 1, "cluster": "", "term": 0}, status=409)
+    database = api.call(queen, "POST", "/submit_task", {"name": "db", "replicas": 1, "exec": {"argv": ["true"], "data": True}})
+    await_(lambda: api.call(queen, "GET", "/data").json()["directories"], "it has a drone")
+    api.call(queen, "DELETE", "/data/db.1", status=409)
+    api.call(queen, "POST", f"/tasks/{database.json()['id']}/stop")
+    api.call(queen, "DELETE", "/data/db.1?abandon=1")
     health, term = drone.health(), queen.health()["term"]
     terms = {"protocol": 2, "keep_ms": 0, "restart": "always", "data": "db.1", "store": health["allow"]["store"]}
     api.call(drone, "DELETE", f"/data/db.1?cluster={health['cluster']}&term={term}")
