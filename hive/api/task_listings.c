@@ -96,7 +96,7 @@ static void fill_service(struct hive_task *document, const struct fsm *fsm, cons
     document->replicas = (int)task->replicas;
     document->instances = (int)task->instances;
     document->outdated = (int)task->outdated;
-    document->ready = document->running = (int)fsm_ready_instances(fsm, task->number);
+    document->running = (int)fsm_ready_instances(fsm, task->number);
     document->order = policy.is_start_first && fsm_format(fsm) >= 4 ? "start-first" : "stop-first";
     document->has_stopped_first = task->has_made_room;
     document->rolled_back_from = (int)task->rolled_back_from;
@@ -366,7 +366,6 @@ static void show_task(struct hive_request *request, const struct node *node, con
     hive_buffer_format(&json, "{\"now_ms\":%" PRId64, clock->now_ms);
     struct service_progress progress;
     struct hive_task document = observe(node, &task, clock, true, &progress);
-    document.has_running = task.is_service;
     append_task(&json, fsm, &task, clock, document);
     if (task.is_service)
         append_revisions(&json, &task, clock);

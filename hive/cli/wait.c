@@ -39,7 +39,7 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
         cli_fail(HIVE_EXIT_OK, "there is no room for a spare instance: falling back to stop-first");
         wait->has_stopped_first = true;
     }
-    bool is_notable = *service->obstacle || service->ready < service->replicas ||
+    bool is_notable = *service->obstacle || service->running < service->replicas ||
                       is_in(service, "updating") || is_in(service, "rolling-back");
     bool is_wanted = (++wait->polls >= LOOK_POLLS && is_notable) || isatty(STDERR_FILENO);
     if (cli_task_explain(service, wait->explained) || !is_wanted ||

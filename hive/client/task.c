@@ -68,8 +68,8 @@ const struct hive_task_field hive_task_fields[] = {
     {"instances",       SERVICE(INT, instances), .meaning = "Instances that have not ended, running or not"},
     {"outdated",        SERVICE(INT, outdated),
                         .meaning = "Instances that still run an older version of the program"},
-    {"ready",           SERVICE(INT, ready),
-                        .meaning = "Instances that run, are reachable, and are not being stopped"},
+    {"running",         SERVICE(INT, running),
+                        .meaning = "Instances that are ready, reachable, and not being stopped"},
     {"order",           SERVICE(STRING, order),
                         .meaning = "How instances are replaced: start-first or stop-first"},
     {"stopped_first",   SERVICE(FLAG, has_stopped_first),
@@ -93,7 +93,6 @@ const struct hive_task_field hive_task_fields[] = {
 
     {"up",              IF(has_up, FLAG, is_up),
                         .meaning = "The leader has confirmed that it still runs 3 seconds after its start"},
-    {"running",         IF(has_running, INT, running), .meaning = "Instances that run", .is_unlisted = true},
     {"waiting_for",     IF(has_waiting_for, STRING, waiting_for), .is_nullable = true,
                         .meaning = "Why it does not run yet; or null. A listing explains only the first few"},
     {0},

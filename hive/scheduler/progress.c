@@ -72,7 +72,7 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
         hive_buffer_format(text, "keeps running, and its replacement is waiting: %s",
                            explain_no_room(scheduler, service, reason));
     else if (task.not_before_ms)
-        hive_buffer_format(text, "has ended, and is tried again: %s", last_end(&task));
+        hive_buffer_format(text, "has failed, and will be restarted: %s", last_end(&task));
     else
         hive_buffer_append_text(text, task.is_unready && plan->instance->health == PLAN_STARTING
                                           ? "is waiting: its health check has not succeeded yet"

@@ -25,7 +25,7 @@ struct hive_task {
     const cJSON *ports;
 
     bool is_service;
-    int replicas, instances, outdated, ready, rolled_back_from;
+    int replicas, instances, outdated, running, rolled_back_from;
     const char *order;
     bool has_stopped_first;
 
@@ -40,9 +40,6 @@ struct hive_task {
     bool is_superseded;
 
     bool has_up, is_up;
-
-    bool has_running;
-    int running;
 
     bool has_waiting_for;
     const char *waiting_for;
