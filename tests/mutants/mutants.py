@@ -243,4 +243,12 @@ MUTANTS = [
            "store_encode_truncate(records, update->truncate_from);", "(void)0;"),
     Mutant("timer-not-set-again", "14 deadlines", "hive/queen/queen.c",
            "queen->timer_ms = INT64_MAX; /* the timer", "(void)queen; /* the timer"),
+    # The invariants of tests/sim/services
+    Mutant("stop-before-spare-is-up", "services: availability", "hive/scheduler/plan.c",
+           "if (census.live > service->replicas + (spare ? 1 : 0))", "if (census.live > service->replicas)"),
+    Mutant("replacement-forgets-data", "services: data", "hive/state/data.c", "    return fsm_data_find(fsm, name);",
+           "const struct fsm_data *data = fsm_data_find(fsm, name); return data && data->task == instance->number ? data : NULL;"),
+    Mutant("failed-update-stays", "services: convergence", "hive/scheduler/plan.c",
+           "if (broken && service->is_on_trial && service->can_roll_back)",
+           "if (broken && service->is_on_trial && service->can_roll_back && census.up)"),
 ]

@@ -56,3 +56,19 @@ def test_faults_can_be_left_out():
     assert len(numbers(all_of_them)) > 6
     assert numbers(some) == {0, 1, 2, 5}
     assert numbers(none) == set()
+
+
+def simulate_services(*options):
+    program = os.path.join(os.path.dirname(SIMULATOR), "services")
+    done = subprocess.run([program, *options], capture_output=True, text=True, timeout=110, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def test_services_keep_their_invariants_through_all_kinds_of_steps():
+    counts = [int(line.split()[0]) for line in simulate_services("--runs", str(RUNS)).splitlines()]
+    assert len(counts) >= 10 and min(counts) >= RUNS // 10
+
+
+def test_a_run_of_services_is_the_same_when_it_is_repeated():
+    assert simulate_services("--seed", "42") == simulate_services("--seed", "42")

@@ -70,11 +70,11 @@ def test_a_drone_is_drained_once_others_run_its_programs(cluster):
     service, mark = run(cluster, "--replicas", "1", "--label", "a=b", "--check", f"test -e {healthy}", "--", "sleep", "600")
     await_(lambda: instances_of(cluster, service), "it runs")
     drain = ["drain", "--wait", source.address, "--timeout"]
-    await_(lambda: b"no other drone runs task-" in verb(cluster, *drain, "0.5").stderr, "the drone has no tasks")
+    await_(lambda: b"keeps running, and its replacement is waiting" in verb(cluster, *drain, "0.5").stderr, "it waits")
     assert verb(cluster, *drain, "0.5").returncode == 9
     healthy.unlink()
     target = start_drone(cluster, "--label", "a=b")
-    await_(lambda: alive(mark), "it has begun on the other drone")
+    await_(lambda: target.health()["running"] and alive(mark), "it has begun on the other drone")
     assert verb(cluster, *drain, "0.5").returncode == 9
     healthy.touch()
     assert verb(cluster, *drain, "1m").returncode == 0
@@ -142,17 +142,6 @@ def test_draining_is_not_complete_if_a_program_exits_with_0_after_a_failed_check
     assert verb(cluster, *drain, "0.1").returncode == 9
     await_(lambda: cluster.task(task)["restarts"] >= 3, "it pauses for longer than a moved program must run")
     assert verb(cluster, *drain, "4").returncode == 1
-
-
-def test_a_wait_for_a_drain_fails_if_the_program_returns_to_its_drone(cluster):
-    task, mark = run(cluster, "--restart", "always", "--", "sleep", "600")
-    await_program(cluster, task, mark)
-    address = cluster.drones[0].address
-    command = [HIVE, "drain", "--connect", cluster.queens[0].address, "--wait", "--timeout", "1m", address]
-    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stdout=subprocess.PIPE) as waiting:
-        assert any(line.startswith(b"0 tasks left") for line in waiting.stdout)
-        assert verb(cluster, "drain", "--undo", address).returncode == 0
-        assert waiting.wait(PATIENCE_S) == 6
 
 
 def test_a_wait_for_a_drain_that_is_undone_fails(cluster):

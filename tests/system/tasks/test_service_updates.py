@@ -100,15 +100,16 @@ def test_an_update_does_not_go_on_after_an_instance_that_ends_just_before_it_cou
     assert made.task(service)["outdated"] == 1
 
 
-def test_scaling_down_does_not_let_a_failing_update_go_on(cluster):
+def test_a_service_can_be_scaled_down_while_its_update_fails(cluster):
     service, _ = run(cluster, "--replicas", "3", "--", "sleep", "600")
     await_(lambda: len(instances_of(cluster, service)) == 3, "all instances run")
     assert verb(cluster, "update", service, "--", "false").returncode == 0
     await_(lambda: b"exit code 1" in verb(cluster, "tasks", service).stdout, "the new instance has failed")
-    refused = verb(cluster, "scale", service, "2")
-    assert refused.returncode == 6 and b"first use 'hive update'" in refused.stderr
-    assert cluster.task(service)["outdated"] == 2
-    assert verb(cluster, "scale", service, "0").returncode == 0
+    healthy = [task["id"] for task in instances_of(cluster, service) if task["text"] == "sleep 600"]
+    assert verb(cluster, "scale", service, "2").returncode == 0
+    await_(lambda: cluster.task(service)["phase"] == "steady", "the update is rolled back", seconds=2 * PATIENCE_S)
+    assert [task["text"] for task in instances_of(cluster, service)] == ["sleep 600"] * 2
+    assert instances_of(cluster, service)[0]["id"] in healthy
 
 
 def test_an_update_keeps_the_options_that_it_does_not_name(cluster, tmp_path):
@@ -133,7 +134,7 @@ def test_an_update_that_repairs_a_service_does_not_report_failures_of_the_old_pr
     service, _ = run(cluster, "--name", "web", "--replicas", "2", "--", "false")
     await_(lambda: b"exit code 1" in verb(cluster, "tasks", "web").stdout, "it fails")
     result = verb(cluster, "update", "--wait", service, "--", "sleep", "600")
-    assert (result.returncode, result.stderr) == (0, b"")
+    assert result.returncode == 0 and b"web updating: " in result.stderr and b"exit code" not in result.stderr, result
 
 
 def test_an_update_that_was_replaced_by_another_one_has_failed(cluster):
@@ -187,18 +188,16 @@ def test_a_repeated_update_from_a_file_does_not_scale_again(cluster, tmp_path):
 
 
 def test_an_update_from_a_file_reports_that_only_the_scaling_was_refused(cluster, tmp_path):
-    service, _ = run(cluster, "--replicas", "3", "sleep", "600")
-    await_(lambda: len(instances_of(cluster, service)) == 3, "all instances run")
-    # With the key, the first write is only repeated, so the instance fails between the two writes.
+    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
+    # With the key, the first write is only repeated, and the second one is refused since it differs.
     update = ["update", service, "--file", str(tmp_path / "task"), "--idempotency-key", "k"]
-    (tmp_path / "task").write_text('{"exec": {"argv": ["false"]}}')
+    (tmp_path / "task").write_text('{"exec": {"argv": ["false"]}, "replicas": 1}')
     assert verb(cluster, *update).returncode == 0
-    await_(lambda: b"exit code 1" in verb(cluster, "tasks", service).stdout, "the new instance has failed")
     (tmp_path / "task").write_text('{"exec": {"argv": ["false"]}, "replicas": 2}')
     for wait, exit_status in ([], 8), (["--wait"], 1):
         result = verb(cluster, *update, *wait)
         assert result.returncode == exit_status and b"was updated, but not scaled" in result.stderr, result
-    assert b"does not stay up" in result.stderr and cluster.task(service)["replicas"] == 3
+    assert b"does not stay up" in result.stderr and cluster.task(service)["replicas"] == 1
 
 
 def test_an_update_that_is_repeated_after_a_newer_one_does_not_ask_for_a_rollback(cluster):
@@ -235,7 +234,6 @@ def test_an_update_halts_if_the_new_program_leaves_a_slow_process_behind(cluster
     await_(lambda: len(instances_of(cluster, service)) == 2, "both instances run")
     crash = '(trap "" TERM; sleep 8) & sleep 0.2; exit 1'
     assert verb(cluster, "update", service, "--wait", "--timeout", "5s", "--", "sh", "-c", crash).returncode == 9
-    assert verb(cluster, "scale", service, "1").returncode == 6
     assert cluster.task(service)["outdated"] == 1
 
 
@@ -261,7 +259,7 @@ def test_a_repeated_update_notices_a_broken_instance(cluster):
         result = verb(cluster, "update", service, *options, "--", "sh", "-c", "exit 3")
         assert result.returncode == 1 and b"does not stay up: exit code 3" in result.stderr, result
     tasks = call(cluster.queens[0].address, "GET", "/tasks?unfinished=1").json()["tasks"]
-    assert [task.get("superseded") for task in tasks] == [None, True, False]
+    assert [task.get("superseded") for task in tasks] == [None, False, False]
 
 
 def test_an_update_of_a_service_that_is_stopped_meanwhile_is_a_conflict(cluster):

@@ -116,18 +116,18 @@ def test_a_new_leader_does_not_take_a_healthy_instance_for_a_failing_one(start_c
     assert result.returncode == 0, result
 
 
-def test_a_leader_that_waits_for_a_drone_is_not_called_missing(start_cluster):
-    cluster = start_cluster(queens=3, queen_options=["--drone-lost", "2m"])
-    drone = start_drone(cluster, "--capacity", "8")
-    service, _ = run(cluster, "--replicas", "4", "sleep", "600")
-    await_(lambda: len(instances_of(cluster, service)) == 4, "all instances run")
-    assert verb(cluster, "restart", service).returncode == 0
-    await_(lambda: cluster.task(service)["outdated"] == 2, "the first new instance is up")
-    drone.pause()
-    assert cluster.await_leader().call("POST", "/members/best/transfer").status == 200
-    result = verb(cluster, "scale", service, "3", "--timeout", "1s")
-    drone.resume()
-    assert result.returncode and b"the new instance task-" in result.stderr and b"no leader" not in result.stderr, result
+def test_scaling_down_stops_an_instance_on_a_silent_drone_first(start_cluster):
+    cluster = start_cluster(queens=1, queen_options=["--drone-lost", "2m"])
+    drones = {drone.address: drone for drone in (start_drone(cluster), start_drone(cluster))}
+    cluster.await_drones()
+    service, _ = run(cluster, "--replicas", "2", "sleep", "600")
+    older, newer = await_(lambda: len(found := instances_of(cluster, service)) == 2 and found, "both instances run")
+    drones[older["drone"]].pause()
+    await_(lambda: cluster.task(service)["obstacle"] == "drone", "its drone is suspect")
+    assert verb(cluster, "scale", service, "1").returncode == 0
+    await_(lambda: cluster.task(older["id"])["stopping"], "it is chosen")
+    assert cluster.task(newer["id"])["state"] == "running"
+    drones[older["drone"]].resume()
 
 
 def test_scaling_down_stops_an_instance_that_is_moving_first(cluster):
@@ -135,6 +135,7 @@ def test_scaling_down_stops_an_instance_that_is_moving_first(cluster):
     older, newer = await_(lambda: len(found := instances_of(cluster, service)) == 2 and found, "both instances run")
     await_(lambda: cluster.task(older["id"])["up"], "it has set its trap")
     assert verb(cluster, "restart", older["id"]).returncode == verb(cluster, "scale", service, "1").returncode == 0
+    await_(lambda: cluster.task(service)["instances"] == 1, "one is chosen")
     assert cluster.task(newer["id"])["state"] == "running" and not cluster.task(newer["id"])["stopping"]
     for process in alive(mark):
         os.kill(process, signal.SIGKILL)

@@ -270,7 +270,7 @@ TEST(the_frame_of_a_dump_is_checked)
         {35, 0x80, "time is out of range"},
         {35, 0x7f, NULL},
         {124, 0, "table 0"},
-        {124, 7, "table 7"},
+        {124, 99, "table 99"},
         {125, 39, "incomplete"},
         {125, 37, "length"},
         {128, 1, "bytes in table 1"},

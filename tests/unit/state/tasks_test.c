@@ -146,6 +146,12 @@ TEST(tasks_are_listed_by_number)
 
 /* ---- programs: tasks of any kind but "text" ---- */
 
+/* For the rules that logs of 1.0.0 rely on. In later formats, the leader takes these decisions. */
+static void keep_format_3(void)
+{
+    fsm_set_format(fsm, 3);
+}
+
 static void begin_with_program(enum fsm_restart restart)
 {
     begin();
@@ -265,6 +271,7 @@ TEST(the_policy_decides_which_ends_restart_a_program)
     for (enum fsm_restart restart = FSM_RESTART_NEVER; restart <= FSM_RESTART_ALWAYS; restart++) {
         for (enum fsm_task_state end = FSM_TASK_SUCCEEDED; end <= FSM_TASK_LOST; end++) {
             begin_with_program(restart);
+            keep_format_3();
             assign(2, "h:1");
             report(FSM_TASK_RUNNING, FSM_NO_EXIT_CODE, 5000);
             if (end == FSM_TASK_LOST)
@@ -505,6 +512,7 @@ TEST(a_service_has_its_name_for_itself_until_it_ends)
 TEST(a_scaled_service_stops_its_newest_instances)
 {
     begin_with_service(3);
+    keep_format_3();
     uint64_t first = spawn(2).task, second = spawn(2).task, third = spawn(2).task;
     assign(third, "h:1");
     assert_int_equal(scale(2, 1).status, FSM_OK);
@@ -522,6 +530,7 @@ TEST(a_scaled_service_stops_its_newest_instances)
 TEST(a_service_that_is_scaled_during_an_update_keeps_the_new_instances_that_are_up)
 {
     begin_with_service(2);
+    keep_format_3();
     uint64_t old = spawn(2).task;
     apply((struct fsm_command){
         .type = FSM_TASK_CHANGE, .task = 2, .kind = bytes_of("exec"), .spec = bytes_of("{} ")});
@@ -542,6 +551,7 @@ TEST(a_service_that_is_scaled_during_an_update_keeps_the_new_instances_that_are_
 TEST(a_scaled_service_keeps_the_instances_that_run)
 {
     begin_with_service(3);
+    keep_format_3();
     uint64_t failing = spawn(2).task, running = spawn(2).task, pending = spawn(2).task;
     assign(running, "h:1");
     update(running, "h:1", 1, FSM_TASK_RUNNING);
@@ -556,6 +566,7 @@ TEST(a_service_is_not_scaled_down_while_its_update_fails)
 {
     struct fsm_command later = {.type = FSM_TASK_SCALE, .task = 2, .replicas = 2, .time_ms = 4001};
     begin_with_service(3);
+    keep_format_3();
     uint64_t old = spawn(2).task;
     spawn(2);
     assign(old, "h:1");
@@ -648,6 +659,7 @@ TEST(a_restored_cluster_holds_services_until_they_are_released)
 TEST(a_restored_cluster_does_not_revive_tasks_that_were_being_stopped)
 {
     begin_with_service(2);
+    keep_format_3();
     uint64_t kept = spawn(2).task, surplus = spawn(2).task;
     assign(surplus, "h:1");
     scale(2, 1);
@@ -677,6 +689,7 @@ TEST(a_drained_drone_loses_the_tasks_that_can_be_restarted)
 {
     for (enum fsm_restart restart = FSM_RESTART_NEVER; restart <= FSM_RESTART_ALWAYS; restart++) {
         begin_with_program(restart);
+        keep_format_3();
         assign(2, "h:1");
         report(FSM_TASK_RUNNING, FSM_NO_EXIT_CODE, 5000);
         assert_int_equal(drain("h:1", 1).status, FSM_OK);
@@ -707,6 +720,7 @@ TEST(a_program_that_succeeds_while_its_drone_is_drained_does_not_run_again)
 TEST(a_task_that_its_drained_drone_has_not_begun_begins_on_the_next_one)
 {
     begin_with_program(FSM_RESTART_ALWAYS);
+    keep_format_3();
     assign(2, "h:1");
     drain("h:1", 1);
     assert_true(task_of(2).is_moving);
