@@ -501,7 +501,9 @@ static void release(struct cluster *cluster)
 int cluster_open(struct cluster *cluster, const struct cluster_options *options, struct report *report,
                  struct hive_error *error)
 {
-    *cluster = (struct cluster){.lock = -1, .is_restoring = options->is_restored};
+    *cluster = (struct cluster){.lock = -1,
+                                .is_restoring = options->is_restored,
+                                .is_disposable = options->layout.is_private && !options->name};
     char *state = hive_file_state_directory(error);
     if (!state)
         return -ENOENT;

@@ -22,6 +22,8 @@ struct cluster {
     bool is_resumed;
     /* Its backup is not restored yet. If it ends now, it is removed even if it has a name. */
     bool is_restoring;
+    /* Nobody sees its end, and nothing of it is kept. */
+    bool is_disposable;
 };
 
 struct cluster_options {

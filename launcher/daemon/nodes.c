@@ -513,6 +513,8 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
     for (size_t i = 0; i < file->node_count; i++) {
         struct plan *plan = &nodes->items[i]->plan;
         const struct hive_cluster_file_node *node = &file->nodes[i];
+        /* A leader would wait for a successor, for a whole election timeout. */
+        plan->is_forced |= nodes->cluster->is_disposable && rules.is_ending && !rules.has_drones;
         enum plan_action action = plan_next(plan, &rules, &due_ms);
         plan_record(plan, action, now_ms);
         switch (action) {

@@ -63,7 +63,7 @@ def test_a_failure_keeps_the_logs_and_a_recording_up_to_its_end(state):
 
 def test_they_are_kept_even_if_the_command_stops_the_cluster(state, tmp_path):
     directory = kept(run(state, "launcher stop; kill -9 $$", "--artifacts", tmp_path / "new", status=137))
-    assert directory.parent == tmp_path / "new" and "stopped" in (directory / "q1.log").read_text()
+    assert directory.parent == tmp_path / "new" and "started" in (directory / "q1.log").read_text()
 
 
 def test_only_the_last_hundred_failures_are_kept(state):
@@ -78,10 +78,11 @@ def test_only_the_last_hundred_failures_are_kept(state):
 def test_chaos_is_repeated_by_its_seed_and_writes_no_keys(state):
     def first_fault(*seed):
         script = 'until grep -q delay "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/logs/chaos.log"; do sleep 0.1; done; '
-        result = run(state, script + "hive get --all; exit 42", "--queens=3", "--chaos", "--kinds=delay", *seed, status=42)
+        script += "hive get --prefix '' --keys-only; exit 42"
+        result = run(state, script, "--queens=3", "--chaos", "--kinds=delay", *seed, status=42)
         seed = (kept(result) / "seed").read_text().strip()
         assert f"--seed {seed}\n" in result.stderr and re.search("[1-9].* injected", result.stderr)
-        assert "chaos" not in result.stdout
+        assert result.stdout == ""
         return seed, re.search("delay.*", (kept(result) / "chaos.log").read_text())[0]
 
     seed, fault = first_fault()
