@@ -167,6 +167,8 @@ int run_main(const struct hive_command *command, int argc, char **argv)
     int result = hive_options_parse(command, argc, argv, &run, &run.words, &error);
     if (result)
         return result < 0 ? hive_options_usage_error(command, &error) : HIVE_EXIT_OK;
+    run.start.argv = argv;
+    run.start.argc = argc - (int)run.words.count;
     run.start.use = use_cluster;
     int status = prepare(&run, &error) ? hive_options_usage_error(command, &error)
                                        : start_cluster(&run.start, argv[0]);

@@ -171,6 +171,10 @@ static bool still_applies(const char *word, const struct kept *kept, const struc
         applies &= find_kept(given.items[i]) != kept || (kept->has_key && strcmp(key, other) != 0);
         free(other);
     }
+    bool is_flag = !strchr(word, '=');
+    for (int i = 1; is_flag && i < start->argc; i++) /* --FLAG=no leaves no trace in `given` */
+        applies &=
+            start->argv[i][0] != '-' || find_kept(start->argv[i]) != kept || !strchr(start->argv[i], '=');
     if (strcmp(kept->name, "bin") == 0) /* the node may have been removed */
         applies &= hive_cluster_file_node(cluster_file, key) != NULL;
     if (strcmp(kept->name, "no-faults") == 0) /* slow motion needs faults */

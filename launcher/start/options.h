@@ -34,6 +34,10 @@ struct start {
  * is ready, this is called with its name, and returns the exit status. */
     int (*use)(const struct start *start, const char *cluster);
 
+    /* The words of the command line that are options. */
+    char **argv;
+    int argc;
+
     /* Set by start_prepare. */
     struct words kept; /* the command line of the kept options, into which the members above can point */
     struct node_command_options node;

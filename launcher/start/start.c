@@ -211,6 +211,8 @@ int start_cluster(struct start *start, const char *own_name)
 int start_run(const struct hive_command *command, int argc, char **argv)
 {
     struct start start = START_DEFAULTS;
+    start.argv = argv;
+    start.argc = argc;
     struct hive_error error = {0};
     int result = hive_options_parse(command, argc, argv, &start, NULL, &error);
     if (result)

@@ -36,6 +36,11 @@ def test_new_options_win_and_kept_ones_can_be_dropped(state):
     assert "kept options" not in start_lab(state)[0]
 
 
+def test_a_kept_flag_can_be_switched_off(state):
+    assert "--enable-faults" not in start_lab(state, "--no-faults")[1]
+    assert "--enable-faults" in start_lab(state, "--no-faults=no")[1]
+
+
 def test_programs_are_found_from_another_directory_and_may_lose_their_node(state, monkeypatch):
     monkeypatch.chdir(os.path.dirname(HIVE))
     launcher = state.cluster(1, 1, "--name", "lab", "--hive", "hive", "--bin", "d1=hive")
