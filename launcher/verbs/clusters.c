@@ -45,13 +45,11 @@ static void correct_states(struct hive_cluster_file *cluster_file, enum hive_nod
     }
 }
 
-/* The state file has the status as of waitpid. Here it is as in GET /tasks: both are null while the node
- * runs. */
-static void replace_exit_status(const struct hive_cluster_file_node *node, cJSON *json)
+/* `exit_status` is as of waitpid. These two are as in GET /tasks: both are null while the node runs. */
+static void add_exit_code(const struct hive_cluster_file_node *node, cJSON *json)
 {
     int status = node->exit_status;
     bool has_ended = !node->process.pid && node->starts;
-    cJSON_DeleteItemFromObjectCaseSensitive(json, "exit_status");
     cJSON_AddItemToObject(json, "exit_code",
                           has_ended && WIFEXITED(status) ? cJSON_CreateNumber(WEXITSTATUS(status))
                                                          : cJSON_CreateNull());
@@ -84,11 +82,9 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
     cJSON *json = hive_json_parse_object(text, strlen(text), NULL), *node;
     size_t i = 0;
     free(text);
-    cJSON_DeleteItemFromObjectCaseSensitive(json,
-                                            "version"); /* of the file; elsewhere it is that of a program */
     cJSON_DeleteItemFromObjectCaseSensitive(json, "supervisor");
     cJSON_ArrayForEach(node, cJSON_GetObjectItemCaseSensitive(json, "nodes")) {
-        replace_exit_status(&cluster_file->nodes[i], node);
+        add_exit_code(&cluster_file->nodes[i], node);
         if (is_dead(cluster_file))
             cJSON_AddStringToObject(node, "was", hive_node_state_names[was[i]]);
         i++;

@@ -59,7 +59,7 @@ def test_ps_and_status_show_running_ended_and_dead_clusters(state):
 
     nodes = {node["name"]: node for node in json.loads(state.order("status", "--cluster", "lab", "--json", status=3))["nodes"]}
     assert (nodes["q1"]["exit_code"], nodes["q1"]["signal"]) == (None, signal.SIGKILL)
-    assert (nodes["d1"]["exit_code"], nodes["d1"]["signal"]) == (0, None) and "exit_status" not in nodes["q1"]
+    assert (nodes["d1"]["exit_code"], nodes["d1"]["signal"]) == (0, None) and nodes["d1"]["exit_status"] == 0
     text = state.order("status", "--cluster", "lab", status=3)
     assert "is dead" in text and str(killed.process.pid) in text
     assert [line.split()[2] for line in text.splitlines()[2:]] == ["killed", "paused", "running", "stopped"]
