@@ -1,5 +1,6 @@
 /* hive drones and hive drain. */
 #include <errno.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "cli/task.h"
@@ -129,12 +130,18 @@ static enum hive_exit find_drone(const struct cli *cli, const char *word, struct
     char address[HIVE_ADDRESS_BYTES];
     size_t count = 0;
     word = hive_address_normalize(word, address);
+    int (*compare)(const char *, const char *) = strcasecmp; /* unless a name is spelled just so */
+    cJSON_ArrayForEach(entry, entries) {
+        struct drone_row row = {0};
+        if (hive_json_read(entry, row_fields, &row, NULL) == 0 && strcmp(row.name, word) == 0)
+            compare = strcmp;
+    }
     cJSON_ArrayForEach(entry, entries) {
         struct drone_row row = {0};
         if (hive_json_read(entry, row_fields, &row, NULL) != 0)
             continue;
         bool is_address = strcmp(row.address, word) == 0;
-        if (!is_address && strcmp(row.name, word) != 0)
+        if (!is_address && compare(row.name, word) != 0)
             continue;
         *found = row;
         count = is_address ? 1 : count + 1;

@@ -8,6 +8,8 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "internal/assignments.h"
+#include "internal/parse.h"
 
 #define TIMEOUT_MAX_MS ((int64_t)366 * 24 * 3600 * 1000)
 #define GRACE_MAX_MS   (24 * 3600 * 1000)
@@ -71,6 +73,12 @@ const struct hive_option cli_run_options[] = {
      .offset = offsetof(struct run, env),
      .argument = "NAME=VALUE",
      .help = "Set an environment variable; can be repeated"},
+    {.name = "env-file",
+     .type = HIVE_OPTION_TEXTS,
+     .offset = offsetof(struct run, env_files),
+     .argument = "FILE",
+     .completion = "file",
+     .help = "The same for each NAME=VALUE line in FILE; --env takes precedence"},
     {.name = "cwd",
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct run, cwd),
@@ -144,9 +152,9 @@ const struct hive_option cli_run_options[] = {
     {.name = "memory",
      .type = HIVE_OPTION_INT,
      .offset = offsetof(struct run, memory_mb),
-     .argument = "MB",
+     .argument = "SIZE",
      .unit = "megabytes",
-     .help = "The same for memory. A program that needs more is killed",
+     .help = "The same for memory: 512M, 2G, or a number of megabytes. A program that needs more is killed",
      .group = "Drone",
      .min = 1,
      .max = INT32_MAX},
@@ -181,6 +189,8 @@ const struct hive_option cli_update_options[] = {
      .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
     {OPTION("env", TEXTS, env, "NAME=VALUE"), .letter = 'e',
      .help = "Add or change an environment variable; can be repeated"},
+    {OPTION("env-file", TEXTS, env_files, "FILE"), .completion = "file",
+     .help = "The same for each NAME=VALUE line in FILE; --env takes precedence"},
     {OPTION("cwd", STRING, cwd, "DIR"),
      .help = "Working directory on the drone, or in the container"},
     {OPTION("user", STRING, user, "USER"), .letter = 'u',
@@ -201,8 +211,8 @@ const struct hive_option cli_update_options[] = {
      .help = "Add a free port of the drone, and pass it in $PORT_NAME; can be repeated"},
     {OPTION("cpus", STRING, cpus, "N"), .group = "Drone",
      .help = "Reserve CPUs for each instance, also parts such as 0.5, and limit it to them"},
-    {OPTION("memory", INT, memory_mb, "MB"), .group = "Drone", .min = 1, .max = INT32_MAX,
-     .unit = "megabytes", .help = "The same for memory. An instance that needs more is killed"},
+    {OPTION("memory", INT, memory_mb, "SIZE"), .group = "Drone", .min = 1, .max = INT32_MAX,
+     .unit = "megabytes", .help = "The same for memory: 512M, 2G, or a number of megabytes. An instance that needs more is killed"},
     {OPTION("label", LIST, labels, "NAME=VALUE"), .letter = 'l', .group = "Drone",
      .help = "Use only drones with this --label, instead of the old ones; can be repeated"},
     {OPTION("placement", CHOICE, placement, NULL), .choices = placement_names, .group = "Drone",
@@ -243,6 +253,26 @@ static bool is_set(const struct hive_strings *env, const char *variable)
         if (strncmp(env->items[i], variable, bytes) == 0 && env->items[i][bytes] == '=')
             return true;
     return false;
+}
+
+/* Adds the variables of --env-file that --env does not set. False: an error was printed. */
+static bool read_env_files(struct run *run)
+{
+    struct hive_error error;
+    cJSON *variables = cJSON_CreateObject();
+    int result = 0;
+    for (size_t i = 0; i < run->env_files.count && !result; i++)
+        result = hive_env_file_read(run->env_files.items[i], variables, &error);
+    for (const cJSON *variable = variables->child; variable; variable = variable->next) {
+        char *text = hive_format("%s=%s", variable->string, variable->valuestring);
+        if (!is_set(&run->env, variable->string))
+            hive_strings_append(&run->env, text, strlen(text));
+        free(text);
+    }
+    cJSON_Delete(variables);
+    if (result)
+        cli_fail(HIVE_EXIT_USAGE, "--env-file: %s", error.message);
+    return !result;
 }
 
 /* Asks for each port that the arguments use as $PORT_NAME, unless --port or --env has it already, or
@@ -410,6 +440,8 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
                                   "whole description with --file");
         return NULL;
     }
+    if (!read_env_files(run))
+        return NULL;
     cJSON *json = cJSON_CreateObject();
     bool is_container = run->image || run->rootfs || hive_json_has(service, "container");
     cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");
@@ -464,11 +496,10 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
         cJSON_AddStringToObject(exec, "network", run->network);
     add_words(exec, "mounts", &run->volumes);
     if (run->cpus) {
-        char *end;
-        double cpus = strtod(run->cpus, &end);
+        double cpus = 0;
+        if (hive_parse_cpus(run->cpus, &cpus) || cpus > 1e6)
+            wrong = "--cpus must be a number, such as 2, 0.5 or 500m";
         cJSON_AddNumberToObject(exec, "cpus", cpus);
-        if (end == run->cpus || *end || !(cpus >= 0 && cpus <= 1e6))
-            wrong = "--cpus must be a number, such as 2 or 0.5";
     }
     if (run->memory_mb)
         cJSON_AddNumberToObject(exec, "memory_mb", (double)run->memory_mb);
@@ -513,29 +544,22 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
 
 bool cli_program_has_description(const struct run *run, size_t first)
 {
-    return run->cli.arguments.count > first || run->env.count || run->volumes.count || run->ports.count ||
-           run->labels.count || run->name || run->cwd || run->user || run->check || run->check_http ||
-           run->check_tcp || run->check_port || run->check_timeout_ms || run->start_timeout_ms ||
-           run->image || run->rootfs || run->network || run->cpus || run->timeout_ms || run->grace_ms >= 0 ||
-           run->memory_mb || run->replicas || run->restart || run->placement >= 0 || run->order >= 0 ||
-           run->data || run->lost_after_ms >= 0;
+    return run->cli.arguments.count > first || run->env.count || run->env_files.count || run->volumes.count ||
+           run->ports.count || run->labels.count || run->name || run->cwd || run->user || run->check ||
+           run->check_http || run->check_tcp || run->check_port || run->check_timeout_ms ||
+           run->start_timeout_ms || run->image || run->rootfs || run->network || run->cpus ||
+           run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas || run->restart ||
+           run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0;
 }
 
 char *cli_program_read_body(const struct run *run, size_t first)
 {
-    struct hive_error error;
-    struct hive_buffer text = {0};
     if (cli_program_has_description(run, first)) {
         cli_fail(HIVE_EXIT_USAGE,
                  "--file has the whole task: give no program, and no option that describes it");
         return NULL;
     }
-    cJSON *json = NULL;
-    if (cli_read_input(run->file, HIVE_BODY_BYTES, &text, &error) == 0)
-        json = hive_json_parse_object(text.data, text.size, &error);
-    if (!json)
-        cli_fail(HIVE_EXIT_USAGE, "--file %s: %s", run->file, error.message);
-    hive_buffer_finish(&text);
+    cJSON *json = cli_read_json_file(run->file);
     return json ? hive_json_print_and_delete(json) : NULL;
 }
 
@@ -566,6 +590,7 @@ char *cli_program_seal(const struct cli *cli, char *body)
 void cli_program_finish(struct run *run)
 {
     hive_strings_finish(&run->env);
+    hive_strings_finish(&run->env_files);
     hive_strings_finish(&run->ports);
     hive_strings_finish(&run->labels);
     hive_strings_finish(&run->volumes);

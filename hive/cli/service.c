@@ -7,6 +7,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "internal/parse.h"
 
 /* ---- update ---- */
 
@@ -252,15 +253,16 @@ int cli_scale(const struct hive_command *command, int argc, char **argv)
 {
     struct change change = {.cli.check_with = "hive tasks"};
     struct cli *cli = &change.cli;
-    char id[HIVE_ID_BYTES], *end;
+    char id[HIVE_ID_BYTES];
     int exit_status;
     if (!cli_begin(cli, command, argc, argv, &exit_status))
         return exit_status;
     struct cli_wait wait = cli_wait_prepare(cli, CLI_GOAL_SCALED);
     const char *number = cli->arguments.items[1];
-    long replicas = strtol(number, &end, 10);
+    int64_t replicas = 0;
     enum hive_exit result = HIVE_EXIT_USAGE;
-    if (*number < '0' || *number > '9' || *end || replicas > HIVE_REPLICAS)
+    /* "+2" could be meant as two more. */
+    if (strpbrk(number, "+-") || hive_parse_int(number, 0, HIVE_REPLICAS, &replicas))
         cli_fail(result, "'%s' must be a number of instances, from 0 to %d", number, HIVE_REPLICAS);
     else
         result = cli_task_find(cli, cli->arguments.items[0], false, id);

@@ -545,7 +545,7 @@ def test_something_else_that_listens_there_is_no_cluster():
         ["status", "a"],
         ["get", "a", "--connect", "nowhere"],
         ["get", "a", "--timeout", "soon"],
-        ["status", "--connect", "127.0.0.1:1", "127.0.0.1:2"],  # with put, the second word is the key
+        ["status", "--connect=127.0.0.1:1", "127.0.0.1:2"],  # with put, the second word is the key
         ["get", "a", "--bogus"],
         ["put", "a", "1", "--if-match", "x"],
     ],
