@@ -22,6 +22,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "hosts/host_names.h"
 #include "hosts/remote.h"
 #include "process/children.h"
 #include "process/words.h"
@@ -32,8 +33,7 @@
 /* For how long a host that has lost its connection keeps the data of a cluster without a name. */
 #define DATA_GRACE_MS (24 * 3600 * 1000)
 
-#define HOSTS_FILE_BYTES ((size_t)1024 * 1024)
-#define OUTPUT_BYTES     ((size_t)64 * 1024)
+#define OUTPUT_BYTES ((size_t)64 * 1024)
 
 /* ---- command lines ---- */
 
@@ -94,8 +94,6 @@ static int add_host(struct host_list *list, const char *destination, const char 
     struct sockaddr_storage found;
     socklen_t bytes;
     struct host host = {0};
-    if (*destination == '-')
-        return hive_error_set(error, -EINVAL, "--hosts: '%s' is not a host", destination);
     int result = *name ? 0 : find_name(destination, ssh, address.host, error);
     if (*name)
         snprintf(address.host, sizeof address.host, "%s", name);
@@ -112,36 +110,18 @@ static int add_host(struct host_list *list, const char *destination, const char 
     return 0;
 }
 
-static int read_hosts_file(const char *path, const struct hive_strings *ssh, struct host_list *list,
-                           struct hive_error *error)
-{
-    struct hive_buffer content = {0};
-    int result = hive_file_read(path, HOSTS_FILE_BYTES, &content, error);
-    hive_buffer_append(&content, "", 1);
-    char *rest = content.data;
-    for (char *line; !result && (line = strsep(&rest, "\n"));) {
-        char destination[HIVE_ADDRESS_BYTES] = "", name[HIVE_ADDRESS_BYTES] = "";
-        line[strcspn(line, "#")] = '\0';
-        if (sscanf(line, "%263s %263s", destination, name) > 0)
-            result = add_host(list, destination, name, ssh, error);
-    }
-    hive_buffer_finish(&content);
-    if (!result && list->count == 0)
-        result = hive_error_set(error, -EINVAL, "%s names no host", path);
-    return result;
-}
-
 int host_list_read(const struct hive_strings *texts, const struct hive_strings *ssh, struct host_list *list,
                    struct hive_error *error)
 {
-    struct stat file;
-    int result = 0;
+    struct host_names names = {0};
     *list = (struct host_list){0};
-    if (texts->count == 1 && stat(texts->items[0], &file) == 0 && !S_ISDIR(file.st_mode))
-        result = read_hosts_file(texts->items[0], ssh, list, error);
-    else
-        for (size_t i = 0; i < texts->count && !result; i++)
-            result = add_host(list, texts->items[i], "", ssh, error);
+    int result = host_names_read(&names, texts, error);
+    for (size_t i = 0; i < names.destinations.count && !result; i++) {
+        result = add_host(list, names.destinations.items[i], names.addresses.items[i], ssh, error);
+        if (result)
+            hive_error_prefix(error, result, "%s", names.sources.items[i]);
+    }
+    host_names_finish(&names);
     if (result)
         host_list_finish(list);
     return result;

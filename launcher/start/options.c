@@ -62,7 +62,7 @@ const struct hive_option start_options[] = {
     {"drone-args", 0, HIVE_OPTION_TEXTS, AT(drone_arguments), .argument = "WORDS", .group = NODES,
      .help = "Extra arguments for drones; can be repeated"},
     {"slow", 's', HIVE_OPTION_INT, AT(slow), .argument = "[FACTOR]", .min = 1, .max = HIVE_SLOWEST,
-     .implied = SLOW_DEFAULT,
+     .implied = SLOW_DEFAULT, .unit = "times",
      .help = "Slow motion once the cluster is ready: elections take seconds, and heartbeats can be counted; "
              "default 20 times as slow. See also 'launcher slow'"},
     {"no-faults", 0, HIVE_OPTION_FLAG, AT(has_no_faults), .group = NODES,

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "cluster/layout.h"
@@ -17,6 +18,7 @@
 #include "hive/cluster_file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/parse.h"
 #include "process/children.h"
 
 /* ---- command lines ---- */
@@ -343,13 +345,14 @@ int add_run(const struct hive_command *command, int argc, char **argv)
     int status;
     if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
         const char *role = verb.words.items[0], *number = verb.words.count > 1 ? verb.words.items[1] : "1";
-        char *end;
-        struct control_request request = {.verb = CONTROL_ADD, .count = strtoll(number, &end, 10)};
-        request.role = strcmp(role, "queen") == 0 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE;
-        if (request.role == HIVE_ROLE_DRONE && strcmp(role, "drone") != 0) {
+        static const char *const roles[] = {"queen", "queens", "drone", "drones", NULL};
+        int index = hive_parse_choice(role, roles);
+        struct control_request request = {.verb = CONTROL_ADD,
+                                          .role = index < 2 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE};
+        if (index < 0) {
             hive_error_set(&error, -EINVAL, "'%.40s' is neither 'queen' nor 'drone'", role);
             status = hive_options_usage_error(command, &error);
-        } else if (*number < '1' || *number > '9' || *end || request.count > HIVE_NODES) {
+        } else if (hive_parse_int(number, 1, HIVE_NODES, &request.count)) {
             hive_error_set(&error, -EINVAL, "'%.40s' is not a valid number of nodes", number);
             status = hive_options_usage_error(command, &error);
         } else {
@@ -419,7 +422,7 @@ int stop_run(const struct hive_command *command, int argc, char **argv)
     int status;
     if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
         status = (int)(verb.words.count ? change_nodes(&verb, CONTROL_STOP) : stop_cluster(&verb));
-        if (status == HIVE_EXIT_OK && verb.words.count && strcmp(verb.words.items[0], "all") == 0)
+        if (status == HIVE_EXIT_OK && verb.words.count && strcasecmp(verb.words.items[0], "all") == 0)
             puts("the cluster goes on without nodes: 'launcher restart all' starts them, 'launcher stop' "
                  "ends it");
     }
@@ -570,6 +573,16 @@ int heal_run(const struct hive_command *command, int argc, char **argv)
     return verb_finish(&verb, status);
 }
 
+/* The factor; 0 for "off"; or -1. */
+static int64_t parse_slow(const char *word)
+{
+    double factor;
+    bool is_on;
+    if (hive_parse_factor(word, &factor) == 0)
+        return factor >= 1 && factor <= HIVE_SLOWEST && factor == (int)factor ? (int)factor : -1;
+    return hive_parse_bool(word, &is_on) ? -1 : is_on ? SLOW_DEFAULT : 0;
+}
+
 int slow_run(const struct hive_command *command, int argc, char **argv)
 {
     struct verb verb;
@@ -577,14 +590,9 @@ int slow_run(const struct hive_command *command, int argc, char **argv)
     int status;
     if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
         const char *word = verb.words.count ? verb.words.items[0] : "";
-        char *end = (char *)word;
-        bool is_off = strcmp(word, "off") == 0;
-        struct control_request request = {.verb = CONTROL_SLOW,
-                                          .slow = is_off  ? 0
-                                                  : *word ? strtoll(word, &end, 10)
-                                                          : SLOW_DEFAULT};
+        struct control_request request = {.verb = CONTROL_SLOW, .slow = parse_slow(*word ? word : "on")};
         struct hive_buffer answer = {0};
-        if (!is_off && (*end || request.slow < 1 || request.slow > HIVE_SLOWEST)) {
+        if (request.slow < 0) {
             hive_error_set(&error, -EINVAL, "'%.40s' is neither 'off' nor a factor from 1 to %d", word,
                            HIVE_SLOWEST);
             status = hive_options_usage_error(command, &error);
