@@ -86,6 +86,12 @@ int app_close(struct app *app, struct hive_error *error);
 /* Does what is due. Returns how long to wait for answers, in milliseconds. */
 int app_turn(struct app *app);
 
+/* Shows another cluster of this machine, if that is possible. */
+void app_switch(struct app *app, const char *cluster);
+
+/* Damaged lines are skipped, and reported at the end. */
+int app_check_damage(const struct replay *replay, struct hive_error *error);
+
 /* Runs on the terminal until the user quits. Returns an exit status. */
 int app_run_live(struct app *app, const struct app_options *options, struct hive_error *error);
 

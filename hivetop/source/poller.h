@@ -1,17 +1,14 @@
 /* Polls the health of all nodes in rounds, in parallel, and passes the answers to the model. A node is
- * polled again only after it has answered or timed out. The source is the list of nodes. Never blocks; one
- * thread. */
+ * polled again only after it has answered or timed out. Never blocks; one thread. */
 #ifndef POLLER_H
 #define POLLER_H
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/stat.h>
 
-#include "hive/error.h"
 #include "hive/http_client.h"
-#include "hive/options.h"
 #include "model/model.h"
+#include "source/source.h"
 
 /* Drones per round. If there are more, healthy ones take turns, since the leader reports on all of them. */
 #define POLLER_DRONES 500
@@ -21,29 +18,6 @@
 #define POLLER_QUICK_STEP_MS 100
 
 struct poll;
-
-struct source {
-    /* Empty if the nodes were given by address. */
-    char cluster[HIVE_NAME_BYTES];
-    /* Owned. */
-    char *cluster_file_path;
-    /* Owned; NULL: there is no launcher. */
-    char *control_socket, *highlight_path;
-    /* Of the cluster state file, when it was read. */
-    struct stat last;
-    struct hive_process launcher;
-    /* Empty: none. */
-    char token[HIVE_TOKEN_BYTES];
-    /* Another cluster has the name now: its token differs. */
-    bool is_replaced;
-    struct source_log {
-        char node[HIVE_NAME_BYTES];
-        /* Owned. */
-        char *path;
-        /* Owned; the log files of the nodes. */
-    } * logs;
-    size_t log_count;
-};
 
 struct poller {
     /* Not owned. */
@@ -97,20 +71,5 @@ void poller_speed_up(struct poller *poller, int64_t now_ms);
 
 /* Changes the interval. */
 void poller_set_interval(struct poller *poller, int64_t interval_ms, int64_t now_ms);
-
-/* Finds the cluster and adds its nodes to the model. `connect` may be empty, and `cluster` NULL. -ENOENT
- * or another error, with a message that says what to do. */
-int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,
-                struct model *model, struct hive_error *error);
-void source_finish(struct source *source);
-
-/* The names of the clusters that run on this machine, up to `capacity`. Returns their number. */
-size_t source_clusters(char (*names)[HIVE_NAME_BYTES], size_t capacity);
-
-/* The log file of the node, or NULL. */
-const char *source_log_path(const struct source *source, const char *node);
-
-/* Why actions on nodes are not possible from here, or NULL. */
-const char *source_no_actions(const struct source *source, const struct model *model);
 
 #endif

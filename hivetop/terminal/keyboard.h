@@ -1,5 +1,5 @@
-/* Keys: their codes, how they are recognized in what the terminal sends, and the editing of a line of
- * text. ncurses knows the sequences of the terminal's own keys. Everything else that begins with Escape
+/* Keys: their codes, and how they are recognized in what the terminal sends.
+ * ncurses knows the sequences of the terminal's own keys. Everything else that begins with Escape
  * (reports of the focus or the cursor, keys of other terminals) arrives as single characters, which must
  * not count as pressed letters. Pure. */
 #ifndef UI_KEYBOARD_H
@@ -93,22 +93,5 @@ void keyboard_take(struct keyboard *keyboard, int code, int64_t now_ms);
 
 /* The next key, or KEYS_NONE. */
 int keyboard_next(struct keyboard *keyboard);
-
-/* ---- editing a line ---- */
-
-/* The place of the cursor is given by the bytes behind it, so that 0 is right for each new text. */
-
-enum line_result {
-    LINE_NOT_MINE, /* the key has no meaning in a line of text */
-    LINE_MOVED,
-    LINE_EDITED,
-};
-
-/* Inserts the character at the cursor, or does what the key does in a shell, in a field of `capacity`
- * bytes. */
-enum line_result line_key(char *text, size_t capacity, size_t *behind, int key);
-
-/* Inserts as many whole characters of `more` as there is room for. */
-void line_insert(char *text, size_t capacity, size_t behind, const char *more);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "model/model.h"
 #include "terminal/keyboard.h"
+#include "terminal/line_editor.h"
 #include "ui/dialog.h"
 #include "ui/keys.h"
 #include "ui/menus.h"

@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "model/messages.h"
-#include "source/poller.h"
+#include "logs/message_list.h"
+#include "source/source.h"
 #include "terminal/cells.h"
 #include "ui/program_output.h"
 #include "ui/ui.h"

@@ -9,7 +9,7 @@
 
 #include "hive/api.h"
 #include "hive/http_client.h"
-#include "source/poller.h"
+#include "source/source.h"
 #include "ui/ui.h"
 
 #define RAFT_LOG_POLL_MS 200

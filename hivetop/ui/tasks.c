@@ -16,7 +16,7 @@
 #include "model/model.h"
 #include "model/summary.h"
 #include "model/tasks.h"
-#include "source/poller.h"
+#include "source/source.h"
 #include "terminal/cells.h"
 #include "terminal/keyboard.h"
 #include "ui/ui.h"

@@ -10,7 +10,7 @@
 
 #include "hive/http_client.h"
 #include "model/tasks.h"
-#include "source/poller.h"
+#include "source/source.h"
 #include "terminal/cells.h"
 #include "ui/ui.h"
 

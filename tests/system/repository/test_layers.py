@@ -42,10 +42,11 @@ BELOW = {
 FOLDERS_BELOW = {
     "hivetop": {
         "terminal": set(),
+        "logs": set(),
         "model": set(),
         "recording": {"model"},
         "source": {"model"},
-        "ui": {"terminal", "model", "recording", "source"},
+        "ui": {"terminal", "logs", "model", "recording", "source"},
         "views": {"terminal", "model", "ui"},
         "export": {"terminal", "model", "recording", "ui", "views"},
     },

@@ -1,0 +1,359 @@
+/* The dashboard on a terminal: waits for keys and answers, and draws. */
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "app.h"
+#include "hive/clock.h"
+#include "hive/process.h"
+#include "model/diagnosis.h"
+#include "model/summary.h"
+#include "terminal/keyboard.h"
+#include "terminal/palette.h"
+#include "terminal/screen.h"
+#include "ui/input.h"
+#include "ui/save.h"
+#include "views/layout.h"
+#include "views/view.h"
+
+/* The configuration is saved after this time without a key, since a busy disk can take long. */
+#define SAVE_MS 1000
+
+/* With many answers under way, they are handled in groups: each look at all connections takes time. */
+#define CROWD  8
+#define NAP_MS 5
+
+/* An answer to a question only counts if the question was on the screen before, and if the key was pressed
+ * alone. Text that the terminal does not mark as pasted arrives faster than anybody types, and so do the
+ * repetitions of a held key. */
+#define ALONE_MS  40  /* nothing follows the key within this time */
+#define REPEAT_MS 50  /* the same key was not pressed within this time before */
+#define DOUBLE_MS 500 /* between the two clicks of a double click */
+
+#define GATHER_MS 20 /* one frame shows all answers that arrive within this time */
+
+struct live {
+    struct app *app;
+    bool is_over;
+    /* The terminal has not taken the whole frame yet. */
+    bool is_blocked;
+    /* A key was pressed, so the next frame must not wait. */
+    bool is_urgent;
+    /* 0: nothing new to show. */
+    int64_t news_since_ms;
+    /* The end of a status that is shown in the past, where the model's time stands still. */
+    int64_t status_until_ms;
+    int64_t frames;
+    /* When to save the configuration; 0: it has not changed. */
+    int64_t save_at_ms;
+    /* The last frame, for clicks. */
+    struct cells shown;
+    int last_key;
+    int64_t last_key_ms;
+    /* The last click that opened a question. */
+    int click_column, click_row;
+    int64_t click_ms;
+};
+
+/* Drops keys that were pressed before the question was shown. Text may be typed ahead. */
+static void drop_early_keys(struct live *live)
+{
+    struct ui *ui = &live->app->ui;
+    int key = KEYS_NONE;
+    while (ui->is_unseen && ui->mode != UI_INPUT && (key = screen_key()) != KEYS_NONE)
+        live->is_urgent |= key == KEYS_RESIZE;
+    ui->is_unseen = false;
+}
+
+/* Sends the last frame. A question counts as shown once the terminal has taken a frame with it. */
+static void send(struct live *live)
+{
+    live->is_blocked = !screen_send();
+    if (!live->is_blocked && !live->is_urgent) /* no key was pressed since the frame was drawn */
+        drop_early_keys(live);
+}
+
+static void show(struct live *live)
+{
+    struct app *app = live->app;
+    int columns, rows;
+    screen_size(&columns, &rows);
+    messages_resize(&app->messages, columns, rows);
+    tasks_resize(&app->tasks, columns, rows);
+    app->tasks.details_last = view_task_last(&app->tasks, app->tasks.columns, app->tasks.rows + 1);
+    app->tail.is_wanted =
+        app->ui.screen == UI_SCREEN_MAIN && columns >= MESSAGES_TAIL_COLUMNS && rows >= MESSAGES_TAIL_ROWS;
+    app->newest.is_shown = columns >= UI_WIDE_COLUMNS && rows >= TASKS_TAIL_ROWS;
+    cells_finish(&live->shown);
+    app->ui.live_ms = app->model.unix_ms;
+    if (app->playback.shown && !app->playback.replay) {
+        struct summary summary;
+        summary_of(&app->model, &summary);
+        diagnosis_make(&app->model, &summary, &app->ui.live);
+    }
+    render(playback_model(&app->playback), &app->ui, columns, rows, screen_is_unicode(), &live->shown);
+    screen_show(&live->shown);
+}
+
+/* Draws a frame if it is due and the terminal has taken the one before. Returns the milliseconds until it is
+ * due, or -1. */
+static int show_when_due(struct live *live)
+{
+    struct app *app = live->app;
+    int64_t now_ms = app->model.now_ms;
+    if (app->poller.has_news && live->news_since_ms == 0)
+        live->news_since_ms = now_ms;
+    send(live);
+    if (live->is_blocked || (!live->is_urgent && live->news_since_ms == 0))
+        return -1;
+    int64_t left_ms = live->news_since_ms + GATHER_MS - now_ms;
+    if (!live->is_urgent && left_ms > 0)
+        return (int)left_ms;
+    live->is_urgent = app->poller.has_news = false;
+    live->news_since_ms = 0;
+    show(live);
+    send(live);
+    return -1;
+}
+
+static void offer_clusters(struct app *app)
+{
+    char names[MENU_CLUSTERS][HIVE_NAME_BYTES];
+    ui_offer_clusters(&app->ui, &app->model, names, source_clusters(names, MENU_CLUSTERS));
+}
+
+static unsigned take_mouse(struct live *live)
+{
+    struct ui *ui = &live->app->ui;
+    int64_t now_ms = live->app->model.now_ms;
+    int column, row, wheel;
+    const struct cell *cell =
+        screen_mouse(&column, &row, &wheel) ? cells_at(&live->shown, column, row) : NULL;
+    bool is_second = live->click_ms && now_ms - live->click_ms < DOUBLE_MS && column == live->click_column &&
+                     row == live->click_row; /* it was meant for what was there before */
+    if (!cell || (is_second && !wheel))
+        return REACTION_NONE;
+    unsigned reactions = input_mouse(ui, playback_model(&live->app->playback), cell->tag, wheel);
+    if (ui->is_unseen) {
+        live->click_ms = now_ms;
+        live->click_column = column;
+        live->click_row = row;
+    }
+    return reactions;
+}
+
+/* The key would answer a question, but was not pressed on purpose. The question stays open. */
+static bool is_accident(struct live *live, int key)
+{
+    struct ui *ui = &live->app->ui;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    bool is_repeated = key == live->last_key && now_ms - live->last_key_ms < REPEAT_MS;
+    live->last_key = key;
+    live->last_key_ms = now_ms;
+    if (ui->is_unseen && ui->mode != UI_INPUT)
+        return true;
+    if (!input_is_answer(ui, key) || !(ui->is_unseen || is_repeated || screen_has_input(ALONE_MS)))
+        return false;
+    while (ui->mode != UI_INPUT && screen_key() != KEYS_NONE)
+        continue;
+    live->last_key = KEYS_NONE;
+    ui_set_status(ui, playback_model(&live->app->playback), EVENT_WARNING,
+                  "too many keys at once: press the last one again");
+    return true;
+}
+
+/* Keys with another meaning while a recording is played, on every screen unless text is being typed. */
+static bool take_replay_key(struct app *app, int key)
+{
+    bool is_typing =
+        app->ui.mode != UI_TABLES || app->messages.typing != MESSAGES_NOT_TYPING || app->tasks.is_typing;
+    if (!app->playback.replay || is_typing)
+        return false;
+    if (key == '+' || key == '=' || key == '-')
+        playback_change_speed(&app->playback, &app->ui, key != '-');
+    else if (key == ' ' && app->ui.screen == UI_SCREEN_MAIN)
+        playback_seek(&app->playback, &app->ui, SEEK_FREEZE, app->model.now_ms);
+    else
+        return false;
+    return true;
+}
+
+static void save_config(struct live *live)
+{
+    struct app *app = live->app;
+    live->save_at_ms = 0;
+    struct settings settings = app->config.settings;
+    struct hive_error error;
+    memcpy(settings.theme, app->ui.theme, sizeof settings.theme);
+    settings.interval_ms = app->ui.interval_ms;
+    settings.sort = app->ui.sort;
+    settings.is_sort_reversed = app->ui.is_sort_reversed;
+    if (config_save(&app->config, &settings, &error))
+        ui_set_status(&app->ui, &app->model, EVENT_BAD, "%s", error.message);
+}
+
+static void use_config(struct app *app, const struct app_options *options)
+{
+    struct config *config = &app->config;
+    struct hive_error error;
+    config->settings = (struct settings){.interval_ms = app->ui.interval_ms, .has_mouse = true};
+    if (!options->has_no_config && config_load(config, options->config, &error))
+        ui_set_status(&app->ui, &app->model, EVENT_WARNING, "%s", error.message);
+    if (options->interval) /* the command line takes precedence, and is not saved */
+        config->settings.interval_ms = app->ui.interval_ms;
+    else
+        poller_set_interval(&app->poller, config->settings.interval_ms, 0);
+    app->ui.interval_ms = config->settings.interval_ms;
+    app->ui.sort = config->settings.sort;
+    app->ui.is_sort_reversed = config->settings.is_sort_reversed;
+    app->ui.has_details = config->settings.has_details;
+    memcpy(app->ui.theme, config->settings.theme, sizeof app->ui.theme);
+    palette_choose(app->ui.theme);
+}
+
+/* Ends a status in time, even if the time that is shown stands still. */
+static void expire_status(struct live *live)
+{
+    struct app *app = live->app;
+    int64_t now_ms = app->model.now_ms;
+    if (!app->ui.status[0] || !app->ui.shown_ms) {
+        live->status_until_ms = 0;
+    } else if (live->status_until_ms == 0) {
+        live->status_until_ms = now_ms + UI_STATUS_SHOW_MS;
+        app->ui.status_until_ms = INT64_MAX;
+    } else if (now_ms >= live->status_until_ms) {
+        app->ui.status[0] = '\0';
+        live->is_urgent = true;
+    }
+}
+
+static void add_note(struct app *app)
+{
+    struct hive_error error;
+    struct ui *ui = &app->ui;
+    if (playback_add_note(&app->playback, &app->model, ui, ui->note_ms, ui->input, &error) ||
+        (app->recorder && (recorder_flush(app->recorder, &error) || recorder_check(app->recorder, &error))))
+        ui_set_status(ui, &app->model, EVENT_BAD, "%s", error.message);
+    else
+        ui_set_status(ui, &app->model, EVENT_INFO, "%s",
+                      app->playback.replay ? "the note is in the recording now"
+                      : app->recorder      ? "the note is recorded"
+                                           : "noted; s saves the last hour with its notes");
+}
+
+static void save_history(struct app *app)
+{
+    struct hive_error error;
+    struct hive_buffer text = {0};
+    const char *path = app->ui.input;
+    history_write(&app->playback.history, &text);
+    if (save_text(path, &text, &error))
+        ui_set_status(&app->ui, &app->model, EVENT_BAD, "nothing was saved: %s", error.message);
+    else
+        ui_set_status(&app->ui, &app->model, EVENT_GOOD, "saved: play it with hivetop --replay %s", path);
+    hive_buffer_finish(&text);
+}
+
+static void take_key(struct live *live, int key)
+{
+    struct app *app = live->app;
+    model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
+    live->is_urgent = true;
+    live->status_until_ms = 0;
+    if (is_accident(live, key) || take_replay_key(app, key))
+        return;
+    const struct model *shown = playback_model(&app->playback);
+    unsigned reactions = key == KEYS_MOUSE   ? take_mouse(live)
+                         : key == KEYS_PASTE ? input_paste(&app->ui, shown, screen_pasted())
+                                             : input_key(&app->ui, shown, key);
+    if (reactions & REACTION_QUIT)
+        live->is_over = true;
+    if (reactions & REACTION_ACT)
+        action_client_act(&app->action_client, &app->ui.action);
+    if (reactions & REACTION_SUBMIT)
+        action_client_submit(&app->action_client, app->ui.input);
+    if (reactions & REACTION_NOTE)
+        add_note(app);
+    if (reactions & REACTION_SAVE)
+        save_history(app);
+    if (reactions & REACTION_INTERVAL)
+        poller_set_interval(&app->poller, app->ui.interval_ms, app->model.now_ms);
+    if (reactions & REACTION_REPAINT)
+        screen_repaint();
+    if (reactions & REACTION_COPY)
+        screen_copy(app->ui.copy);
+    if (reactions & REACTION_THEME && palette_choose(app->ui.theme))
+        screen_recolour();
+    if (reactions & REACTION_SEEK)
+        playback_seek(&app->playback, &app->ui, app->ui.seek, app->model.now_ms);
+    if (live->save_at_ms || reactions & REACTION_CONFIG)
+        live->save_at_ms = app->model.now_ms + SAVE_MS;
+    if (reactions & REACTION_CLUSTERS && app->playback.replay)
+        ui_set_status(&app->ui, &app->model, EVENT_WARNING, "a recording has only one cluster");
+    else if (reactions & REACTION_CLUSTERS)
+        offer_clusters(app);
+    if (reactions & REACTION_CLUSTER)
+        app_switch(app, app->ui.cluster);
+}
+
+static void wait_for_anything(struct live *live, int timeout_ms)
+{
+    struct pollfd descriptors[] = {{.fd = STDIN_FILENO, .events = POLLIN},
+                                   {.fd = STDOUT_FILENO, .events = POLLOUT}};
+    if (live->app->poller.under_way > CROWD && timeout_ms > NAP_MS)
+        poll(descriptors, 1, NAP_MS);
+    hive_http_client_wait(live->app->client, descriptors, live->is_blocked ? 2 : 1, timeout_ms);
+    if ((descriptors[0].revents | descriptors[1].revents) & (POLLHUP | POLLERR | POLLNVAL))
+        live->is_over = true; /* the terminal is gone */
+}
+
+int app_run_live(struct app *app, const struct app_options *options, struct hive_error *error)
+{
+    struct live live = {.app = app, .is_urgent = true};
+    use_config(app, options);
+    if (options->ends_cluster) {
+        snprintf(app->ui.own_cluster, sizeof app->ui.own_cluster, "%s", app->model.cluster);
+        app->ui.keeps_own_data = app->model.is_kept;
+    }
+    if (screen_open(error))
+        return HIVE_EXIT_FAILED;
+    if (!options->has_no_mouse && app->config.settings.has_mouse)
+        screen_use_mouse();
+    if (!app->playback.replay)
+        playback_start(&app->playback, &app->ui);
+    if (app->offers_clusters)
+        offer_clusters(app);
+    while (!live.is_over) {
+        /* As a signal, Ctrl-C would lose settings that are not saved yet. */
+        screen_take_interrupt_key(input_wants_interrupt_key(&app->ui) || live.save_at_ms);
+        int wait_ms = app_turn(app);
+        if (playback_turn(&app->playback, &app->ui, app->model.now_ms, &wait_ms)) {
+            live.is_urgent = true;
+            live.frames++;
+        }
+        int64_t frames = app->playback.replay ? live.frames : app->poller.rounds;
+        if (options->count > 0 && frames > options->count)
+            break;
+        expire_status(&live);
+        int frame_ms = show_when_due(&live);
+        if (frame_ms >= 0 && frame_ms < wait_ms)
+            wait_ms = frame_ms;
+        int64_t save_ms = live.save_at_ms - app->model.now_ms;
+        if (live.save_at_ms && save_ms <= 0)
+            save_config(&live);
+        else if (live.save_at_ms && save_ms < wait_ms)
+            wait_ms = (int)save_ms;
+        wait_for_anything(&live, wait_ms);
+        int key;
+        while (!live.is_over && (key = screen_key()) != KEYS_NONE)
+            take_key(&live, key);
+    }
+    screen_close();
+    if (live.save_at_ms)
+        save_config(&live);
+    cells_finish(&live.shown);
+    if (app->playback.replay && app_check_damage(app->playback.replay, error))
+        return HIVE_EXIT_FAILED;
+    return options->ends_cluster && !app->ui.is_cluster_ended ? APP_EXIT_LEFT : HIVE_EXIT_OK;
+}

@@ -1,0 +1,155 @@
+/* Nodes write "2026-01-31T23:59:59.123Z level event key=value ..." or the same as JSON, which is shown in
+ * the same way. Other output, such as a failed assertion, has neither time nor level. */
+#include "logs/message.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <wchar.h>
+
+#include "hive/buffer.h"
+#include "hive/clock.h"
+#include "hive/json.h"
+#include "hive/log.h"
+#include "hive/memory.h"
+
+/* "event key=value ..." of a JSON line. False if the line is not from a node. */
+static bool read_json(const char *data, size_t bytes, struct message *line, struct hive_buffer *text)
+{
+    const char *time, *level, *event;
+    cJSON *json = bytes && data[0] == '{' ? hive_json_parse_object(data, bytes, NULL) : NULL;
+    bool is_ours = json && hive_json_string(json, "time", &time, NULL) == 0 &&
+                   hive_json_string(json, "level", &level, NULL) == 0 &&
+                   hive_json_string(json, "event", &event, NULL) == 0;
+    if (is_ours) {
+        line->time_ms = hive_clock_parse(time, strlen(time));
+        line->level = hive_log_level_parse(level, strlen(level));
+        hive_buffer_append_text(text, event);
+        for (const cJSON *field = json->child; field; field = field->next) {
+            if (strcmp(field->string, "time") == 0 || strcmp(field->string, "level") == 0 ||
+                strcmp(field->string, "event") == 0)
+                continue;
+            if (cJSON_IsString(field))
+                hive_buffer_format(text, strchr(field->valuestring, ' ') ? " %s=\"%s\"" : " %s=%s",
+                                   field->string, field->valuestring);
+            else if (cJSON_IsNumber(field))
+                hive_buffer_format(text, " %s=%.15g", field->string, field->valuedouble);
+        }
+    }
+    cJSON_Delete(json);
+    return is_ours;
+}
+
+/* "task-12: ...", as drones print the output of tasks. */
+static bool is_output(const char *data, size_t bytes)
+{
+    static const char prefix[] = "task-";
+    size_t at = sizeof prefix - 1;
+    if (bytes <= at || memcmp(data, prefix, at) != 0)
+        return false;
+    while (at < bytes && data[at] >= '0' && data[at] <= '9')
+        at++;
+    return at < bytes && data[at] == ':';
+}
+
+static void read_text(const char *data, size_t bytes, struct message *line, struct hive_buffer *text)
+{
+    if (is_output(data, bytes))
+        line->level = HIVE_LOG_INFO;
+    line->time_ms = hive_clock_parse(data, bytes);
+    size_t used = line->time_ms ? HIVE_CLOCK_TEXT_LENGTH : 0;
+    used += used < bytes && used && data[used] == ' ';
+    if (used && (line->level = hive_log_level_parse(data + used, bytes - used)) >= 0) {
+        used += strlen(hive_log_level_names[line->level]);
+        used += used < bytes;
+    }
+    hive_buffer_append(text, data + used, bytes - used);
+}
+
+/* The last character of the sequence that begins with the escape character at `at`: a colour, a title, or
+ * what else is meant for a terminal (ECMA-48). */
+static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
+{
+    size_t end = at + 1;
+    bool is_string = end < text->size && strchr("]PX^_", text->data[end]);
+    if (is_string) {
+        while (end < text->size && text->data[end] != '\a' && text->data[end] != '\033')
+            end++;
+        return end < text->size && text->data[end] == '\033' ? end + 1 : end;
+    }
+    /* Only sequences with '[' have parameters. In others, such as ESC 7, a digit is the last character. */
+    bool has_parameters = end < text->size && text->data[end] == '[';
+    end += has_parameters;
+    while (end < text->size && text->data[end] >= ' ' && text->data[end] <= (has_parameters ? '?' : '/'))
+        end++;
+    return end;
+}
+
+/* Leaves what a terminal would show: no colours, and of a progress bar only its last state. */
+static void drop_control(struct hive_buffer *text)
+{
+    size_t kept = 0, column = 0;
+    for (size_t i = 0; i < text->size; i++) {
+        unsigned char byte = (unsigned char)text->data[i];
+        if (byte == '\033') {
+            i = end_of_sequence(text, i);
+        } else if (byte == '\r') {
+            column = 0; /* the text stays until something replaces it */
+        } else {
+            text->data[column++] = (char)((byte < ' ' && byte != '\t') || byte == 0x7f ? '?' : byte);
+            kept = column;
+        }
+    }
+    text->size = kept;
+    if (text->data)
+        text->data[kept] = '\0';
+}
+
+#define TAB_COLUMNS 8
+
+static void expand_tabs(struct hive_buffer *text)
+{
+    if (!text->size || !memchr(text->data, '\t', text->size))
+        return;
+    struct hive_buffer expanded = {0};
+    size_t bytes;
+    for (size_t i = 0, column = 0; i < text->size; i += bytes) {
+        wchar_t rune = L'?';
+        bytes = mbrtowc(&rune, text->data + i, text->size - i, &(mbstate_t){0});
+        if (bytes == 0 || bytes > MB_LEN_MAX) /* not valid */
+            bytes = 1;
+        int width = rune == L'\t' ? TAB_COLUMNS - (int)(column % TAB_COLUMNS) : wcwidth(rune);
+        if (rune == L'\t')
+            hive_buffer_format(&expanded, "%*s", width, "");
+        else
+            hive_buffer_append(&expanded, text->data + i, bytes);
+        column += width < 0 ? 1 : (size_t)width;
+    }
+    hive_buffer_finish(text);
+    *text = expanded;
+}
+
+struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain)
+{
+    struct message head = {.level = -1};
+    struct hive_buffer text = {0};
+    if (bytes > 0 && data[bytes - 1] == '\r')
+        bytes--;
+    if (bytes > MESSAGE_TEXT_BYTES) {
+        more += bytes - MESSAGE_TEXT_BYTES;
+        bytes = MESSAGE_TEXT_BYTES;
+    }
+    if (is_plain)
+        hive_buffer_append(&text, data, bytes);
+    else if (!read_json(data, bytes, &head, &text))
+        read_text(data, bytes, &head, &text);
+    drop_control(&text);
+    expand_tabs(&text);
+    if (more > 0)
+        hive_buffer_format(&text, " (+%" PRIu64 " bytes)", more);
+    struct message *line = hive_malloc(sizeof *line + text.size + 1);
+    *line = head;
+    memcpy(line->text, text.data ? text.data : "", text.size + 1);
+    hive_buffer_finish(&text);
+    return line;
+}

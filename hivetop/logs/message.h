@@ -1,0 +1,32 @@
+/* One line of a log or of the output of a program, as it is shown. Pure. */
+#ifndef LOGS_MESSAGE_H
+#define LOGS_MESSAGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define MESSAGE_TEXT_BYTES 4096 /* of a line that are kept; the others are only counted */
+
+struct message {
+    /* Not owned. */
+    struct message_file *file;
+    /* The place in the file; never reused. */
+    int64_t serial;
+    /* Unix time. A line without one has the time at which it was read, or 0 if it was there already. */
+    int64_t time_ms;
+    /* The time by which lines are sorted; never decreases within a file. */
+    int64_t order_ms;
+    /* enum hive_log_level, or -1 if the line has none. */
+    int level;
+    /* The serial of the filter that `is_match` is the result of. */
+    unsigned filtered;
+    bool is_match;
+    /* The line without time, level and control characters. */
+    char text[];
+};
+
+/* Makes a message of a line without its end; `more` further bytes were dropped. The caller frees it. */
+struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain);
+
+#endif

@@ -1,0 +1,84 @@
+/* The messages of nodes, read from their log files: the end of each file is followed, and earlier parts
+ * are read on demand. Files may be truncated, replaced, removed or missing. Only regular files are read,
+ * so that reading never blocks. One thread. */
+#ifndef LOGS_MESSAGE_FILE_H
+#define LOGS_MESSAGE_FILE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "hive/buffer.h"
+#include "hive/limits.h"
+#include "logs/message.h"
+
+#define MESSAGE_FILE_CHUNK_BYTES (256 * 1024)
+#define MESSAGE_FILE_BURST_BYTES (4 * 1024 * 1024) /* if a file has grown by more, only its end is read */
+
+struct message_file {
+    /* Of the node, and its index in the model. */
+    char name[HIVE_ADDRESS_BYTES];
+    int place;
+    /* Owned. */
+    char *path;
+    /* It is the output of a program, whose lines are shown as they are. Set it before the first read. */
+    bool is_plain;
+    /* -1: not open. */
+    int fd;
+    dev_t device;
+    ino_t inode;
+    /* The part of the file that was read. `begin` is 0 if nothing earlier can be read. */
+    int64_t begin, end;
+
+    /* Owned, with the messages: [first, last) in the order of the file. */
+    struct message **lines;
+    size_t first, last, capacity;
+    size_t bytes, max_bytes;
+    /* Old lines were dropped to stay within `max_bytes`. */
+    bool has_dropped;
+    /* A line had more than MESSAGE_TEXT_BYTES. */
+    bool has_long_line;
+    /* A line that was appended had a time. */
+    bool has_times;
+    int64_t next_serial, first_serial;
+    /* A line without its end yet, and how many bytes of it were dropped. */
+    struct hive_buffer partial;
+    uint64_t partial_more;
+    /* Unix time at which its last text was read; 0: it was there already. */
+    int64_t partial_ms;
+    /* The partial line is the last of `lines`. */
+    bool is_partial_shown;
+    /* Unix time of the last change. */
+    int64_t changed_ms;
+    /* Unix time, while new lines are read; 0: older ones are. */
+    int64_t now_ms;
+    /* Why nothing can be read; NULL: it can. */
+    const char *problem;
+
+    /* For the owner of the file: the first line that was not processed yet, and two flags. */
+    int64_t taken_serial;
+    bool is_kept, has_grown;
+};
+
+/* What has happened to the lines; flags. */
+enum message_file_change {
+    MESSAGE_FILE_SAME = 0,
+    MESSAGE_FILE_GREW = 1,    /* lines were added at the end */
+    MESSAGE_FILE_CHANGED = 2, /* lines were removed, or added at the beginning */
+};
+
+void message_file_init(struct message_file *file, const char *name, const char *path, int place,
+                       size_t max_bytes);
+void message_file_finish(struct message_file *file);
+
+/* Reads what is new. After MESSAGE_FILE_CHANGED, pointers to messages are invalid. */
+unsigned message_file_read(struct message_file *file);
+
+/* Earlier lines exist, and there is room for them. Reads some of them. */
+bool message_file_has_older(const struct message_file *file);
+/* True if the file has older lines for which there is no room. */
+bool message_file_is_cut(const struct message_file *file);
+unsigned message_file_read_older(struct message_file *file);
+
+#endif

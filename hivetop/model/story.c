@@ -1,0 +1,244 @@
+/* The events of queens and of the launcher: merges them into the story, and chooses those to show. */
+#include <stdio.h>
+#include <string.h>
+
+#include "model/model_private.h"
+
+#define LOST_MAJORITY "lost contact with the majority" /* the reason that a leader reports */
+
+/* How an event is shown; without a row, it is a step of an election. */
+static const struct {
+    bool is_shown;
+    enum event_level level;
+    enum event_kind kind;
+    /* The user's action that causes it. */
+    enum action_kind action;
+} looks[HIVE_EVENT_KINDS] = {
+    [HIVE_EVENT_CANDIDATE] = {true, EVENT_WARNING, EVENT_STEP, ACTION_NONE},
+    [HIVE_EVENT_LEADER] = {true, EVENT_GOOD, EVENT_ELECTED, ACTION_NONE},
+    [HIVE_EVENT_DROPPED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_KILLED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_KILL},
+    [HIVE_EVENT_TERMINATED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_STOP},
+    [HIVE_EVENT_DIED] = {true, EVENT_BAD, EVENT_LOST, ACTION_NONE},
+    [HIVE_EVENT_PAUSED] = {true, EVENT_WARNING, EVENT_LOST, ACTION_PAUSE},
+    [HIVE_EVENT_RESUMED] = {true, EVENT_GOOD, EVENT_BACK, ACTION_RESUME},
+    [HIVE_EVENT_RUN] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_CUT] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_CUT},
+    [HIVE_EVENT_DELAYED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_LOSSY] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_HEALED] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_HEAL},
+    [HIVE_EVENT_SLOWED] = {true, EVENT_INFO, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_CLIENT] = {true, EVENT_INFO, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_NOBODY_WON] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
+};
+
+/* The list is "q1,q2" or "q1, q2". */
+static bool has_name(const char *list, const char *name)
+{
+    for (size_t bytes; *list; list += bytes + strspn(list + bytes, ", ")) {
+        bytes = strcspn(list, ", ");
+        if (bytes == strlen(name) && memcmp(list, name, bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The event separates these nodes from all others. A long list of the others may lack its last drones. */
+static bool is_partition(const struct model *model, const struct hive_event *event, const char *side)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        bool is_inside = has_name(side, node->name), is_peer = has_name(event->peer, node->name);
+        if (is_inside != has_name(event->node, node->name) ||
+            (node->is_supervised && node->role == HIVE_ROLE_QUEEN && is_inside == is_peer))
+            return false;
+    }
+    return true;
+}
+
+static bool is_own_link_action(const struct model *model, const struct hive_event *event)
+{
+    const struct action *own = &model->link_action;
+    int64_t after_ms = event->time_us / 1000 - model->link_action_ms;
+    if (after_ms < -CLOCK_SLACK_MS || after_ms >= OWN_ACTION_MS || event->reason[0])
+        return false; /* with a reason, only a delay or a loss has ended */
+    if (own->kind == ACTION_PARTITION)
+        return event->kind == HIVE_EVENT_CUT && is_partition(model, event, own->node);
+    return own->kind == looks[event->kind].action && strcmp(own->node, event->node) == 0 &&
+           strcmp(own->other, event->peer) == 0;
+}
+
+/* True if the user's last action has caused the event. It causes only one: the next is another program's. */
+static bool claim_event(struct model *model, const struct hive_event *event)
+{
+    enum action_kind action = looks[event->kind].action;
+    struct node *node = model_node_named(model, event->node);
+    if (action == ACTION_CUT || action == ACTION_HEAL) {
+        bool is_own = is_own_link_action(model, event);
+        if (is_own)
+            model->link_action = (struct action){0};
+        return is_own;
+    }
+    bool is_recent = node && llabs(event->time_us / 1000 - node->action_ms) < OWN_ACTION_MS;
+    enum action_kind last = is_recent ? node->last_action : ACTION_NONE;
+    bool is_own = action && last == action;
+    if (is_own)
+        node->last_action = ACTION_NONE;
+    return is_own;
+}
+
+static void use_name(const struct model *model, char address[HIVE_EVENT_NODES_BYTES])
+{
+    const struct node *node = address[0] ? model_node(model, address) : NULL;
+    if (node)
+        snprintf(address, HIVE_EVENT_NODES_BYTES, "%.*s", HIVE_EVENT_NODES_BYTES - 1, node->name);
+}
+
+/* The death and the return of a node are reported as changes of its condition (see is_reported), unless they
+ * were over before the first poll: `is_missed`. */
+static void show_event(struct model *model, const struct hive_event *event, bool is_missed)
+{
+    char text[EVENT_TEXT_BYTES];
+    enum event_level level = looks[event->kind].is_shown ? looks[event->kind].level : EVENT_INFO;
+    enum event_kind kind = looks[event->kind].is_shown ? looks[event->kind].kind : EVENT_STEP;
+    hive_story_describe(&model->story, event, text, sizeof text);
+    if (claim_event(model, event))
+        snprintf(text + strlen(text), sizeof text - strlen(text), " by you");
+    if (event->kind == HIVE_EVENT_FOLLOWER && strcmp(event->reason, LOST_MAJORITY) == 0) {
+        bool is_old = model_has_newer_leader(model, event->term); /* it was paused, for example: no loss */
+        level = is_old ? EVENT_INFO : EVENT_BAD;
+        kind = is_old ? EVENT_OTHER : EVENT_LOST;
+    }
+    if (event->kind == HIVE_EVENT_RUN && !is_missed) {
+        level = EVENT_INFO;
+        kind = EVENT_STEP;
+    }
+    if (event->kind != HIVE_EVENT_DIED || is_missed)
+        events_add_from_story(&model->events, event, level, kind, text);
+}
+
+/* The queen has answered since, and has no events that are not taken yet. */
+static bool is_heard(const struct model *model, const struct node *node, int64_t time_us)
+{
+    int64_t answered_ms = model->unix_ms - (model->now_ms - node->answered_ms);
+    return node->condition != CONDITION_UP || !node->health.last_event ||
+           (node->health.last_event <= node->events_taken && answered_ms > time_us / 1000);
+}
+
+void model_settle_story(struct model *model)
+{
+    const struct hive_event *found;
+    for (size_t i = 0; model->has_open_story && i < model->queen_count; i++) {
+        if (!is_heard(model, model->nodes[i], model->story.items[model->story.count - 1].time_us))
+            return;
+    }
+    while (model->has_open_story && ((found = hive_story_add_lost_leader(&model->story, false)) ||
+                                     (found = hive_story_settle(&model->story))))
+        show_event(model, found, false);
+    model->has_open_story = false;
+}
+
+static void add_to_story(struct model *model, const struct hive_event *event, bool is_missed)
+{
+    struct hive_event named = *event;
+    use_name(model, named.node);
+    use_name(model, named.peer);
+    const struct hive_event *added = hive_story_add(&model->story, &named);
+    model->has_open_story |= added != NULL;
+    if (added)
+        show_event(model, added, is_missed);
+}
+
+void model_take_story(struct model *model, struct node *node, const struct hive_event *events, size_t count)
+{
+    model_report(
+        model, &(struct update){.kind = UPDATE_STORY, .node = node, .events = events, .event_count = count});
+    for (size_t i = 0; i < count; i++)
+        add_to_story(model, &events[i], false);
+    node->events_taken = count > 0 ? events[count - 1].number : 0;
+    if (node->events_taken < node->health.last_event) /* some were lost, or not understood */
+        node->events_taken = node->health.last_event;
+    model_settle_story(model);
+}
+
+uint64_t model_launcher_events_taken(const struct model *model, const struct hive_cluster_file *cluster_file)
+{
+    size_t count = cluster_file->event_count;
+    uint64_t last = count ? cluster_file->events[count - 1].number : 0;
+    return last < model->launcher_events_taken ? 0 /* a new launcher counts from 1 again */
+                                               : model->launcher_events_taken;
+}
+
+/* The node of this event was started with it, or later. */
+static bool has_returned(const struct hive_cluster_file *cluster_file, size_t at)
+{
+    const struct hive_event *events = cluster_file->events;
+    for (size_t i = at; i < cluster_file->event_count; i++) {
+        if (events[i].kind == HIVE_EVENT_RUN && strcmp(events[i].node, events[at].node) == 0)
+            return true;
+    }
+    return false;
+}
+
+void model_take_launcher_events(struct model *model, const struct hive_cluster_file *cluster_file)
+{
+    bool is_first = !model->has_launcher_events;
+    model->has_launcher_events = cluster_file->has_events;
+    model->launcher_events_taken = model_launcher_events_taken(model, cluster_file);
+    for (size_t i = 0; i < cluster_file->event_count; i++) {
+        if (cluster_file->events[i].number <= model->launcher_events_taken)
+            continue;
+        model->launcher_events_taken = cluster_file->events[i].number;
+        add_to_story(model, &cluster_file->events[i], is_first && has_returned(cluster_file, i));
+    }
+}
+
+/* ---- queens that keep no events ---- */
+
+static bool has_transition(const struct hive_health *health, const struct hive_transition *transition)
+{
+    for (size_t i = 0; i < health->transition_count; i++) {
+        if (health->transitions[i].term == transition->term &&
+            health->transitions[i].state == transition->state)
+            return true;
+    }
+    return false;
+}
+
+static void report_transition(struct model *model, const struct node *node, const struct hive_health *health,
+                              size_t at)
+{
+    const struct hive_transition *now = &health->transitions[at];
+    const struct hive_transition *before = at ? now - 1 : NULL;
+    struct events *events = &model->events;
+    int64_t time_ms = now->time_ms - node->clock_ms;
+    unsigned long long term = now->term;
+    if (now->state == HIVE_RAFT_LEADER)
+        events_add(events, time_ms, EVENT_GOOD, EVENT_ELECTED, node->name, "%s became leader of term %llu",
+                   node->name, term);
+    else if (hive_health_is_pre_vote(health, at))
+        events_add(events, time_ms, EVENT_INFO, EVENT_STEP, node->name, "%s starts a pre-vote for term %llu",
+                   node->name, term + 1);
+    else if (now->state == HIVE_RAFT_CANDIDATE)
+        events_add(events, time_ms, EVENT_WARNING, EVENT_STEP, node->name, "%s is a candidate in term %llu",
+                   node->name, term);
+    else if (before && before->state == HIVE_RAFT_LEADER && strcmp(now->reason, LOST_MAJORITY) == 0)
+        events_add(events, time_ms, EVENT_BAD, EVENT_LOST, node->name,
+                   "%s lost the majority and stepped down", node->name);
+    else if (now->state == HIVE_RAFT_FOLLOWER && before && before->state == HIVE_RAFT_LEADER)
+        events_add(events, time_ms, EVENT_WARNING, EVENT_STEP, node->name, "%s stepped down in term %llu%s%s",
+                   node->name, term, now->reason[0] ? ": " : "", now->reason);
+    else if (now->state == HIVE_RAFT_FOLLOWER && before && before->state == HIVE_RAFT_CANDIDATE &&
+             !hive_health_is_pre_vote(health, at - 1))
+        events_add(events, time_ms, EVENT_INFO, EVENT_STEP, node->name, "%s is a follower in term %llu",
+                   node->name, term);
+}
+
+void model_report_transitions(struct model *model, const struct node *node, const struct hive_health *health)
+{
+    for (size_t i = 0; i < health->transition_count && !health->last_event;
+         i++) { /* else, see model_take_story */
+        if (!node->has_health || !has_transition(&node->health, &health->transitions[i]))
+            report_transition(model, node, health, i);
+    }
+}

@@ -1,0 +1,178 @@
+/* The dashboard without a terminal: frames on standard output, and exports. */
+#include <errno.h>
+#include <langinfo.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "app.h"
+#include "export/export.h"
+#include "hive/clock.h"
+#include "hive/process.h"
+#include "hive/terminal.h"
+#include "model/diagnosis.h"
+#include "model/summary.h"
+#include "views/layout.h"
+#include "views/view.h"
+
+/* The size of a frame if standard output is not a terminal. */
+#define PRINT_COLUMNS 80
+#define PRINT_ROWS    24
+
+static bool all_were_polled(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (node->is_due || node->is_polled || node->condition == CONDITION_STARTING)
+            return false;
+    }
+    return true;
+}
+
+/* Polls until every node has answered or failed, there is a leader, and it has listed what the drones run, or
+ * until the time is up. */
+static void gather(struct app *app, int64_t timeout_ms)
+{
+    int64_t until_ms = hive_clock_monotonic_ms() + timeout_ms;
+    for (;;) {
+        int wait_ms = app_turn(app);
+        struct summary summary;
+        summary_of(&app->model, &summary);
+        int64_t left_ms = until_ms - app->model.now_ms;
+        bool is_listed = summary.running == 0 || app->unfinished.is_complete || app->unfinished.problem[0];
+        if (left_ms <= 0 || (summary.leader && all_were_polled(&app->model) && is_listed))
+            return;
+        hive_http_client_wait(app->client, NULL, 0, wait_ms < left_ms ? wait_ms : (int)left_ms);
+    }
+}
+
+static void print_text(struct app *app)
+{
+    struct winsize size = {.ws_col = PRINT_COLUMNS, .ws_row = PRINT_ROWS};
+    if (isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 &&
+        (!size.ws_col || !size.ws_row))
+        size = (struct winsize){.ws_col = PRINT_COLUMNS, .ws_row = PRINT_ROWS};
+    bool unicode = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
+    struct cells cells;
+    struct hive_buffer text = {0};
+    render(playback_model(&app->playback), &app->ui, size.ws_col, size.ws_row, unicode, &cells);
+    cells_print(&cells, &text);
+    fwrite(text.data, 1, text.size, stdout);
+    hive_buffer_finish(&text);
+    cells_finish(&cells);
+}
+
+static void print_json(const struct app *app)
+{
+    struct hive_buffer json = {0}, text = {0};
+    summary_json(playback_model(&app->playback), &json);
+    hive_terminal_escape_json(&text, json.data);
+    puts(text.data);
+    hive_buffer_finish(&json);
+    hive_buffer_finish(&text);
+}
+
+static bool print_frame(struct app *app, const struct app_options *options, bool is_further)
+{
+    if (is_further && !options->is_json)
+        putchar('\n');
+    if (options->is_json)
+        print_json(app);
+    else
+        print_text(app);
+    return fflush(stdout) == 0 && !ferror(stdout);
+}
+
+static bool anybody_answered(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        if (model->nodes[i]->has_health && model->nodes[i]->failures == 0)
+            return true;
+    }
+    return false;
+}
+
+static void wait_for_next_frame(struct app *app)
+{
+    int64_t until_ms = hive_clock_monotonic_ms() + app->poller.interval_ms;
+    for (int64_t left_ms; (left_ms = until_ms - hive_clock_monotonic_ms()) > 0;) {
+        int wait_ms = app_turn(app);
+        hive_http_client_wait(app->client, NULL, 0, wait_ms < left_ms ? wait_ms : (int)left_ms);
+    }
+}
+
+/* Scripts see a safety violation in the exit status. */
+static bool is_broken(const struct app *app, struct hive_error *error)
+{
+    const struct checks *checks = &playback_model(&app->playback)->checks;
+    if (!checks_is_broken(checks))
+        return false;
+    hive_error_set(error, -EIO, "safety violation: %s", checks->findings[0].text);
+    return true;
+}
+
+/* Prints the end of a recording, or --count frames from its beginning (or from --at) on. */
+static int print_replay(struct app *app, const struct app_options *options, struct hive_error *error)
+{
+    struct playback *playback = &app->playback;
+    while (replay_scan(playback->replay, INT16_MAX))
+        continue;
+    int64_t end_ms = replay_last_ms(playback->replay), count = options->count > 0 ? options->count : 1;
+    int64_t at_ms = options->at_ms >= 0 ? RECORDING_START_MS + options->at_ms
+                    : count > 1         ? RECORDING_START_MS
+                                        : end_ms;
+    playback->is_running = false;
+    for (int64_t i = 0; i < count; i++, at_ms += app->ui.interval_ms) {
+        playback_go(playback, &app->ui, at_ms);
+        if (!print_frame(app, options, i > 0)) {
+            hive_error_set(error, -EIO, "cannot write to standard output");
+            return HIVE_EXIT_FAILED;
+        }
+        if (at_ms >= end_ms)
+            break;
+    }
+    if (app_check_damage(playback->replay, error))
+        return HIVE_EXIT_FAILED;
+    return is_broken(app, error) ? HIVE_EXIT_BROKEN : HIVE_EXIT_OK;
+}
+
+int app_run_export(struct app *app, const struct app_options *options, struct hive_error *error)
+{
+    struct export_options given = {.path = options->export,
+                                   .columns = options->columns,
+                                   .rows = options->rows,
+                                   .from_ms = options->at_ms > 0 ? options->at_ms : 0,
+                                   .count = options->count,
+                                   .interval_ms = app->ui.interval_ms,
+                                   .speed = options->speed_factor};
+    if (export_recording(&app->playback, &app->ui, &given, error))
+        return HIVE_EXIT_FAILED;
+    return app_check_damage(app->playback.replay, error) ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+}
+
+int app_run_print(struct app *app, const struct app_options *options, struct hive_error *error)
+{
+    app->ui.is_print_out = true;
+    if (app->playback.replay)
+        return print_replay(app, options, error);
+    int64_t count = options->count > 0 ? options->count : 1;
+    gather(app, options->timeout_ms);
+    for (int64_t i = 0; i < count; i++) {
+        if (i > 0)
+            wait_for_next_frame(app);
+        model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
+        if (!print_frame(app, options, i > 0)) {
+            hive_error_set(error, -EIO, "cannot write to standard output");
+            return HIVE_EXIT_FAILED;
+        }
+    }
+    if (is_broken(app, error))
+        return HIVE_EXIT_BROKEN;
+    if (anybody_answered(&app->model))
+        return HIVE_EXIT_OK;
+    const struct node *first = app->model.node_count ? app->model.nodes[0] : NULL;
+    hive_error_set(error, -EHOSTUNREACH, "none of the %zu nodes answered%s%s%s%s", app->model.node_count,
+                   first ? ": " : "", first ? first->address : "", first && first->failure[0] ? ": " : "",
+                   first ? first->failure : "");
+    return HIVE_EXIT_UNAVAILABLE;
+}

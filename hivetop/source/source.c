@@ -1,0 +1,259 @@
+/* Follows the launcher's cluster state file, and finds out why a node has died. */
+#include "source/source.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+
+#include "hive/clock.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+
+static void forget_logs(struct source *source)
+{
+    for (size_t i = 0; i < source->log_count; i++)
+        free(source->logs[i].path);
+    free(source->logs);
+    source->logs = NULL;
+    source->log_count = 0;
+}
+
+static void take_logs(struct source *source, const struct hive_cluster_file *cluster_file)
+{
+    forget_logs(source);
+    source->logs = hive_calloc(cluster_file->node_count + 1, sizeof *source->logs);
+    source->log_count = cluster_file->node_count;
+    for (size_t i = 0; i < cluster_file->node_count; i++) {
+        memcpy(source->logs[i].node, cluster_file->nodes[i].name, sizeof source->logs[i].node);
+        source->logs[i].path = hive_strdup(cluster_file->nodes[i].log_path);
+    }
+}
+
+#define REASON_BYTES 40 /* the texts of system errors are shorter */
+
+/* The reason in the last line of a log: "No space left on device", or its beginning. Empty if it cannot be
+ * read. */
+static void read_last_message(const char *path, char *text, size_t bytes)
+{
+    char tail[1024];
+    FILE *file = fopen(path, "re");
+    size_t size = 0;
+    text[0] = '\0';
+    if (!file)
+        return;
+    if (fseeko(file, -(off_t)(sizeof tail - 1), SEEK_END))
+        rewind(file);
+    size = fread(tail, 1, sizeof tail - 1, file);
+    fclose(file);
+    while (size > 0 && strchr("\n\" ", tail[size - 1]))
+        size--;
+    tail[size] = '\0';
+    const char *line = strrchr(tail, '\n'), *reason = strrchr(tail, ':'), *level;
+    line = line ? line + 1 : tail;
+    if (reason && reason > line && reason[1] == ' ' && strlen(reason + 2) <= REASON_BYTES)
+        line = reason + 2;
+    else if (strncmp(line, "hive: ", 6) == 0)
+        line += 6;
+    else if ((level = strstr(line, " error ")))
+        line = level + 7;
+    snprintf(text, bytes, "%.*s", (int)bytes - 1, line);
+}
+
+#define DISK_FULL        "the disk is full"
+#define DISK_LEAST_BYTES (64 * 1024) /* with less, no node can go on */
+
+static bool is_disk_full(const struct source *source)
+{
+    struct statvfs disk;
+    return source->cluster_file_path && statvfs(source->cluster_file_path, &disk) == 0 && disk.f_blocks > 0 &&
+           disk.f_bavail * disk.f_frsize < DISK_LEAST_BYTES;
+}
+
+/* Processes that have ended with an error leave the reason in their logs, unless that is on the full disk. */
+static void take_last_messages(const struct source *source, const struct hive_cluster_file *cluster_file,
+                               struct model *model)
+{
+    for (size_t i = 0; i < cluster_file->node_count; i++) {
+        const struct hive_cluster_file_node *entry = &cluster_file->nodes[i];
+        struct node *node = model_node(model, entry->address);
+        const char *path = source_log_path(source, entry->name);
+        bool has_failed = entry->state == HIVE_NODE_DEAD && WIFEXITED(entry->exit_status) &&
+                          WEXITSTATUS(entry->exit_status);
+        char text[96];
+        if (!has_failed || !node || !path || node->error_number == MODEL_ENDED)
+            continue;
+        if (is_disk_full(source))
+            snprintf(text, sizeof text, DISK_FULL);
+        else
+            read_last_message(path, text, sizeof text);
+        if (text[0])
+            model_take_failure(model, node, MODEL_ENDED, text);
+    }
+}
+
+/* There may be no token; tasks, events and the hashes of logs need it. */
+static void take_token(struct source *source, const struct hive_cluster_file *cluster_file)
+{
+    char token[HIVE_TOKEN_BYTES];
+    if (hive_cluster_file_token(cluster_file, token, NULL))
+        return;
+    if (!source->token[0])
+        memcpy(source->token, token, sizeof token);
+    source->is_replaced = strcmp(source->token, token) != 0;
+}
+
+static void take(struct source *source, struct hive_cluster_file *cluster_file, struct model *model)
+{
+    take_token(source, cluster_file);
+    for (size_t i = 0; i < cluster_file->event_count; i++)
+        cluster_file->events[i].time_us += hive_clock_offset_ms() * 1000;
+    take_logs(source, cluster_file);
+    source->launcher = cluster_file->launcher;
+    bool is_running = hive_cluster_file_is_running(cluster_file);
+    if (is_running) /* so that nothing is guessed that the launcher reports */
+        model_take_launcher(model, true);
+    take_last_messages(source, cluster_file, model); /* so that the event has the reason */
+    model_take_cluster_file(model, cluster_file);
+    take_last_messages(source, cluster_file, model); /* of nodes that were not known before */
+    model_take_launcher(model, is_running);
+}
+
+static int open_cluster_file(struct source *source, const char *cluster, struct model *model,
+                             struct hive_error *error)
+{
+    struct hive_cluster_file cluster_file = {0};
+    int result = hive_cluster_file_find_running(cluster, &cluster_file, error);
+    if (result)
+        return result;
+    result = hive_cluster_file_trust(&cluster_file, error);
+    if (result)
+        goto out;
+    snprintf(source->cluster, sizeof source->cluster, "%s", cluster_file.name);
+    source->cluster_file_path = hive_cluster_file_path(&cluster_file, "cluster.json");
+    source->control_socket = hive_cluster_file_path(&cluster_file, "control.sock");
+    source->highlight_path = hive_cluster_file_path(&cluster_file, HIVE_CLUSTER_HIGHLIGHT);
+    take(source, &cluster_file, model);
+
+out:
+    hive_cluster_file_finish(&cluster_file);
+    return result;
+}
+
+int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,
+                struct model *model, struct hive_error *error)
+{
+    *source = (struct source){0};
+    const char *environment = getenv("HIVE_CONNECT");
+    if (connect->count == 0 && (cluster || !environment || !environment[0])) {
+        int result = open_cluster_file(source, cluster, model, error);
+        if (result != -ENOENT || cluster)
+            return result; /* otherwise, this machine may belong to a cluster on several machines */
+    }
+
+    struct hive_target target = {0};
+    int result = hive_target_find(connect, cluster, &target, error);
+    if (result)
+        return result;
+    for (size_t i = 0; i < target.count; i++)
+        model_add(model, HIVE_ROLE_QUEEN, target.addresses[i]);
+    memcpy(source->token, target.token, sizeof source->token);
+    hive_target_finish(&target);
+    return 0;
+}
+
+void source_finish(struct source *source)
+{
+    free(source->cluster_file_path);
+    free(source->control_socket);
+    free(source->highlight_path);
+    forget_logs(source);
+    *source = (struct source){0};
+}
+
+static bool has_changed(const struct source *source, const struct stat *now)
+{
+    return now->st_ino != source->last.st_ino || now->st_dev != source->last.st_dev ||
+           now->st_mtim.tv_sec != source->last.st_mtim.tv_sec ||
+           now->st_mtim.tv_nsec != source->last.st_mtim.tv_nsec;
+}
+
+/* If the file cannot be read, because the cluster has ended or it is being replaced, nothing changes. */
+static void read_again(struct source *source, struct model *model)
+{
+    struct stat now;
+    struct hive_cluster_file cluster_file = {0};
+    if (stat(source->cluster_file_path, &now) || !has_changed(source, &now))
+        return;
+    if (hive_cluster_file_load(source->cluster, &cluster_file, NULL) == 0) {
+        source->last = now;
+        take(source, &cluster_file, model);
+        hive_cluster_file_finish(&cluster_file);
+    }
+}
+
+static void read_highlight(const struct source *source, struct model *model)
+{
+    struct hive_buffer text = {0};
+    model->highlight[0] = '\0';
+    if (hive_file_read(source->highlight_path, sizeof model->highlight - 1, &text, NULL) == 0 && text.size)
+        snprintf(model->highlight, sizeof model->highlight, "%s", text.data);
+    hive_buffer_finish(&text);
+}
+
+void source_refresh(struct source *source, struct model *model)
+{
+    if (!source->cluster[0])
+        return;
+    read_again(source, model);
+    read_highlight(source, model);
+    model_take_launcher(model, hive_process_is_alive(source->launcher));
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct node *node = model->nodes[i];
+        bool is_suspect = node->is_stopped || node->failures > 0 || node->state == HIVE_NODE_PAUSED;
+        if (is_suspect && node->process.pid > 0)
+            model_take_stopped(model, node, hive_process_is_stopped(node->process));
+        /* On a full disk, the launcher cannot report the end of a process in the cluster state file. */
+        if (node->error_number == -ECONNREFUSED && node->process.pid > 0 && !node->action &&
+            !hive_process_is_alive(node->process) && is_disk_full(source))
+            model_take_failure(model, node, MODEL_ENDED, DISK_FULL);
+    }
+}
+
+size_t source_clusters(char (*names)[HIVE_NAME_BYTES], size_t capacity)
+{
+    char **all = NULL;
+    size_t count = 0, running = 0;
+    if (hive_cluster_file_names(&all, &count, NULL))
+        return 0;
+    for (size_t i = 0; i < count; i++) {
+        struct hive_cluster_file cluster_file = {0};
+        if (running < capacity && hive_cluster_file_load(all[i], &cluster_file, NULL) == 0) {
+            if (hive_cluster_file_is_running(&cluster_file))
+                snprintf(names[running++], HIVE_NAME_BYTES, "%s", cluster_file.name);
+            hive_cluster_file_finish(&cluster_file);
+        }
+        free(all[i]);
+    }
+    free(all);
+    return running;
+}
+
+const char *source_log_path(const struct source *source, const char *node)
+{
+    for (size_t i = 0; i < source->log_count; i++) {
+        if (strcmp(source->logs[i].node, node) == 0)
+            return source->logs[i].path;
+    }
+    return NULL;
+}
+
+const char *source_no_actions(const struct source *source, const struct model *model)
+{
+    if (!source->control_socket)
+        return "this works only for a cluster of 'launcher', without --connect and HIVE_CONNECT";
+    if (!model->has_launcher)
+        return "the launcher has ended: nodes can no longer be killed, paused or restarted from here";
+    return NULL;
+}
