@@ -42,11 +42,6 @@
 /* How long the other side may take to receive the rest after the caller has closed its end. */
 #define FLUSH_MS 5000
 
-/* TLS 1.2 without the modes that are known to be weak. With TLS 1.3, anybody who reaches the port can send
- * messages after the handshake: GnuTLS keeps up to 16 MB of an unfinished one, and never returns from an
- * empty record (_gnutls_parse_record_buffered_msgs, in 3.7.9 and still in 3.8.13). */
-#define PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:%SERVER_PRECEDENCE"
-
 /* A handshake with more bytes is broken off. Most of them are certificates. GnuTLS keeps an unfinished
  * message of up to 16 MB, also from clients that have no certificate. */
 #define HANDSHAKE_BYTES ((size_t)64 * 1024)
@@ -645,7 +640,7 @@ struct hive_tls *hive_tls_start(uv_loop_t *loop, int socket, const char *host, u
     /* Unless it is forced, a client of TLS 1.2 shows no certificate with an EdDSA or RSA-PSS key. */
     unsigned side = host ? GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT : GNUTLS_SERVER;
     if (gnutls_init(&tls->session, side | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL) ||
-        gnutls_priority_set_direct(tls->session, PRIORITIES, NULL) ||
+        gnutls_priority_set_direct(tls->session, TLS_PRIORITIES, NULL) ||
         gnutls_credentials_set(tls->session, GNUTLS_CRD_CERTIFICATE, tls_credentials_get(tls->credentials)))
         abort(); /* out of memory */
     gnutls_transport_set_int(tls->session, socket);

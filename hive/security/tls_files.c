@@ -4,7 +4,9 @@
 #include <pthread.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "hive/buffer.h"
 #include "hive/certificate.h"
@@ -159,6 +161,28 @@ static void note_end(struct tls_credentials *credentials, gnutls_x509_crt_t cert
     credentials->expires_at = end;
 }
 
+/* Begins a handshake with itself: the kinds of keys that work depend on the version and settings of
+ * GnuTLS. */
+static bool has_cipher_suite(const struct tls_credentials *credentials)
+{
+    int pair[2], code = 0;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair))
+        return true;
+    for (int side = 0; side < 2; side++) {
+        gnutls_session_t session;
+        if (gnutls_init(&session, (side ? GNUTLS_SERVER : GNUTLS_CLIENT) | GNUTLS_NONBLOCK) ||
+            gnutls_priority_set_direct(session, TLS_PRIORITIES, NULL) ||
+            gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, credentials->certificates))
+            abort(); /* out of memory */
+        gnutls_transport_set_int(session, pair[side]);
+        code = gnutls_handshake(session);
+        gnutls_deinit(session);
+    }
+    close(pair[0]);
+    close(pair[1]);
+    return code != GNUTLS_E_NO_CIPHER_SUITES;
+}
+
 /* Others would reject this node, so report the error at its start. */
 static int check_own(struct tls_credentials *credentials, const struct hive_tls_files *files,
                      struct hive_error *error)
@@ -188,6 +212,11 @@ static int check_own(struct tls_credentials *credentials, const struct hive_tls_
         return hive_error_set(error, -EINVAL,
                               "the certificate in %s is not for servers: its extended key usage needs "
                               "serverAuth and clientAuth",
+                              files->certificate);
+    if (!has_cipher_suite(credentials))
+        return hive_error_set(error, -EINVAL,
+                              "TLS cannot use the key of %s: it must be of the kind ECDSA, RSA or Ed25519, "
+                              "and its key usage must allow signatures",
                               files->certificate);
     if (!status)
         return 0;

@@ -66,6 +66,10 @@ def test_a_certificate_only_for_clients_is_refused_at_the_start(authority):
     assert "is not for servers" in refusal_at_the_start(authority.options(extension="extendedKeyUsage=clientAuth"))
 
 
+def test_a_key_for_which_there_is_no_cipher_suite_is_refused_at_the_start(authority):
+    assert "TLS cannot use the key" in refusal_at_the_start(authority.options(extension="keyUsage=keyEncipherment"))
+
+
 def test_a_key_with_a_passphrase_is_refused_with_advice(authority):
     assert "has a passphrase" in refusal_at_the_start(authority.options(key=["-newkey", "ed25519", "-passout", "pass:word"]))
 
