@@ -155,6 +155,9 @@ static bool is_of_other_group(const struct peers *peers, raft_id id, struct orig
         return false;
     /* A member may replace a first configuration that is not committed. */
     uint64_t own = peers->config.owner->group(peers->config.context, is_member);
+    if (own && own != origin.group &&
+        peers->config.owner->has_founders_of(peers->config.context, origin.group))
+        return false;
     if (!own && !is_member && hive_clock_monotonic_ms() < peers->snapshot_due_ms)
         own = peers->snapshot_group;
     return own && own != origin.group;

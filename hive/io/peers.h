@@ -39,6 +39,8 @@ struct peers_owner {
     void (*leader_ended)(void *context, raft_id leader);
     /* Returns replica_group or replica_likely_group. Unlike the others, it may be called at any time. */
     uint64_t (*group)(void *context, bool must_be_certain);
+    /* Returns replica_has_founders_of, at any time after `group` has returned another one than 0. */
+    bool (*has_founders_of)(void *context, uint64_t group);
 };
 
 struct peers_config {

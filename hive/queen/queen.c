@@ -500,6 +500,12 @@ static uint64_t get_group(void *context, bool must_be_certain)
     return must_be_certain ? replica_group(queen->replica) : replica_likely_group(queen->replica);
 }
 
+static bool has_founders_of(void *context, uint64_t group)
+{
+    const struct queen *queen = context;
+    return replica_has_founders_of(queen->replica, group);
+}
+
 static const struct peers_owner peers_owner = {
     .request = on_request,
     .piece = on_piece,
@@ -507,6 +513,7 @@ static const struct peers_owner peers_owner = {
     .unreachable = on_unreachable,
     .leader_ended = on_leader_ended,
     .group = get_group,
+    .has_founders_of = has_founders_of,
 };
 
 static void on_durable(void *context, uint64_t write)

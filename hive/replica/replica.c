@@ -1446,6 +1446,40 @@ uint64_t replica_likely_group(const struct replica *replica)
     return group ? group : find_group_in_log(replica->raft, false);
 }
 
+/* The cluster that results if the leader of `term` appends `members` after `kept` entries of this log. */
+static uint64_t group_if_formed_in(const struct raft *raft, raft_index kept, raft_term term,
+                                   struct raft_entry members)
+{
+    struct fsm *scratch = fsm_create();
+    for (raft_index index = 1; index <= kept; index++)
+        replica_hash_entry(scratch, raft_entry_at(raft, index));
+    replica_hash_entry(scratch,
+                       &(struct raft_entry){.index = kept + 1, .term = term, .type = RAFT_ENTRY_NOOP});
+    members.index = kept + 2;
+    members.term = term;
+    replica_hash_entry(scratch, &members);
+    uint64_t group = fsm_log_hash(scratch).group;
+    fsm_destroy(scratch);
+    return group;
+}
+
+bool replica_has_founders_of(const struct replica *replica, uint64_t group)
+{
+    /* With pre-votes, only elections that a majority has agreed to use up a term. */
+    const raft_term elections = 256;
+    const struct raft *raft = replica->raft;
+    raft_index index = raft_configuration(raft)->index;
+    if (replica_group(replica) || index == 0 || raft_first_index(raft) != 1 || find_group_in_log(raft, true))
+        return false;
+    const struct raft_entry *members = raft_entry_at(raft, index);
+    raft_term first = members->term > elections ? members->term - elections : 1;
+    for (raft_index kept = 0; kept < index; kept++)
+        for (raft_term term = first; term <= members->term + elections; term++)
+            if (group_if_formed_in(raft, kept, term, *members) == group)
+                return true;
+    return false;
+}
+
 bool replica_has_caught_up(const struct replica *replica)
 {
     return replica->has_caught_up;

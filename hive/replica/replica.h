@@ -322,6 +322,9 @@ bool replica_is_behind(const struct replica *replica);
 uint64_t replica_group(const struct replica *replica);
 /* The same, also if the first configuration in the log may still be replaced. */
 uint64_t replica_likely_group(const struct replica *replica);
+/* True if that configuration may still be replaced, and `group` has begun with the same one, in another term.
+ * The ids of members are random, so it is this queen's cluster. */
+bool replica_has_founders_of(const struct replica *replica, uint64_t group);
 /* Like raft_has_caught_up, but these entries were also applied. */
 bool replica_has_caught_up(const struct replica *replica);
 /* True if stale reads are possible. */

@@ -1,12 +1,15 @@
 """Changes of the group while it works: joining, learners, removal, leadership transfer, and requests that are rejected."""
 
+import base64
 import random
 import resource
+import shutil
 import socket
+import struct
 import time
 
 import pytest
-from cluster import SLOWNESS, TOKEN, Cluster, await_, call, hive
+from cluster import SLOWNESS, TOKEN, Cluster, await_, call, free_port, hive
 from members import Writer, await_kind, group, identity, keys_at, kind, members, new_queen, verb, verb_ok, wipe
 
 CALM = {"queen_options": Cluster.calm_timers()}
@@ -174,6 +177,42 @@ def test_a_member_that_follows_another_cluster_is_refused_as_the_leader(start_cl
     verb_ok(other, "transfer", new[other].address, via=other.queens[0])
     await_(lambda: "in another group" in new[other].log_text(), "it is refused")
     assert new[ours].health()["leader"] == ours.queens[0].address
+
+
+def test_a_queen_that_failed_in_the_first_election_follows_a_leader_that_joined_later(start_cluster, tmp_path):
+    """Its log has the first members in another term than that of the others, so it has another hash."""
+    cluster = start_cluster(queens=0, **CALM)
+    failed, second, third = (new_queen(cluster) for _ in range(3))
+    directory, alone = failed.arguments[4], [*failed.arguments, "--standby"]
+    for queen in cluster.queens:
+        queen.arguments += ["--queen-list", *(other.address for other in cluster.queens)]
+    failed.start()
+    await_(failed.is_up, "it has an id")
+    shutil.copytree(directory, tmp_path / "empty")
+    second.start()
+    third.start()
+    founders = group(cluster.await_leader())["founding"]["members"]
+    cluster.put("a", b"1")
+    failed.kill()
+    later = cluster.add_queen("--join", second.address)
+    await_kind(cluster, later, "voter")
+    verb_ok(cluster, "transfer", later.address)
+
+    wipe(failed)
+    shutil.copytree(tmp_path / "empty", directory)
+    address, failed.address = failed.address, f"127.0.0.1:{free_port()}"  # where the leader does not find it
+    arguments, failed.arguments = failed.arguments, [word.replace(address, failed.address) for word in alone]
+    failed.start()
+    await_(failed.is_up, "it is up")
+    term = later.health()["term"]
+    data = b"\1\3" + b"".join(struct.pack("<QBH", int(m["id"]), 1, len(m["address"])) + m["address"].encode() for m in founders)
+    entries = [{"term": term, "type": 1, "data": ""}, {"term": term, "type": 3, "data": base64.b64encode(data).decode()}]
+    append = {"term": term, "receiver_id": int(identity(failed)), "leader_id": int(identity(second)), "entries": entries,
+              "prev_log_index": 0, "prev_log_term": 0, "leader_commit": 0, "round": 0}  # fmt: skip
+    assert failed.call("POST", "/append_entries", append).json()["success"]
+    failed.address, failed.arguments = address, arguments
+    failed.restart()
+    await_(lambda: failed.call("GET", "/kv/a?consistency=stale").body == b"1", "it has the leader's log")
 
 
 def test_a_removed_queen_is_added_again_although_it_knows_none_of_the_members(start_cluster):
