@@ -150,6 +150,8 @@ struct node {
     struct hive_server *server;
     /* Sends requests of clients to the leader. NULL on a drone. */
     struct hive_http_client *client;
+    /* NULL on a drone. */
+    struct name_keeper *name_keeper;
     /* Runs everything of this node. */
     uv_loop_t *loop;
 };

@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
+#include "client/names.h"
 #include "client/signing.h"
 #include "hive/cipher.h"
 #include "hive/clock.h"
@@ -33,6 +34,8 @@ static int http_failure_describe(CURLcode code, long os_error, const char **phra
 #define REUSE_IDLE_S (HIVE_IDLE_TIMEOUT_S / 2)
 /* How long the address of a name is used for new connections: a restarted pod has another one. */
 #define NAME_KEPT_S 2
+/* Interval of the checks whether a lookup of names.c has ended. */
+#define LOOKUP_POLL_MS 2
 
 /* One request. */
 struct exchange {
@@ -41,6 +44,12 @@ struct exchange {
     struct hive_http_client *client;
     CURL *easy;                 /* owned */
     struct curl_slist *headers; /* owned */
+    /* The server, as HOST:PORT. */
+    char address[HIVE_ADDRESS_BYTES];
+    /* Its name is being looked up by names.c instead of curl. The request is delayed until then. */
+    bool needs_hosts;
+    /* The result, for CURLOPT_RESOLVE. Owned, or NULL. */
+    struct curl_slist *hosts;
     /* Owned. NULL: the request is not signed. Its line is one of the headers. */
     struct signing *signing;
     struct curl_slist *signature;
@@ -158,6 +167,7 @@ static void destroy_exchange(struct exchange *exchange)
 {
     curl_easy_cleanup(exchange->easy);
     curl_slist_free_all(exchange->headers);
+    curl_slist_free_all(exchange->hosts);
     signing_destroy(exchange->signing);
     hive_cipher_destroy(exchange->cipher);
     hive_buffer_finish(&exchange->body);
@@ -367,12 +377,29 @@ static void set_body(CURL *easy, const struct hive_http_request *request)
     }
 }
 
-/* The host is an address, so no name needs to be resolved. */
-static bool is_numeric(const char *url)
+/* Takes over the lookup of a name whose last addresses are known: curl would fail without a name server. */
+static int before_lookup(void *resolver, void *reserved, void *context)
 {
-    const char *host = strstr(url, "://");
-    host = host ? host + 3 : url;
-    return *host == '[' || host[strspn(host, "0123456789.")] == ':';
+    struct exchange *exchange = context;
+    (void)resolver, (void)reserved;
+    exchange->needs_hosts = !exchange->hosts && names_refresh(exchange->address);
+    return exchange->needs_hosts;
+}
+
+static void set_hosts(struct exchange *exchange)
+{
+    struct name_hosts hosts;
+    struct hive_buffer line = {0};
+    exchange->needs_hosts = false;
+    if (!names_find(exchange->address, &hosts))
+        return;
+    hive_buffer_format(&line, "+%s", exchange->address); /* with the plus, it expires after NAME_KEPT_S */
+    for (size_t i = 0; i < hosts.count; i++)
+        hive_buffer_format(&line, strchr(hosts.items[i], ':') ? "%c[%s]" : "%c%s", i ? ',' : ':',
+                           hosts.items[i]);
+    exchange->hosts = curl_slist_append(NULL, line.data);
+    curl_easy_setopt(exchange->easy, CURLOPT_RESOLVE, exchange->hosts);
+    hive_buffer_finish(&line);
 }
 
 /* Only members of the cluster are accepted, whatever authorities the system trusts. curl reads the files for
@@ -414,8 +441,12 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, request->unix_socket);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    url_split(request->url, exchange->address);
+    curl_easy_setopt(easy, CURLOPT_RESOLVER_START_FUNCTION, before_lookup);
+    curl_easy_setopt(easy, CURLOPT_RESOLVER_START_DATA, exchange);
     /* Numbers are never stale; with a limit, curl checks its whole cache after each exchange. */
-    curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, is_numeric(request->url) ? -1L : (long)NAME_KEPT_S);
+    curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT,
+                     names_is_name(exchange->address) ? (long)NAME_KEPT_S : -1L);
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* never wait for a name server that does not answer */
     curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
     curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, (long)REUSE_IDLE_S);
@@ -668,14 +699,6 @@ static bool repeat(struct hive_http_client *client, struct exchange *exchange)
     return true;
 }
 
-static void reconnect(struct hive_http_client *client, struct exchange *exchange)
-{
-    exchange->needs_connection = false;
-    curl_multi_remove_handle(client->multi, exchange->easy);
-    curl_easy_setopt(exchange->easy, CURLOPT_FRESH_CONNECT, 1L);
-    hand_to_curl_late(client, exchange);
-}
-
 /* Another process may have had the address when the connection was made: the next request gets a new one. */
 static void end_connection(CURL *easy)
 {
@@ -716,6 +739,7 @@ static void finish_exchange(struct hive_http_client *client, struct exchange *ex
         call_back(client, exchange, code);
     curl_easy_reset(easy);
     curl_slist_free_all(exchange->headers);
+    curl_slist_free_all(exchange->hosts);
     signing_destroy(exchange->signing);
     hive_cipher_destroy(exchange->cipher);
     hive_buffer_finish(&exchange->body);
@@ -738,6 +762,31 @@ static void end_early(struct hive_http_client *client, struct exchange *exchange
     exchange->end_ms = exchange->leave_ms + exchange->timeout_ms; /* for an answer that is ignored */
 }
 
+/* Sends a delayed request, unless it has to wait for a lookup. */
+static void release(struct hive_http_client *client, struct exchange *exchange)
+{
+    int64_t later_ms = hive_clock_monotonic_ms() + LOOKUP_POLL_MS;
+    if (exchange->needs_hosts && later_ms < exchange->end_ms && names_is_answer_expected(exchange->address)) {
+        exchange->leave_ms = later_ms;
+        if (later_ms < client->due_ms)
+            client->due_ms = later_ms;
+        return;
+    }
+    if (exchange->needs_hosts)
+        set_hosts(exchange);
+    hand_to_curl_late(client, exchange);
+}
+
+/* Starts a request again that before_lookup or before_sending has broken off. */
+static void restart(struct hive_http_client *client, struct exchange *exchange)
+{
+    curl_multi_remove_handle(client->multi, exchange->easy);
+    if (exchange->needs_connection)
+        curl_easy_setopt(exchange->easy, CURLOPT_FRESH_CONNECT, 1L);
+    exchange->needs_connection = false;
+    release(client, exchange);
+}
+
 /* Handles delayed requests; true if an owner was called. */
 static bool move_held(struct hive_http_client *client)
 {
@@ -750,7 +799,7 @@ static bool move_held(struct hive_http_client *client)
                 end_early(client, exchange);
                 return true; /* `done` may have changed the list */
             }
-            hand_to_curl_late(client, exchange);
+            release(client, exchange);
         }
         exchange = next;
     }
@@ -767,8 +816,8 @@ static bool finish_ended(struct hive_http_client *client)
         struct exchange *exchange;
         CURLcode code = message->data.result;
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &exchange);
-        if (exchange->needs_connection)
-            reconnect(client, exchange);
+        if (exchange->needs_connection || exchange->needs_hosts)
+            restart(client, exchange);
         else
             finish_exchange(client, exchange, code);
         any = true;

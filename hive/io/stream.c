@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/names.h"
 #include "client/signing.h"
 #include "faults/faults.h"
 #include "hive/address.h"
@@ -640,11 +641,20 @@ static const struct addrinfo *choose_address(struct stream *stream, const struct
     return found;
 }
 
-/* No name server has answered. The queen may be up all the same. */
+/* No name server has answered. The queen may be up all the same, also if it was never connected to. */
 static void need_place(struct stream *stream)
 {
-    if (stream->config.place)
-        stream->config.place->is_needed = true;
+    struct stream_place *place = stream->config.place;
+    struct name_hosts hosts;
+    struct hive_address address;
+    if (!place)
+        return;
+    place->is_needed = true;
+    if (!names_find(stream->address, &hosts) || hive_address_parse(stream->address, &address, NULL))
+        return;
+    /* Every other attempt is a lookup. */
+    snprintf(address.host, sizeof address.host, "%s", hosts.items[stream->config.attempt / 2 % hosts.count]);
+    hive_address_resolve(&address, &place->address, &place->bytes, NULL);
 }
 
 static void on_address(uv_getaddrinfo_t *lookup, int status, struct addrinfo *found)
@@ -689,6 +699,7 @@ static void start_connecting(struct stream *stream)
     }
     /* A host name: resolving it may block, so it is done on another thread. */
     hints.ai_flags = 0;
+    names_refresh(stream->address); /* so that need_place has no older address than this attempt */
     stream->lookup.data = stream;
     if (uv_getaddrinfo(stream->config.loop, &stream->lookup, on_address, address.host, port, &hints))
         fail_soon(stream, -EHOSTUNREACH);

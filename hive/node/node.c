@@ -30,6 +30,7 @@
 #include "hive/version.h"
 #include "node/hollow.h"
 #include "node/identity.h"
+#include "node/name_keeper.h"
 #include "node/restore.h"
 #include "node/service_manager.h"
 #include "queen/force_new_cluster.h"
@@ -195,9 +196,11 @@ static int start_queen(struct node *node, struct hive_error *error)
                                            : 0;
     if (!code)
         code = queen_start(&queen, &node->queen, error);
-    if (!code)
-        start_controller(node);
-    return code || !config->state_machine ? code : start_state_program(node, error);
+    if (code)
+        return code;
+    start_controller(node);
+    node->name_keeper = name_keeper_start(node->loop, node->queen);
+    return config->state_machine ? start_state_program(node, error) : 0;
 }
 
 /* Replaces a token of the cluster by the drone's key. One that is a key already stays. */
@@ -316,6 +319,7 @@ void node_stop(struct node *node)
      * until then the server accepts them. Later requests are answered with "stopping". */
     if (node->config->identity)
         identity_stop(node->config->identity);
+    name_keeper_stop(node->name_keeper);
     controller_stop(node->controller);
     if (node->queen)
         queen_stop(node->queen);

@@ -1,0 +1,53 @@
+/* Every queen looks up all names in advance: it may have to forward requests, or lead, when no name server
+ * answers. */
+#include "node/name_keeper.h"
+
+#include "client/names.h"
+#include "hive/memory.h"
+#include "queen/queen.h"
+
+#define INTERVAL_MS 1000
+
+struct name_keeper {
+    uv_timer_t timer;
+    struct queen *queen;
+};
+
+static bool keep_drone(const struct fsm_drone *drone, void *context)
+{
+    (void)context;
+    names_keep(drone->address);
+    return true;
+}
+
+static void keep_all(uv_timer_t *timer)
+{
+    const struct name_keeper *keeper = timer->data;
+    struct raft_configuration members;
+    fsm_drone_each(queen_state(keeper->queen), "", keep_drone, NULL);
+    queen_members(keeper->queen, &members, NULL);
+    for (size_t i = 0; i < members.count; i++)
+        names_keep(members.members[i].address);
+    names_expire();
+}
+
+struct name_keeper *name_keeper_start(uv_loop_t *loop, struct queen *queen)
+{
+    struct name_keeper *keeper = hive_calloc(1, sizeof *keeper);
+    keeper->queen = queen;
+    keeper->timer.data = keeper;
+    uv_timer_init(loop, &keeper->timer);
+    uv_timer_start(&keeper->timer, keep_all, 0, INTERVAL_MS);
+    return keeper;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+void name_keeper_stop(struct name_keeper *keeper)
+{
+    if (keeper)
+        uv_close((uv_handle_t *)&keeper->timer, on_closed);
+}
