@@ -4,6 +4,7 @@
 
 #include "cli/cli.h"
 #include "hive/process.h"
+#include "node/node.h"
 #include "node/options.h"
 #include "supervisor/supervisor.h"
 

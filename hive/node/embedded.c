@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "api/answer.h"
-#include "api/node.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
+#include "node/node.h"
 #include "node/options.h"
 #include "queen/queen.h"
 #include "queen/watch.h"

@@ -12,6 +12,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "node/node.h"
 
 struct hollow_drone {
     struct node node;

@@ -1,6 +1,6 @@
 /* Opens the listening socket, starts the queen or the drone, serves until a signal arrives, and stops
  * everything in reverse order. All of this runs on one event loop, on the main thread. */
-#include "api/node.h"
+#include "node/node.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

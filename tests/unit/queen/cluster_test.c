@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 
 #include "lib/wire.h"
+#include "node/node.h"
 #include "queen/force_new_cluster.h"
 
 /* The queen that leads, or NULL. */
