@@ -1,0 +1,52 @@
+"""A named cluster, and the programs of one build that work on it."""
+
+import json
+import os
+import pathlib
+import shlex
+import subprocess
+
+from cluster import PATIENCE_S, SLOWNESS, await_, call
+
+
+class Lab:
+    def __init__(self, state, build):
+        self.state = state
+        self.build = pathlib.Path(build)
+        self.home = pathlib.Path(state.home)
+        self.launcher = None
+
+    def start(self, *options):
+        """The timers are long, so that a busy machine neither changes the leader nor loses a drone."""
+        timers = ["--election-timeout", f"{1000 * SLOWNESS}ms-{1500 * SLOWNESS}ms"]
+        timers += ["--queen-args", "--drone-suspect 30s --drone-lost 60s"]
+        self.launcher = self.state.start("--name", "lab", *timers, *options, program=self.build / "bin/launcher")
+        self.launcher.await_ready()
+        return self
+
+    def stop(self):
+        assert self.launcher.end() == 0, self.launcher.text
+
+    def run(self, line):
+        program, *arguments = shlex.split(line)
+        environment = {**self.state.environment, "XDG_CONFIG_HOME": os.path.join(self.home, "config")}
+        return subprocess.run([self.build / "bin" / program, *arguments], env=environment, cwd=self.home, input="",
+                              capture_output=True, errors="replace", timeout=2 * PATIENCE_S, check=False)
+
+    def do(self, line):
+        """The output of a command that must succeed."""
+        result = self.run(line)
+        assert result.returncode == 0, result
+        return result.stdout
+
+    def json(self, line):
+        return json.loads(self.do(line + " --json"))
+
+    def address(self, node):
+        if node == "leader":
+            return await_(lambda: json.loads(self.run("hive status --json").stdout).get("leader"), "there is a leader")
+        return next(entry["address"] for entry in self.json("launcher status")["nodes"] if entry["name"] == node)
+
+    def call(self, method, path, body=None, headers=None, node="leader"):
+        token = pathlib.Path(self.state.path("lab", "token")).read_text(encoding="ascii").strip()
+        return call(self.address(node), method, path, body, headers, token=token)
