@@ -214,3 +214,22 @@ def test_a_container_is_stopped_with_the_signal_of_its_image(cluster, engine, na
     assert verb(cluster, "stop", "--wait", "server").returncode == 0
     assert verb(cluster, "logs", "server").stdout.decode().split() == ["ready", name]
     assert containers(engine) == []
+
+
+def test_a_container_keeps_its_data_whatever_its_user(cluster):
+    script = 'echo run >> "$0/log"; echo "${HIVE_DATA}" $(cat "$FILE"); exec sleep 600'
+    verb(cluster, "run", "--name", "db", "--data", "--replicas", "1", "--image", "box", "--user", "65534", "--grace", "0",
+         "--env", "FILE=$HIVE_DATA/log", "--", "sh", "-c", script, "$HIVE_DATA")  # fmt: skip
+    await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run\n", "it has written")
+    verb(cluster, "restart", "db")
+    await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run run\n", "the next one has the file")
+
+
+def test_a_drone_restarts_a_container_while_the_queens_are_down(cluster, tmp_path):
+    script = "echo run >> /mnt/log; until test -e /mnt/go; do sleep 0.1; done; exit 1"
+    started = verb(cluster, "run", "--restart", "on-failure", "--image", "box", "--grace", "0",
+                   "--volume", f"{tmp_path}:/mnt", "--", "sh", "-c", script)  # fmt: skip
+    cluster.await_task(started.stdout.decode().strip(), "running")
+    cluster.queens[0].kill()
+    (tmp_path / "go").touch()
+    await_(lambda: (tmp_path / "log").read_text().count("run") > 1, "it has run again")
