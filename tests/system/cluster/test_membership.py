@@ -645,7 +645,8 @@ def test_a_live_queen_keeps_its_address_also_with_rare_heartbeats(start_cluster)
     await_(lambda: 1100 < silence_ms() < 1700, "the last heartbeat is more than a second ago")
     answer = leader.call("POST", "/members", {"id": "77", "address": follower.address})
     assert answer.problem == "address-taken", answer
-    leader.kill()  # with these timers, it would wait long for a successor
+    for queen in cluster.queens:  # with these timers, a leader that stops waits long for a successor
+        queen.kill()
 
 
 def test_a_new_leader_does_not_take_a_queen_that_has_not_replied_yet_for_dead(start_cluster):
@@ -658,7 +659,8 @@ def test_a_new_leader_does_not_take_a_queen_that_has_not_replied_yet_for_dead(st
     answer = new.call("POST", "/members", {"id": "77", "address": slow.address})
     slow.resume()
     assert answer.problem == "too-early", answer
-    new.kill()  # with these timers, it would wait long for a successor
+    for queen in cluster.queens:  # with these timers, a leader that stops waits long for a successor
+        queen.kill()
 
 
 def test_a_queen_that_is_too_old_for_the_group_is_refused(start_cluster):
