@@ -48,7 +48,7 @@ void survey_wait(struct survey *survey);
 void survey_discover(const struct hive_target *target, int64_t timeout_ms, struct survey *survey);
 
 /* Keeps one entry for each queen of a complete survey. The user may know one by another address than the
- * cluster does: localhost, or a name that stands for all queens. If both answer, the cluster's one is kept. */
+ * cluster does: localhost, or a name that stands for all queens. If both answer, the cluster's is kept. */
 void survey_merge(struct survey *survey);
 
 /* Abandons what is pending, and zeroes the survey. */
