@@ -103,7 +103,7 @@ def test_it_does_not_go_on_with_another_cluster_of_that_name(state, tmp_path):
     assert state.node("q1")["state"] == "running"
 
 
-@pytest.mark.parametrize("step", ["claim leader == q1", "await leader within 1m", "never within 1s", "await a within infs"])
+@pytest.mark.parametrize("step", ["claim leader == q1", "await leader within 1parsec", "never within 1s", "await a within infs"])
 def test_malformed_conditions_are_found_before_the_lesson_runs(lesson, step):
     assert "mine.lesson:2: " in lesson(f"title T\n{step}\n", "--check", status=1)
 

@@ -229,7 +229,7 @@ def test_directories_that_cannot_be_used_do_not_matter_to_others(state):
         (("--queens", "x"), 2, "--help"),
         (("--drones", "-1"), 2, "--help"),
         (("--port-queens", "70000"), 2, "--help"),
-        (("--detach=yes",), 2, "--help"),
+        (("--detach=maybe",), 2, "--help"),
         (("--tmux", "extra"), 2, "--help"),
         (("nonsense",), 2, "--help"),
         (("--restore", "missing"), 1, "cannot read the backup 'missing'"),
