@@ -163,7 +163,7 @@ static enum hive_exit follow_revision(struct cli_wait *wait, const cJSON *json, 
         wait->has_failed = true;
         return HIVE_EXIT_OK;
     }
-    if (wait->has_failed || is_replaced(json, wait->update))
+    if (wait->has_failed || task->revision < wait->revision || is_replaced(json, wait->update))
         return cli_fail(HIVE_EXIT_CONFLICT,
                         wait->goal == CLI_GOAL_SCALED
                             ? "%s was scaled, but an update has begun before all its instances were up"
