@@ -44,7 +44,7 @@ def test_a_service_without_room_for_its_instances_reports_that_and_writes_nothin
 def test_a_service_keeps_its_number_of_instances(cluster):
     first, second = cluster.drones[0], start_drone(cluster)
     cluster.await_drones()
-    service, mark = run(cluster, "--name", "web", "--replicas", "4", "--restart", "always", "--port", "http", "--", "sh", "-c",
+    service, mark = run(cluster, "--name", "web", "--replicas", "4", "--order=stop-first", "--restart", "always", "--port", "http", "--", "sh", "-c",
                         "printenv PORT_http; echo $PORT_http; exec sleep 600")  # fmt: skip
 
     def has(number):
