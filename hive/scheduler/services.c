@@ -5,8 +5,8 @@
 #include <assert.h>
 
 #include "hive/memory.h"
+#include "internal/task.h"
 
-#define BROKEN_FAILURES 3
 /* Clients of 1.0.0 find a failed update by polling its instances, so they must be able to see it. */
 #define FAILURE_SHOWN_MS 1200
 /* A drone gets crowded instances once it has answered for this number of heartbeat intervals. */
@@ -15,6 +15,8 @@
 #define SPREAD_PAUSE_MS (INT64_C(10) * 60 * 1000)
 /* Planning a large service takes time, so it pauses for a millisecond per this number of instances. */
 #define INSTANCES_PER_MS 20
+/* Unlike a start, each stop takes a look at all instances. */
+#define STOPS_AT_ONCE 16
 
 struct observer {
     struct scheduler *scheduler;
@@ -61,8 +63,8 @@ static bool add_instance(const struct fsm_task *task, void *context)
         .slot = task->slot,
         .health = health_of(task, item),
         .has_failed = task->restarts || task->not_before_ms,
-        .is_broken =
-            task->not_before_ms && (task->failures >= BROKEN_FAILURES || task->restarts >= BROKEN_FAILURES),
+        .is_broken = task->not_before_ms &&
+                     (task->failures >= HIVE_TASK_MANY_RESTARTS || task->restarts >= HIVE_TASK_MANY_RESTARTS),
         .is_outdated = is_outdated,
         .is_draining = is_draining,
         .is_forced = is_draining && drone->is_forced,
@@ -142,7 +144,7 @@ static bool is_due(const struct scheduler *scheduler, const struct fsm_task *ser
         fsm_task_room(scheduler->fsm, service->spec.size) != FSM_TASKS_HAVE_ROOM)
         return false;
     if (plan->step == FSM_STEP_FAIL && fsm_task_get(scheduler->fsm, plan->instance->number, &failed) &&
-        failed.restarts >= BROKEN_FAILURES)
+        failed.restarts >= HIVE_TASK_MANY_RESTARTS)
         fsm_task_each_event(&failed, note_time, &failed_at_ms);
     if (failed_at_ms && llabs(now_ms + scheduler->offset_ms - failed_at_ms) < FAILURE_SHOWN_MS)
         return false;
@@ -200,7 +202,7 @@ static size_t write_commands(const struct fsm *fsm, const struct fsm_task *servi
                                   .replicas = service->replicas,
                                   .instances = service->instances};
     uint32_t ready = fsm_ready_instances(fsm, service->number);
-    size_t count = 0;
+    size_t count = 0, most = plan.step == FSM_STEP_START ? SERVICES_STEPS : STOPS_AT_ONCE;
     do {
         struct fsm_task instance;
         command.instance = plan.instance ? plan.instance->number : 0;
@@ -215,7 +217,7 @@ static size_t write_commands(const struct fsm *fsm, const struct fsm_task *servi
         } else {
             command.instances++;
         }
-    } while (count < SERVICES_STEPS && plan.step == command.step && plan.count);
+    } while (count < most && plan.step == command.step && plan.count);
     return count;
 }
 

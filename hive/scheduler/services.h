@@ -7,7 +7,7 @@
 #include "scheduler/scheduler.h"
 
 /* Steps of one service that are proposed together. */
-#define SERVICES_STEPS 32
+#define SERVICES_STEPS 256
 
 /* A service as the rule sees it, until the state or the scheduler changes. */
 struct service_view {
@@ -24,7 +24,8 @@ void services_observe(struct scheduler *scheduler, const struct fsm_task *servic
                       struct service_view *view);
 void services_finish(struct service_view *view);
 
-/* For SCHEDULER_PLAN. Returns the number of commands to propose, in this order. If there are none, it has called scheduler_done. */
+/* For SCHEDULER_PLAN. Returns the number of commands to propose, in this order. If there are none, it has
+ * called scheduler_done. */
 size_t services_plan(struct scheduler *scheduler, const struct fsm_task *service, int64_t now_ms,
                      struct fsm_command commands[SERVICES_STEPS]);
 
