@@ -69,7 +69,8 @@ void controller_task_changed(struct controller *controller, const char *address,
 /* See drone_health_lost_ms. */
 int64_t controller_lost_ms(struct controller *controller);
 
-/* Why a program is not assigned to a drone; NULL on a follower, which does not know. Valid until the next call. */
+/* Why a program is not assigned to a drone; NULL on a follower, which does not know. Valid until the next
+ * call. */
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task);
 
 /* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */

@@ -1,5 +1,5 @@
-/* How far the changes of a service, and the drain of a drone, have come. Only the leader knows that. The codes
- * are those of the API. `scheduler->fsm` must be the present state. */
+/* How far the changes of a service, and the drain of a drone, have come. Only the leader knows that. The
+ * codes are those of the API. `scheduler->fsm` must be the present state. */
 #ifndef SCHEDULER_PROGRESS_H
 #define SCHEDULER_PROGRESS_H
 
@@ -8,7 +8,8 @@
 struct scheduler;
 
 struct service_progress {
-    /* "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the first of these that applies. */
+    /* "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the first of
+     * these that applies. */
     const char *phase;
     /* "room", "drone", "data", "failing", or NULL. */
     const char *obstacle;
@@ -30,7 +31,8 @@ struct drain_progress {
 void progress_of_drain(struct scheduler *scheduler, const char *address, int64_t now_ms,
                        struct drain_progress *progress);
 
-/* Why no drone takes a pending task, or a new instance of a service; NULL: one can. The result may be `text`. */
+/* Why no drone takes a pending task, or a new instance of a service; NULL: one can. The result may be
+ * `text`. */
 const char *progress_explain_pending(struct scheduler *scheduler, const struct fsm_task *task,
                                      char text[HIVE_ERROR_BYTES]);
 

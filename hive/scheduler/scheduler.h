@@ -59,7 +59,8 @@ struct scheduler_item {
     struct live_drone *drone;
     /* The drone that keeps room for its next attempt, or for the next instance of this service; or NULL. */
     struct live_drone *reserved;
-    /* Of a service; monotonic: changes of its instances are not planned before the first time, and it is not spread before the second. */
+    /* Of a service; monotonic: changes of its instances are not planned before the first time, and it is not
+     * spread before the second. */
     int64_t next_plan_ms, spread_ms;
 
     /* ---- for scheduler.c ---- */
@@ -83,7 +84,8 @@ struct scheduler {
     struct drone_health *health;
     /* How far the clock of the replicated state is ahead of the monotonic one. Set by the caller. */
     int64_t offset_ms;
-    /* Also set by the caller: the present state, and how long programs without a time of their own wait for a lost drone. */
+    /* Also set by the caller: the present state, and how long programs without a time of their own wait for a
+     * lost drone. */
     const struct fsm *fsm;
     int64_t lost_after_ms;
     /* Services whose instances could be spread, but not without stopping one first. */
@@ -131,15 +133,18 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
 
 /* Replaces the reservation of the item; NULL: none. It ends with the next assignment that it is for. */
 void scheduler_reserve(struct scheduler *scheduler, struct scheduler_item *item, struct live_drone *drone);
-/* Adds `change` to live_drone.instances for each instance of the service that is not being stopped. If `like` is not NULL, only those of its revision count. */
+/* Adds `change` to live_drone.instances for each instance of the service that is not being stopped. If `like`
+ * is not NULL, only those of its revision count. */
 void scheduler_count_instances(struct scheduler *scheduler, uint64_t service,
                                const struct scheduler_item *like, int change);
 void scheduler_set_crowded(struct scheduler *scheduler, struct scheduler_item *item, bool is_crowded);
 
-/* How long the leader waits for the lost drone of this program, unless it replaces it; INT64_MAX: for ever. */
+/* How long the leader waits for the lost drone of this program, unless it replaces it; INT64_MAX: for
+ * ever. */
 int64_t scheduler_patience_ms(const struct scheduler *scheduler, const struct scheduler_item *item);
 
-/* Takes the report about a task that has run for HIVE_UPDATE_UP_MS: it is either up or ending. For each new leader, it is neither at first. */
+/* Takes the report about a task that has run for HIVE_UPDATE_UP_MS: it is either up or ending. For each new
+ * leader, it is neither at first. */
 void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up);
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);
 

@@ -42,7 +42,8 @@ void fsm_revisions_of(const struct fsm_task *service, struct fsm_revisions *revi
 /* A lasting directory. It outlives its service, and the next service with that name gets it. */
 struct fsm_data {
     char name[FSM_DATA_NAME_BYTES];
-    /* On the drone: the name and the number of its first instance, so that abandoned data never comes back. */
+    /* On the drone: the name and the number of its first instance, so that abandoned data never comes
+     * back. */
     char directory[FSM_DIRECTORY_BYTES];
     /* The identity of the drone's data directory, which stays the same if its address or name changes. */
     char store[FSM_STORE_BYTES];

@@ -2,8 +2,8 @@
  * commands have equal states; all times are the leaders' time stamps in the commands.
  *
  * apply.c applies commands to seven tables, each with a file of its own: kv.c, drones.c, tasks.c,
- * idempotency.c, entries.c, leases.c, data.c. txn.c has transactions. Threads: none; the consensus thread owns the
- * state machine. */
+ * idempotency.c, entries.c, leases.c, data.c. txn.c has transactions. Threads: none; the consensus thread
+ * owns the state machine. */
 #ifndef STATE_STATE_MACHINE_H
 #define STATE_STATE_MACHINE_H
 
@@ -190,7 +190,9 @@ struct fsm_command {
     /* SERVICE_STEP: enum fsm_step, the slot of a new instance, and the instance that the step is about. */
     uint32_t step, slot;
     uint64_t instance;
-    /* SERVICE_STEP: what the leader has observed, with `replicas`. The step is refused if one of them has changed, or fewer instances are ready; `ready` is 0 if `instance` was not. SERVICE_ROLLBACK: `revision` is the goal; 0: the previous one. */
+    /* SERVICE_STEP: what the leader has observed, with `replicas`. The step is refused if one of them has
+     * changed, or fewer instances are ready; `ready` is 0 if `instance` was not. SERVICE_ROLLBACK: `revision`
+     * is the goal; 0: the previous one. */
     uint32_t revision, instances, ready;
     /* TASK_PROGRESS: how often its drone has restarted this attempt. `ready` is 0 or 1. */
     uint32_t restarts;
@@ -251,7 +253,8 @@ struct fsm_result {
      * instance that prevents it, if any. */
     uint64_t task;
     /* TASK_ASSIGN: number of this assignment, from 1; TASK_RELEASE: how many tasks were released; TXN: the
-     * first comparison that did not hold, from 1, or 0: all did; TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK: the service's revision, from format 4 on. */
+     * first comparison that did not hold, from 1, or 0: all did; TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK:
+     * the service's revision, from format 4 on. */
     uint32_t attempt;
     /* TXN: for fsm_txn_each. Valid until the next fsm_apply. */
     struct fsm_bytes details;
@@ -440,12 +443,14 @@ struct fsm_task {
     uint32_t local_restarts;
     /* The drone that had it when that one's last drain began, or empty; never NULL. */
     const char *drained_from;
-    /* Of an instance: its place among those with data, from 1; and the one that it is a spare for. 0: none. */
+    /* Of an instance: its place among those with data, from 1; and the one that it is a spare for. 0:
+     * none. */
     uint32_t slot;
     uint64_t replaces;
     /* The number of its description, from 1. */
     uint32_t revision;
-    /* Of a service: the last revision that has stayed up, and the one that the last change has undone; or 0. */
+    /* Of a service: the last revision that has stayed up, and the one that the last change has undone; or
+     * 0. */
     uint32_t good_revision, rolled_back_from;
     /* Its last change is not complete; that change has needed FSM_STEP_MAKE_ROOM. */
     bool is_changing, has_made_room;

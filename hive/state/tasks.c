@@ -526,7 +526,8 @@ static enum worth worth_of(const struct fsm_task *task, const struct fsm_task *s
     return task->changed_index != service->changed_index ? WORTH_OUTDATED : WORTH_UP;
 }
 
-/* Stops instances of a service that has too many: those that are needed least, and the newest of them. From format 4 on, this only stops all: otherwise, the leader chooses. */
+/* Stops instances of a service that has too many: those that are needed least, and the newest of them. From
+ * format 4 on, this only stops all: otherwise, the leader chooses. */
 static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_t time_ms)
 {
     struct task_row *row, *before;
@@ -597,7 +598,8 @@ void tasks_scale(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;
     }
-    /* Before format 4, a failing instance is what halts an update. Without it, a healthy one would be replaced next. */
+    /* Before format 4, a failing instance is what halts an update. Without it, a healthy one would be
+     * replaced next. */
     if (fsm->format < 4 && row->task.outdated && command->replicas && command->replicas < row->task.instances)
         result->task = find_failing(fsm->tasks, &row->task, command->time_ms);
     if (result->task) {

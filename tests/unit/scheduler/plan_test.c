@@ -4,12 +4,12 @@
 #include "lib/unit.h"
 #include "scheduler/policy.h"
 
-/* The service: its replicas, and the letters f (start-first), d (data), t (on trial), b (it can roll back),
- * r (room), e (an empty drone).
+/* The service: its replicas, and the letters f (start-first), d (data), t (on trial), b (it can roll back), r
+ * (room), e (an empty drone).
  *
  * Instances are numbered from 1. Each has its health: X (stopping), H, D, S, N (not reachable), R or U; then
- * its slot, and o (outdated), d (draining), ! (forced), f (frees room), n (a neighbour), b (broken), s (a spare
- * for the first one). */
+ * its slot, and o (outdated), d (draining), ! (forced), f (frees room), n (a neighbour), b (broken), s (a
+ * spare for the first one). */
 struct example {
     const char *service, *instances[5], *expected;
 };
