@@ -107,9 +107,11 @@ void progress_of_service(struct scheduler *scheduler, const struct fsm_task *ser
         up += view.service.instances[i].health == PLAN_UP && !view.service.instances[i].is_outdated;
     progress->phase = phase_of(service, &view, &plan, up);
     progress->obstacle = obstacles[plan.obstacle];
-    hive_buffer_format(&text, "%" PRIu32 " of %" PRIu32 " up", up, service->replicas);
+    hive_buffer_format(&text, "%" PRIu32 " of %" PRIu32 " %s", up, service->replicas,
+                       service->outdated ? "replaced" : "up");
     if (service->outdated)
-        hive_buffer_format(&text, ", %" PRIu32 " outdated", service->outdated);
+        hive_buffer_format(&text, ", %" PRIu32 " running",
+                           fsm_ready_instances(scheduler->fsm, service->number));
     describe_wait(scheduler, service, &plan, &text);
     snprintf(progress->text, sizeof progress->text, "%s", text.data);
     hive_buffer_finish(&text);
