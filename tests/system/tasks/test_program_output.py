@@ -1,6 +1,7 @@
 """The output of programs, as 'hive logs' and 'hive run --wait' read it."""
 
 import concurrent.futures
+import http.client
 import json
 import os
 import pathlib
@@ -197,13 +198,14 @@ def test_sigterm_ends_a_write_to_a_full_pipe(cluster, command):
 def test_the_output_has_the_state_of_its_program_after_thousands_of_other_tasks(cluster):
     identity, _ = run(cluster, "--", "echo", "kept")
     drone = cluster.await_task(identity)["drone"]
-
-    def is_forgotten():
-        texts = [cluster.submit("text") for _ in range(256)]
-        cluster.await_task(texts[-1])
-        return call(drone, "GET", f"/tasks/{identity}?attempt=1").status == 404
-
-    await_(is_forgotten, "the drone has forgotten the task", seconds=4 * PATIENCE_S)
+    connection = http.client.HTTPConnection(drone, timeout=PATIENCE_S)
+    headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
+    for number in range(4096):  # without the queen, which would sync each one
+        order = {"text": "text", "id": f"text-{number}", "attempt": 1, "queen": cluster.queens[0].address}
+        connection.request("POST", "/do_task", json.dumps(order), headers)
+        connection.getresponse().read()
+    connection.close()
+    assert call(drone, "GET", f"/tasks/{identity}?attempt=1").status == 404
     part = json.loads(call(drone, "GET", f"/tasks/{identity}/output?attempt=1").body)
     assert (part["state"], part["output"]) == ("succeeded", "kept\n")
 
