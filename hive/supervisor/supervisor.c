@@ -255,6 +255,14 @@ static bool is_drone_alive(const struct supervisor *supervisor)
     return hive_process_is_alive(drone) && !hive_process_is_stopped(drone);
 }
 
+/* How long the program runs without its drone. */
+static int64_t orphan_ms(const struct supervisor *supervisor)
+{
+    int64_t keep_ms = task_terms_keep_ms(&supervisor->terms, HIVE_TASK_ORPHAN_MS);
+    bool is_dismissed = access("../" SUPERVISOR_DRONE_FILE, F_OK) < 0 && errno == ENOENT;
+    return is_dismissed && keep_ms > HIVE_TASK_ORPHAN_MS ? HIVE_TASK_ORPHAN_MS : keep_ms;
+}
+
 /* A task whose drone does not return is given up by the leader, so it must not run on here. */
 static void check_drone(struct supervisor *supervisor, int64_t now_ms)
 {
@@ -263,8 +271,7 @@ static void check_drone(struct supervisor *supervisor, int64_t now_ms)
         stop_task(supervisor, REASON_DRONE_GONE, 0); /* the drone's data was removed, as with its cluster */
     else if (is_drone_alive(supervisor))
         supervisor->drone_seen_ms = now_ms;
-    else if (now_ms - supervisor->drone_seen_ms >=
-             task_terms_keep_ms(&supervisor->terms, HIVE_TASK_ORPHAN_MS))
+    else if (now_ms - supervisor->drone_seen_ms >= orphan_ms(supervisor))
         stop_task(supervisor, REASON_DRONE_GONE, supervisor->spec.grace_ms);
 }
 

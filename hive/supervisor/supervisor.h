@@ -18,7 +18,7 @@
 #define SUPERVISOR_STARTED 's'
 
 /* In the parent of the task's directory: pid and start time of the drone, and the longest grace period
- * (in ms) that programs get when it stops. */
+ * (in ms) that programs get when it stops. The launcher removes it if no drone is expected back. */
 #define SUPERVISOR_DRONE_FILE "drone"
 
 /* In the task's directory, if the program is the client of a container engine: the command that removes the

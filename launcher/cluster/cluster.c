@@ -20,6 +20,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "process/orphans.h"
 
 /* Tells the directory of a cluster from that of a node, which has a file `lock`. */
 #define LOCK_NAME "launcher.lock"
@@ -557,6 +558,7 @@ int cluster_close(struct cluster *cluster, struct hive_error *error)
     if (!cluster_is_there(cluster)) {
         result = 0;
     } else if (cluster_file->keep && !cluster->is_restoring) {
+        orphans_dismiss(cluster_file->directory);
         result = hive_cluster_file_save(cluster_file, error);
         machine_release(cluster_file);
     } else {

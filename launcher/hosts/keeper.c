@@ -14,6 +14,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/options.h"
+#include "process/orphans.h"
 
 #define BEAT '.'
 #define END  'E'
@@ -123,6 +124,8 @@ int keeper_main(const char *file, bool keeps_data, int64_t silence_ms, int64_t g
     if (rename(file, moved) < 0) /* either way, agents that are still connected end */
         unlink(file);
     await_agents(ready);
+    if (has_ended)
+        orphans_dismiss(".");
     close(ready); /* network file systems keep deleted files as long as they are open */
     int result = hive_file_remove_tree("run", &error);
     if (!keeps_data && !has_ended && !is_terminated)

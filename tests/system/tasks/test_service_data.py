@@ -7,7 +7,8 @@ import tempfile
 
 import pytest
 from cluster import HIVE, await_
-from programs import IMPATIENT, start_drone, verb
+from programs import IMPATIENT, alive, start_drone, verb
+from virtual_clock import VirtualClock
 
 # Prints what has happened in its directory so far.
 DATABASE = """cd "$0" || exit; trap 'sleep 0.2; echo end >> log; exit' TERM
@@ -87,6 +88,18 @@ def test_a_service_stays_with_its_data_through_stop_and_start_of_a_named_cluster
             assert state.run(*RUN, *PROGRAM, program=HIVE).returncode == 0
         await_(lambda: state.run("logs", "db", program=HIVE).stdout.count("start") == count, "it has its data")
         assert launcher.end() == 0
+
+
+def test_the_program_of_a_killed_drone_does_not_outlive_its_cluster_for_ever(state, tmp_path):
+    clock = VirtualClock(tmp_path, "hive")
+    state.environment.update(clock.environment)
+    launcher = state.cluster(1, 1, "--name", "lab")
+    state.run(*RUN, f"--env=MARK={state.home}", *PROGRAM, program=HIVE)
+    await_(lambda: alive(state.home), "it runs")
+    state.order("kill", "d1")
+    assert launcher.end() == 0
+    clock.skip(60)
+    await_(lambda: not alive(state.home), "it has ended")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
