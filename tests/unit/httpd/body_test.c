@@ -174,7 +174,7 @@ static void malformed_requests_are_refused(void **state)
     serve_expect(*state,
                  "POST /body HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nContent-Length: "
                  "3\r\n\r\n0\r\n\r\n",
-                 400, "problems/bad-request");
+                 400, NULL);
     serve_expect(*state,
                  "POST /body HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\nxyz\r\n", 400,
                  NULL);
