@@ -1,9 +1,10 @@
 """A cluster moves from a release to this version, one node after the other, while clients write and read."""
 
+import contextlib
 import pathlib
 
 import pytest
-from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, hive
+from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, connect, hive
 from history import check
 from programs import alive, instances_of, run, start_drone, verb
 from releases import RELEASES, V0_3, each_release
@@ -122,3 +123,21 @@ def test_services_keep_running_in_an_upgrade(start_cluster):
     await_(lambda: len(now := programs()) == 2 and not now & processes, "the old programs are replaced")
     do("stop", "--wait", "web")
     await_(lambda: not alive(mark), "no program is left")
+
+
+@pytest.mark.slow
+@pytest.mark.xdist_group("releases")
+def test_a_follower_can_be_watched_under_a_leader_without_signatures(start_cluster):
+    cluster = start_cluster(queens=1, program=V0_3.program())
+    follower = cluster.add_queen("--standby")
+    await_(follower.is_up, "it is up")
+    upgrade(follower)
+    member = {"id": follower.health()["id"], "address": follower.address, "kind": "learner"}
+    assert cluster.request("POST", "/members", member, via=cluster.queens[0]).status == 200
+
+    def status_of(path):
+        with contextlib.closing(connect(follower.address, None)) as connection:
+            connection.request("GET", path, headers={"Authorization": f"Bearer {TOKEN}"})
+            return connection.getresponse().status
+
+    await_(lambda: (status_of("/watch"), status_of("/snapshot")) == (200, 307), "it serves watches, and redirects backups")
