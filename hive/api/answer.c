@@ -13,6 +13,7 @@
 #include "hive/memory.h"
 #include "hive/server.h"
 #include "hive/tls.h"
+#include "internal/parse.h"
 #include "queen/queen.h"
 
 bool answer_redirect(struct hive_request *request, const struct queen_answer *answer)
@@ -447,8 +448,7 @@ bool answer_flag(struct hive_request *request, const char *name, bool *flag)
     const char *text = hive_request_query(request, name);
     if (!text)
         return true;
-    *flag = !*text || strcmp(text, "1") == 0 || strcasecmp(text, "true") == 0;
-    if (*flag || strcmp(text, "0") == 0 || strcasecmp(text, "false") == 0)
+    if (hive_parse_bool(*text ? text : "1", flag) == 0)
         return true;
     hive_request_reply_problem(request, 400, "bad-request", "%s must be 0 or 1, or false or true", name);
     return false;

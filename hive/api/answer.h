@@ -86,8 +86,8 @@ void answer_propose_reading(const struct hive_request *request, struct node *nod
 /* Reads ?limit, 1 to HIVE_LIST_ENTRIES. Answers 400 and returns false if it is anything else. */
 bool answer_limit(struct hive_request *request, int64_t *limit);
 
-/* Reads a parameter that is 0, 1, false or true; its name alone means 1. Without it, `*flag` stays unchanged.
- * Answers 400 and returns false if it is anything else: "no" must not mean yes. */
+/* Reads a parameter such as 0, true or yes; its name alone means 1. Without it, `*flag` stays unchanged.
+ * Answers 400 and returns false if it is anything else. */
 bool answer_flag(struct hive_request *request, const char *name, bool *flag);
 
 /* Converts the duration of a lease. Returns 0, or -EINVAL if it is out of range. In that case, answer_ttl

@@ -251,8 +251,8 @@ def test_invalid_queries_are_refused(listed, query):
 
 
 @pytest.mark.parametrize("path", ["/kv?values", "/tasks?unfinished", "/watch?list"])
-def test_no_does_not_mean_yes(listed, path):
-    answer = listed.request("GET", f"{path}=no")
+def test_a_flag_with_an_unknown_word_is_refused(listed, path):
+    answer = listed.request("GET", f"{path}=maybe")
     assert (answer.status, answer.problem) == (400, "bad-request")
 
 
@@ -260,6 +260,8 @@ def test_flags_can_be_words(listed):
     """As Python's libraries write them."""
     assert "value" not in listed.request("GET", "/kv?values=False").json()["entries"][0]
     assert "value" in listed.request("GET", "/kv?values=True").json()["entries"][0]
+    assert "value" not in listed.request("GET", "/kv?values=no").json()["entries"][0]
+    assert "value" in listed.request("GET", "/kv?values=yes").json()["entries"][0]
 
 
 def test_the_name_of_a_flag_alone_means_yes(listed):
