@@ -98,6 +98,19 @@ CONFIG_TEST(settings_are_read_as_people_write_them)
     assert_file("Interval = 2s\ntheme: \"Dark\"\nSORT=lag # of 0.3.0\nmouse = No\n");
 }
 
+CONFIG_TEST(every_setting_of_a_release_is_read)
+{
+    write_config("theme = default\ntheme = dark\ntheme = light\ntheme = deuteranopia\ntheme = tritanopia\n"
+                 "theme = mono\ninterval = 700ms\nreverse = on\ndetails = on\nmouse = off\nsort = name\n"
+                 "sort = state\nsort = term\nsort = last\nsort = commit\nsort = applied\nsort = vote\n"
+                 "sort = rtt\nsort = age\nsort = health\nsort = heartbeat\nsort = load\nsort = done\n"
+                 "sort = failed\nsort = lag\n");
+    assert_int_equal(config_load(&config, path, &error), 0);
+    assert_string_equal(config.settings.theme, "mono");
+    assert_int_equal(config.settings.interval_ms, 700);
+    assert_int_equal(config.settings.sort, SORT_LAG);
+}
+
 CONFIG_TEST(a_mistyped_name_is_reported)
 {
     write_config("\nintervall = 2\nsort = lag\n");
