@@ -162,7 +162,7 @@ def test_every_name_is_explained_and_every_reference_leads_somewhere():
 
 
 # Names that stay although they have two types: docs/api.md lists them, too.
-TWO_TYPES = {"drones", "tasks", "status", "next", "to", "exec", "container", "success", "succeeded", "result"}
+TWO_TYPES = {"drones", "tasks", "status", "next", "to", "exec", "container", "success", "succeeded", "result", "leader", "version"}
 
 
 def type_of(schema):

@@ -282,7 +282,7 @@ static void an_answer_can_be_written_and_read(void **state)
     struct hive_error error = {{0}};
     members_append_json(&json, "[::1]:7", &status, &members, &bootstrap);
     assert_non_null(strstr(json.data, "\"id\":\"8\",\"address\":\"q.example:8\",\"kind\":\"joining\","
-                                      "\"match_index\":41"));
+                                      "\"leader\":false,\"match_index\":41"));
     assert_non_null(strstr(json.data, "\"kind\":\"voter\",\"leader\":true,\"match_index\":44"));
     if (members_parse(json.data, json.size, &answer, &error))
         fail_msg("%s: %s", error.message, json.data);
