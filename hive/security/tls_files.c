@@ -136,12 +136,24 @@ enum hive_tls_peer tls_role(gnutls_session_t session)
 
 /* ---- reading ---- */
 
+/* libcurl reads the same files by itself, so they cannot be converted as other text is. It takes a byte order
+ * mark and CRLF. */
+static int check_pem_text(const char *path, const struct hive_buffer *text, struct hive_error *error)
+{
+    if (!memmem(text->data, text->size, "-----", 5) && memchr(text->data, '\0', text->size))
+        return hive_error_set(error, -EINVAL, "%s is UTF-16 or binary: save it in PEM format, as UTF-8",
+                              path);
+    if (strstr(text->data, "-----\r") && !strchr(text->data, '\n'))
+        return hive_error_set(error, -EINVAL, "%s:1: lines end with CR alone: save it with LF or CRLF", path);
+    return 0;
+}
+
 static int read_pem(const char *path, struct hive_buffer *text, gnutls_datum_t *data,
                     struct hive_error *error)
 {
     int result = hive_file_read(path, FILE_BYTES, text, error);
     *data = (gnutls_datum_t){.data = (unsigned char *)text->data, .size = (unsigned)text->size};
-    return result;
+    return result ? result : check_pem_text(path, text, error);
 }
 
 static int fail(struct hive_error *error, const char *path, int code)
