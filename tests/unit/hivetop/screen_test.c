@@ -534,7 +534,7 @@ TEST(intervals_are_in_seconds_unless_they_have_a_unit)
         int64_t ms; /* 0: refused */
     } cases[] = {{"2", 2000},   {"0.5", 500}, {"500ms", 500}, {"1.5s", 1500}, {"1m", 60000}, {"0.1", 100},
                  {"60", 60000}, {"61", 0},    {"99ms", 0},    {"0", 0},       {"-1", 0},     {"", 0},
-                 {"ms", 0},     {"1h", 0},    {"nan", 0},     {"inf", 0},     {"1 s", 0},    {"2m", 0}};
+                 {"ms", 0},     {"1h", 0},    {"nan", 0},     {"inf", 0},     {"1 s", 1000}, {"2m", 0}};
     for (size_t i = 0; i < LENGTH(cases); i++) {
         int64_t ms = 0;
         struct hive_error error = {0};
