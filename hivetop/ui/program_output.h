@@ -9,7 +9,7 @@
 #include "hive/error.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
-#include "source/poller.h"
+#include "source/source.h"
 
 struct output {
     /* Not owned; without a client, nothing is fetched. */

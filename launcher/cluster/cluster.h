@@ -11,7 +11,7 @@
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/options.h"
-#include "process/logs.h"
+#include "process/report.h"
 
 struct cluster {
     struct hive_cluster_file cluster_file;

@@ -9,7 +9,7 @@
 #include "hive/error.h"
 #include "hive/options.h"
 #include "process/detach.h"
-#include "process/logs.h"
+#include "process/report.h"
 
 struct event_loop_config {
     struct cluster *cluster; /* open */

@@ -17,7 +17,7 @@
 #include "hive/http_client.h"
 #include "hive/limits.h"
 #include "hosts/hosts.h"
-#include "process/logs.h"
+#include "process/report.h"
 
 /* From SIGTERM to SIGKILL. */
 #define NODES_GRACE_MS 5000

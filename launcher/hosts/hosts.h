@@ -13,7 +13,7 @@
 #include "hive/limits.h"
 #include "hive/options.h"
 #include "hive/process.h"
-#include "process/logs.h"
+#include "process/report.h"
 
 struct host {
     /* Where ssh connects to: HOST, USER@HOST or a name from its configuration. Owned. */

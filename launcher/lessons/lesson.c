@@ -24,7 +24,7 @@
 #include "lessons/lesson_cluster.h"
 #include "lessons/lesson_file.h"
 #include "process/children.h"
-#include "process/logs.h"
+#include "process/report.h"
 #include "process/words.h"
 #include "session/temporary_cluster.h"
 #include "session/tmux.h"

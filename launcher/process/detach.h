@@ -6,7 +6,7 @@
 
 #include "hive/cluster_file.h"
 #include "hive/limits.h"
-#include "process/logs.h"
+#include "process/report.h"
 
 struct detach {
     /* Set before detach_begin: the cluster ends with the process in the foreground until that calls

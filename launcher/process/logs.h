@@ -1,5 +1,4 @@
-/* The launcher's own reports, and the logs of the nodes: read as one stream, while other processes write
- * them. */
+/* The logs of the nodes, read as one stream while other processes write them. */
 #ifndef LOGS_H
 #define LOGS_H
 
@@ -16,33 +15,6 @@
 #include "hive/log.h"
 #include "hive/options.h"
 #include "hive/process.h"
-
-/* ---- reports ---- */
-
-enum report_tone {
-    REPORT_PLAIN,
-    REPORT_GOOD, /* up, ready */
-    REPORT_WAIT, /* paused, being waited for */
-    REPORT_BAD,  /* died, killed */
-};
-
-struct report {
-    FILE *out;
-    bool has_colour;
-    /* `out` is a log, and lines have the format of the nodes' logs. */
-    bool is_log;
-    /* Lines left out since nobody reads the output. */
-    unsigned unread;
-};
-
-void report_open(struct report *report, FILE *out);
-
-/* Prints one line. `subject` is a node's name, or "cluster". */
-void report_event(struct report *report, enum report_tone tone, const char *subject, const char *format, ...)
-    __attribute__((format(printf, 4, 5)));
-
-/* Prints the last lines of a log after `offset`, which is where the current run of the node begins. */
-void log_tail_report(const char *path, int64_t offset, struct report *report);
 
 /* ---- lines ---- */
 
@@ -98,6 +70,14 @@ void log_set_refresh(struct log_set *set);
 
 /* Continues with the last `lines` lines of all logs together. */
 void log_set_seek_end(struct log_set *set, size_t lines);
+
+/* The file with the oldest line; NULL: there is no complete line now. */
+struct log_file *log_set_next(struct log_set *set, bool is_final);
+
+/* Removes the line that log_set_next has found, and returns its text, which is valid until the next call. */
+char *log_file_take(struct log_file *file);
+
+/* ---- printing ---- */
 
 struct log_print {
     bool has_colour;

@@ -15,6 +15,7 @@
 #include "hive/clock.h"
 #include "hive/options.h"
 #include "process/children.h"
+#include "process/logs.h"
 #include "session/tmux.h"
 
 #define END_TIMEOUT_MS 30000 /* more than drones and queens get together */

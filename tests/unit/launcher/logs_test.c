@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "launcher/process/logs.h"
+#include "launcher/process/report.h"
 
 #define AT_MS 1769860800123 /* 2026-01-31T12:00:00.123Z */
 

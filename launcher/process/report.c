@@ -1,0 +1,116 @@
+/* A report goes to a terminal, a pipe or a log, and never blocks the loop. */
+#include "process/report.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "hive/buffer.h"
+#include "hive/clock.h"
+#include "hive/log.h"
+#include "hive/terminal.h"
+
+#define RESET "\033[0m"
+#define DIM   "\033[2m"
+static const char *const colours[] = {
+    [REPORT_PLAIN] = "", [REPORT_GOOD] = "\033[32m", [REPORT_WAIT] = "\033[33m", [REPORT_BAD] = "\033[31m"};
+
+void report_open(struct report *report, FILE *out)
+{
+    *report = (struct report){.out = out, .has_colour = hive_terminal_has_colour(out)};
+}
+
+/* The log levels of the tones. */
+static const enum hive_log_level levels[] = {[REPORT_PLAIN] = HIVE_LOG_INFO,
+                                             [REPORT_GOOD] = HIVE_LOG_INFO,
+                                             [REPORT_WAIT] = HIVE_LOG_WARNING,
+                                             [REPORT_BAD] = HIVE_LOG_ERROR};
+
+/* How long a line waits for a reader that is only slow. */
+#define READER_MS 10
+
+/* The loop must not stop because nobody reads its output: a pipe can be full, and Ctrl-S stops a terminal.
+ * Lines are left out until the reader continues. */
+static void write_line(struct report *report, const char *line)
+{
+    struct pollfd output = {.fd = fileno(report->out), .events = POLLOUT};
+    if (output.fd >= 0 && poll(&output, 1, report->unread ? 0 : READER_MS) == 0) {
+        report->unread++;
+        return;
+    }
+    if (report->unread)
+        fprintf(report->out, "%u lines left out: nobody read the output\n", report->unread);
+    report->unread = 0;
+    fputs(line, report->out);
+    fflush(report->out);
+}
+
+void report_event(struct report *report, enum report_tone tone, const char *who, const char *format, ...)
+{
+    char text[1024], when[HIVE_CLOCK_TEXT_BYTES] = "";
+    struct hive_buffer line = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+
+    (report->is_log ? hive_clock_format : hive_clock_format_local)(hive_clock_unix_ms(), when);
+    if (report->is_log)
+        hive_buffer_format(&line, "%s %s %s: %s\n", when, hive_log_level_names[levels[tone]], who, text);
+    else if (report->has_colour)
+        hive_buffer_format(&line, DIM "%s" RESET "  %-7s  %s%s" RESET "\n", when, who, colours[tone], text);
+    else
+        hive_buffer_format(&line, "%s  %-7s  %s\n", when, who, text);
+    write_line(report, line.data);
+    hive_buffer_finish(&line);
+}
+
+static void report_detail(struct report *report, const char *text)
+{
+    struct hive_buffer line = {0};
+    hive_buffer_append_text(&line, report->has_colour ? "    " DIM : "    ");
+    hive_terminal_escape_lines(&line, text, strlen(text));
+    hive_buffer_append_text(&line, report->has_colour ? RESET "\n" : "\n");
+    write_line(report, line.data);
+    hive_buffer_finish(&line);
+}
+
+/* ---- the end of a log ---- */
+
+#define TAIL_BYTES 4096
+#define TAIL_LINES 5
+
+void log_tail_report(const char *path, int64_t offset, struct report *report)
+{
+    char text[TAIL_BYTES + 1];
+    struct stat status;
+    ssize_t bytes = 0;
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file >= 0 && fstat(file, &status) == 0) {
+        int64_t from = status.st_size - TAIL_BYTES;
+        bytes = pread(file, text, TAIL_BYTES, from > offset ? from : offset);
+    }
+    if (file >= 0)
+        close(file);
+    while (bytes > 0 && text[bytes - 1] == '\n')
+        bytes--;
+    if (bytes <= 0) {
+        report_detail(report, "(it wrote nothing)");
+        return;
+    }
+    text[bytes] = '\0';
+    char *line = text + bytes;
+    for (int lines = 0; line > text; line--)
+        if (line[-1] == '\n' && ++lines == TAIL_LINES)
+            break;
+    while (line) {
+        char *end = strchr(line, '\n');
+        if (end)
+            *end = '\0';
+        report_detail(report, line);
+        line = end ? end + 1 : NULL;
+    }
+}
