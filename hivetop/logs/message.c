@@ -8,22 +8,18 @@
 #include <wchar.h>
 
 #include "hive/buffer.h"
-#include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "internal/log_reader.h"
 
 /* "event key=value ..." of a JSON line. False if the line is not from a node. */
-static bool read_json(const char *data, size_t bytes, struct message *line, struct hive_buffer *text)
+static bool read_json(const char *data, size_t bytes, struct hive_buffer *text)
 {
-    const char *time, *level, *event;
-    cJSON *json = bytes && data[0] == '{' ? hive_json_parse_object(data, bytes, NULL) : NULL;
-    bool is_ours = json && hive_json_string(json, "time", &time, NULL) == 0 &&
-                   hive_json_string(json, "level", &level, NULL) == 0 &&
-                   hive_json_string(json, "event", &event, NULL) == 0;
+    const char *event;
+    cJSON *json = hive_json_parse_object(data, bytes, NULL);
+    bool is_ours = json && hive_json_string(json, "event", &event, NULL) == 0;
     if (is_ours) {
-        line->time_ms = hive_clock_parse(time, strlen(time));
-        line->level = hive_log_level_parse(level, strlen(level));
         hive_buffer_append_text(text, event);
         for (const cJSON *field = json->child; field; field = field->next) {
             if (strcmp(field->string, "time") == 0 || strcmp(field->string, "level") == 0 ||
@@ -50,20 +46,6 @@ static bool is_output(const char *data, size_t bytes)
     while (at < bytes && data[at] >= '0' && data[at] <= '9')
         at++;
     return at < bytes && data[at] == ':';
-}
-
-static void read_text(const char *data, size_t bytes, struct message *line, struct hive_buffer *text)
-{
-    if (is_output(data, bytes))
-        line->level = HIVE_LOG_INFO;
-    line->time_ms = hive_clock_parse(data, bytes);
-    size_t used = line->time_ms ? HIVE_CLOCK_TEXT_LENGTH : 0;
-    used += used < bytes && used && data[used] == ' ';
-    if (used && (line->level = hive_log_level_parse(data + used, bytes - used)) >= 0) {
-        used += strlen(hive_log_level_names[line->level]);
-        used += used < bytes;
-    }
-    hive_buffer_append(text, data + used, bytes - used);
 }
 
 /* The last character of the sequence that begins with the escape character at `at`: a colour, a title, or
@@ -131,7 +113,7 @@ static void expand_tabs(struct hive_buffer *text)
 
 struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain)
 {
-    struct message head = {.level = -1};
+    struct hive_log_head head = {.level = -1};
     struct hive_buffer text = {0};
     if (bytes > 0 && data[bytes - 1] == '\r')
         bytes--;
@@ -139,16 +121,18 @@ struct message *message_parse(const char *data, size_t bytes, uint64_t more, boo
         more += bytes - MESSAGE_TEXT_BYTES;
         bytes = MESSAGE_TEXT_BYTES;
     }
-    if (is_plain)
-        hive_buffer_append(&text, data, bytes);
-    else if (!read_json(data, bytes, &head, &text))
-        read_text(data, bytes, &head, &text);
+    if (!is_plain)
+        head = hive_log_head_parse(data, bytes);
+    if (!is_plain && is_output(data, bytes))
+        head.level = HIVE_LOG_INFO;
+    if (!head.is_json || !read_json(data, bytes, &text))
+        hive_buffer_append(&text, data + head.text_at, bytes - head.text_at);
     drop_control(&text);
     expand_tabs(&text);
     if (more > 0)
         hive_buffer_format(&text, " (+%" PRIu64 " bytes)", more);
     struct message *line = hive_malloc(sizeof *line + text.size + 1);
-    *line = head;
+    *line = (struct message){.time_ms = head.time_ms, .level = head.level};
     memcpy(line->text, text.data ? text.data : "", text.size + 1);
     hive_buffer_finish(&text);
     return line;

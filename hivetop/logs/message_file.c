@@ -3,15 +3,11 @@
 #include "logs/message_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/types.h>
-#include <unistd.h>
 
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -24,27 +20,19 @@
 void message_file_init(struct message_file *file, const char *name, const char *path, int place,
                        size_t max_bytes)
 {
-    *file =
-        (struct message_file){.fd = -1, .place = place, .max_bytes = max_bytes, .path = hive_strdup(path)};
+    *file = (struct message_file){.place = place, .max_bytes = max_bytes};
+    hive_log_reader_init(&file->reader, path);
     snprintf(file->name, sizeof file->name, "%s", name);
-}
-
-static void close_file(struct message_file *file)
-{
-    if (file->fd >= 0)
-        close(file->fd);
-    file->fd = -1;
 }
 
 void message_file_finish(struct message_file *file)
 {
-    close_file(file);
+    hive_log_reader_finish(&file->reader);
     for (size_t i = file->first; i < file->last; i++)
         free(file->lines[i]);
     free(file->lines);
-    free(file->path);
     hive_buffer_finish(&file->partial);
-    *file = (struct message_file){.fd = -1};
+    *file = (struct message_file){.reader.fd = -1};
 }
 
 /* ---- lines ---- */
@@ -81,7 +69,7 @@ static void set_order(struct message_file *file, size_t from)
         size_t next = i;
         while (next < file->last && file->lines[next]->time_ms == 0)
             next++;
-        int64_t end_ms = next < file->last ? file->lines[next]->time_ms : file->changed_ms;
+        int64_t end_ms = next < file->last ? file->lines[next]->time_ms : file->reader.changed_ms;
         int64_t start_ms = order_ms ? order_ms : end_ms, count = (int64_t)(next - i) + 1;
         for (int64_t k = 1; i < next; i++, k++)
             file->lines[i]->order_ms = start_ms + (end_ms > start_ms ? (end_ms - start_ms) * k / count : 0);
@@ -186,22 +174,6 @@ static void add_bytes(struct message_file *file, const char *data, size_t bytes)
 
 /* ---- the file ---- */
 
-/* Reads [from, to), or less if the file is shorter. */
-static size_t read_piece(struct message_file *file, int64_t from, int64_t to, struct hive_buffer *piece)
-{
-    char *data = hive_buffer_reserve(piece, (size_t)(to - from));
-    while (from + (int64_t)piece->size < to) {
-        ssize_t bytes = pread(file->fd, data + piece->size, (size_t)(to - from) - piece->size,
-                              (off_t)(from + (int64_t)piece->size));
-        if (bytes < 0 && errno == EINTR)
-            continue;
-        if (bytes <= 0)
-            break;
-        piece->size += (size_t)bytes;
-    }
-    return piece->size;
-}
-
 /* Reads the end of the file. */
 static void read_end(struct message_file *file, int64_t size)
 {
@@ -209,7 +181,7 @@ static void read_end(struct message_file *file, int64_t size)
     int64_t wanted = (int64_t)(file->max_bytes / 2 < MESSAGE_FILE_CHUNK_BYTES ? file->max_bytes / 2
                                                                               : MESSAGE_FILE_CHUNK_BYTES);
     int64_t start = size > wanted ? size - wanted : 0;
-    size_t bytes = read_piece(file, start, size, &piece), skipped = 0;
+    size_t bytes = hive_log_reader_read(&file->reader, start, size, &piece), skipped = 0;
     const char *end = start > 0 && bytes > 0 ? memchr(piece.data, '\n', bytes) : NULL;
     if (end)
         skipped = (size_t)(end + 1 - piece.data);
@@ -234,34 +206,20 @@ static void add_notice(struct message_file *file, const char *text)
 
 static bool open_file(struct message_file *file)
 {
-    struct stat status;
-    file->fd = open(file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-    file->problem = file->fd >= 0     ? NULL
-                    : errno == ENOENT ? "has no log file"
-                                      : "its log file cannot be read";
-    if (file->fd < 0)
-        return false;
-    if (fstat(file->fd, &status) || !S_ISREG(status.st_mode)) {
-        file->problem = "its log file is not a regular file";
-        close_file(file);
-        return false;
-    }
-    file->changed_ms = (int64_t)status.st_mtim.tv_sec * 1000;
-    file->device = status.st_dev;
-    file->inode = status.st_ino;
-    return true;
+    int result = hive_log_reader_open(&file->reader);
+    file->problem = !result             ? NULL
+                    : result == -ENOENT ? "has no log file"
+                    : result == -EINVAL ? "its log file is not a regular file"
+                                        : "its log file cannot be read";
+    return !result;
 }
 
 /* Reads what was added to the open file. */
 static unsigned read_new(struct message_file *file)
 {
-    struct stat status;
     struct hive_buffer piece = {0};
     unsigned changes = MESSAGE_FILE_SAME;
-    if (fstat(file->fd, &status))
-        return MESSAGE_FILE_SAME;
-    int64_t size = status.st_size;
-    file->changed_ms = (int64_t)status.st_mtim.tv_sec * 1000;
+    int64_t size = file->reader.size;
     if (size < file->end) {
         hide_partial(file);
         add_notice(file, "--- the log file was truncated ---");
@@ -278,7 +236,7 @@ static unsigned read_new(struct message_file *file)
     if (has_grown) {
         changes |= file->is_partial_shown ? MESSAGE_FILE_CHANGED : MESSAGE_FILE_GREW;
         hide_partial(file);
-        size_t bytes = read_piece(file, file->end, size, &piece);
+        size_t bytes = hive_log_reader_read(&file->reader, file->end, size, &piece);
         if (bytes > 0)
             add_bytes(file, piece.data, bytes);
         file->end += (int64_t)bytes;
@@ -294,32 +252,22 @@ static unsigned read_new(struct message_file *file)
     return changes;
 }
 
-/* The name belongs to another file now. */
-static bool is_replaced(const struct message_file *file)
-{
-    struct stat status;
-    return stat(file->path, &status) == 0 && (status.st_ino != file->inode || status.st_dev != file->device);
-}
-
 unsigned message_file_read(struct message_file *file)
 {
     unsigned changes = MESSAGE_FILE_SAME;
-    struct stat status;
-    if (file->fd < 0) {
-        if (!open_file(file) || fstat(file->fd, &status))
+    if (file->reader.fd < 0) {
+        if (!open_file(file))
             return MESSAGE_FILE_SAME;
-        read_end(file, status.st_size);
+        read_end(file, file->reader.size);
         changes = MESSAGE_FILE_GREW;
     } else {
         file->now_ms = hive_clock_unix_ms();
+        bool is_replaced = hive_log_reader_check(&file->reader) == HIVE_LOG_PATH_OTHER;
         changes = read_new(file);
-        if (is_replaced(file)) {
-            close_file(file);
-            if (open_file(file)) {
-                hide_partial(file);
-                add_notice(file, "--- a new log file ---");
-                changes = MESSAGE_FILE_CHANGED | read_new(file);
-            }
+        if (is_replaced && open_file(file)) {
+            hide_partial(file);
+            add_notice(file, "--- a new log file ---");
+            changes = MESSAGE_FILE_CHANGED | read_new(file);
         }
     }
     file->now_ms = 0;
@@ -328,7 +276,8 @@ unsigned message_file_read(struct message_file *file)
 
 bool message_file_has_older(const struct message_file *file)
 {
-    return file->fd >= 0 && file->begin > 0 && file->bytes + MESSAGE_FILE_CHUNK_BYTES < file->max_bytes &&
+    return file->reader.fd >= 0 && file->begin > 0 &&
+           file->bytes + MESSAGE_FILE_CHUNK_BYTES < file->max_bytes &&
            file->end - file->begin < (int64_t)file->max_bytes * REACH;
 }
 
@@ -364,9 +313,10 @@ unsigned message_file_read_older(struct message_file *file)
     size_t wanted = file->bytes < MESSAGE_FILE_CHUNK_BYTES ? MESSAGE_FILE_CHUNK_BYTES : file->bytes;
     int64_t start = file->begin - (int64_t)(wanted < room ? wanted : room);
     struct hive_buffer piece = {0};
-    struct message_file earlier = {.fd = -1, .is_plain = file->is_plain, .changed_ms = file->changed_ms};
+    struct message_file earlier = {
+        .reader.fd = -1, .is_plain = file->is_plain, .reader.changed_ms = file->reader.changed_ms};
     start = start > 0 ? start : 0;
-    size_t bytes = read_piece(file, start, file->begin, &piece);
+    size_t bytes = hive_log_reader_read(&file->reader, start, file->begin, &piece);
     const char *end = start > 0 && bytes > 1 ? memchr(piece.data, '\n', bytes - 1) : NULL;
     size_t skipped = end ? (size_t)(end + 1 - piece.data) : 0; /* otherwise, a part of a very long line */
     if (bytes > 0)

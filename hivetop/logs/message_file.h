@@ -1,16 +1,14 @@
-/* The messages of nodes, read from their log files: the end of each file is followed, and earlier parts
- * are read on demand. Files may be truncated, replaced, removed or missing. Only regular files are read,
- * so that reading never blocks. One thread. */
+/* The messages of one log file: its end is followed, and earlier parts are read on demand. One thread. */
 #ifndef LOGS_MESSAGE_FILE_H
 #define LOGS_MESSAGE_FILE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 #include "hive/buffer.h"
 #include "hive/limits.h"
+#include "internal/log_reader.h"
 #include "logs/message.h"
 
 #define MESSAGE_FILE_CHUNK_BYTES (256 * 1024)
@@ -20,14 +18,9 @@ struct message_file {
     /* Of the node, and its index in the model. */
     char name[HIVE_ADDRESS_BYTES];
     int place;
-    /* Owned. */
-    char *path;
+    struct hive_log_reader reader;
     /* It is the output of a program, whose lines are shown as they are. Set it before the first read. */
     bool is_plain;
-    /* -1: not open. */
-    int fd;
-    dev_t device;
-    ino_t inode;
     /* The part of the file that was read. `begin` is 0 if nothing earlier can be read. */
     int64_t begin, end;
 
@@ -49,8 +42,6 @@ struct message_file {
     int64_t partial_ms;
     /* The partial line is the last of `lines`. */
     bool is_partial_shown;
-    /* Unix time of the last change. */
-    int64_t changed_ms;
     /* Unix time, while new lines are read; 0: older ones are. */
     int64_t now_ms;
     /* Why nothing can be read; NULL: it can. */

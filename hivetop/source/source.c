@@ -9,7 +9,9 @@
 
 #include "hive/clock.h"
 #include "hive/file.h"
+#include "hive/log.h"
 #include "hive/memory.h"
+#include "internal/log_reader.h"
 
 static void forget_logs(struct source *source)
 {
@@ -31,34 +33,28 @@ static void take_logs(struct source *source, const struct hive_cluster_file *clu
     }
 }
 
-#define REASON_BYTES 40 /* the texts of system errors are shorter */
+#define LAST_LINE_BYTES 1024
+#define REASON_BYTES    40 /* the texts of system errors are shorter */
 
 /* The reason in the last line of a log: "No space left on device", or its beginning. Empty if it cannot be
  * read. */
 static void read_last_message(const char *path, char *text, size_t bytes)
 {
-    char tail[1024];
-    FILE *file = fopen(path, "re");
-    size_t size = 0;
-    text[0] = '\0';
-    if (!file)
-        return;
-    if (fseeko(file, -(off_t)(sizeof tail - 1), SEEK_END))
-        rewind(file);
-    size = fread(tail, 1, sizeof tail - 1, file);
-    fclose(file);
+    char *tail = hive_log_read_tail(path, 0, 1, LAST_LINE_BYTES);
+    size_t size = strlen(tail);
     while (size > 0 && strchr("\n\" ", tail[size - 1]))
         size--;
     tail[size] = '\0';
-    const char *line = strrchr(tail, '\n'), *reason = strrchr(tail, ':'), *level;
-    line = line ? line + 1 : tail;
+    const char *line = tail, *reason = strrchr(tail, ':');
+    struct hive_log_head head = hive_log_head_parse(tail, size);
     if (reason && reason > line && reason[1] == ' ' && strlen(reason + 2) <= REASON_BYTES)
         line = reason + 2;
     else if (strncmp(line, "hive: ", 6) == 0)
         line += 6;
-    else if ((level = strstr(line, " error ")))
-        line = level + 7;
+    else if (head.level == HIVE_LOG_ERROR)
+        line += head.text_at;
     snprintf(text, bytes, "%.*s", (int)bytes - 1, line);
+    free(tail);
 }
 
 #define DISK_FULL        "the disk is full"

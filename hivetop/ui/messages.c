@@ -153,7 +153,7 @@ struct choice {
 
 static bool is_same(const struct message_file *file, const struct choice *choice)
 {
-    return strcmp(file->path, choice->path) == 0 && strcmp(file->name, choice->name) == 0;
+    return strcmp(file->reader.path, choice->path) == 0 && strcmp(file->name, choice->name) == 0;
 }
 
 static struct message_file *find_file(const struct messages *messages, const struct choice *choice)

@@ -141,7 +141,7 @@ static void draw_nothing(const struct view *view, const struct messages *message
                  messages_is_output(messages) ? "" : ", 1 shows all levels");
     else if (messages->file_count == 1 && messages->files[0]->problem)
         snprintf(text, sizeof text, "%s %s: %s", messages->files[0]->name, messages->files[0]->problem,
-                 messages->files[0]->path);
+                 messages->files[0]->reader.path);
     else if (messages_is_output(messages))
         snprintf(text, sizeof text, "%s", explain_no_output(messages->output));
     else if (messages->file_count == 0)

@@ -38,7 +38,7 @@ static const char *colour_of(const char *name)
 }
 
 /* On a terminal, lines of the last hours have only the time of day. */
-static void format_time(const struct log_print *print, const struct log_line *line, const char *text,
+static void format_time(const struct log_print *print, const struct hive_log_head *line, const char *text,
                         char when[HIVE_CLOCK_TEXT_BYTES])
 {
     if (!line->time_bytes || print->now_ms - line->time_ms > RECENT_MS || !print->now_ms)
@@ -49,7 +49,7 @@ static void format_time(const struct log_print *print, const struct log_line *li
 
 static void print_line(const struct log_print *print, struct log_file *file)
 {
-    const struct log_line line = file->line;
+    const struct hive_log_head line = file->line;
     const char *text = log_file_take(file);
     struct hive_buffer safe = {0};
     hive_buffer_append_text(&safe, "");
@@ -61,7 +61,8 @@ static void print_line(const struct log_print *print, struct log_file *file)
     char when[HIVE_CLOCK_TEXT_BYTES];
     format_time(print, &line, text, when);
     if (print->has_colour)
-        printf(DIM "%s" RESET "%s%s" RESET "\n", when, level_colours[line.level], safe.data);
+        printf(DIM "%s" RESET "%s%s" RESET "\n", when, line.level < 0 ? "" : level_colours[line.level],
+               safe.data);
     else
         printf("%s%s\n", when, safe.data);
     hive_buffer_finish(&safe);

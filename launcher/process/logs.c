@@ -2,39 +2,14 @@
 #include "process/logs.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-#include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "hive/process.h"
-
-/* ---- one line ---- */
-
-struct log_line log_line_parse(const char *line)
-{
-    static const char json_time[] = "{\"time\":\"", json_level[] = "\",\"level\":\"";
-    struct log_line parsed = {.level = HIVE_LOG_INFO};
-    bool is_json = strncmp(line, json_time, sizeof json_time - 1) == 0;
-    const char *time = is_json ? line + sizeof json_time - 1 : line, *separator = is_json ? json_level : " ";
-    int64_t time_ms = hive_clock_parse(time, strlen(time));
-    const char *level = time_ms ? time + HIVE_CLOCK_TEXT_LENGTH : "";
-    bool has_level = strncmp(level, separator, strlen(separator)) == 0;
-    if (!time_ms || (!has_level && !is_json))
-        return parsed;
-    level += has_level ? strlen(separator) : 0;
-    int known = hive_log_level_parse(level, strlen(level));
-    parsed.time_ms = time_ms;
-    parsed.time_bytes = is_json ? 0 : HIVE_CLOCK_TEXT_LENGTH;
-    parsed.level = known < 0 ? HIVE_LOG_INFO : (enum hive_log_level)known;
-    return parsed;
-}
 
 /* ---- one file ---- */
 
@@ -51,89 +26,49 @@ static void start_over(struct log_file *file)
 
 static void reopen(struct log_file *file)
 {
-    struct stat status;
     start_over(file);
-    file->descriptor = open(file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (file->descriptor >= 0 && (fstat(file->descriptor, &status) < 0 || !S_ISREG(status.st_mode))) {
-        close(file->descriptor);
-        file->descriptor = -1;
-    }
-    if (file->descriptor >= 0)
-        file->inode = status.st_ino;
+    hive_log_reader_open(&file->reader);
 }
 
 static void log_file_open(struct log_file *file, const char *name, const char *path)
 {
-    *file = (struct log_file){.path = hive_strdup(path)};
+    *file = (struct log_file){0};
+    hive_log_reader_init(&file->reader, path);
     snprintf(file->name, sizeof file->name, "%s", name);
     reopen(file);
 }
 
 static void log_file_finish(struct log_file *file)
 {
-    if (file->descriptor >= 0)
-        close(file->descriptor);
+    hive_log_reader_finish(&file->reader);
     hive_buffer_finish(&file->bytes);
     hive_buffer_finish(&file->taken);
-    free(file->path);
 }
 
 /* Continues with the last `lines` lines. Returns how many there are. */
 static size_t log_file_seek_end(struct log_file *file, size_t lines)
 {
-    char piece[READ_BYTES];
-    struct stat status;
-    size_t found = 0;
-    if (file->descriptor < 0 || fstat(file->descriptor, &status) < 0)
-        return 0;
     start_over(file);
-    int64_t end = status.st_size, at = end;
-    if (lines == 0) {
-        file->offset = end;
-        return 0;
-    }
-    while (at > 0) {
-        int64_t from = at > READ_BYTES ? at - READ_BYTES : 0;
-        ssize_t bytes = pread(file->descriptor, piece, (size_t)(at - from), from);
-        if (bytes <= 0)
-            break;
-        for (ssize_t i = bytes; i > 0; i--) {
-            if (piece[i - 1] != '\n' || from + i == end)
-                continue; /* no line follows the last byte */
-            if (++found == lines) {
-                file->offset = from + i;
-                return found;
-            }
-        }
-        at = from;
-    }
-    return found + (end > 0);
+    hive_log_reader_check(&file->reader);
+    return hive_log_reader_find_last(&file->reader, lines, &file->offset);
 }
 
 /* False: there is nothing more at the moment. */
 static bool read_more(struct log_file *file)
 {
-    if (file->descriptor < 0)
-        return false;
-    char *space = hive_buffer_reserve(&file->bytes, READ_BYTES);
-    ssize_t bytes = pread(file->descriptor, space, READ_BYTES, file->offset);
-    if (bytes <= 0)
-        return false;
-    file->bytes.size += (size_t)bytes;
-    file->offset += bytes;
-    return true;
+    size_t bytes = hive_log_reader_read(&file->reader, file->offset, file->offset + READ_BYTES, &file->bytes);
+    file->offset += (int64_t)bytes;
+    return bytes > 0;
 }
 
 static void take_line(struct log_file *file, size_t bytes, bool has_end)
 {
     file->line_bytes = bytes;
-    char *line = file->bytes.data, *end = line + bytes - has_end, saved = *end;
+    char *line = file->bytes.data, *end = line + bytes - has_end;
     for (char *at = line; at < end; at++)
         if (*at == '\0')
             *at = '?';
-    *end = '\0';
-    file->line = log_line_parse(line);
-    *end = saved;
+    file->line = hive_log_head_parse(line, bytes - has_end);
     if (file->line.time_ms)
         file->time_ms = file->line.time_ms;
     else
@@ -169,20 +104,13 @@ static bool log_file_peek(struct log_file *file, bool is_final)
  * removed. */
 static bool log_file_refresh(struct log_file *file)
 {
-    struct stat status;
+    enum hive_log_path path = hive_log_reader_check(&file->reader);
     file->is_finished = false;
-    bool is_there = stat(file->path, &status) == 0;
-    bool is_other = is_there && (file->descriptor < 0 || status.st_ino != file->inode);
-    if (is_other && log_file_peek(file, false))
-        return true;
-    if (is_other) {
-        if (file->descriptor >= 0)
-            close(file->descriptor);
+    if (path == HIVE_LOG_PATH_OTHER && !log_file_peek(file, false))
         reopen(file);
-    } else if (is_there && status.st_size < file->offset) {
+    else if (path == HIVE_LOG_PATH_SAME && file->reader.size < file->offset)
         start_over(file);
-    }
-    return is_there;
+    return path != HIVE_LOG_PATH_MISSING;
 }
 
 char *log_file_take(struct log_file *file)

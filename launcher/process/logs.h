@@ -15,29 +15,13 @@
 #include "hive/log.h"
 #include "hive/options.h"
 #include "hive/process.h"
-
-/* ---- lines ---- */
-
-struct log_line {
-    /* Unix time; 0: the line has none, for example the output of a task. */
-    int64_t time_ms;
-    /* Length of the time, if the line begins with it; else 0. */
-    size_t time_bytes;
-    /* HIVE_LOG_INFO if the line has none. */
-    enum hive_log_level level;
-};
-
-/* Parses "TIME LEVEL …" and {"time":"TIME","level":"LEVEL",…}. */
-struct log_line log_line_parse(const char *line);
+#include "internal/log_reader.h"
 
 /* ---- the logs of a cluster ---- */
 
 struct log_file {
     char name[HIVE_NAME_BYTES]; /* of the node */
-    char *path;                 /* owned */
-    /* -1: the file is not there, or cannot be read. */
-    int descriptor;
-    ino_t inode;
+    struct hive_log_reader reader;
     int64_t offset; /* of what is read next */
     /* Bytes that were read, but not taken; the first `searched` of them contain no end of a line. */
     struct hive_buffer bytes;
@@ -46,7 +30,7 @@ struct log_file {
     struct hive_buffer taken;
     /* The next line: its length (0: it is not complete), and what it contains. */
     size_t line_bytes;
-    struct log_line line;
+    struct hive_log_head line;
     /* A line without a time has the time of the one before. */
     int64_t time_ms;
     /* All of it was taken, and it is not read again until the next refresh. */

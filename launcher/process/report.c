@@ -1,17 +1,16 @@
 /* A report goes to a terminal, a pipe or a log, and never blocks the loop. */
 #include "process/report.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "hive/terminal.h"
+#include "internal/log_reader.h"
 
 #define RESET "\033[0m"
 #define DIM   "\033[2m"
@@ -85,32 +84,10 @@ static void report_detail(struct report *report, const char *text)
 
 void log_tail_report(const char *path, int64_t offset, struct report *report)
 {
-    char text[TAIL_BYTES + 1];
-    struct stat status;
-    ssize_t bytes = 0;
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    if (file >= 0 && fstat(file, &status) == 0) {
-        int64_t from = status.st_size - TAIL_BYTES;
-        bytes = pread(file, text, TAIL_BYTES, from > offset ? from : offset);
-    }
-    if (file >= 0)
-        close(file);
-    while (bytes > 0 && text[bytes - 1] == '\n')
-        bytes--;
-    if (bytes <= 0) {
+    char *tail = hive_log_read_tail(path, offset, TAIL_LINES, TAIL_BYTES), *rest = *tail ? tail : NULL;
+    if (!rest)
         report_detail(report, "(it wrote nothing)");
-        return;
-    }
-    text[bytes] = '\0';
-    char *line = text + bytes;
-    for (int lines = 0; line > text; line--)
-        if (line[-1] == '\n' && ++lines == TAIL_LINES)
-            break;
-    while (line) {
-        char *end = strchr(line, '\n');
-        if (end)
-            *end = '\0';
-        report_detail(report, line);
-        line = end ? end + 1 : NULL;
-    }
+    while (rest)
+        report_detail(report, strsep(&rest, "\n"));
+    free(tail);
 }

@@ -1,4 +1,4 @@
-/* Lines of logs, and the end of the log of a node that died. */
+/* The end of the log of a node that died. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,45 +6,11 @@
 
 #include <cmocka.h>
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "launcher/process/logs.h"
 #include "launcher/process/report.h"
-
-#define AT_MS 1769860800123 /* 2026-01-31T12:00:00.123Z */
-
-static void a_line_begins_with_its_time_and_level(void **state)
-{
-#define AT "2026-01-31T12:00:00.123Z"
-    static const struct {
-        const char *line;
-        size_t time_bytes;
-        int64_t time_ms;
-        enum hive_log_level level;
-    } cases[] = {
-        {AT " warning peer does not answer peer=x", 24, AT_MS, HIVE_LOG_WARNING},
-        {AT " debug x", 24, AT_MS, HIVE_LOG_DEBUG},
-        {AT " errors are many", 24, AT_MS, HIVE_LOG_INFO},
-        {"{\"time\":\"" AT "\",\"level\":\"error\",\"event\":\"stopped\"}", 0, AT_MS, HIVE_LOG_ERROR},
-        /* Other formats, and the output of tasks. */
-        {"", 0, 0, HIVE_LOG_INFO},
-        {"2026-01-31T12:00:00.123", 0, 0, HIVE_LOG_INFO},
-        {AT "warning no space after it", 0, 0, HIVE_LOG_INFO},
-        {"2026-01-31 12:00:00.123Z info another format", 0, 0, HIVE_LOG_INFO},
-        {"    at " AT, 0, 0, HIVE_LOG_INFO},
-        {"2026-01-31T12:00:00.12Z  info too short", 0, 0, HIVE_LOG_INFO},
-        {"{\"level\":\"info\",\"time\":\"" AT "\"}", 0, 0, HIVE_LOG_INFO},
-        {"{\"time\":\"\"}", 0, 0, HIVE_LOG_INFO},
-    };
-    (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct log_line line = log_line_parse(cases[i].line);
-        assert_int_equal(line.time_bytes, cases[i].time_bytes);
-        assert_int_equal(line.time_ms, cases[i].time_ms);
-        assert_int_equal(line.level, cases[i].level);
-    }
-}
 
 /* What is reported about a log with this content. The caller frees it. */
 static char *tail_of(const char *content, int64_t offset)
@@ -99,7 +65,6 @@ static void a_long_line_is_shown_from_its_end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_begins_with_its_time_and_level),
         cmocka_unit_test(the_last_lines_of_the_current_run_are_shown_as_text),
         cmocka_unit_test(a_long_line_is_shown_from_its_end),
     };
