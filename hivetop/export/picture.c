@@ -126,13 +126,7 @@ void picture_add(struct animation *animation, const struct cells *cells)
 /* One of the colours from 16 on, which are the same on all terminals with 256. */
 static unsigned colour(int number, unsigned own)
 {
-    if (number < 16)
-        return own;
-    if (number >= 232)
-        return (unsigned)(8 + 10 * (number - 232)) * 0x10101;
-    static const unsigned char levels[] = {0, 95, 135, 175, 215, 255};
-    number -= 16;
-    return (unsigned)levels[number / 36] << 16 | (unsigned)levels[number / 6 % 6] << 8 | levels[number % 6];
+    return number < 16 ? own : palette_rgb(number);
 }
 
 /* Classes tN for the text and bN for the background of each style. */

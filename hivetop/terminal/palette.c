@@ -2,13 +2,15 @@
  * colour blindness, and each state has a sign of its own, too. */
 #include "terminal/palette.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "terminal/cells.h"
 
-#define MANY 256
-#define SOME 16
-#define FEW  8
+#define DIRECT 0x1000000
+#define MANY   256
+#define SOME   16
+#define FEW    8
 
 #define OWN     (-1) /* the terminal's own colour */
 #define GREY_16 8    /* "bright black" */
@@ -119,4 +121,23 @@ struct look palette_look(enum style style, bool is_marked, int colours)
     if (!has_many && (look.foreground == 0 || look.flags & LOOK_REVERSE))
         look.flags &= ~(unsigned)LOOK_BOLD; /* bold black is grey on many terminals */
     return look;
+}
+
+unsigned palette_rgb(int number)
+{
+    assert(number >= SOME && number < MANY);
+    if (number >= 232)
+        return (unsigned)(8 + 10 * (number - 232)) * 0x10101;
+    static const unsigned char levels[] = {0, 95, 135, 175, 215, 255};
+    number -= 16;
+    return (unsigned)levels[number / 36] << 16 | (unsigned)levels[number / 6 % 6] << 8 | levels[number % 6];
+}
+
+int palette_on_terminal(int number, int colours)
+{
+    if (colours < DIRECT || number < SOME)
+        return number;
+    /* Even there, up to 256 numbers stand for colours of the palette. A trace of red avoids them. */
+    unsigned rgb = palette_rgb(number);
+    return (int)(rgb < MANY ? rgb | 0x010000 : rgb);
 }

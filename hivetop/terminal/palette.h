@@ -31,4 +31,10 @@ bool palette_set_background(bool is_light);
 /* `colours` is the number that the terminal has, or 0. `is_marked`: in the selected row. */
 struct look palette_look(enum style style, bool is_marked, int colours);
 
+/* 0xRRGGBB of a colour from 16 to 255. */
+unsigned palette_rgb(int number);
+
+/* The terminal's number for a colour of a look. With direct colours, as in xterm-direct, that is RGB. */
+int palette_on_terminal(int number, int colours);
+
 #endif

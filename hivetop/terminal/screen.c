@@ -243,7 +243,7 @@ static short pair_of(short front, short back, short taken[PALETTE_PAIRS][2], sho
         return 0;
     taken[*count][0] = front;
     taken[*count][1] = back;
-    init_pair((short)(*count + 1), front, back);
+    init_extended_pair(*count + 1, palette_on_terminal(front, colours), palette_on_terminal(back, colours));
     return ++*count;
 }
 

@@ -3,6 +3,7 @@
 import os
 import re
 import signal
+import subprocess
 import time
 
 import pytest
@@ -194,6 +195,18 @@ def test_colours_follow_the_terminal_and_the_users_wish(open_terminal):
     assert any(";5;" in code for code in many)
     assert few and not any(";5;" in code for code in few)
     assert not none
+
+
+def test_a_terminal_with_direct_colours_gets_the_same_ones_as_rgb(open_terminal, tmp_path):
+    rgb = "2;%p1%{65536}%/%d;%p1%{256}%/%{255}%&%d;%p1%{255}%&%dm"
+    entry = f"direct|with RGB,\n RGB, colors#0x1000000, ccc@, setaf=\\E[38;{rgb}, setab=\\E[48;{rgb}, use=tmux-256color,\n"
+    subprocess.run(["tic", "-x", "-o", tmp_path, "-"], input=entry, text=True, check=True)
+    terminal = open_terminal()
+    terminal.start("--connect", "127.0.0.1:1", environment=f"TERMINFO={tmp_path} TERM=direct")
+    terminal.await_text("DOWN")
+    colours = set(re.findall(r"[34]8;2;(\d+;\d+;\d+)", terminal.text("-e")))
+    assert {"68;68;68", "255;135;95"} <= colours  # of the title, and of what is down
+    assert not any(colour.startswith("0;0;") for colour in colours)
 
 
 def fill(terminal):
