@@ -1,6 +1,5 @@
 /* The command line of hivetop. */
 #include <errno.h>
-#include <locale.h>
 #include <unistd.h>
 
 #include "app.h"
@@ -10,6 +9,7 @@
 #include "hive/options.h"
 #include "hive/process.h"
 #include "internal/parse.h"
+#include "internal/user_locale.h"
 #include "model/format.h"
 #include "ui/keys.h"
 
@@ -256,7 +256,7 @@ int main(int argc, char **argv)
 {
     hive_process_begin();
     hive_process_fork_if_init();
-    setlocale(LC_CTYPE, ""); /* only the encoding: numbers in JSON need a point */
+    hive_use_user_locale();
     struct app_options app_options = {.timeout_ms = 5000, .speed_factor = 1, .at_ms = -1};
     struct hive_strings arguments = {0};
     struct hive_error error = {0};

@@ -3,19 +3,19 @@
 #include "hive/terminal.h"
 
 #include <langinfo.h>
-#include <locale.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/encoding.h"
 #include "hive/encoding.h"
+#include "internal/user_locale.h"
 
 bool hive_terminal_takes_utf8(void)
 {
     static enum { UNKNOWN, NO, YES } known;
     if (known == UNKNOWN) {
-        setlocale(LC_CTYPE, "");
+        hive_use_user_locale();
         known = !isatty(STDOUT_FILENO) || strcmp(nl_langinfo(CODESET), "UTF-8") == 0 ? YES : NO;
     }
     return known == YES;

@@ -134,8 +134,8 @@ static int tmux_call(struct tmux *tmux, char *output, size_t bytes)
  * which may have been started long ago. `more` is NAME=VALUE, or NULL. */
 static void tmux_add_environment(struct tmux *tmux, const char *more)
 {
-    static const char *const names[] = {
-        "HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "NO_COLOR", "LC_ALL", "LANG"};
+    static const char *const names[] = {"HOME",     "XDG_DATA_HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME",
+                                        "NO_COLOR", "LC_ALL",        "LC_CTYPE",       "LANG"};
     const size_t count = sizeof names / sizeof *names;
     tmux_add(tmux, "env");
     for (size_t i = 0; i < count; i++)

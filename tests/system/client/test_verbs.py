@@ -98,6 +98,9 @@ def test_a_terminal_gets_no_control_characters(shared, run):
     utf8, ascii_only = {"LC_ALL": "C.UTF-8"}, {"LC_ALL": "C"}
     assert on_terminal(*get, **utf8) == b"a\tb\n\\x1b]0;title\\x07\\xc2\\x9b2J\xe6\x97\xa5\n"
     assert on_terminal(*get, **ascii_only) == b"a\tb\n\\x1b]0;title\\x07\\xc2\\x9b2J\\xe6\\x97\\xa5\n"
+    for name, locale, like in (("LANG", "xx_XX.utf8@euro", utf8), ("LC_CTYPE", "UTF-8", utf8), ("LANG", "xx_XX", ascii_only)):
+        not_installed = {"LC_ALL": "", "LC_CTYPE": "", name: locale}
+        assert on_terminal(*get, **not_installed) == on_terminal(*get, **like)
     printed = on_terminal(*get, "--json", **utf8)
     assert not re.search(rb"[\x00-\x09\x0b-\x1f\x7f]|\xc2[\x80-\x9f]", printed) and json.loads(printed)["value"].encode() == value
     assert hive(*get, environment=environment()).stdout == value

@@ -186,7 +186,8 @@ def test_text_is_pasted_and_edited_in_a_field(start_local, open_terminal):
 
 @pytest.mark.parametrize("locale, encoding, shown", [
     ("C", "utf-8", "gr????e an alle ??"), ("C.UTF-8", "utf-8", "grüße an alle é"),
-    ("C.UTF-8", "latin-1", "gr\ufffd\ufffde an alle \ufffd")], ids=["ascii", "utf-8", "invalid"])  # fmt: skip
+    ("xx_XX.UTF-8", "utf-8", "grüße an alle é"),
+    ("C.UTF-8", "latin-1", "gr\ufffd\ufffde an alle \ufffd")], ids=["ascii", "utf-8", "not-installed", "invalid"])  # fmt: skip
 def test_pasted_text_is_whole_in_any_encoding(start_local, open_terminal, tmp_path, locale, encoding, shown):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment)

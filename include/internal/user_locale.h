@@ -1,0 +1,8 @@
+/* The encoding of the user's terminal. */
+#ifndef INTERNAL_USER_LOCALE_H
+#define INTERNAL_USER_LOCALE_H
+
+/* Sets LC_CTYPE from the environment; only that, as numbers in JSON need a point. Thread: main. */
+void hive_use_user_locale(void);
+
+#endif
