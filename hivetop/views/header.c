@@ -152,10 +152,12 @@ void view_line(const struct view *view, struct cells *cells, struct area area)
 
 /* ---- the second line ---- */
 
-/* "p, R restart q2": the keys that help, one after the other. They are drawn at the right end. */
+/* "p select q2, then R restart": the key that helps, drawn at the right end, and perhaps the next one. */
 struct hint {
-    int codes[2];
+    int code;
     char word[HIVE_ADDRESS_BYTES + 16];
+    int next_code;
+    const char *next_word;
 };
 
 /* The key does here what it does on the main screen: R restarts a task in the list of tasks, and in the help,
@@ -170,7 +172,20 @@ static bool is_main_key(const struct ui *ui, int code)
     return !is_covered && !is_here && key == keys_find(UI_SCREEN_MAIN, code) && keys_is_valid(ui, key);
 }
 
-/* Which keys help now. `codes[0]` is 0 if none does. */
+/* A key for the node, which may have to be selected first. */
+static void offer(struct hint *hint, const struct node *node, bool is_selected, int code, const char *word,
+                  const char *preposition)
+{
+    if (is_selected) {
+        *hint = (struct hint){.code = code};
+        snprintf(hint->word, sizeof hint->word, "%s%s %s", word, preposition, node->name);
+    } else {
+        *hint = (struct hint){.code = 'p', .next_code = code, .next_word = word};
+        snprintf(hint->word, sizeof hint->word, "select %s", node->name);
+    }
+}
+
+/* Which keys help now. `code` is 0 if none does. */
 static void find_hint(const struct view *view, const struct diagnosis *diagnosis, struct hint *hint)
 {
     static const struct {
@@ -190,52 +205,56 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
     if (ui->is_print_out)
         return;
     if (view->is_past) {
-        *hint = (struct hint){{'0'}, "back to now"};
+        *hint = (struct hint){.code = '0', .word = "back to now"};
     } else if (view->is_broken) {
-        *hint = (struct hint){{'c'}, "evidence"};
+        *hint = (struct hint){.code = 'c', .word = "evidence"};
     } else if (view->model->cluster[0] && !view->model->has_launcher) {
-        *hint = (struct hint){{'q'}, "quit"};
+        *hint = (struct hint){.code = 'q', .word = "quit"};
     } else if (node && can_act && diagnosis->remedy == ACTION_HEAL) {
         if (dialog_link_action(ui, view->model) == ACTION_HEAL) /* and does not cut the marked one */
-            *hint = (struct hint){{'X'}, "heal the links"};
+            *hint = (struct hint){.code = 'X', .word = "heal the links"};
     } else if (is_launchers && can_act && diagnosis->remedy) {
-        hint->codes[0] = is_selected ? remedies[diagnosis->remedy].code : 'p';
-        hint->codes[1] = is_selected ? 0 : remedies[diagnosis->remedy].code;
-        snprintf(hint->word, sizeof hint->word, "%s %s", remedies[diagnosis->remedy].word, node->name);
+        offer(hint, node, is_selected, remedies[diagnosis->remedy].code, remedies[diagnosis->remedy].word,
+              "");
     } else if (is_launchers && !ui->replay[0]) { /* a recording has no messages */
-        hint->codes[0] = is_selected ? 'l' : 'p';
-        hint->codes[1] = is_selected ? 0 : 'l';
-        snprintf(hint->word, sizeof hint->word, "messages of %s", node->name);
+        offer(hint, node, is_selected, 'l', "messages", " of");
     } else if (node && !is_selected) {
-        *hint = (struct hint){{'p'}, "select it"};
+        offer(hint, node, false, 0, "", "");
     } else if (!node && diagnosis->has_task_problem && !ui->replay[0]) {
-        *hint = (struct hint){{'t'}, "tasks"};
+        *hint = (struct hint){.code = 't', .word = "tasks"};
     }
     bool leads_elsewhere =
-        hint->codes[0] == 'p' && ui_problem_ahead(ui, view->model, &view->summary, diagnosis) != node;
-    if (leads_elsewhere || (hint->codes[0] && !is_main_key(ui, hint->codes[0])))
+        hint->code == 'p' && ui_problem_ahead(ui, view->model, &view->summary, diagnosis) != node;
+    if (leads_elsewhere || (hint->code && !is_main_key(ui, hint->code)))
         *hint = (struct hint){0};
+}
+
+static void draw_step(struct cells *cells, int column, int row, int code, const char *word)
+{
+    cells_draw(cells, column, row, STYLE_KEY, (wchar_t)code);
+    cells_tag(cells, column, row, 1, TAG(TAG_KEY, code));
+    cells_put(cells, column + 2, row, cells_width(word), STYLE_NORMAL, word);
 }
 
 /* Returns the columns that are left for the text. */
 static int draw_hint(const struct hint *hint, struct cells *cells, struct area area, int least)
 {
-    int keys = hint->codes[0] ? hint->codes[1] ? 4 : 1 : 0, word = cells_width(hint->word) + 1;
-    if (!keys)
+    static const char then[] = ", then ";
+    char word[sizeof hint->word + sizeof then];
+    if (!hint->code)
         return area.columns;
-    if (area.columns - keys - word < least)
-        word = (int)strcspn(hint->word, " ") + 1; /* only the verb */
-    int column = area.column + area.columns - keys - word;
-    for (int i = 0; i < 2 && hint->codes[i]; i++) {
-        cells_draw(cells, column + 3 * i, area.row, STYLE_KEY, (wchar_t)hint->codes[i]);
-        cells_tag(cells, column + 3 * i, area.row, 1, TAG(TAG_KEY, hint->codes[i]));
-    }
-    if (hint->codes[0] && hint->codes[1])
-        cells_draw(cells, column + 1, area.row, STYLE_NORMAL, L',');
-    char shown[sizeof hint->word];
-    snprintf(shown, sizeof shown, "%.*s", (int)cells_fit(hint->word, word - 1), hint->word);
-    cells_put(cells, column + keys + 1, area.row, word - 1, STYLE_NORMAL, shown);
-    return area.columns - keys - word - 2;
+    int spare = area.columns - least - 2 - cells_width(hint->word);
+    int next = hint->next_code ? 2 + cells_width(hint->next_word) : 0;
+    if (spare < cells_width(then) + next)
+        next = 0;
+    snprintf(word, sizeof word, "%s%s", hint->word, next ? then : "");
+    if (spare < 0)
+        word[strcspn(word, " ")] = '\0'; /* only the verb */
+    int left = area.columns - 2 - cells_width(word) - next;
+    draw_step(cells, area.column + left, area.row, hint->code, word);
+    if (next)
+        draw_step(cells, area.column + area.columns - next, area.row, hint->next_code, hint->next_word);
+    return left - 2;
 }
 
 /* The sentence from `start` on. Beside a picture of the past, it also names a leader that is new since

@@ -140,7 +140,7 @@ def test_a_queen_that_ends_with_an_error_shows_the_reason(start_local, open_term
     terminal.start()
     terminal.await_queens(3)
     shutil.rmtree(cluster.nodes()["q3"]["data_directory"])
-    terminal.await_text(r"q3 is down \(.+ p, l messages of q3")  # a leader's reason is longer, and cut off
+    terminal.await_text(r"q3 is down \(.+ p select q3")  # a leader's reason is longer, and cut off
     terminal.await_text(r"q3 went down: (?!exit)")
 
 

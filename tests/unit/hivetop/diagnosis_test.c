@@ -419,18 +419,20 @@ TEST(a_frozen_picture_names_the_leader_of_now)
 TEST(the_second_line_offers_only_keys_that_help)
 {
     fail_nodes(&scene->model, "q2");
-    assert_shows(scene, "p, R restart q2");
+    assert_shows(scene, "p select q2");
+    assert_shows_at(scene, 120, 40, "p select q2, then R restart");
     press(scene, "?"); /* where R goes back */
-    assert_null(strstr(screen_text(scene, 80, 24, false), "R restart q2"));
+    assert_null(strstr(screen_text(scene, 80, 24, false), "p select q2"));
     assert_shows(scene, "DEGRADED");
     press(scene, "\033c");
-    assert_null(strstr(screen_text(scene, 80, 24, false), "R restart q2"));
+    assert_null(strstr(screen_text(scene, 80, 24, false), "p select q2"));
     assert_shows(scene, "DEGRADED");
     press(scene, "\033");
     scene->ui.is_readonly = true;
-    assert_shows(scene, "p, l messages of q2");
+    assert_shows_at(scene, 120, 40, "p select q2, then l messages");
     snprintf(scene->ui.replay, sizeof scene->ui.replay, "0:01/0:02"); /* which has no messages */
-    assert_shows(scene, "p select it");
+    assert_shows(scene, "p select q2");
+    assert_null(strstr(screen_text(scene, 120, 40, false), ", then"));
 }
 
 /* Queens that are up lack a leader then, but only a restart of the others helps. */
@@ -449,9 +451,9 @@ TEST(without_a_majority_the_keys_lead_to_a_queen_that_is_down)
     fail_nodes(model, "q1q2q3");
     press(scene, "jj");
     assert_shows(scene, " R restart q3");
-    assert_null(strstr(screen_text(scene, 80, 24, false), "p, R restart"));
+    assert_null(strstr(screen_text(scene, 80, 24, false), "p select"));
     press(scene, "j");
-    assert_shows(scene, "p, R restart q1");
+    assert_shows(scene, "p select q1");
     expect_selected(scene, "p", "q1");
     expect_selected(scene, "jjp", "q1");
     delay_links(model, 400);
@@ -465,18 +467,18 @@ TEST(p_selects_the_node_of_the_hint_also_from_another_problem)
     stop_nodes(model, "q2q3");
     fail_nodes(model, "q5");
     expect_selected(scene, "j", "q2");
-    assert_shows(scene, "p, R restart q5");
+    assert_shows(scene, "p select q5");
     expect_selected(scene, "p", "q5");
     expect_selected(scene, "p", "q2");
-    assert_null(strstr(screen_text(scene, 80, 24, false), "p, R"));
+    assert_null(strstr(screen_text(scene, 80, 24, false), "p select"));
     expect_selected(scene, "p", "q3");
-    assert_shows(scene, "p, R restart q5");
+    assert_shows(scene, "p select q5");
     expect_selected(scene, "p", "q5");
     expect_selected(scene, "pkj", "q2"); /* selected by hand: p starts again */
     expect_selected(scene, "p", "q5");
     expect_selected(scene, "p", "q2");
     fail_nodes(model, "q4"); /* so it does if the second line is about another node */
-    assert_shows(scene, "p, R restart q4");
+    assert_shows(scene, "p select q4");
     expect_selected(scene, "p", "q4");
 }
 
