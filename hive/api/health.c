@@ -110,6 +110,7 @@ static void append_transitions(struct hive_buffer *json, const struct queen_stat
                            i > 0 ? "," : "", transition->time_ms, transition->transition.term,
                            role_name(transition->transition.role));
         append_text(json, "reason", transition->transition.reason);
+        append_text(json, "reason_code", hive_reason_names[transition->transition.reason_code]);
         hive_buffer_append_text(json, "}");
     }
     hive_buffer_append_text(json, "]");
@@ -250,6 +251,7 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     hive_buffer_format(json, ",\"raft_state\":\"%s\",\"term\":%" PRIu64 ",\"standing\":\"%s\"",
                        state_name(&status), status.term, membership_status_names[status.standing]);
     append_text(json, "reason", status.reason);
+    append_text(json, "reason_code", hive_reason_names[status.reason_code]);
     append_text(json, "leader", status.leader);
     append_text(json, "voted_for", status.voted_for);
     hive_buffer_format(json, ",\"durable_term\":%" PRIu64 ",\"last_heartbeat\":%" PRId64, status.durable_term,

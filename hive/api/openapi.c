@@ -160,7 +160,7 @@ static cJSON *table_schema(const char *name, const struct hive_json_field *field
     bool is_text = field->type == HIVE_JSON_TEXT || field->type == HIVE_JSON_STRING;
     cJSON *schema;
     if (field->type == HIVE_JSON_CHOICE)
-        return list_names(field->names);
+        return *field->names[0] ? list_names(field->names) : schema_of("text|null");
     if (field->type == HIVE_JSON_LIST) {
         schema = cJSON_CreateObject();
         add_text(schema, "type", "array");

@@ -37,11 +37,12 @@ const struct api_document api_documents[] = {
     {"Progress", .names = progress},
     {"Readiness", .fields = "status NodeStatus, leader text|null, reason text|null"},
     {"QueenHealth",
-     .fields = NODE
-     "slow? int, raft_state RaftState, term int, standing Standing, reason text|null, leader text|null, "
-     "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
-     "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
-     "drones? {DroneSummary}"},
+     .fields =
+         NODE "slow? int, raft_state RaftState, term int, standing Standing, reason text|null, "
+              "reason_code text|null, leader text|null, "
+              "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
+              "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
+              "drones? {DroneSummary}"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, done int, failed int, "
                                    "tasks [RunningTask]"},
@@ -54,7 +55,8 @@ const struct api_document api_documents[] = {
      .fields = "held int, pending int, assigned int, running int, succeeded int, failed int, stopped int, "
                "lost int, waiting_ms int"},
     {"Warning", .fields = "type text, detail text"},
-    {"Transition", .fields = "time_ms int, term int, state RaftState, reason text|null"},
+    {"Transition",
+     .fields = "time_ms int, term int, state RaftState, reason text|null, reason_code text|null"},
     {"DroneSummary", .fields = "name text, state DroneState, last_seen_ms int, running int, draining? flag, "
                                "cpus_used? number, memory_used_mb? int, warnings? [Warning]"},
     {"Allowed",
@@ -316,6 +318,7 @@ const struct api_meaning api_meanings[] = {
     {"queen", "The address of the queen that sends this, or that the drone is registered with"},
     {"raft_state", "Its role"},
     {"reason", "Why; or null"},
+    {"reason_code", "The reason for programs, such as no-quorum; or null. Later versions may add codes"},
     {"receiver_id", "The id of the queen that this is for"},
     {"registered_at_ms", "When the drone registered"},
     {"released", "The number of tasks"},

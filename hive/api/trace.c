@@ -79,6 +79,7 @@ static void append_event(struct hive_buffer *json, const struct trace_event *eve
         .from = event->from,
         .to = event->to,
         .voters = event->voters,
+        .reason_code = (int)event->reason_code,
     };
     snprintf(item.peer, sizeof item.peer, "%.*s", (int)sizeof item.peer - 1, peer ? peer->address : "");
     snprintf(item.reason, sizeof item.reason, "%s", event->reason ? event->reason : "");

@@ -42,15 +42,18 @@ static int read_number(const cJSON *object, const struct hive_json_field *field,
 static int read_choice(const cJSON *object, const struct hive_json_field *field, void *member,
                        struct hive_error *error)
 {
-    const char *text;
+    const char *text = "";
+    bool is_open = !*field->names[0];
     int result = hive_json_string(object, field->name, &text, error), i = 0;
-    if (result)
+    if (result && !(is_open && cJSON_IsNull(cJSON_GetObjectItemCaseSensitive(object, field->name))))
         return result;
     while (field->names[i] && strcmp(field->names[i], text) != 0)
         i++;
-    if (!field->names[i])
+    if (!field->names[i] && !is_open)
         return hive_error_set(error, -EINVAL, "\"%s\" is '%.40s', which this version of Hive does not know",
                               field->name, text);
+    if (!field->names[i])
+        i = 0;
     if (field->bytes == sizeof(bool))
         *(bool *)member = i;
     else
@@ -234,6 +237,15 @@ static void append_text(struct hive_buffer *json, const char *text)
         hive_buffer_append_text(json, "null");
 }
 
+static const char *name_of_choice(const struct hive_json_field *field, const char *member)
+{
+    int choice = field->bytes == sizeof(bool) ? *(const bool *)member : *(const int *)member;
+    for (int i = 0; field->names[i]; i++)
+        if (i == choice && *field->names[i])
+            return field->names[i];
+    return NULL;
+}
+
 static void append_items(struct hive_buffer *json, const struct hive_json_field *field, const char *source)
 {
     const char *items = *(char *const *)(source + field->offset);
@@ -275,8 +287,7 @@ static void append_value(struct hive_buffer *json, const struct hive_json_field 
         hive_buffer_format(json, "%.15g", *(const double *)(const void *)member);
         break;
     case HIVE_JSON_CHOICE:
-        append_text(
-            json, field->names[field->bytes == sizeof(bool) ? *(const bool *)member : *(const int *)member]);
+        append_text(json, name_of_choice(field, member));
         break;
     case HIVE_JSON_LIST:
     case HIVE_JSON_MAP:

@@ -10,6 +10,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "internal/reason.h"
 
 /* clang-format off */
 const char *const hive_event_names[] = {
@@ -53,6 +54,7 @@ const struct hive_json_field hive_event_fields[] = {
     {"to",      HIVE_JSON_NUMBER, EVENT(to)},
     {"voters",  HIVE_JSON_INT,    EVENT(voters)},
     {"reason",  HIVE_JSON_TEXT,   EVENT(reason)},
+    {"reason_code", HIVE_JSON_CHOICE, EVENT(reason_code), .names = hive_reason_names},
     {0},
 };
 
@@ -255,6 +257,7 @@ const struct hive_event *hive_story_add_lost_leader(struct hive_story *story, bo
             .kind = HIVE_EVENT_LEADER, .term = follows->term, .time_us = follows->time_us - 1};
         snprintf(leader.node, sizeof leader.node, "%s", follows->peer);
         snprintf(leader.reason, sizeof leader.reason, "%s", vote ? "" : ELECTED_EARLIER);
+        leader.reason_code = vote ? HIVE_REASON_NONE : HIVE_REASON_ELECTED_EARLIER;
         added = hive_story_add(story, &leader);
     }
     return added;
@@ -315,7 +318,7 @@ static void describe_votes(const struct hive_story *story, const struct hive_eve
 
 static void describe_pre_vote(const struct hive_event *event, char *text, size_t bytes)
 {
-    bool has_ended = strstr(event->reason, "ended") != NULL;
+    bool has_ended = hive_reason_of(event) == HIVE_REASON_LEADER_ENDED;
     char why[HIVE_EVENT_NODES_BYTES + 64];
     if (event->peer[0])
         snprintf(why, sizeof why,
@@ -339,7 +342,7 @@ static void describe_follower(const struct hive_story *story, const struct hive_
     }
     enum hive_event_kind role = before >= story->items ? before->kind : HIVE_EVENT_FOLLOWER;
     unsigned long long term = event->term;
-    if (role == HIVE_EVENT_LEADER && strstr(event->reason, "majority"))
+    if (role == HIVE_EVENT_LEADER && hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST)
         snprintf(text, bytes, "%s lost the majority and stepped down", event->node);
     else if (role == HIVE_EVENT_LEADER)
         snprintf(text, bytes, "%s stepped down in term %llu%s%s", event->node, term,
@@ -381,7 +384,7 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
     const char *node = event->node[0] ? event->node : "a removed or wiped queen";
     const char *peer = event->peer[0] ? event->peer : "a removed or wiped queen";
     unsigned long long term = event->term, from = event->from, to = event->to;
-    bool is_handed_over = strstr(event->reason, "transfer") != NULL;
+    bool is_handed_over = hive_reason_of(event) == HIVE_REASON_TRANSFER;
     text[0] = '\0';
     switch (event->kind) {
     case HIVE_EVENT_STARTED:
@@ -410,7 +413,7 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         describe_votes(story, event, text, bytes);
         break;
     case HIVE_EVENT_LEADER:
-        if (strcmp(event->reason, ELECTED_EARLIER) == 0)
+        if (hive_reason_of(event) == HIVE_REASON_ELECTED_EARLIER)
             snprintf(text, bytes, "%s already leads term %llu; no queen that answers remembers the election",
                      node, term);
         else
@@ -575,14 +578,15 @@ static const struct hive_event *loss_of_leader(const struct hive_story *story,
 
 static bool has_lost_majority(const struct hive_event *event)
 {
-    return event->kind == HIVE_EVENT_FOLLOWER && strstr(event->reason, "majority");
+    return event->kind == HIVE_EVENT_FOLLOWER && (hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST ||
+                                                  hive_reason_of(event) == HIVE_REASON_NO_MAJORITY);
 }
 
 /* A new one, or after a pre-vote the same one again. */
 static bool has_found_leader(const struct hive_event *event)
 {
     return event->kind == HIVE_EVENT_FOLLOWS ||
-           (event->kind == HIVE_EVENT_FOLLOWER && strstr(event->reason, "following"));
+           (event->kind == HIVE_EVENT_FOLLOWER && hive_reason_of(event) == HIVE_REASON_LEADER_FOUND);
 }
 
 static bool needs_loss(const struct hive_event *event)

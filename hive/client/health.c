@@ -9,6 +9,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "internal/drone_features.h"
+#include "internal/reason.h"
 
 const char *const hive_mode_names[] = {"QUEEN", "DRONE", NULL};
 const char *const hive_raft_state_names[] = {"FOLLOWER", "CANDIDATE", "LEADER", "LEARNER", NULL};
@@ -69,6 +70,7 @@ static const struct hive_json_field transition_fields[] = {
     {"term",    HIVE_JSON_NUMBER, TRANSITION(term),    .is_required = true},
     {"state",   HIVE_JSON_CHOICE, TRANSITION(state),   .is_required = true, .names = hive_raft_state_names},
     {"reason",  HIVE_JSON_TEXT,   TRANSITION(reason)},
+    {"reason_code", HIVE_JSON_CHOICE, TRANSITION(reason_code), .names = hive_reason_names},
     {0},
 };
 
@@ -144,7 +146,7 @@ static const struct hive_json_field node_fields[] = {
 };
 
 /* What else a queen and a drone send. */
-static const struct hive_json_field mode_fields[][16] = {
+static const struct hive_json_field mode_fields[][17] = {
     [HIVE_MODE_QUEEN] = {
         {"raft_state",     HIVE_JSON_CHOICE, HEALTH(raft_state), .is_required = true,
                                              .names = hive_raft_state_names},
@@ -152,6 +154,7 @@ static const struct hive_json_field mode_fields[][16] = {
         {"durable_term",   HIVE_JSON_NUMBER, HEALTH(durable_term)},
         {"standing",       HIVE_JSON_TEXT,   HEALTH(standing)},
         {"reason",         HIVE_JSON_TEXT,   HEALTH(reason)},
+        {"reason_code",    HIVE_JSON_CHOICE, HEALTH(reason_code), .names = hive_reason_names},
         {"leader",         HIVE_JSON_TEXT,   HEALTH(leader)},
         {"voted_for",      HIVE_JSON_TEXT,   HEALTH(voted_for)},
         {"last_heartbeat", HIVE_JSON_NUMBER, HEALTH(last_heartbeat_ms)},
@@ -319,8 +322,8 @@ bool hive_health_is_pre_vote(const struct hive_health *health, size_t at)
         return transition->term == health->transitions[at - 1].term;
     /* The term before it is no longer reported. */
     bool has_won = health->transition_count > 1 && health->transitions[1].state == HIVE_RAFT_LEADER;
-    return !has_won && strcmp(transition->reason, "won the pre-vote") != 0 &&
-           strcmp(transition->reason, "leadership transfer") != 0;
+    return !has_won && hive_reason_of(transition) != HIVE_REASON_PRE_VOTE_WON &&
+           hive_reason_of(transition) != HIVE_REASON_TRANSFER;
 }
 
 bool hive_health_is_pre_voting(const struct hive_health *health)

@@ -83,8 +83,10 @@ void status_follow_replica(struct status_tracker *tracker)
 
 void status_init(struct status_tracker *tracker, const struct replica *replica)
 {
-    struct raft_transition start = {
-        .role = RAFT_FOLLOWER, .term = raft_current_term(replica_raft(replica)), .reason = "started"};
+    struct raft_transition start = {.role = RAFT_FOLLOWER,
+                                    .term = raft_current_term(replica_raft(replica)),
+                                    .reason = "started",
+                                    .reason_code = HIVE_REASON_STARTED};
     *tracker = (struct status_tracker){.replica = replica, .leaderless_since_ms = -1, .led_ms = -1};
     add_transition(tracker, &start);
     status_follow_replica(tracker);
@@ -92,31 +94,41 @@ void status_init(struct status_tracker *tracker, const struct replica *replica)
 
 /* ---- the status ---- */
 
+struct reason {
+    enum hive_reason code;
+    const char *text;
+};
+
 /* Why there is no leader, or why this queen cannot take part; "" if all is well. */
-static const char *reason(const struct status_tracker *tracker, const struct status_input *input,
-                          int64_t now_ms)
+static struct reason reason(const struct status_tracker *tracker, const struct status_input *input,
+                            int64_t now_ms)
 {
     const struct raft *raft = replica_raft(tracker->replica);
     enum raft_membership_status standing = raft_membership_status(raft);
     if (*replica_problem(tracker->replica))
-        return replica_problem(tracker->replica);
+        return (struct reason){replica_is_halted(tracker->replica) ? HIVE_REASON_HALTED
+                                                                   : HIVE_REASON_ENTRIES_REFUSED,
+                               replica_problem(tracker->replica)};
     if (standing == RAFT_STATUS_NONE)
-        return "waiting to be added to a group";
+        return (struct reason){HIVE_REASON_NOT_A_MEMBER, "waiting to be added to a group"};
     if (standing == RAFT_STATUS_REMOVED)
-        return "removed from the group: add this queen again with 'hive members add', or empty its data "
-               "directory and start it with --join, as a new member";
+        return (struct reason){
+            HIVE_REASON_REMOVED,
+            "removed from the group: add this queen again with 'hive members add', or empty its data "
+            "directory and start it with --join, as a new member"};
     if (input->is_disk_stalled)
-        return "disk stalled";
+        return (struct reason){HIVE_REASON_DISK_STALLED, "disk stalled"};
     if (raft_lacks_acknowledged(raft))
-        return LOSS;
+        return (struct reason){HIVE_REASON_ENTRIES_LOST, LOSS};
     if (tracker->leaderless_since_ms < 0)
-        return "";
+        return (struct reason){HIVE_REASON_NONE, ""};
     /* An election that takes longer than this has found no majority. */
     if (now_ms - tracker->leaderless_since_ms >= 3 * input->election_timeout_ms)
-        return "no contact with a quorum";
-    return tracker->transition_count > 1
-               ? tracker->transitions[tracker->transition_count - 1].transition.reason
-               : "no leader yet";
+        return (struct reason){HIVE_REASON_NO_QUORUM, "no contact with a quorum"};
+    if (tracker->transition_count <= 1)
+        return (struct reason){HIVE_REASON_NO_LEADER_YET, "no leader yet"};
+    const struct raft_transition *last = &tracker->transitions[tracker->transition_count - 1].transition;
+    return (struct reason){last->reason_code, last->reason};
 }
 
 static void copy_address(const struct status_tracker *tracker, raft_id id, char address[HIVE_ADDRESS_BYTES])
@@ -151,11 +163,15 @@ static void fill_peers(const struct status_tracker *tracker, struct queen_status
 static void fill_reason(const struct status_tracker *tracker, const struct status_input *input,
                         struct queen_status *status, int64_t now_ms)
 {
-    const char *why = reason(tracker, input, now_ms), *snapshots = input->snapshots_problem;
+    struct reason why = reason(tracker, input, now_ms);
+    const char *snapshots = input->snapshots_problem;
     bool may_be_outside = status->standing == RAFT_STATUS_NONE || status->standing == RAFT_STATUS_LEARNER;
     if (may_be_outside && *input->bootstrap_reason)
-        why = input->bootstrap_reason;
-    snprintf(status->reason, sizeof status->reason, "%s%s%s", why, *why && *snapshots ? "; " : "", snapshots);
+        why = (struct reason){HIVE_REASON_NOT_A_MEMBER, input->bootstrap_reason};
+    bool is_own = why.code && why.code != HIVE_REASON_NO_QUORUM && !hive_reason_is_election_step(why.code);
+    status->reason_code = *snapshots && !is_own ? HIVE_REASON_SNAPSHOT_FAILED : why.code;
+    snprintf(status->reason, sizeof status->reason, "%s%s%s", why.text, *why.text && *snapshots ? "; " : "",
+             snapshots);
 }
 
 void status_fill(const struct status_tracker *tracker, const struct status_input *input,

@@ -58,6 +58,7 @@ struct queen_status {
     /* Why there is no leader, why this queen is no member, or why it cannot write
      * snapshots. Empty: no problem. */
     char reason[HIVE_ERROR_BYTES];
+    enum hive_reason reason_code;
     struct queen_warning warnings[QUEEN_WARNINGS];
     size_t warning_count;
     struct fsm_task_counts tasks;

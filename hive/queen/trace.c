@@ -225,6 +225,7 @@ void trace_role(struct trace *trace, const struct raft *raft, const struct raft_
         .kind = change->pre_vote ? HIVE_EVENT_PRE_VOTE : kinds[change->role],
         .term = change->term + change->pre_vote,
         .reason = change->reason,
+        .reason_code = change->reason_code,
     };
     if (change->role == RAFT_CANDIDATE) {
         event.voters = (int)raft_configuration_voters(raft_configuration(raft));

@@ -53,6 +53,7 @@ struct trace_event {
     int voters;
     /* Static; NULL: none. */
     const char *reason;
+    enum hive_reason reason_code;
 };
 
 /* A message to another queen. */

@@ -45,7 +45,7 @@ static void begin_election(struct raft *raft, raft_term term, bool transfer)
 }
 
 /* Fig. 2, "on conversion to candidate": increment the term, vote for self, reset the timer, request votes. */
-static void become_candidate(struct raft *raft, const char *reason, bool transfer)
+static void become_candidate(struct raft *raft, enum hive_reason reason, bool transfer)
 {
     raft->pre_voting = raft->is_next_timeout_equal = false;
     raft_set_hard_state(raft, raft->term + 1, raft->config.id);
@@ -126,7 +126,7 @@ void raft_election_timeout(struct raft *raft)
         raft->leader = 0;
         raft->idle_timeouts++;
         if (raft->role == RAFT_CANDIDATE)
-            raft_become_follower(raft, raft->term, 0, "no majority");
+            raft_become_follower(raft, raft->term, 0, HIVE_REASON_NO_MAJORITY);
         return;
     }
     raft->idle_timeouts = 0;
@@ -134,7 +134,7 @@ void raft_election_timeout(struct raft *raft)
     if (raft->role == RAFT_CANDIDATE && !raft->pre_voting && raft->hard_state_write > raft->durable_write)
         return;
     if (!raft->config.pre_vote || raft->is_next_timeout_equal) { /* a pre-vote could end at different times */
-        become_candidate(raft, "election timeout", false);
+        become_candidate(raft, HIVE_REASON_ELECTION_TIMEOUT, false);
         return;
     }
     if (raft->role == RAFT_CANDIDATE && !raft->pre_voting && raft->now_ms < raft->votes_until_ms) {
@@ -152,9 +152,9 @@ void raft_election_timeout(struct raft *raft)
     raft->leader = 0;
     if (!is_repeated)
         raft_set_role(raft, RAFT_CANDIDATE,
-                      raft->fast_election == 0 ? "election timeout"
-                      : raft->term == 0        ? "new cluster"
-                                               : "leader process ended");
+                      raft->fast_election == 0 ? HIVE_REASON_ELECTION_TIMEOUT
+                      : raft->term == 0        ? HIVE_REASON_NEW_CLUSTER
+                                               : HIVE_REASON_LEADER_ENDED);
     begin_election(raft, raft->term + 1, false);
     fast_election(raft, STAGGER_MS, 0);
     count_votes(raft);
@@ -178,12 +178,12 @@ static void count_votes(struct raft *raft)
     }
     if (granted >= raft_quorum(voters)) {
         if (raft->pre_voting)
-            become_candidate(raft, "won the pre-vote", false);
+            become_candidate(raft, HIVE_REASON_PRE_VOTE_WON, false);
         else
             raft_replication_become_leader(raft);
     } else if (voters - refused < raft_quorum(voters)) {
         raft_become_follower(raft, raft->term, 0,
-                             raft->pre_voting ? "lost the pre-vote" : "lost the election");
+                             raft->pre_voting ? HIVE_REASON_PRE_VOTE_LOST : HIVE_REASON_ELECTION_LOST);
         fast_election(raft, STAGGER_MS, 0);
     }
 }
@@ -215,11 +215,11 @@ void raft_election_on_reply(struct raft *raft, const struct raft_message *messag
         return;
     if (reply->removed && raft->role == RAFT_CANDIDATE) {
         raft->removal_hint = true;
-        raft_become_follower(raft, raft->term, 0, "removed from the cluster");
+        raft_become_follower(raft, raft->term, 0, HIVE_REASON_REMOVED);
         return;
     }
     if (message->term > raft->term && !is_grant_of_pre_vote) {
-        raft_become_follower(raft, message->term, 0, "higher term seen");
+        raft_become_follower(raft, message->term, 0, HIVE_REASON_HIGHER_TERM);
         return;
     }
     raft_term requested = raft->pre_voting ? raft->term + 1 : raft->term;
@@ -240,7 +240,7 @@ void raft_election_on_timeout_now(struct raft *raft, const struct raft_message *
         raft_follow(raft, message);
         /* No pre-vote, and voters do not treat this election as a disturbance. */
         if (may_become_candidate(raft))
-            become_candidate(raft, "leadership transfer", true);
+            become_candidate(raft, HIVE_REASON_TRANSFER, true);
     }
     raft_reply_out(raft, RAFT_TIMEOUT_NOW_REPLY, message);
 }
@@ -248,7 +248,7 @@ void raft_election_on_timeout_now(struct raft *raft, const struct raft_message *
 void raft_election_on_timeout_now_reply(struct raft *raft, const struct raft_message *message)
 {
     if (message->term > raft->term && raft_peers_find(raft, message->from))
-        raft_become_follower(raft, message->term, 0, "leadership transferred");
+        raft_become_follower(raft, message->term, 0, HIVE_REASON_TRANSFERRED);
 }
 
 /* ---- the voter ---- */
@@ -297,7 +297,7 @@ bool raft_election_refuses_term(struct raft *raft, const struct raft_message *me
     if (message->term <= raft->term + RAFT_TERM_STEP)
         return false;
     if (raft_message_is_reply(message) || !has_leader(raft))
-        raft_become_follower(raft, raft->term + RAFT_TERM_STEP, 0, "much higher term seen");
+        raft_become_follower(raft, raft->term + RAFT_TERM_STEP, 0, HIVE_REASON_MUCH_HIGHER_TERM);
     return true;
 }
 
@@ -347,7 +347,7 @@ void raft_election_on_request(struct raft *raft, const struct raft_message *mess
     bool granted = false, removed = is_removed(raft, message);
     bool disturbs = removed || (has_leader(raft) && !message->request_vote.transfer);
     if (message->term > raft->term && !disturbs)
-        raft_become_follower(raft, message->term, 0, "higher term seen");
+        raft_become_follower(raft, message->term, 0, HIVE_REASON_HIGHER_TERM);
     bool is_repeated = raft->voted_for == message->from;
     if (message->term == raft->term && !removed && (!disturbs || is_repeated)) {
         /* Fig. 2: votedFor is null or candidateId, and the candidate's log is at least as up-to-date:

@@ -234,5 +234,5 @@ void raft_membership_settle(struct raft *raft, raft_index commit_before)
         raft_replication_heartbeat(raft);
     bool is_learner = raft_membership_status(raft) == RAFT_STATUS_LEARNER;
     if (!raft_transfer_before_leaving(raft))
-        raft_become_follower(raft, raft->term, 0, is_learner ? "has no vote" : "removed from the cluster");
+        raft_become_follower(raft, raft->term, 0, is_learner ? HIVE_REASON_NO_VOTE : HIVE_REASON_REMOVED);
 }

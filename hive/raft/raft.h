@@ -42,6 +42,7 @@
 #include <stdint.h>
 
 #include "hive/limits.h"
+#include "internal/reason.h"
 
 typedef uint64_t raft_id;    /* of a server; never 0 */
 typedef uint64_t raft_term;  /* 0 before the first election */
@@ -344,6 +345,7 @@ struct raft_transition {
     raft_term term;
     /* A short phrase, static: "election timeout". */
     const char *reason;
+    enum hive_reason reason_code;
 };
 
 struct raft_update {

@@ -13,7 +13,7 @@
 
 void raft_replication_become_leader(struct raft *raft)
 {
-    raft_set_role(raft, RAFT_LEADER, "won the election");
+    raft_set_role(raft, RAFT_LEADER, HIVE_REASON_ELECTION_WON);
     raft->leader = raft->config.id;
     raft->has_caught_up = true;
     raft->lease_is_void = false;
@@ -92,11 +92,11 @@ static void check_arrival(struct raft *raft, struct raft_peer *peer)
 void raft_replication_tick(struct raft *raft)
 {
     if (raft->config.check_quorum && !has_quorum_contact(raft)) {
-        raft_become_follower(raft, raft->term, 0, "lost contact with the majority");
+        raft_become_follower(raft, raft->term, 0, HIVE_REASON_MAJORITY_LOST);
         return;
     }
     if (raft_disk_is_stalled(raft)) {
-        raft_become_follower(raft, raft->term, 0, "disk stalled");
+        raft_become_follower(raft, raft->term, 0, HIVE_REASON_DISK_STALLED);
         return;
     }
     /* In every step, and not only with the heartbeats, which reads postpone. */
@@ -200,7 +200,7 @@ static struct raft_peer *answering_peer(struct raft *raft, const struct raft_mes
     if (!peer)
         return NULL;
     if (message->term > raft->term) {
-        raft_become_follower(raft, message->term, 0, "higher term seen");
+        raft_become_follower(raft, message->term, 0, HIVE_REASON_HIGHER_TERM);
         return NULL;
     }
     if (message->term < raft->term || raft->role != RAFT_LEADER)

@@ -31,8 +31,29 @@ void raft_set_hard_state(struct raft *raft, raft_term term, raft_id voted_for)
     raft->hard_state_write = raft_this_write(raft);
 }
 
-void raft_set_role(struct raft *raft, enum raft_role role, const char *reason)
+static const char *const reason_texts[HIVE_REASONS] = {
+    [HIVE_REASON_NEW_CLUSTER] = "new cluster",
+    [HIVE_REASON_ELECTION_TIMEOUT] = "election timeout",
+    [HIVE_REASON_LEADER_ENDED] = "leader process ended",
+    [HIVE_REASON_PRE_VOTE_WON] = "won the pre-vote",
+    [HIVE_REASON_PRE_VOTE_LOST] = "lost the pre-vote",
+    [HIVE_REASON_ELECTION_WON] = "won the election",
+    [HIVE_REASON_ELECTION_LOST] = "lost the election",
+    [HIVE_REASON_NO_MAJORITY] = "no majority",
+    [HIVE_REASON_MAJORITY_LOST] = "lost contact with the majority",
+    [HIVE_REASON_LEADER_FOUND] = "following the leader of this term",
+    [HIVE_REASON_HIGHER_TERM] = "higher term seen",
+    [HIVE_REASON_MUCH_HIGHER_TERM] = "much higher term seen",
+    [HIVE_REASON_TRANSFER] = "leadership transfer",
+    [HIVE_REASON_TRANSFERRED] = "leadership transferred",
+    [HIVE_REASON_NO_VOTE] = "has no vote",
+    [HIVE_REASON_REMOVED] = "removed from the cluster",
+    [HIVE_REASON_DISK_STALLED] = "disk stalled",
+};
+
+void raft_set_role(struct raft *raft, enum raft_role role, enum hive_reason reason)
 {
+    assert(reason_texts[reason]);
     if (raft->transition_count == raft->transition_capacity) {
         raft->transition_capacity = raft->transition_capacity ? raft->transition_capacity * 2 : 4;
         raft->transitions =
@@ -43,7 +64,8 @@ void raft_set_role(struct raft *raft, enum raft_role role, const char *reason)
         (struct raft_transition){.role = role,
                                  .pre_vote = role == RAFT_CANDIDATE && raft->pre_voting,
                                  .term = raft->term,
-                                 .reason = reason};
+                                 .reason = reason_texts[reason],
+                                 .reason_code = reason};
 }
 
 void raft_restart_election_timer(struct raft *raft)
@@ -56,7 +78,7 @@ void raft_restart_election_timer(struct raft *raft)
     raft->random = raft->random * 6364136223846793005U + 1442695040888963407U;
 }
 
-void raft_become_follower(struct raft *raft, raft_term term, raft_id leader, const char *reason)
+void raft_become_follower(struct raft *raft, raft_term term, raft_id leader, enum hive_reason reason)
 {
     assert(term >= raft->term);
     bool has_changed = raft->role != RAFT_FOLLOWER || term > raft->term;
@@ -79,7 +101,7 @@ void raft_become_follower(struct raft *raft, raft_term term, raft_id leader, con
 void raft_follow(struct raft *raft, const struct raft_message *message)
 {
     if (message->term > raft->term || raft->role != RAFT_FOLLOWER)
-        raft_become_follower(raft, message->term, message->from, "following the leader of this term");
+        raft_become_follower(raft, message->term, message->from, HIVE_REASON_LEADER_FOUND);
     raft->leader = message->from;
     raft->leader_contact_ms = raft->now_ms;
     raft->removal_hint = false;

@@ -8,11 +8,11 @@
 void raft_set_hard_state(struct raft *raft, raft_term term, raft_id voted_for);
 
 /* `reason` is shown to people: a short phrase, static. */
-void raft_set_role(struct raft *raft, enum raft_role role, const char *reason);
+void raft_set_role(struct raft *raft, enum raft_role role, enum hive_reason reason);
 
 /* Becomes a follower in `term`, which is not lower than the current one. `leader`: 0 if unknown. The vote is
  * kept if the term stays. */
-void raft_become_follower(struct raft *raft, raft_term term, raft_id leader, const char *reason);
+void raft_become_follower(struct raft *raft, raft_term term, raft_id leader, enum hive_reason reason);
 
 /* Follows the sender of `message`, which leads in a term that is not lower than the current one. */
 void raft_follow(struct raft *raft, const struct raft_message *message);

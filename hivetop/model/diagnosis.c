@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "internal/reason.h"
 #include "model/action.h"
 #include "model/format.h"
 #include "model/model.h"
@@ -350,15 +351,11 @@ static bool append_slow_links(const struct model *model, const struct summary *s
     return true;
 }
 
-#define NO_QUORUM "no contact with a quorum" /* the reason of a queen whose elections do not succeed */
-
 /* The queen has a problem of its own, such as a log that it cannot read, and not only no leader. */
 static bool has_own_reason(const struct hive_health *health)
 {
-    const char *reason = health->reason;
-    size_t last = health->transition_count;
-    return reason[0] && strcmp(reason, NO_QUORUM) != 0 && strcmp(reason, "no leader yet") != 0 &&
-           !(last > 0 && strcmp(reason, health->transitions[last - 1].reason) == 0);
+    enum hive_reason reason = hive_reason_of(health);
+    return health->reason[0] && reason != HIVE_REASON_NO_QUORUM && !hive_reason_is_election_step(reason);
 }
 
 static bool has_own_problem(const struct hive_health *health)
@@ -480,7 +477,7 @@ static bool has_failed_elections(const struct model *model)
 {
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *node = model->nodes[i];
-        if (node->condition == CONDITION_UP && strcmp(node->health.reason, NO_QUORUM) == 0)
+        if (node->condition == CONDITION_UP && hive_reason_of(&node->health) == HIVE_REASON_NO_QUORUM)
             return true;
     }
     return false;

@@ -2,9 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "internal/reason.h"
 #include "model/model_private.h"
-
-#define LOST_MAJORITY "lost contact with the majority" /* the reason that a leader reports */
 
 /* How an event is shown; without a row, it is a step of an election. */
 static const struct {
@@ -104,7 +103,7 @@ static void show_event(struct model *model, const struct hive_event *event, bool
     hive_story_describe(&model->story, event, text, sizeof text);
     if (claim_event(model, event))
         snprintf(text + strlen(text), sizeof text - strlen(text), " by you");
-    if (event->kind == HIVE_EVENT_FOLLOWER && strcmp(event->reason, LOST_MAJORITY) == 0) {
+    if (event->kind == HIVE_EVENT_FOLLOWER && hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST) {
         bool is_old = model_has_newer_leader(model, event->term); /* it was paused, for example: no loss */
         level = is_old ? EVENT_INFO : EVENT_BAD;
         kind = is_old ? EVENT_OTHER : EVENT_LOST;
@@ -222,7 +221,7 @@ static void report_transition(struct model *model, const struct node *node, cons
     else if (now->state == HIVE_RAFT_CANDIDATE)
         events_add(events, time_ms, EVENT_WARNING, EVENT_STEP, node->name, "%s is a candidate in term %llu",
                    node->name, term);
-    else if (before && before->state == HIVE_RAFT_LEADER && strcmp(now->reason, LOST_MAJORITY) == 0)
+    else if (before && before->state == HIVE_RAFT_LEADER && hive_reason_of(now) == HIVE_REASON_MAJORITY_LOST)
         events_add(events, time_ms, EVENT_BAD, EVENT_LOST, node->name,
                    "%s lost the majority and stepped down", node->name);
     else if (now->state == HIVE_RAFT_FOLLOWER && before && before->state == HIVE_RAFT_LEADER)

@@ -8,6 +8,7 @@
 
 #include "hive/buffer.h"
 #include "hive/json.h"
+#include "internal/reason.h"
 #include "model/timeline.h"
 
 /* A leader receives replies from each follower several times a second. After this time without one, the
@@ -80,13 +81,10 @@ static bool is_elsewhere(const struct model *model, const struct node *leader, c
  * leader, it can still vote. */
 static bool refuses_entries(const struct node *node)
 {
-    static const char *const reasons[] = {"disk stalled", "the log lacks entries", "the leader sends entry",
-                                          "too many entries wait for the state machine program"};
-    for (size_t i = 0; node->health.leader[0] && i < sizeof reasons / sizeof *reasons; i++) {
-        if (strncmp(node->health.reason, reasons[i], strlen(reasons[i])) == 0)
-            return true;
-    }
-    return false;
+    enum hive_reason reason = hive_reason_of(&node->health);
+    return node->health.leader[0] &&
+           (reason == HIVE_REASON_DISK_STALLED || reason == HIVE_REASON_ENTRIES_LOST ||
+            reason == HIVE_REASON_ENTRIES_REFUSED);
 }
 
 /* The leader receives replies from this queen. A queen that answers hivetop but not the leader does not help

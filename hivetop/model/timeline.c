@@ -8,6 +8,7 @@
 
 #include "hive/api.h"
 #include "hive/memory.h"
+#include "internal/reason.h"
 
 #define COMMIT_GAP_MS      250   /* between samples */
 #define COMMIT_PATIENCE_MS 10000 /* longer gaps are not interpolated */
@@ -137,7 +138,7 @@ static void take_roles(struct timeline_row *row, const struct hive_health *healt
         enum timeline_state state =
             hive_health_is_pre_vote(health, i) ? TIMELINE_PRE_VOTE : state_of(transition->state);
         spans_add(&row->roles, transition->time_ms - clock_ms, state, transition->term);
-        if (state == TIMELINE_LEADER && i > 0 && strstr(transition[-1].reason, "leadership transfer"))
+        if (state == TIMELINE_LEADER && i > 0 && hive_reason_of(&transition[-1]) == HIVE_REASON_TRANSFER)
             row->roles.items[row->roles.count - 1].is_handed_over =
                 transition[-1].state == HIVE_RAFT_CANDIDATE;
     }

@@ -33,6 +33,8 @@ struct hive_transition {
     enum hive_raft_state state;
     /* Or empty. */
     char reason[HIVE_REASON_BYTES];
+    /* For Hive itself; else 0. It takes the place of padding, so that the layout stays the same. */
+    int reason_code;
 };
 
 struct hive_peer_health {
@@ -120,6 +122,8 @@ struct hive_health {
     /* ---- queens ---- */
 
     enum hive_raft_state raft_state;
+    /* For Hive itself; else 0. It takes the place of padding, so that the layout stays the same. */
+    int reason_code;
     uint64_t term;
     /* The term on its disk: the term is not lower after a restart. */
     uint64_t durable_term;

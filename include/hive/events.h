@@ -67,6 +67,8 @@ struct hive_event {
     int voters;
     /* A short phrase; or empty. */
     char reason[HIVE_EVENT_REASON_BYTES];
+    /* For Hive itself; else 0. It takes the place of padding, so that the layout stays the same. */
+    int reason_code;
 };
 
 /* The fields of an event in JSON. `node` is only written by the launcher. */

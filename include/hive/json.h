@@ -82,7 +82,7 @@ struct hive_json_field {
     bool is_required;
     /* The range of an INT or NUMBER. Both 0: everything from 0 that the member can hold. */
     int64_t min, max;
-    /* Of a CHOICE, in the order of the enum, ending with NULL. */
+    /* Of a CHOICE, in the order of the enum, ending with NULL. An empty first name is null or unknown. */
     const char *const *names;
     /* Of an OBJECT, or of each element of a LIST or MAP. */
     const struct hive_json_field *fields;

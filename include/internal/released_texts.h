@@ -5,10 +5,15 @@
 
 #include <stdbool.h>
 
+#include "internal/reason.h"
+
 /* The "detail" of a task says that its drone could not store all output. */
 bool hive_released_detail_has_lost_output(const char *detail);
 
 /* An attempt that has succeeded can have this "detail". */
 bool hive_released_detail_fits_success(const char *detail);
+
+/* The code for a "reason" of a queen, or NONE. */
+enum hive_reason hive_released_reason(const char *text);
 
 #endif

@@ -127,7 +127,7 @@ MUTANTS = [
     Mutant("removed-leader-counts-itself", "13 removed leader", RAFT + "peers.c",
            "if (raft_is_voter(raft))\n        values[count++] = own;", "values[count++] = own;"),
     Mutant("removed-leader-stays", "13 removed leader", RAFT + "membership.c",
-           'raft_become_follower(raft, raft->term, 0, is_learner ? "has no vote" : "removed from the cluster");',
+           'raft_become_follower(raft, raft->term, 0, is_learner ? HIVE_REASON_NO_VOTE : HIVE_REASON_REMOVED);',
            "(void)is_learner;"),
     Mutant("promoted-far-behind", "13 caught up", RAFT + "membership.c",
            "if (!peer || !raft_catch_up_is_done(raft, peer))", "if (!peer)"),

@@ -74,7 +74,8 @@ PUBLIC = {
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.
 PURE_MODULES = ("raft", "state", "replica", "history")
-PURE_PUBLIC_HEADERS = {"buffer.h", "bytes.h", "error.h", "limits.h", "memory.h", "splitmix.h", "history.h", "linearizable.h"}
+PURE_PUBLIC_HEADERS = {"buffer.h", "bytes.h", "error.h", "limits.h", "memory.h", "splitmix.h", "history.h", "linearizable.h",
+                       "reason.h"}
 PURE_SYSTEM_HEADERS = {
     "assert.h", "errno.h", "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
     "stdlib.h", "string.h",
@@ -260,14 +261,3 @@ def test_comments_have_at_most_110_columns():
 def test_the_list_of_modules_is_complete():
     modules = {os.path.basename(path.rstrip(os.sep)) for path in glob.glob(os.path.join(ROOT, "hive", "*", ""))}
     assert modules == {module for module in BELOW if module.split("/")[0] not in ("main", *FOLDERS_BELOW)}
-
-
-def test_hivetop_knows_the_reasons_that_queens_give():
-    """It recognizes queens that store no entries by the beginning of `reason` in /healthz."""
-    with open(os.path.join(ROOT, "hivetop", "model", "summary.c"), encoding="utf-8") as file:
-        reasons = re.findall(r'"([^"]+)"', re.search(r"reasons\[\] = \{(.*?)\};", file.read(), re.DOTALL)[1])
-    given = ""
-    for name in ("queen/status.c", "replica/replica.c"):
-        with open(os.path.join(ROOT, "hive", name), encoding="utf-8") as file:
-            given += file.read()
-    assert reasons and [reason for reason in reasons if f'"{reason}' not in given] == []
