@@ -125,6 +125,12 @@ static bool is_of_another_cluster(const struct summary *summary, const struct hi
            strcmp(health->log_group, summary->leader->health.log_group) != 0;
 }
 
+/* That is how Raft works, and no problem. If it takes too long, the queen reports another reason. */
+static bool is_electing(const struct hive_health *health)
+{
+    return hive_reason_is_election_step(hive_reason_of(health));
+}
+
 static void explain_queen(const struct model *model, const struct summary *summary, const struct node *node,
                           bool is_own, char *text, size_t bytes)
 {
@@ -132,11 +138,12 @@ static void explain_queen(const struct model *model, const struct summary *summa
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
     const char *reason = peer && strcmp(peer->kind, "joining") == 0 ? "joining"
                          : strcmp(health->standing, "removed") == 0 ? "removed"
+                         : is_electing(health)                      ? ""
                                                                     : health->reason;
     append_faults(model, summary, health, is_own, text, bytes);
     if (reason[0])
         format_append(text, bytes, "%s%s", text[0] ? " " : "", reason);
-    else if (!text[0] && !health->ready)
+    else if (!text[0] && !health->ready && !is_electing(health))
         format_append(text, bytes, "not ready");
     if (is_of_another_cluster(summary, health))
         format_append(text, bytes, "%sbelongs to another cluster than %s", text[0] ? "; " : "",
@@ -173,7 +180,10 @@ static bool explain(const struct model *model, const struct summary *summary, co
         explain_queen(model, summary, node, is_own, text, bytes);
     else
         explain_drone(summary, node, text, bytes);
-    return text[0];
+    bool is_problem = text[0];
+    if (!is_problem && is_electing(&node->health))
+        format_append(text, bytes, "%s", node->health.reason);
+    return is_problem;
 }
 
 bool diagnosis_of_node(const struct model *model, const struct summary *summary, const struct node *node,

@@ -1,6 +1,7 @@
 /* What the second line of the screen says, in each situation that a user should recognize at a glance. */
 #include "hivetop/model/diagnosis.h"
 #include "hivetop/model/format.h"
+#include "internal/reason.h"
 #include "unit/hivetop/fixture.h"
 
 static void fail_nodes(struct model *model, const char *names)
@@ -844,4 +845,18 @@ TEST(causes_that_do_not_fit_without_the_effect_either_are_left_out)
     health->warnings[1] = (struct hive_warning){"tasks-failing", "crashing-web does not stay up"};
     health->warning_count = 2;
     assert_shows(scene, "! DEGRADED  a task has been waiting for a drone for 75 s ...");
+}
+
+TEST(steps_of_an_election_are_no_problems)
+{
+    struct hive_health *health = &fixture_node(calm_model(scene, 3, 1), "q2")->health;
+    health->ready = false;
+    health->leader[0] = '\0';
+    snprintf(health->reason, sizeof health->reason, "higher term seen"); /* an older queen sends no code */
+    assert_shows(scene, "WELL  all queens");
+    snprintf(health->reason, sizeof health->reason, "other words");
+    health->reason_code = HIVE_REASON_ELECTION_TIMEOUT;
+    assert_shows(scene, "WELL  all queens");
+    health->reason_code = HIVE_REASON_NO_QUORUM;
+    assert_shows(scene, "q2: other words");
 }
