@@ -236,19 +236,19 @@ static void draw_step(struct cells *cells, int column, int row, int code, const 
     cells_put(cells, column + 2, row, cells_width(word), STYLE_NORMAL, word);
 }
 
-/* Returns the columns that are left for the text. */
-static int draw_hint(const struct hint *hint, struct cells *cells, struct area area, int least)
+/* Returns the columns that are left for the text. The next key is shown only if that leaves `wanted`. */
+static int draw_hint(const struct hint *hint, struct cells *cells, struct area area, int least, int wanted)
 {
     static const char then[] = ", then ";
     char word[sizeof hint->word + sizeof then];
     if (!hint->code)
         return area.columns;
-    int spare = area.columns - least - 2 - cells_width(hint->word);
+    int room = area.columns - 2 - cells_width(hint->word);
     int next = hint->next_code ? 2 + cells_width(hint->next_word) : 0;
-    if (spare < cells_width(then) + next)
+    if (room < least || room - cells_width(then) - next - 2 < wanted)
         next = 0;
     snprintf(word, sizeof word, "%s%s", hint->word, next ? then : "");
-    if (spare < 0)
+    if (room < least)
         word[strcspn(word, " ")] = '\0'; /* only the verb */
     int left = area.columns - 2 - cells_width(word) - next;
     draw_step(cells, area.column + left, area.row, hint->code, word);
@@ -305,15 +305,16 @@ void view_alert(const struct view *view, struct cells *cells, struct area area)
     if (area.rows < 1)
         return;
     find_hint(view, diagnosis, &hint);
-    int right = draw_hint(&hint, cells, area, TEXT_COLUMNS), used = 0;
-    if (view->is_past)
-        used = cells_put(cells, area.column, area.row, right, STYLE_NORMAL, " now: ");
     if (diagnosis->label && diagnosis->label[0])
         snprintf(label, sizeof label, "%s%s ", looks[diagnosis->severity].sign, diagnosis->label);
-    used +=
-        cells_put(cells, area.column + used, area.row, right - used, looks[diagnosis->severity].style, label);
     char text[DIAGNOSIS_TEXT_BYTES + HIVE_ADDRESS_BYTES + 16];
     write_sentence(view, diagnosis, 0, text, sizeof text);
+    int right = draw_hint(&hint, cells, area, TEXT_COLUMNS, cells_width(label) + 1 + cells_width(text)),
+        used = 0;
+    if (view->is_past)
+        used = cells_put(cells, area.column, area.row, right, STYLE_NORMAL, " now: ");
+    used +=
+        cells_put(cells, area.column + used, area.row, right - used, looks[diagnosis->severity].style, label);
     /* If not even the first cause fits behind the effect, the effect is left out. */
     size_t causes_at = diagnosis->causes_at;
     if (causes_at && !fit_causes(diagnosis, text, causes_at, right - used - 1)) {
