@@ -12,5 +12,5 @@ def test_role_changes_and_a_lost_quorum_have_codes(start_cluster):
     killed, survivor = cluster.queens
     killed.kill()
     await_(lambda: survivor.health()["reason_code"] == "no-quorum", "its elections fail")
-    pre_votes = [event for event in survivor.request("GET", "/events").json["events"] if event["event"] == "pre-vote"]
+    pre_votes = [event for event in survivor.call("GET", "/events").json()["events"] if event["event"] == "pre-vote"]
     assert pre_votes and {event["reason_code"] for event in pre_votes} <= {"new-cluster", "election-timeout", "leader-ended"}

@@ -33,7 +33,7 @@ BELOW = {
     "queen": COMMON | CORE | {"faults", "replica", "io"},
     "scheduler": COMMON | {"state", "faults", "queen"},
     "datagram": COMMON | CORE | {"replica", "io"},
-    "api": COMMON | CORE | {"faults", "io", "queen", "scheduler", "supervisor", "drone", "node"},
+    "api": COMMON | CORE | {"faults", "io", "queen", "scheduler", "supervisor", "drone"},
     "node": COMMON | CORE | {"faults", "queen", "scheduler", "supervisor", "drone", "api"},
     "cli": COMMON | CORE | {"queen", "datagram", "api"},
     "main": COMMON | {"supervisor", "node", "cli"},
@@ -59,6 +59,8 @@ FOLDERS_BELOW = {
         "daemon": {"process", "control", "hosts", "cluster"},
         "chaos": {"control", "session"},
         "lessons": {"process", "control", "session", "cluster"},
+        "start": {"process", "session", "cluster", "daemon"},
+        "run": {"process", "start", "chaos"},
         "verbs": {"process", "control", "hosts", "session", "cluster"},
     },
 }
@@ -261,3 +263,9 @@ def test_comments_have_at_most_110_columns():
 def test_the_list_of_modules_is_complete():
     modules = {os.path.basename(path.rstrip(os.sep)) for path in glob.glob(os.path.join(ROOT, "hive", "*", ""))}
     assert modules == {module for module in BELOW if module.split("/")[0] not in ("main", *FOLDERS_BELOW)}
+
+
+def test_the_folders_of_hivetop_need_all_that_they_may_include():
+    for folder, below in FOLDERS_BELOW["hivetop"].items():
+        included = {name.split("/")[0] for path in sources(f"hivetop/{folder}") for _, name in includes_of(path)}
+        assert below <= included, folder

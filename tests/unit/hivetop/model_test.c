@@ -61,9 +61,9 @@ TEST(a_leader_without_majority_is_an_event)
     struct model *model = calm_model(scene, 3, 0);
     struct hive_health health = {.ready = false, .mode = HIVE_MODE_QUEEN, .pid = 4711, .transition_count = 2};
     health.transitions = hive_calloc(2, sizeof *health.transitions);
-    health.transitions[0] = (struct hive_transition){FIXTURE_UNIX_MS - 900, 9, HIVE_RAFT_LEADER, "won"};
+    health.transitions[0] = (struct hive_transition){FIXTURE_UNIX_MS - 900, 9, HIVE_RAFT_LEADER, "won", 0};
     health.transitions[1] =
-        (struct hive_transition){FIXTURE_UNIX_MS, 9, HIVE_RAFT_FOLLOWER, "lost contact with the majority"};
+        (struct hive_transition){FIXTURE_UNIX_MS, 9, HIVE_RAFT_FOLLOWER, "lost contact with the majority", 0};
     model_take_health(model, fixture_node(model, "q1"), &health, 1000);
     assert_int_equal(count_events(model, "q1 lost the majority and stepped down"), 1);
 }

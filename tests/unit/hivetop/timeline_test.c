@@ -36,8 +36,8 @@ TEST(roles_are_known_from_before_the_first_poll)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 0, 7, 9000,
-           TRANSITIONS({-9000, 0, HIVE_RAFT_FOLLOWER, ""}, {-5500, 1, HIVE_RAFT_CANDIDATE, ""},
-                       {-5400, 1, HIVE_RAFT_LEADER, ""}));
+           TRANSITIONS({-9000, 0, HIVE_RAFT_FOLLOWER, "", 0}, {-5500, 1, HIVE_RAFT_CANDIDATE, "", 0},
+                       {-5400, 1, HIVE_RAFT_LEADER, "", 0}));
     check(&timeline, Q1, 0, 1000, "   ---C######");
     check(&timeline, Q1, -5000, 1000, "  ---C#"); /* the past, as it was */
     check(&timeline, Q1, 0, 5000, " C##");
@@ -48,10 +48,10 @@ TEST(roles_are_known_from_before_the_first_poll)
 TEST(an_election_between_two_polls_shows)
 {
     struct timeline timeline = {0};
-    answer(&timeline, Q1, 0, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, ""}));
+    answer(&timeline, Q1, 0, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, "", 0}));
     answer(&timeline, Q1, 5000, 7, 0,
-           TRANSITIONS({0, 3, HIVE_RAFT_LEADER, ""}, {2300, 3, HIVE_RAFT_FOLLOWER, ""},
-                       {2400, 4, HIVE_RAFT_CANDIDATE, ""}, {2400, 4, HIVE_RAFT_LEADER, ""}));
+           TRANSITIONS({0, 3, HIVE_RAFT_LEADER, "", 0}, {2300, 3, HIVE_RAFT_FOLLOWER, "", 0},
+                       {2400, 4, HIVE_RAFT_CANDIDATE, "", 0}, {2400, 4, HIVE_RAFT_LEADER, "", 0}));
     check(&timeline, Q1, 5000, 1000, "##C###");
     timeline_finish(&timeline);
 }
@@ -60,8 +60,8 @@ TEST(a_pre_vote_is_no_election)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 5000, 7, 5000,
-           TRANSITIONS({0, 3, HIVE_RAFT_FOLLOWER, ""}, {2300, 3, HIVE_RAFT_CANDIDATE, ""},
-                       {3300, 4, HIVE_RAFT_CANDIDATE, ""}, {3400, 4, HIVE_RAFT_LEADER, ""}));
+           TRANSITIONS({0, 3, HIVE_RAFT_FOLLOWER, "", 0}, {2300, 3, HIVE_RAFT_CANDIDATE, "", 0},
+                       {3300, 4, HIVE_RAFT_CANDIDATE, "", 0}, {3400, 4, HIVE_RAFT_LEADER, "", 0}));
     check(&timeline, Q1, 5000, 1000, "--pC##");
     timeline_finish(&timeline);
 }
@@ -71,10 +71,12 @@ TEST(a_pre_vote_stays_one_when_the_term_before_it_is_no_longer_reported)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 3000, 7, 5000,
-           TRANSITIONS({300, 3, HIVE_RAFT_CANDIDATE, "election timeout"}, {400, 3, HIVE_RAFT_FOLLOWER, ""}));
+           TRANSITIONS({300, 3, HIVE_RAFT_CANDIDATE, "election timeout", 0},
+                       {400, 3, HIVE_RAFT_FOLLOWER, "", 0}));
     check(&timeline, Q1, 3000, 1000, "p---");
     answer(&timeline, Q2, 3000, 7, 5000,
-           TRANSITIONS({300, 3, HIVE_RAFT_CANDIDATE, "won the pre-vote"}, {400, 3, HIVE_RAFT_FOLLOWER, ""}));
+           TRANSITIONS({300, 3, HIVE_RAFT_CANDIDATE, "won the pre-vote", 0},
+                       {400, 3, HIVE_RAFT_FOLLOWER, "", 0}));
     check(&timeline, Q2, 3000, 1000, "C---");
     timeline_finish(&timeline);
 }
@@ -82,13 +84,13 @@ TEST(a_pre_vote_stays_one_when_the_term_before_it_is_no_longer_reported)
 TEST(a_process_that_does_not_answer_has_no_role)
 {
     struct timeline timeline = {0};
-    answer(&timeline, Q1, 0, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, ""}));
+    answer(&timeline, Q1, 0, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, "", 0}));
     timeline_take_presence(&timeline, Q1, TIMELINE_PAUSED, START + 2000);
-    answer(&timeline, Q1, 4000, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, ""}));
+    answer(&timeline, Q1, 4000, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, "", 0}));
     timeline_take_presence(&timeline, Q1, TIMELINE_SILENT, START + 6000);
     check(&timeline, Q1, 7000, 1000, "##zz##??");
     answer(&timeline, Q1, 8000, 7, 0,
-           TRANSITIONS({0, 3, HIVE_RAFT_LEADER, ""})); /* but did not lead, perhaps */
+           TRANSITIONS({0, 3, HIVE_RAFT_LEADER, "", 0})); /* but did not lead, perhaps */
     timeline_take_presence(&timeline, Q1, TIMELINE_DOWN, START + 9000);
     check(&timeline, Q1, 10000, 1000, "##zz##??#xx");
     timeline_finish(&timeline);
@@ -97,12 +99,14 @@ TEST(a_process_that_does_not_answer_has_no_role)
 TEST(a_new_process_reports_when_it_was_started)
 {
     struct timeline timeline = {0};
-    answer(&timeline, Q1, 0, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, ""}));
+    answer(&timeline, Q1, 0, 7, 0, TRANSITIONS({0, 3, HIVE_RAFT_LEADER, "", 0}));
     timeline_take_presence(&timeline, Q1, TIMELINE_DOWN, START + 2000);
     timeline_take_presence(&timeline, Q1, TIMELINE_SILENT, START + 5000);
-    answer(&timeline, Q1, 7000, 8, 3000, TRANSITIONS({5100, 3, HIVE_RAFT_FOLLOWER, ""})); /* read its log */
+    answer(&timeline, Q1, 7000, 8, 3000,
+           TRANSITIONS({5100, 3, HIVE_RAFT_FOLLOWER, "", 0})); /* read its log */
     check(&timeline, Q1, 7000, 1000, "##xx----");
-    answer(&timeline, Q1, 10000, 9, 500, TRANSITIONS({9500, 3, HIVE_RAFT_FOLLOWER, ""})); /* no poll failed */
+    answer(&timeline, Q1, 10000, 9, 500,
+           TRANSITIONS({9500, 3, HIVE_RAFT_FOLLOWER, "", 0})); /* no poll failed */
     check(&timeline, Q1, 10000, 1000, "##xx-----x-");
     timeline_finish(&timeline);
 }
@@ -123,10 +127,10 @@ TEST(terms_begin_with_the_first_queen_in_them)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 1000, 7, 9000,
-           TRANSITIONS({-9000, 1, HIVE_RAFT_LEADER, ""}, {300, 3, HIVE_RAFT_FOLLOWER, ""}));
+           TRANSITIONS({-9000, 1, HIVE_RAFT_LEADER, "", 0}, {300, 3, HIVE_RAFT_FOLLOWER, "", 0}));
     answer(&timeline, Q2, 1000, 8, 9000,
-           TRANSITIONS({-8000, 1, HIVE_RAFT_FOLLOWER, ""}, {-10, 2, HIVE_RAFT_CANDIDATE, ""},
-                       {200, 3, HIVE_RAFT_CANDIDATE, ""}, {260, 3, HIVE_RAFT_LEADER, ""}));
+           TRANSITIONS({-8000, 1, HIVE_RAFT_FOLLOWER, "", 0}, {-10, 2, HIVE_RAFT_CANDIDATE, "", 0},
+                       {200, 3, HIVE_RAFT_CANDIDATE, "", 0}, {260, 3, HIVE_RAFT_LEADER, "", 0}));
     check_terms(&timeline, 1000, 4, "t1:-9000 t2:-10 t3:200 ");
     check_terms(&timeline, 0, 4, "t1:-9000 t2:-10 ");
     check_terms(&timeline, 1000, 2, "t2:-10 t3:200 ");
@@ -137,9 +141,9 @@ TEST(candidates_in_a_row_are_one_election)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 10000, 7, 10000,
-           TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, ""}, {1300, 2, HIVE_RAFT_CANDIDATE, ""},
-                       {1700, 3, HIVE_RAFT_CANDIDATE, ""}, {1800, 3, HIVE_RAFT_LEADER, ""},
-                       {9000, 4, HIVE_RAFT_CANDIDATE, ""}));
+           TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, "", 0}, {1300, 2, HIVE_RAFT_CANDIDATE, "", 0},
+                       {1700, 3, HIVE_RAFT_CANDIDATE, "", 0}, {1800, 3, HIVE_RAFT_LEADER, "", 0},
+                       {9000, 4, HIVE_RAFT_CANDIDATE, "", 0}));
     assert_true(timeline_election_before(&timeline, START + 10000) == START + 9000);
     assert_true(timeline_election_before(&timeline, START + 9000) == START + 1000);
     assert_true(timeline_election_before(&timeline, START + 1000) == 0);
@@ -153,11 +157,11 @@ TEST(a_win_ends_an_election)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 10000, 7, 10000,
-           TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, ""}, {1000, 1, HIVE_RAFT_LEADER, ""},
-                       {1400, 1, HIVE_RAFT_FOLLOWER, ""}, {2200, 4, HIVE_RAFT_CANDIDATE, ""}));
+           TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, "", 0}, {1000, 1, HIVE_RAFT_LEADER, "", 0},
+                       {1400, 1, HIVE_RAFT_FOLLOWER, "", 0}, {2200, 4, HIVE_RAFT_CANDIDATE, "", 0}));
     answer(&timeline, Q2, 10000, 8, 10000,
-           TRANSITIONS({1500, 2, HIVE_RAFT_CANDIDATE, ""}, {1700, 3, HIVE_RAFT_CANDIDATE, ""},
-                       {1700, 3, HIVE_RAFT_LEADER, ""}));
+           TRANSITIONS({1500, 2, HIVE_RAFT_CANDIDATE, "", 0}, {1700, 3, HIVE_RAFT_CANDIDATE, "", 0},
+                       {1700, 3, HIVE_RAFT_LEADER, "", 0}));
     assert_int_equal(timeline_election_before(&timeline, START + 10000), START + 2200);
     assert_int_equal(timeline_election_before(&timeline, START + 2200), START + 1500);
     assert_int_equal(timeline_election_before(&timeline, START + 1500), START + 1000);
@@ -219,15 +223,15 @@ TEST(the_timeline_is_limited_in_time_and_number)
     uint64_t term = 1;
     char address[HIVE_ADDRESS_BYTES];
     for (; at_ms < 900 * TIMELINE_COMMITS; at_ms += 300)
-        answer(&timeline, Q1, at_ms, 7, 0, TRANSITIONS({at_ms, term++, HIVE_RAFT_LEADER, ""}));
+        answer(&timeline, Q1, at_ms, 7, 0, TRANSITIONS({at_ms, term++, HIVE_RAFT_LEADER, "", 0}));
     assert_int_equal(timeline.rows[0].roles.count, TIMELINE_SPANS);
     assert_in_range(timeline.commit_count, 1, TIMELINE_COMMITS);
     at_ms += 2 * TIMELINE_KEPT_MS;
-    answer(&timeline, Q1, at_ms, 7, 0, TRANSITIONS({at_ms, term, HIVE_RAFT_LEADER, ""}));
+    answer(&timeline, Q1, at_ms, 7, 0, TRANSITIONS({at_ms, term, HIVE_RAFT_LEADER, "", 0}));
     assert_int_equal(timeline.rows[0].roles.count, 2);
     for (int i = 0; i < 2 * TIMELINE_ROWS; i++) {
         snprintf(address, sizeof address, "127.0.0.1:%d", 9000 + i);
-        answer(&timeline, address, at_ms + i, 7, 0, TRANSITIONS({at_ms, term, HIVE_RAFT_LEADER, ""}));
+        answer(&timeline, address, at_ms + i, 7, 0, TRANSITIONS({at_ms, term, HIVE_RAFT_LEADER, "", 0}));
     }
     assert_int_equal(timeline.count, TIMELINE_ROWS);
     check(&timeline, address, at_ms + 2 * TIMELINE_ROWS, 1000, "#");
