@@ -580,7 +580,7 @@ TEST(a_short_line_has_the_effect_and_the_first_cause)
 {
     calm_model(scene, 5, 3);
     fail_nodes(&scene->model, "q2q4d1");
-    assert_shows_at(scene, 90, 24, "one more failure stops all writes: q2 and q4 are down ...");
+    assert_shows_at(scene, 86, 24, "one more failure stops all writes: q2 and q4 are down ...");
     assert_shows_at(scene, 60, 15, "! AT RISK  q2 and q4 are down, d1 is down");
 }
 
