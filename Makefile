@@ -171,7 +171,7 @@ $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	@mkdir -p $(@D)
 	@printf '%s\n' 'prefix=' 'Name: hive' 'Description: A queen of a Hive cluster inside another program' \
 	  'Version: $(VERSION)' 'Cflags: -I$${prefix}/include' \
-	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive' 'Libs.private: -lm -pthread' 'Requires: libuv' \
+	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv' \
 	  'Requires.private: $(filter-out libuv,$(PACKAGES))' > $@
 
 $(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(COMMON)
