@@ -12,6 +12,7 @@ from containers import pack_programs
 from test_build import VARIANT
 
 UNSHARE = ["unshare", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+CHROOT = shutil.which("chroot") or "/usr/sbin/chroot"  # not in the PATH of all users
 MOUNT = "mount --rbind /proc proc && mount --rbind /dev dev"
 
 
@@ -31,7 +32,7 @@ def packed(tmp_path_factory):
 
     def command(program, *arguments):
         script = f'cd {root} && {MOUNT} && HOME=/tmp LC_ALL=C.UTF-8 XDG_STATE_HOME=/tmp exec "$0" . "$@"'
-        return [*UNSHARE, "sh", "-c", script, shutil.which("chroot"), f"/hive/bin/{program}", *arguments]
+        return [*UNSHARE, "sh", "-c", script, CHROOT, f"/hive/bin/{program}", *arguments]
 
     return command
 

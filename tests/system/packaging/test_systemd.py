@@ -86,6 +86,7 @@ def test_a_queen_without_a_majority_does_not_wait_for_ever(watched):
     for queen in cluster.queens:
         queen.start()
     cluster.await_leader()
+    manager.await_line("READY=1")  # the socket holds only a few messages
     cluster.stop()
     manager.await_line("STOPPING=1")
     cluster.queens[0].start()

@@ -76,7 +76,7 @@ def test_a_key_with_a_passphrase_is_refused_with_advice(authority):
 
 def test_a_missing_intermediate_certificate_is_named_and_can_be_added(authority, start_cluster):
     root = authority.path
-    _, authority.path, _, authority.key, _, _ = authority.options("middle", extension="basicConstraints=CA:TRUE")
+    _, authority.path, _, authority.key, _, _ = authority.options("middle", extension="basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign")
     options = [*authority.options()[:-1], root]
     assert "an intermediate CA whose certificate must follow it" in refusal_at_the_start(options)
     with open(options[1], "ab") as chain:

@@ -448,9 +448,10 @@ static void a_place_for_the_log_is_demanded(void **state)
     assert_non_null(strstr(error.message, "--data-dir"));
     configure_well("hive --queen --data-dir /tmp/somewhere");
     assert_string_equal(config.data_directory, "/tmp/somewhere");
-    setenv("HOME", "/home/someone", 1);
+    setenv("HOME", directory, 1);
     configure_well("hive --queen");
-    assert_string_equal(config.data_directory, "/home/someone/.local/state/hive/nodes/127.0.0.1_8080");
+    assert_memory_equal(config.data_directory, directory, strlen(directory));
+    assert_string_equal(config.data_directory + strlen(directory), "/.local/state/hive/nodes/127.0.0.1_8080");
     if (home)
         setenv("HOME", home, 1);
     free(home);
