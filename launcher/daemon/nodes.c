@@ -86,6 +86,22 @@ static struct node *create(struct nodes *nodes, enum hive_role role)
     return node;
 }
 
+/* Newer versions of libcurl create no client without some free descriptors, and that would abort. */
+static int create_client(struct nodes *nodes, struct hive_error *error)
+{
+    enum { NEEDED = 4 };
+    int spare[NEEDED], count = 0;
+    while (count < NEEDED && (spare[count] = dup(STDERR_FILENO)) >= 0)
+        count++;
+    bool is_short = count < NEEDED && errno == EMFILE;
+    while (count > 0)
+        close(spare[--count]);
+    if (is_short)
+        return hive_error_set(error, -EMFILE, "cannot poll the nodes: %s", strerror(EMFILE));
+    nodes->client = hive_http_client_create();
+    return 0;
+}
+
 int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_command_options *command,
                struct report *report, struct hive_error *error)
 {
@@ -95,7 +111,6 @@ int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_c
         .cluster_file = cluster_file,
         .command = command,
         .report = report,
-        .client = hive_http_client_create(),
         .items = hive_calloc(cluster_file->node_count, sizeof *nodes->items),
     };
     cluster_file->event_count = 0; /* of an earlier run */
@@ -103,7 +118,9 @@ int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_c
     cluster_file->slow = 0;
     for (size_t i = 0; i < cluster_file->node_count; i++)
         nodes->items[i] = create(nodes, cluster_file->nodes[i].role);
-    int result = hive_cluster_file_token(cluster_file, nodes->token, error);
+    int result = create_client(nodes, error);
+    if (!result)
+        result = hive_cluster_file_token(cluster_file, nodes->token, error);
     return result ? result
                   : hosts_open(cluster_file, command->hive, command->backup, &command->ssh,
                                command->is_insecure, report, &nodes->hosts, error);
