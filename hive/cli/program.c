@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 
+#include "cli/files.h"
 #include "cli/wait.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
@@ -79,6 +80,8 @@ const struct hive_option cli_run_options[] = {
      .argument = "FILE",
      .completion = "file",
      .help = "The same for each NAME=VALUE line in FILE; --env takes precedence"},
+    {OPTION("copy", TEXTS, copies, "FILE[:PATH]"), .completion = "file",
+     .help = "Copy a local file or directory into the working directory; can be repeated, up to 40 KiB"},
     {.name = "cwd",
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct run, cwd),
@@ -191,6 +194,8 @@ const struct hive_option cli_update_options[] = {
      .help = "Add or change an environment variable; can be repeated"},
     {OPTION("env-file", TEXTS, env_files, "FILE"), .completion = "file",
      .help = "The same for each NAME=VALUE line in FILE; --env takes precedence"},
+    {OPTION("copy", TEXTS, copies, "FILE[:PATH]"), .completion = "file",
+     .help = "Add or replace a file in the working directory, or those of a directory; can be repeated"},
     {OPTION("cwd", STRING, cwd, "DIR"),
      .help = "Working directory on the drone, or in the container"},
     {OPTION("user", STRING, user, "USER"), .letter = 'u',
@@ -518,6 +523,10 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
     keep_options(exec, old);
     drop_replaced_ports(run, exec);
     drop_replaced_check(run, exec);
+    struct hive_error error;
+    for (size_t i = 0; i < run->copies.count && !wrong; i++)
+        if (cli_files_add(exec, NULL, run->copies.items[i], &error))
+            wrong = error.message;
     if (run->replicas)
         cJSON_AddNumberToObject(json, "replicas", (double)run->replicas);
     bool is_restarted_always = run->restart == 0 || strcmp(restart_names[run->restart], "always") == 0;
@@ -549,7 +558,8 @@ bool cli_program_has_description(const struct run *run, size_t first)
            run->check_http || run->check_tcp || run->check_port || run->check_timeout_ms ||
            run->start_timeout_ms || run->image || run->rootfs || run->network || run->cpus ||
            run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas || run->restart ||
-           run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0;
+           run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0 ||
+           run->copies.count;
 }
 
 char *cli_program_read_body(const struct run *run, size_t first)
@@ -594,4 +604,5 @@ void cli_program_finish(struct run *run)
     hive_strings_finish(&run->ports);
     hive_strings_finish(&run->labels);
     hive_strings_finish(&run->volumes);
+    hive_strings_finish(&run->copies);
 }

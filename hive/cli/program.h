@@ -10,7 +10,7 @@ struct run {
     const char *check, *check_http, *check_port;
     bool check_tcp;
     int64_t check_timeout_ms, start_timeout_ms; /* 0: not given */
-    struct hive_strings env, env_files, volumes;
+    struct hive_strings env, env_files, volumes, copies;
     struct hive_strings ports, labels;
     const char *cpus;
     int64_t timeout_ms, grace_ms; /* grace_ms -1: the default */

@@ -17,6 +17,7 @@
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "internal/task_files.h"
 #include "supervisor/exec_spec.h"
 #include "supervisor/supervisor.h"
 #include "supervisor/task_directory.h"
@@ -29,6 +30,9 @@
 
 /* Where a container finds its lasting directory. */
 #define DATA_MOUNT "/hive-data"
+
+/* The working directory of a container that has files and names none. */
+#define FILES_MOUNT "/hive-files"
 
 static void add_word(cJSON *argv, const char *word)
 {
@@ -80,14 +84,11 @@ static int check_rest(const cJSON *spec, struct hive_error *error)
 {
     cJSON *exec = begin_exec(spec);
     const cJSON *env = cJSON_GetObjectItemCaseSensitive(spec, "env"), *variable;
-    const cJSON *cwd = cJSON_GetObjectItemCaseSensitive(spec, "cwd"),
-                *user = cJSON_GetObjectItemCaseSensitive(spec, "user");
+    const cJSON *user = cJSON_GetObjectItemCaseSensitive(spec, "user");
     struct exec_spec read;
     add_word(cJSON_AddArrayToObject(exec, "argv"), "engine");
     if (env)
         cJSON_AddItemToObject(exec, "env", cJSON_Duplicate(env, true));
-    if (cwd)
-        cJSON_AddItemToObject(exec, "cwd", cJSON_Duplicate(cwd, true));
     if (user)
         cJSON_AddItemToObject(exec, "user", cJSON_Duplicate(user, true));
     int result = exec_spec_read(exec, &read, error);
@@ -114,7 +115,7 @@ int container_check(const cJSON *spec, struct hive_error *error)
 {
     static const char *const known[] = {
         "image", "rootfs", "argv", "env", "cwd", "user", "mounts", "network", EXEC_SPEC_SHARED_FIELDS, NULL};
-    const char *image = NULL, *rootfs = NULL, *network = "host";
+    const char *image = NULL, *rootfs = NULL, *network = "host", *cwd = "/";
     const cJSON *mount;
     if (!cJSON_IsObject(spec))
         return hive_error_set(error, -EINVAL, "\"container\" must be an object with \"image\"");
@@ -122,6 +123,7 @@ int container_check(const cJSON *spec, struct hive_error *error)
         return -EINVAL;
     if (hive_json_string(spec, "image", &image, error) == -EINVAL ||
         hive_json_string(spec, "rootfs", &rootfs, error) == -EINVAL ||
+        hive_json_string(spec, "cwd", &cwd, error) == -EINVAL ||
         hive_json_string(spec, "network", &network, error) == -EINVAL)
         return -EINVAL;
     if (!image == !rootfs)
@@ -129,6 +131,8 @@ int container_check(const cJSON *spec, struct hive_error *error)
     /* None may be taken for an option of the engine. */
     if ((image && (!*image || *image == '-')) || !*network || *network == '-')
         return hive_error_set(error, -EINVAL, "\"image\" and \"network\" must be names");
+    if (*cwd != '/')
+        return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");
     if (rootfs && *rootfs != '/')
         return hive_error_set(error, -EINVAL, "\"rootfs\" must be an absolute path");
     if (rootfs && cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(spec, "argv")) == 0)
@@ -217,6 +221,30 @@ static void add_limits(cJSON *argv, const cJSON *spec)
     }
 }
 
+static void mount_work(cJSON *argv, const char *directory, const char *target, const char *path)
+{
+    char *mount = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY "/%s:%s/%s:z", directory, path, target, path);
+    add_option(argv, "--volume", mount);
+    free(mount);
+}
+
+/* The supervisor writes the files. In a directory of the image, they are mounted one by one, which hides
+ * nothing else. */
+static void add_working_directory(cJSON *argv, const cJSON *spec, const char *directory)
+{
+    const cJSON *files = hive_json_find(spec, "files"), *file;
+    const char *cwd;
+    if (hive_json_string(spec, "cwd", &cwd, NULL) == 0) {
+        add_option(argv, "--workdir", cwd);
+        cJSON_ArrayForEach(file, files) {
+            mount_work(argv, directory, cwd, hive_task_file_path(file));
+        }
+    } else if (cJSON_GetArraySize(files)) {
+        add_option(argv, "--workdir", FILES_MOUNT);
+        mount_work(argv, directory, FILES_MOUNT, "");
+    }
+}
+
 /* Writes a shell script that gets the container's name as $0. */
 static int write_script(const char *script, const char *container, const char *directory, const char *file)
 {
@@ -250,8 +278,7 @@ static int write_scripts(const char *engine, const char *container, const char *
 int container_write(const cJSON *spec, const char *engine, const char *run_arguments, const char *data,
                     const char *directory)
 {
-    const char *cwd = NULL, *user = NULL, *network = "host", *image = NULL,
-               *base = strrchr(directory, '/') + 1;
+    const char *user = NULL, *network = "host", *image = NULL, *base = strrchr(directory, '/') + 1;
     cJSON *exec = begin_exec(spec), *argv = cJSON_AddArrayToObject(exec, "argv");
     const cJSON *item;
     char digest[HIVE_DIGEST_BYTES];
@@ -282,8 +309,7 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
         add_option(argv, "--volume", mount);
         free(mount);
     }
-    if (hive_json_string(spec, "cwd", &cwd, NULL) == 0)
-        add_option(argv, "--workdir", cwd);
+    add_working_directory(argv, spec, directory);
     if (hive_json_string(spec, "user", &user, NULL) == 0)
         add_option(argv, "--user", user);
     add_limits(argv, spec);

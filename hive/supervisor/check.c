@@ -107,6 +107,7 @@ static _Noreturn void become_command(const struct launch *launch, int output)
     struct exec_spec spec = *launch->spec;
     struct launch checker = *launch;
     spec.argv = argv;
+    spec.files = NULL; /* the program may have changed them */
     checker.spec = &spec;
     checker.is_container = false;
     enum start_step step = launch_become(&checker, output);

@@ -9,6 +9,7 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/task_files.h"
 
 #define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
 #define GRACE_MS    10000
@@ -223,6 +224,17 @@ static int check_policy(const cJSON *json, const struct exec_spec *spec, struct 
     return 0;
 }
 
+static int read_files(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    if (hive_json_array(json, "files", &spec->files, error) == -EINVAL)
+        return -EINVAL;
+    if (spec->cwd && cJSON_GetArraySize(spec->files))
+        return hive_error_set(
+            error, -EINVAL,
+            "a program with \"files\" runs in its own directory, so it cannot have a \"cwd\"");
+    return hive_task_files_check(spec->files, error);
+}
+
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
     static const char *const known[] = {"argv", "env", "cwd", "user", EXEC_SPEC_SHARED_FIELDS, NULL};
@@ -241,7 +253,7 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
     if (has_duplicate(spec->ports))
         return hive_error_set(error, -EINVAL, "\"ports\" cannot have a name twice");
-    if (check_port_variables(spec, error))
+    if (check_port_variables(spec, error) || read_files(json, spec, error))
         return -EINVAL;
     if (spec->cwd && spec->cwd[0] != '/')
         return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");

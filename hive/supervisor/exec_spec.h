@@ -18,7 +18,8 @@
 /* The fields that have the same meaning for a container. */
 #define EXEC_SPEC_SHARED_FIELDS                                                                              \
     "timeout_s", "grace_s", "ports", "cpus", "memory_mb", "labels", "placement", "check", "check_http",      \
-        "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data", "lost_after_s"
+        "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data", "lost_after_s",    \
+        "files"
 
 /* The variable with the path of a lasting directory. */
 #define EXEC_SPEC_DATA "HIVE_DATA"
@@ -51,6 +52,8 @@ struct exec_spec {
     int64_t grace_ms;
     /* The names of ports that the drone chooses, as an array; or NULL. */
     const cJSON *ports;
+    /* For its own directory (internal/task_files.h); or NULL. */
+    const cJSON *files;
     struct check_spec check;
     /* Reserved on the drone, and the program's limits if the drone can set any; 0: none. */
     int64_t cpus_milli, memory_mb;

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "hive/memory.h"
+#include "internal/task_files.h"
 #include "supervisor/cgroup.h"
 
 #define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
@@ -90,6 +91,15 @@ static void reset_signals(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
+/* A container may have any user. Others cannot pass the task's directory above. False, and errno. */
+static bool write_files(const struct launch *launch)
+{
+    if (launch->is_container && chmod(".", 0777) < 0)
+        return false;
+    errno = -hive_task_files_write(launch->spec->files);
+    return !errno;
+}
+
 enum start_step launch_become(const struct launch *launch, int output)
 {
     const struct exec_spec *spec = launch->spec;
@@ -114,6 +124,8 @@ enum start_step launch_become(const struct launch *launch, int output)
     if (spec->user && become_user(launch) < 0)
         return STEP_USER;
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user resets it */
+    if (spec->files && !write_files(launch))
+        return STEP_FILES;
     cJSON_ArrayForEach(variable, spec->env) {
         setenv(variable->string, variable->valuestring, 1);
     }
@@ -147,7 +159,7 @@ static const char *explain_missing(const struct exec_spec *spec, enum start_step
         return cJSON_GetObjectItemCaseSensitive(spec->env, "PATH")
                    ? " (it is in no directory of the $PATH that the task sets)"
                    : " (it is in no directory of the drone's $PATH)";
-    return *name != '/' && !spec->cwd
+    return *name != '/' && !spec->cwd && !spec->files
                ? " (it was looked for in an empty directory: give the full path, or --cwd DIR)"
                : "";
 }
@@ -192,6 +204,8 @@ pid_t launch_program(const struct launch *launch, int *reader, struct task_statu
                         failed.code, "");
         else if (failed.step == STEP_USER)
             launch_fail(status, 126, "become the user", spec->user, failed.code, "");
+        else if (failed.step == STEP_FILES)
+            launch_fail(status, 126, "write its files to", launch->work, failed.code, "");
         else if (failed.step == STEP_DATA)
             launch_fail(status, 126, "write to", launch->data, failed.code,
                         " (give the drone a --data-dir that this user can reach)");

@@ -20,7 +20,7 @@ struct launch {
 };
 
 /* What can fail before the program runs. */
-enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA };
+enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA, STEP_FILES };
 
 /* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
  * errno. */

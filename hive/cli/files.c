@@ -1,0 +1,122 @@
+/* The same files always give the same JSON, so that only a change of them is an update. */
+#include "cli/files.h"
+
+#include <errno.h>
+#include <fts.h>
+
+#include "hive/encoding.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+#include "internal/task_files.h"
+
+/* Text stays readable, unless its escapes need more room than base64. */
+static void add_content(cJSON *file, const struct hive_buffer *content)
+{
+    struct hive_buffer text = {0}, base64 = {0};
+    const char *data = content->size ? content->data : "";
+    hive_json_append_string(&text, data, content->size);
+    hive_base64_append(&base64, data, content->size);
+    bool is_text = strlen(data) == content->size && hive_is_utf8(data, content->size) &&
+                   text.size <= base64.size + strlen("\"\"");
+    cJSON_AddStringToObject(file, "content", is_text ? data : base64.data);
+    if (!is_text)
+        cJSON_AddStringToObject(file, "content_encoding", "base64");
+    hive_buffer_finish(&text);
+    hive_buffer_finish(&base64);
+}
+
+/* Rotates the array once, and drops an older file with that path. */
+static void insert_sorted(cJSON *files, cJSON *file)
+{
+    const char *path = hive_task_file_path(file);
+    for (int left = cJSON_GetArraySize(files); left > 0; left--) {
+        cJSON *old = cJSON_DetachItemFromArray(files, 0);
+        int order = strcmp(hive_task_file_path(old), path);
+        if (order >= 0 && file) {
+            cJSON_AddItemToArray(files, file);
+            file = NULL;
+        }
+        if (order)
+            cJSON_AddItemToArray(files, old);
+        else
+            cJSON_Delete(old);
+    }
+    if (file)
+        cJSON_AddItemToArray(files, file);
+}
+
+/* Without empty parts and ".". A leading slash stays. Owned by the caller. */
+static char *normalize(const char *path)
+{
+    struct hive_buffer clean = {0};
+    hive_buffer_append_text(&clean, *path == '/' ? "/" : "");
+    for (const char *separator = ""; *path; path += strspn(path, "/")) {
+        size_t bytes = strcspn(path, "/");
+        if (bytes > 1 || (bytes && *path != '.')) {
+            hive_buffer_format(&clean, "%s%.*s", separator, (int)bytes, path);
+            separator = "/";
+        }
+        path += bytes;
+    }
+    return hive_buffer_take(&clean);
+}
+
+static int add_file(cJSON *files, const FTSENT *source, const char *path, struct hive_error *error)
+{
+    struct hive_buffer content = {0};
+    if (source->fts_info != FTS_F)
+        return hive_error_set(error, -EINVAL, "cannot read %s: %s", source->fts_path,
+                              source->fts_errno ? strerror(source->fts_errno) : "it is not a regular file");
+    if (source->fts_statp->st_size > HIVE_TASK_FILES_BYTES)
+        return hive_error_set(error, -EFBIG,
+                              "%s is too large: the files of a task can have at most %d KiB in all",
+                              source->fts_path, HIVE_TASK_FILES_BYTES / 1024);
+    int result = hive_file_read(source->fts_path, HIVE_TASK_FILES_BYTES, &content, error);
+    if (!result) {
+        cJSON *file = cJSON_CreateObject();
+        char *clean = normalize(path);
+        cJSON_AddStringToObject(file, "path", clean);
+        free(clean);
+        add_content(file, &content);
+        if (source->fts_statp->st_mode & S_IXUSR)
+            cJSON_AddTrueToObject(file, "executable");
+        insert_sorted(files, file);
+    }
+    hive_buffer_finish(&content);
+    return result ? result : hive_task_files_check(files, error);
+}
+
+static int add_tree(cJSON *files, char *root, const char *path, struct hive_error *error)
+{
+    FTS *tree = fts_open((char *[]){root, NULL}, FTS_LOGICAL | FTS_NOCHDIR, NULL);
+    int result = 0;
+    if (!tree)
+        return hive_error_set(error, -errno, "cannot read %s: %s", root, strerror(errno));
+    for (const FTSENT *source; !result && (source = fts_read(tree));) {
+        if (source->fts_info == FTS_D || source->fts_info == FTS_DP)
+            continue;
+        char *target = hive_format("%s/%s", *path ? path : ".",
+                                   source->fts_level ? source->fts_path + strlen(root) : "");
+        result = add_file(files, source, target, error);
+        free(target);
+    }
+    fts_close(tree);
+    return result;
+}
+
+int cli_files_add(cJSON *spec, const char *base, const char *entry, struct hive_error *error)
+{
+    size_t bytes = strcspn(entry, ":");
+    if (!bytes)
+        return hive_error_set(error, -EINVAL, "the name of a file is empty");
+    cJSON *files = cJSON_GetObjectItemCaseSensitive(spec, "files");
+    char *source = hive_memdup(entry, bytes), *clean = normalize(source);
+    char *root = base && *source != '/' ? hive_format("%s/%s", base, source) : hive_strdup(source);
+    const char *own_path = *clean == '/' || strstr(clean, "../") ? strrchr(clean, '/') + 1 : clean;
+    int result = add_tree(files ? files : cJSON_AddArrayToObject(spec, "files"), root,
+                          entry[bytes] ? entry + bytes + 1 : own_path, error);
+    free(root);
+    free(clean);
+    free(source);
+    return result;
+}

@@ -1,0 +1,24 @@
+/* The "files" of a program, which travel in its description:
+ *
+ *     [{"path": "conf/app.ini", "content": "…", "content_encoding": "base64", "executable": true}…]
+ *
+ * The last two fields are optional. Thread-safe. */
+#ifndef INTERNAL_TASK_FILES_H
+#define INTERNAL_TASK_FILES_H
+
+#include "hive/json.h"
+
+#define HIVE_TASK_FILES       64
+#define HIVE_TASK_FILES_BYTES (40 * 1024) /* all contents; in base64, they still fit into a description */
+
+/* Returns 0, or -EINVAL if the array is malformed, exceeds a limit, or has a path that could leave the
+ * directory. `files` may be NULL. */
+int hive_task_files_check(const cJSON *files, struct hive_error *error);
+
+/* Of an element of a checked array. */
+const char *hive_task_file_path(const cJSON *file);
+
+/* Creates checked files in the current directory, readable by all who can enter it. 0 or a negative errno. */
+int hive_task_files_write(const cJSON *files);
+
+#endif
