@@ -65,6 +65,8 @@ struct hive_pending_call {
     /* Why there is no result yet. The reason in an answer is preferred to a failed connection. */
     struct hive_error reason;
     bool reason_is_answer;
+    /* The reason itself says that nothing was changed. */
+    bool reason_has_effect;
     /* The reason is a refusal by the leader, which may be over soon. */
     bool is_busy;
     size_t rejected_signatures;
@@ -98,6 +100,7 @@ static void set_reason(struct hive_pending_call *pending, bool is_answer, const 
     if (pending->reason_is_answer && !is_answer)
         return;
     pending->reason_is_answer = is_answer;
+    pending->reason_has_effect = false;
     pending->is_busy = false;
     hive_error_set(&pending->reason, 0, "%s", reason);
 }
@@ -117,7 +120,7 @@ static void give_up(struct hive_pending_call *pending)
     bool is_read = strcmp(pending->call.method, "GET") == 0;
     bool is_alone = !pending->reason_is_answer && pending->target.count == 1;
     const char *reason = *pending->reason.message ? pending->reason.message : "no queen was reached";
-    const char *effect = is_read || strstr(reason, "nothing was changed") ? "" : ", so nothing was changed";
+    const char *effect = is_read || pending->reason_has_effect ? "" : ", so nothing was changed";
     enum hive_exit exit_status = pending->is_in_doubt ? HIVE_EXIT_UNKNOWN
                                  : pending->is_busy   ? HIVE_EXIT_FAILED
                                                       : HIVE_EXIT_UNAVAILABLE;
@@ -287,6 +290,8 @@ static void take_answer(struct hive_http_response *response, void *context)
     else
         hive_error_set(&error, 0, "%s answered with HTTP status %d", answer->from, answer->status);
     set_reason(pending, true, error.message);
+    pending->reason_has_effect = has_problem && (strcmp(answer->problem.type, "no-leader") == 0 ||
+                                                 strcmp(answer->problem.type, "stopping") == 0);
     if (!judge(pending, response->location, &exit_status)) {
         advance(pending);
         return;

@@ -74,7 +74,9 @@ struct registration {
     struct hive_target queens;
     /* The idempotency key of the registration that has no result yet; empty: none. */
     char key[KEY_DIGITS + 1];
-    /* The last failure in the log since the last success, and the failed rounds before it; empty: none. */
+    /* Why the last round has failed, without the queen that has refused it. */
+    char cause[HIVE_ERROR_BYTES];
+    /* The last cause in the log since the last success, and the failed rounds before it; empty: none. */
     char logged[HIVE_ERROR_BYTES];
     int logged_rounds;
 
@@ -343,6 +345,7 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
                                    answer.status != 421 && answer.status != 429);
 
     struct registered registered = {0};
+    const char *cause = *answer.problem.detail ? answer.problem.detail : error->message;
     char before[HIVE_ADDRESS_BYTES];
     int64_t now_ms = hive_clock_monotonic_ms();
     bool is_queen = exit_status == HIVE_EXIT_OK && hive_json_parse(answer.body.data, answer.body.size,
@@ -373,7 +376,10 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
     } else if (answer.status == 307 || strcmp(answer.problem.type, "no-leader") == 0) {
         /* The advice in these answers is for HTTP clients. */
         hive_error_set(error, 0, "no leader was reached (HTTP %d from %s)", answer.status, answer.from);
+        cause = "no-leader";
     }
+    if (exit_status != HIVE_EXIT_OK)
+        snprintf(registration->cause, sizeof registration->cause, "%.*s", HIVE_ERROR_BYTES - 1, cause);
     hive_answer_finish(&answer);
     end_round(registration, exit_status == HIVE_EXIT_OK);
     free(path);
@@ -387,18 +393,14 @@ static void log_failure(struct registration *registration, bool is_refused, cons
 {
     int last = registration->logged_rounds;
     int due = !last ? quiet_rounds : last > QUICK_ROUNDS / 2 ? 2 * last : QUICK_ROUNDS + 1;
-    char subject[HIVE_ERROR_BYTES];
-    snprintf(subject, sizeof subject, "%s", reason);
-    char *queen = strstr(subject, " (HTTP ");
-    if (queen)
-        *queen = '\0';
-    if ((!is_refused && registration->failed_rounds < due) || strcmp(registration->logged, subject) == 0)
+    if ((!is_refused && registration->failed_rounds < due) ||
+        strcmp(registration->logged, registration->cause) == 0)
         return;
     if (is_refused)
         hive_log_error("this drone is refused", LOG_S("reason", reason));
     else
         hive_log_warning("no queen can register this drone now", LOG_S("reason", reason));
-    snprintf(registration->logged, sizeof registration->logged, "%s", subject);
+    memcpy(registration->logged, registration->cause, sizeof registration->logged);
     registration->logged_rounds = registration->failed_rounds;
 }
 
