@@ -129,8 +129,6 @@ static void add_fields(cJSON *document, const char *name, const char *fields)
 static void add_task_fields(cJSON *document, const struct api_document *row)
 {
     for (const struct hive_task_field *field = row->task_fields; field->name; field++) {
-        if (field->is_unlisted && !row->is_whole)
-            continue;
         const char *plain = field->type == HIVE_JSON_STRING ? "text"
                             : field->type == HIVE_JSON_FLAG ? "flag"
                                                             : "int";

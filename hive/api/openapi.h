@@ -23,7 +23,7 @@ struct api_document {
     /* The table that reads and writes it. If it `is_whole`, all fields are always there. */
     const struct hive_json_field *table;
     bool is_whole;
-    /* Of a task: the table of the fields that come before `fields`; unlisted ones if it `is_whole`. */
+    /* Of a task: the table of the fields that come before `fields`. */
     const struct hive_task_field *task_fields;
     /* The allowed texts. Ends with NULL. */
     const char *const *names;

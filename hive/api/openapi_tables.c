@@ -103,7 +103,7 @@ const struct api_document api_documents[] = {
     {"Submitted", .fields = "result text, id text, state TaskState"},
     {"Task", .task_fields = hive_task_fields},
     {"TaskPage", .fields = "now_ms int, tasks [Task], next text|null"},
-    {"TaskDetails", .task_fields = hive_task_fields, .is_whole = true,
+    {"TaskDetails", .task_fields = hive_task_fields,
      .fields = "now_ms int, exec? task_exec, container? task_container, cluster text, events [TaskEvent], "
                "revisions? [Revision]"},
     {"TaskEvent", .task_fields = hive_task_event_fields},

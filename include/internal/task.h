@@ -61,8 +61,6 @@ struct hive_task_field {
     size_t group;
     /* For OpenAPI. `schema` is a TYPE of struct api_document; NULL: that of `type`. */
     const char *meaning, *schema;
-    /* Only GET /tasks/ID has it. */
-    bool is_unlisted;
     /* Readers reject a document without it. */
     bool is_required;
     /* An empty text, or an INT that is `none`, is written as null. */
