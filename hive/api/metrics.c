@@ -104,7 +104,7 @@ static void add_raft(struct hive_buffer *text, const struct node *node, const st
                      (double)(status->last - status->peers[i].match));
 }
 
-/* docs/operations.md lists them. */
+/* docs/alerts.md lists them. */
 static void add_warnings(struct hive_buffer *text, const struct queen_status *status)
 {
     begin(text, "hive_warning", "gauge", "1 for each warning of this queen, as in hive status.");

@@ -428,9 +428,8 @@ static void add_components(cJSON *components)
              "The cluster's token. Only on loopback or with TLS, since it is sent as it is");
     add_text(signature, "type", "http");
     add_text(signature, "scheme", "Hive-HMAC");
-    add_text(
-        signature, "description",
-        "A signature made with the cluster's token, which Hive's own programs send: see ARCHITECTURE.md");
+    add_text(signature, "description",
+             "A signature made with the cluster's token, which Hive's own programs send: see docs/design.md");
 }
 
 static char *text;

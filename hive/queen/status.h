@@ -26,7 +26,7 @@ struct queen_transition {
     int64_t time_ms;
     struct raft_transition transition;
 };
-/* A problem that does not stop the queen. docs/operations.md explains what to do about each. */
+/* A problem that does not stop the queen. docs/alerts.md explains what to do about each. */
 struct queen_warning {
     const char *type;
     char detail[HIVE_ADDRESS_BYTES + 128];

@@ -11,7 +11,7 @@ services:
     restart: unless-stopped
     environment: {HIVE_TOKEN: "${HIVE_TOKEN:?choose a long secret}", HIVE_ADDRESS: "first:8080", HIVE_CONNECT: "first:8080"}
     volumes: ["first:/data"]
-    # For curl, with 'Authorization: Bearer TOKEN'. `hive` only works inside the containers: see docs/operations.md.
+    # For curl, with 'Authorization: Bearer TOKEN'. `hive` only works inside the containers: see docs/install.md.
     ports: ["127.0.0.1:8080:8080"]
     stop_grace_period: 30s # it waits up to 15 s for the workers to leave
   worker:
