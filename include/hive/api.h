@@ -89,7 +89,7 @@ struct hive_fault {
 
 /* Something that works, but not as it should. */
 struct hive_warning {
-    /* "slow-disk"; docs/operations.md lists them. */
+    /* "slow-disk"; docs/alerts.md lists them. */
     char type[32];
     char detail[HIVE_REASON_BYTES];
 };
