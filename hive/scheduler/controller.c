@@ -730,9 +730,8 @@ static void append_terms(struct controller *controller, const struct fsm_task *t
 {
     const struct scheduler_item *item = scheduler_find(&controller->scheduler, task->number);
     int64_t patience_ms = scheduler_patience_ms(&controller->scheduler, item);
-    bool is_replaced = task->restart != FSM_RESTART_NEVER && !task->slot && item->policy.lost_after_ms < 0;
-    int64_t keep_ms =
-        patience_ms == INT64_MAX ? 0 : controller_lost_ms(controller) + (is_replaced ? 0 : patience_ms);
+    /* Without its drone, a program cannot find out whether it was replaced. */
+    int64_t keep_ms = patience_ms == INT64_MAX ? 0 : controller_lost_ms(controller) + patience_ms;
     const struct fsm_data *data = fsm_data_of(controller->scheduler.fsm, task);
     hive_buffer_format(body, "\"protocol\":%d,", POLICY_PROTOCOL);
     if (!keep_ms || keep_ms > HIVE_TASK_ORPHAN_MS)

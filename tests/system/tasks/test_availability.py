@@ -9,6 +9,7 @@ import pytest
 from cluster import HIVE, Cluster, await_, call
 from programs import alive, await_program, run, start_drone, verb
 from releases import V1_0
+from virtual_clock import VirtualClock
 
 # Records when it begins and ceases to accept requests.
 SERVER = """import http.server, os, signal, sys, time
@@ -121,6 +122,24 @@ def test_jobs_run_once_and_count_although_their_drone_was_lost_for_a_while(start
         task = cluster.await_task(identity, "failed")
         assert (task["attempt"], task["exit_code"]) == (1, 7)
         assert verb(cluster, "logs", identity).stdout.decode() == f"{name}\n"
+
+
+def test_programs_that_nothing_replaces_outlive_their_drone_for_minutes(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    clock = VirtualClock(tmp_path, "hive")
+    cluster.environment = {**cluster.environment, **clock.environment}
+    drone = start_drone(cluster)
+    options = ["--replicas=1", "--restart=always", "--lost-after=1m", "--lost-after=3m"]
+    *kept, early, late = [run(cluster, option, "sleep", "600")[1] for option in options]
+    await_(lambda: cluster.leader().health()["tasks"]["running"] == len(options), "all run")
+    pids = [alive(mark) for mark in kept]
+    drone.kill()
+    for mark in (early, late):
+        clock.skip(110)
+        await_(lambda mark=mark: not alive(mark), "the one whose time is over has ended")
+    assert [alive(mark) for mark in kept] == pids
+    clock.skip(110)
+    await_(lambda: not any(map(alive, kept)), "they have ended after five minutes")
 
 
 def test_an_instance_that_crashes_while_the_queens_are_down_is_restarted_and_reported(start_cluster):
