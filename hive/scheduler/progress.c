@@ -254,7 +254,7 @@ static bool check_task(const struct fsm_task *task, void *context)
         report(drain, DRAIN_LOST, task->number, "is lost, so its program may still run", task->detail);
     else if (fsm_drone_get(fsm, drain->address, &drone) && drone.is_forced)
         return true; /* it need not run elsewhere */
-    else if (is_finished && has_service)
+    else if ((is_finished || task->is_stopping) && has_service)
         check_replaced(drain, task, &service);
     else if (!is_finished)
         check_arrival(drain, task);

@@ -1,6 +1,5 @@
 """Draining a drone: its programs move to others."""
 
-import concurrent.futures
 import json
 import os
 import pathlib
@@ -82,29 +81,30 @@ def test_a_drone_is_drained_once_others_run_its_programs(cluster):
 
 
 @pytest.mark.parametrize("fault", ["its new drone is frozen", "an update replaces it"])
-def test_draining_is_not_complete_until_a_moved_instance_is_confirmed_as_up(start_cluster, fault):
+def test_draining_is_not_complete_until_a_moved_instance_is_confirmed_as_up(start_cluster, tmp_path, fault):
     cluster = start_cluster(queens=1, queen_options=["--drone-suspect", "1m", "--drone-lost", "2m"])
     first = start_drone(cluster)
-    service, _ = run(cluster, "--replicas", "1", "sleep", "600")
-    [instance] = await_(lambda: instances_of(cluster, service), "it runs")
+    script = "mkdir first || { trap '' TERM; touch moved; }; until test -e end; do sleep 0.1; done"
+    service, _ = run(cluster, "--replicas=1", "--grace=10m", f"--cwd={tmp_path}", "--", "sh", "-c", script)
+    await_((tmp_path / "first").exists, "it runs")
     second = start_drone(cluster)
     cluster.await_drones()
-    with concurrent.futures.ThreadPoolExecutor() as threads:
-        drained = threads.submit(verb, cluster, "drain", first.address, "--wait", "--timeout", f"{7 * SLOWNESS}s")
-        await_(lambda: [task["drone"] for task in instances_of(cluster, service)] == [second.address], "it has moved")
+    assert verb(cluster, "drain", first.address).returncode == 0
+    await_((tmp_path / "moved").exists, "it has moved")
+    [instance] = await_(lambda: instances_of(cluster, service), "it runs again")
+    try:
         if fault == "its new drone is frozen":
             second.pause()
+            if time.time() * 1000 - instance["started_at_ms"] > 2500:
+                pytest.skip("the machine was too busy to cause the fault in time")
+            await_(lambda: cluster.task(service)["now_ms"] - instance["started_at_ms"] > 3000, "it is old enough")
         else:
             assert verb(cluster, "update", service, "--", "false").returncode == 0
-        was_up = any(event["time_ms"] <= time.time() * 1000 - 2500 for event in cluster.task(instance["id"])["events"]
-                     if event["state"] == "running" and event["drone"] == second.address)  # fmt: skip
-        statuses = {drained.result().returncode}
-    if fault == "its new drone is frozen":  # the command is repeated
-        statuses.add(verb(cluster, "drain", first.address, "--wait", "--timeout", "1s").returncode)
-    second.resume()
-    if was_up:
-        pytest.skip("the machine was too busy to cause the fault in time")
-    assert statuses <= {1, 9}
+            await_(lambda: cluster.task(instance["id"])["stopping"], "it is being stopped")
+        assert verb(cluster, "drain", first.address, "--wait", "--timeout", f"{SLOWNESS}s").returncode == 9
+    finally:
+        (tmp_path / "end").touch()
+        second.resume()
 
 
 def test_a_moved_program_that_succeeds_and_leaves_a_process_behind_does_not_fail_the_drain(cluster):
