@@ -180,7 +180,10 @@ static struct scheduler_item *add(struct scheduler *scheduler, const struct fsm_
     item->task = task->number;
     item->service = task->service;
     item->is_program = task->spec.size > 0;
-    if (item->is_program)
+    const struct scheduler_item *service = task->service ? scheduler_find(scheduler, task->service) : NULL;
+    if (service && service->changed_index == task->changed_index)
+        item->policy = service->policy; /* parsing it for hundreds of instances would hold the loop */
+    else if (item->is_program)
         policy_read(task, &item->policy);
     item->changed_index = task->changed_index;
     RB_INSERT(scheduler_tasks, &scheduler->tasks, item);

@@ -30,9 +30,12 @@ def test_a_wait_ends_if_an_instance_succeeds_again_and_again(start_cluster, tmp_
 def test_a_service_without_room_for_its_instances_reports_that_and_writes_nothing(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     file = tmp_path / "large.json"
-    file.write_text(json.dumps({"replicas": 4096, "exec": {"argv": ["true"], "env": {"A": "x" * 60000}}}))
+    file.write_text(json.dumps({"replicas": 1, "exec": {"argv": ["true"], "env": {"A": "x" * 60000}}}))
     services = [verb(cluster, "run", "--file", str(file)).stdout.decode().strip() for _ in range(2)]
-    await_(lambda: any("no room" in (cluster.task(each)["waiting_for"] or "") for each in services), "it is full")
+    for service in services:
+        assert verb(cluster, "scale", service, "4096").returncode == 0
+        await_(lambda: cluster.task(services[0])["instances"] == 4096, "the first one has its instances")
+    await_(lambda: "no room" in (cluster.task(services[1])["waiting_for"] or ""), "it is full")
     refused = verb(cluster, "run", "--file", str(file))
     assert refused.returncode == 1 and b"256 MiB is the limit" in refused.stderr
     before = cluster.leader().health()["log"]["last"]
