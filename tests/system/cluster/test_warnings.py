@@ -344,9 +344,9 @@ def test_a_program_that_ran_before_waits_only_since_then(start_cluster):
         return task["now_ms"] - task["submitted_at_ms"]
 
     cluster.await_task(identity, "running")
-    await_(lambda: age_ms() > 3000, "it has run for a while")
+    await_(lambda: age_ms() > 1000, "it has run for a while")
     before = age_ms()
-    cluster.request("POST", f"/drones/{drone.address}/drain")
+    cluster.request("POST", f"/drones/{drone.address}/drain?force=1")
     waited = await_(lambda: queen.health()["tasks"]["waiting_ms"], "it waits for another drone")
     assert waited <= age_ms() - before
 

@@ -486,7 +486,7 @@ class Chatterer(Worker):
         if "/output?" not in self.path:
             super().do_GET()
             return
-        start = int(self.path.partition("from=")[2])
+        start = int(self.path.partition("from=")[2].partition("&")[0])
         lines = "".join(f"{number}\n" for number in range(start // 2, start // 2 + 2))
         self.answer({"state": "running", "from": start, "next": start + 4, "end": start + 6, "output": lines})
 
