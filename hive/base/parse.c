@@ -58,6 +58,15 @@ static double size_of_unit(const struct unit *units, const char *name, size_t by
     return 0;
 }
 
+/* strtod, whatever the locale. */
+static double read_number(const char *text, char **end)
+{
+    locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
+    double number = strtod_l(text, end, plain);
+    freelocale(plain);
+    return number;
+}
+
 /* Returns the length of the number, or 0. Only a copy goes to strtod, which would take "0x1d" and "inf". */
 static size_t scan_number(const char *text, double *number)
 {
@@ -69,9 +78,7 @@ static size_t scan_number(const char *text, double *number)
     size_t decimals = whole && copy[whole] == ',' ? strspn(copy + whole + 1, DIGITS) : 0;
     if (decimals && (decimals != 3 || *copy == '0')) /* "1,500" has two meanings */
         copy[whole] = '.';
-    locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
-    *number = strtod_l(copy, &end, plain);
-    freelocale(plain);
+    *number = read_number(copy, &end);
     return (size_t)(end - copy);
 }
 
@@ -103,6 +110,17 @@ static int parse_amount(const char *text, const struct unit *units, double unit,
     return 0;
 }
 
+/* If no unit is a hexadecimal digit, a bare number can have any form of C, as in 1.0.0. */
+static int parse_real(const char *text, const struct unit *units, double *value)
+{
+    char *end;
+    double number = read_number(text, &end);
+    if (*end || !(number > 0 && number <= LARGEST))
+        return parse_amount(text, units, 1, LARGEST, value);
+    *value = number;
+    return 0;
+}
+
 int hive_parse_int(const char *text, int64_t min, int64_t max, int64_t *value)
 {
     char *end;
@@ -119,14 +137,14 @@ int hive_parse_cpus(const char *text, double *cpus)
 {
     double thousandths;
     if (parse_amount(text, (const struct unit[]){{"m", 1}, {0}}, 0, LARGEST, &thousandths))
-        return parse_amount(text, (const struct unit[]){{0}}, 1, LARGEST, cpus);
+        return parse_real(text, (const struct unit[]){{0}}, cpus);
     *cpus = thousandths / 1000; /* a product with 0.001 could differ from the decimal fraction */
     return 0;
 }
 
 int hive_parse_factor(const char *text, double *factor)
 {
-    return parse_amount(text, (const struct unit[]){{"x", 1}, {0}}, 1, LARGEST, factor);
+    return parse_real(text, (const struct unit[]){{"x", 1}, {0}}, factor);
 }
 
 int hive_parse_percent(const char *text, double *percent)
