@@ -40,10 +40,26 @@ static int64_t value_ms(const struct options_timers *timers, size_t row)
     return option ? *(const int64_t *)((const char *)timers->target + option->offset) : 0;
 }
 
+/* The launcher may pass the option on in --queen-args, also abbreviated. Only the nodes know its value. */
+static bool is_passed_on(const struct options_timers *timers, size_t row)
+{
+    char start[sizeof "--xx"];
+    snprintf(start, sizeof start, "--%.2s", known[row].name);
+    for (const struct hive_option *option = timers->command->options; option->name; option++) {
+        if (option->type != HIVE_OPTION_TEXTS || strcmp(option->name, "queen-args") != 0)
+            continue;
+        const struct hive_strings *texts = (const void *)((const char *)timers->target + option->offset);
+        for (size_t i = 0; i < texts->count; i++)
+            if (strstr(texts->items[i], start))
+                return true;
+    }
+    return false;
+}
+
 static bool are_in_order(const struct options_timers *timers)
 {
     for (size_t row = 0; row < OPTIONS_TIMERS; row++) {
-        if (!known[row].is_shorter_than_next || !option_of(timers, row + 1))
+        if (!known[row].is_shorter_than_next || !option_of(timers, row + 1) || is_passed_on(timers, row + 1))
             continue;
         int64_t next_ms = value_ms(timers, row + 1);
         if (value_ms(timers, row) >= (next_ms ? next_ms : UNKNOWN_MS))

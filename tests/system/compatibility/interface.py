@@ -85,6 +85,7 @@ def declarations(root):
         head, *members = re.split(r"(?m)^ <2>", entry)
         if owner := re.search(r"(?m)DW_AT_name.*: (hive_\w+)$", head):
             found[owner[1]].update(fact for member in members for fact in place_of(member))
+            found[owner[1]].update(f"sizeof={int(size, 0)}" for size in re.findall(r"DW_AT_byte_size\s*: (\S+)", head))
     return found
 
 

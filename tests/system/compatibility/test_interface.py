@@ -54,6 +54,14 @@ def test_timers_without_a_unit_are_milliseconds(start_cluster):
     start_cluster(queens=3, queen_options=["--election-timeout", "600-900", "--heartbeat", "50"]).await_leader()
 
 
+@pytest.mark.parametrize("options, heartbeat", [([], b"10ms"), (["--queen-args", "--election-timeout 11-12s"], b"10000ms")])
+def test_a_bare_heartbeat_is_seconds_if_the_queens_accept_that(state, options, heartbeat):
+    launcher = state.cluster(1, 0, "--heartbeat", "10", *options)
+    with open(f"/proc/{state.node('q1')['pid']}/cmdline", "rb") as words:
+        assert heartbeat in words.read().split(b"\0")
+    assert launcher.end() == 0
+
+
 @each_release()
 def test_lessons(release):
     lessons = list((release.source() / "share/lessons").glob("*.lesson"))
@@ -73,6 +81,16 @@ def test_headers_prototypes_and_struct_layouts(release):
     old = interface.declarations(release.source())
     assert old["queen.h"] and "status=0" in old["hive_answer"] and "HIVE_EXIT_USAGE=2" in old["hive_exit"]
     assert_kept(old, interface.declarations(ROOT))
+
+
+def test_a_member_at_the_end_of_a_struct_is_noticed(tmp_path):
+    """Callers allocate the structs, so the library would write beyond them."""
+    header, found = tmp_path / "include/hive/pair.h", []
+    header.parent.mkdir(parents=True)
+    for members in "char a;", "char a, b;":
+        header.write_text(f"struct hive_pair {{ {members} }};\n")
+        found.append(interface.declarations(tmp_path))
+    assert interface.missing(*found) == {("hive_pair", "sizeof=1")}
 
 
 @each_release(since=V1_0)
