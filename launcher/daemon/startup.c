@@ -8,9 +8,10 @@
 
 #define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
 #define USELESS_MS         3000 /* a detached start fails if a node gives only useless answers for this time */
-#define SILENT_MS          60000 /* or none, although it has no data to read */
-#define NO_LEADER_MS       30000 /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
-#define NO_LEADER_TIMEOUTS 10    /* election timeouts */
+#define SILENT_MS          60000  /* or none, although it has no data to read */
+#define LOADING_MS         600000 /* or none, if it has, or is on another host */
+#define NO_LEADER_MS       30000  /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
+#define NO_LEADER_TIMEOUTS 10     /* election timeouts */
 
 /* For how long no node has come closer to being ready. 0 while one does not answer yet: it may have a long
  * log to read. */
@@ -73,14 +74,17 @@ static int check_answers(const struct startup *startup, int64_t now_ms, struct h
         const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
         const struct node *node = nodes->items[i];
         bool may_be_loading = nodes->cluster->is_resumed || nodes->cluster->is_restoring || file_node->host;
+        int limit_ms = may_be_loading ? LOADING_MS : SILENT_MS;
         if (node->readiness != READINESS_STARTED)
             continue;
         if (node->useless_since_ms && now_ms - node->useless_since_ms >= USELESS_MS)
             return hive_error_set(error, -EIO, "cannot use the answers of %s: %s", file_node->name,
                                   node->reason);
-        if (!may_be_loading && now_ms - node->started_ms >= SILENT_MS)
-            return hive_error_set(error, -EIO, "%s has not answered on %s within %d s", file_node->name,
-                                  file_node->address, SILENT_MS / 1000);
+        if (now_ms - node->started_ms >= limit_ms)
+            return hive_error_set(error, -EIO,
+                                  "%s has not answered on %s within %d s; without --detach, --top and "
+                                  "--tmux, the launcher waits longer",
+                                  file_node->name, file_node->address, limit_ms / 1000);
     }
     return 0;
 }

@@ -101,6 +101,15 @@ def test_a_queen_that_is_no_longer_a_member_is_not_waited_for(background):
     assert re.search(r"q2 +is not ready: \w", said) and "runs in the background" in said
 
 
+def skip_to_end(launcher, clock, step_s):
+    for _ in range(PATIENCE_S):
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            launcher.process.wait(1)
+            break
+        clock.skip(step_s)
+    return launcher.await_end()
+
+
 def test_a_start_without_a_leader_fails_in_the_end(background, tmp_path):
     state, clock = background, VirtualClock(tmp_path, "launcher")
     state.order("--detach", "--name", "lab", "--queens", "3", "--drones", "0", "--port-queens", str(free_ports(3)))
@@ -109,12 +118,19 @@ def test_a_start_without_a_leader_fails_in_the_end(background, tmp_path):
         shutil.rmtree(state.path("lab", "data", queen))
     state.environment.update(clock.environment)
     launcher = state.start("--detach", "--name", "lab")
-    for _ in range(PATIENCE_S):
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            launcher.process.wait(1)
-            break
-        clock.skip(10)
-    assert launcher.await_end() == 1 and "the queens elect no leader" in launcher.text
+    assert skip_to_end(launcher, clock, 10) == 1 and "the queens elect no leader" in launcher.text
+
+
+@pytest.mark.parametrize("has_data", [False, True])
+def test_a_node_that_never_answers_ends_it(background, tmp_path, has_data):
+    state, clock = background, VirtualClock(tmp_path, "launcher")
+    options = ["--detach", "--name", "lab", "--queens", "1", "--drones", "0", "--port-queens", str(free_ports(1))]
+    if has_data:
+        state.order(*options)
+        state.order("stop")
+    state.environment.update(clock.environment)
+    launcher = state.start(*options, "--hive", state.script("#!/bin/sh\nexec sleep 1000\n"))
+    assert skip_to_end(launcher, clock, 600) == 1 and "q1 has not answered" in launcher.text
 
 
 # For the process in the foreground, 100 s pass between two looks at the clock.
