@@ -351,7 +351,7 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
                          LOG_N("term", data->end.term), LOG_S("old_directory", old),
                          LOG_S("advice",
                                "data that only the lost queens had is gone; the others can rejoin with empty "
-                               "directories and --join; leave out --force-new-cluster from now on"));
+                               "directories and --join"));
     if (result)
         hive_file_remove_tree(work, NULL);
     free(backup);
@@ -359,20 +359,6 @@ static int replace(const struct queen_new_cluster *config, const struct queen_da
     free(old);
     free(made);
     return result;
-}
-
-/* If the option was left in a unit file, it must not split the group at every restart. */
-static int check_may_leave(const struct queen_new_cluster *config, const struct queen_data *data,
-                           struct hive_error *error)
-{
-    if (config->force)
-        return 0;
-    if (has_mark(config->directory))
-        return hive_error_set(error, -EEXIST,
-                              "%s was used with --force-new-cluster, and others have joined since: leave out "
-                              "that option (or, if the majority is lost again, add --force)",
-                              config->directory);
-    return check_others(data, error);
 }
 
 /* After a crash between the two steps of exchange(), the old data still has the name of the new. */
@@ -401,9 +387,14 @@ static int continue_alone(const struct queen_new_cluster *config, struct hive_er
             result = write_mark(config->directory, &data, config->directory, error);
         else
             finish_exchange(config->directory);
+    } else if (!is_alone && !config->force && has_mark(config->directory)) {
+        /* If the option was left in a unit file, it must not split the group at every restart. */
+        hive_log_warning(
+            "--force-new-cluster was used before, and others have joined since: staying in their group",
+            LOG_S("advice", "if the majority is lost again, add --force for one start"));
     } else {
-        if (!is_alone) /* else it has a new address, or is an old copy */
-            result = check_may_leave(config, &data, error);
+        if (!is_alone && !config->force) /* if alone, it has a new address, or is an old copy */
+            result = check_others(&data, error);
         if (!result)
             result = replace(config, &data, error);
     }

@@ -34,8 +34,9 @@ struct queen_new_cluster {
 };
 
 /* Makes this queen the only member of a new group that has all entries of its log. The old directory is
- * kept as DIRECTORY.old. Does nothing if the queen is alone in its group already, at this address. Returns
- * -EBUSY if enough members answer for a majority. */
+ * kept as DIRECTORY.old. Does nothing if the queen is alone in its group already, at this address, or
+ * (without `force`) if others have joined since an earlier call. Returns -EBUSY if enough members
+ * answer for a majority. */
 int queen_force_new_cluster(const struct queen_new_cluster *config, struct hive_error *error);
 
 #endif

@@ -193,11 +193,12 @@ def test_the_last_queen_continues_alone_with_its_whole_log(survivor):
     # The option may be left in a unit file: it must not split the group at the next restart.
     last.kill()
     joined.kill()
-    again = run(last, *last.arguments, "--force-new-cluster")
-    assert again.returncode == 1 and "leave out that option" in again.stderr.decode()
+    last.arguments.append("--force-new-cluster")
     last.start()
     joined.start()
     await_(lambda: "LEADER" in (last.health()["raft_state"], joined.health()["raft_state"]), "the two elect a leader")
+    await_(lambda: last.call("PUT", "/kv/later", b"1").status in (200, 201), "a write succeeds")
+    await_(lambda: call(joined.address, "GET", "/kv/later?consistency=stale").body == b"1", "they are one group")
 
 
 def test_the_data_stays_where_a_link_leads(survivor, tmp_path):
@@ -329,7 +330,7 @@ def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
     assert last.call("GET", "/kv/old").status == 404
 
 
-def test_the_option_is_refused_later_also_if_it_had_nothing_to_change(start_cluster):
+def test_the_option_splits_no_group_later_also_if_it_had_nothing_to_change(start_cluster):
     cluster = start_cluster(queens=1)
     first = cluster.await_leader()
     first.kill()
@@ -337,9 +338,12 @@ def test_the_option_is_refused_later_also_if_it_had_nothing_to_change(start_clus
     second = cluster.add_queen("--join", first.address)
     await_(lambda: second.is_up() and second.health()["standing"] == "voter", "it has joined")
     second.kill()
+    before = first.health()["id"]
     first.kill()
-    refused = run(first, *first.arguments, "--force-new-cluster")
-    assert refused.returncode == 1 and b"others have joined since" in refused.stderr
+    first.arguments.append("--force-new-cluster")
+    first.start()
+    await_(first.is_up, "it has started")
+    assert first.health()["id"] == before and first.health()["raft_state"] != "LEADER"
 
 
 @pytest.mark.parametrize("text", ["", "garbage\n", "10", "100 5", "100 5\n\0", "0 0\n", 100 * "1"])
