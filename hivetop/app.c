@@ -134,6 +134,26 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
     return 0;
 }
 
+int app_load_config(struct app *app, const struct app_options *options, struct hive_error *error)
+{
+    app->config.settings = (struct settings){.interval_ms = app->ui.interval_ms, .has_mouse = true};
+    return options->has_no_config ? 0 : config_load(&app->config, options->config, error);
+}
+
+void app_apply_config(struct app *app, const struct app_options *options)
+{
+    struct config *config = &app->config;
+    if (options->interval) /* the command line takes precedence, and is not saved */
+        config->settings.interval_ms = app->ui.interval_ms;
+    else
+        poller_set_interval(&app->poller, config->settings.interval_ms, 0);
+    app->ui.interval_ms = config->settings.interval_ms;
+    app->ui.sort = config->settings.sort;
+    app->ui.is_sort_reversed = config->settings.is_sort_reversed;
+    app->ui.has_details = config->settings.has_details;
+    memcpy(app->ui.theme, config->settings.theme, sizeof app->ui.theme);
+}
+
 int app_close(struct app *app, struct hive_error *error)
 {
     stop_polling(app);

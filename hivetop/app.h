@@ -101,4 +101,8 @@ int app_run_export(struct app *app, const struct app_options *options, struct hi
 /* Prints frames as text or JSON. Returns an exit status. */
 int app_run_print(struct app *app, const struct app_options *options, struct hive_error *error);
 
+/* Reads the settings; returns as config_load. Afterwards, the valid ones can be applied. */
+int app_load_config(struct app *app, const struct app_options *options, struct hive_error *error);
+void app_apply_config(struct app *app, const struct app_options *options);
+
 #endif

@@ -195,20 +195,10 @@ static void save_config(struct live *live)
 
 static void use_config(struct app *app, const struct app_options *options)
 {
-    struct config *config = &app->config;
     struct hive_error error;
-    config->settings = (struct settings){.interval_ms = app->ui.interval_ms, .has_mouse = true};
-    if (!options->has_no_config && config_load(config, options->config, &error))
+    if (app_load_config(app, options, &error))
         ui_set_status(&app->ui, &app->model, EVENT_WARNING, "%s", error.message);
-    if (options->interval) /* the command line takes precedence, and is not saved */
-        config->settings.interval_ms = app->ui.interval_ms;
-    else
-        poller_set_interval(&app->poller, config->settings.interval_ms, 0);
-    app->ui.interval_ms = config->settings.interval_ms;
-    app->ui.sort = config->settings.sort;
-    app->ui.is_sort_reversed = config->settings.is_sort_reversed;
-    app->ui.has_details = config->settings.has_details;
-    memcpy(app->ui.theme, config->settings.theme, sizeof app->ui.theme);
+    app_apply_config(app, options);
     palette_choose(app->ui.theme);
 }
 

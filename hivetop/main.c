@@ -94,7 +94,8 @@ static const struct hive_option options[] = {
      .type = HIVE_OPTION_STRING,
      .offset = OPTION(config),
      .argument = "FILE",
-     .help = "Save theme, interval and sort order in FILE (default $XDG_CONFIG_HOME/hive/hivetop.conf)",
+     .help = "Save theme, interval and sort order in FILE (default $XDG_CONFIG_HOME/hive/hivetop.conf). "
+             "--once and --json apply only a FILE that is given here",
      .completion = "file"},
     {.name = "no-config",
      .type = HIVE_OPTION_FLAG,

@@ -8,6 +8,7 @@
 #include "app.h"
 #include "export/export.h"
 #include "hive/clock.h"
+#include "hive/options.h"
 #include "hive/process.h"
 #include "hive/terminal.h"
 #include "model/diagnosis.h"
@@ -152,6 +153,11 @@ int app_run_export(struct app *app, const struct app_options *options, struct hi
 
 int app_run_print(struct app *app, const struct app_options *options, struct hive_error *error)
 {
+    struct hive_error mistake;
+    if (app_load_config(app, options, &mistake))
+        hive_options_print_error(&mistake);
+    if (options->config) /* what a script gets must not depend on keys that were pressed in the dashboard */
+        app_apply_config(app, options);
     app->ui.is_print_out = true;
     if (app->playback.replay)
         return print_replay(app, options, error);

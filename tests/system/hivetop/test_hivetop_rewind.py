@@ -351,6 +351,17 @@ def test_settings_are_saved(open_terminal, tmp_path):
     assert config.read_text() == "interval = 2\nsort = sideways\n"
 
 
+def test_once_reports_mistakes_in_settings_and_applies_a_given_file(start_local, tmp_path):
+    environment = {**start_local(queens=3, drones=0).environment, "XDG_CONFIG_HOME": str(tmp_path / "settings")}
+    config = tmp_path / "settings" / "hive" / "hivetop.conf"
+    config.parent.mkdir(parents=True)
+    config.write_text("Reverse = yes\nintervall = 2s\n")
+    for options, order in ([], "123"), (["--config", config], "321"):
+        result = subprocess.run([HIVETOP, "--once", *options], env=environment, capture_output=True, text=True, check=True)
+        assert "hivetop.conf:2: unknown setting 'intervall'" in result.stderr
+        assert "".join(re.findall(r"(?m)^\W*q(\d) ", result.stdout)[:3]) == order, result.stdout
+
+
 def test_a_pipe_that_closes_ends_it_quietly(start_local):
     cluster = start_local(queens=3, drones=0)
     for kind in ("--json", "--once"):
