@@ -6,7 +6,7 @@
 
 #include "hive/memory.h"
 #include "hosts/remote.h"
-#include "process/words.h"
+#include "internal/words.h"
 
 /* The default timeouts are long enough for up to twice as many queens on one machine. */
 #define TIMERS_QUEENS 8

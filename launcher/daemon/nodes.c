@@ -17,8 +17,8 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 /* ---- what to do with a node ---- */
 

@@ -24,8 +24,8 @@
 #include "hive/memory.h"
 #include "hosts/host_names.h"
 #include "hosts/remote.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 /* Interval at which the keeper gets a byte, and the time after which it gives up without one. */
 #define BEAT_MS    10000

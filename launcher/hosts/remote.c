@@ -22,8 +22,8 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "hosts/keeper.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 static int fail(const char *what, const struct hive_error *error)
 {

@@ -21,11 +21,11 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "internal/words.h"
 #include "lessons/lesson_cluster.h"
 #include "lessons/lesson_file.h"
 #include "process/children.h"
 #include "process/report.h"
-#include "process/words.h"
 #include "session/temporary_cluster.h"
 #include "session/tmux.h"
 

@@ -17,8 +17,8 @@
 #include "hive/options.h"
 #include "internal/parse.h"
 #include "internal/text.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 #define FILE_BYTES (256 * 1024) /* far more than a lesson needs */
 #define AWAIT_MS   10000

@@ -16,7 +16,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "process/words.h"
+#include "internal/words.h"
 #include "run/recorder.h"
 
 #define RUNS_KEPT   100 /* in the default directory */

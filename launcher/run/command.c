@@ -16,8 +16,8 @@
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 #define EXIT_CANNOT_RUN 126
 #define EXIT_NOT_FOUND  127

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 #define TIMEOUT_MS  10000
 #define LAST_FRAMES 3 /* one for the next poll of the nodes, one for the answers, and one to write them */

@@ -15,8 +15,8 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 #define POLL_MS  50
 #define QUIET_MS 5000 /* what the launcher reports later explains a slow start */

@@ -16,8 +16,8 @@
 #include "hive/error.h"
 #include "hive/memory.h"
 #include "hive/options.h"
+#include "internal/words.h"
 #include "process/children.h"
-#include "process/words.h"
 
 /* ---- commands ---- */
 

@@ -7,7 +7,7 @@
 
 #include "hive/log.h"
 #include "internal/control.h"
-#include "process/words.h"
+#include "internal/words.h"
 #include "start/kept_options.h"
 
 #define AT(field) .offset = offsetof(struct start, field)

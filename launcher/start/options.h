@@ -7,7 +7,7 @@
 
 #include "daemon/node_command.h"
 #include "hive/options.h"
-#include "process/words.h"
+#include "internal/words.h"
 
 #define NOT_GIVEN (-1)
 

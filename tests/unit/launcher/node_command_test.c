@@ -11,7 +11,7 @@
 
 #include "hive/buffer.h"
 #include "launcher/daemon/node_command.h"
-#include "launcher/process/words.h"
+#include "launcher/internal/words.h"
 
 static char directory[] = "/state/lab", data[] = "/state/lab/data/q1", log_path[] = "/log";
 

@@ -1,5 +1,5 @@
 /* A list of words always ends with NULL, so that it can be passed to exec as it is. */
-#include "process/words.h"
+#include "internal/words.h"
 
 #include <ctype.h>
 #include <errno.h>
