@@ -95,25 +95,6 @@ static int make_directory(const char *path, mode_t mode)
     return chmod(path, mode) < 0 ? -errno : hive_file_sync_parent(path, NULL);
 }
 
-/* If this fails, the supervisor reports that the user has no access. */
-static void change_mode(const char *directory, const char *name, mode_t added, mode_t removed)
-{
-    struct stat status;
-    char *path = hive_format("%s/%s", directory, name);
-    if (stat(path, &status) == 0)
-        chmod(path, (status.st_mode | added) & ALLPERMS & ~removed);
-    free(path);
-}
-
-/* The supervisor makes that user the owner of the files. The way to them can be passed, but not listed. */
-static void admit_other_user(const char *outer)
-{
-    change_mode(outer, "files", 0, S_IRWXG | S_IRWXO);
-    change_mode(outer, ".", S_IXGRP | S_IXOTH, 0);
-    change_mode(outer, "..", S_IXGRP | S_IXOTH, 0);
-    change_mode(outer, "../..", S_IXGRP | S_IXOTH, 0);
-}
-
 int data_store_provide(const struct data_store *store, const char *name, enum data_user user, char **path)
 {
     *path = NULL;
@@ -124,8 +105,9 @@ int data_store_provide(const struct data_store *store, const char *name, enum da
     /* Only the engine knows which user of this machine that of a container is. */
     if (!result)
         result = make_directory(files, user == DATA_FOR_CONTAINER ? 0777 : 0700);
-    if (!result && user == DATA_FOR_OTHER_USER && geteuid() == 0)
-        admit_other_user(outer);
+    /* A container may have had it before. The supervisor makes that user the owner. */
+    if (!result && user == DATA_FOR_OTHER_USER && geteuid() == 0 && chmod(files, 0700) < 0)
+        result = -errno;
     free(outer);
     if (result)
         free(files);

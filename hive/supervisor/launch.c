@@ -18,6 +18,7 @@
 #include "hive/memory.h"
 #include "internal/task_files.h"
 #include "supervisor/cgroup.h"
+#include "supervisor/data_access.h"
 
 #define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
 
@@ -70,7 +71,7 @@ static int become_user(const struct launch *launch)
     if (fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode) &&
         fchown(STDOUT_FILENO, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
         return -1;
-    if ((*launch->data && chown(launch->data, user->pw_uid, user->pw_gid) < 0) ||
+    if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
         return -1;

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import subprocess
 import tempfile
 
 import pytest
@@ -110,7 +111,17 @@ def test_another_user_reaches_its_data_and_nothing_else_of_the_drone(start_clust
         script = f"touch $HIVE_DATA/a; ls -m $HIVE_DATA {directory} {directory}/tasks/drone 2>&-; exec sleep 600"
         assert verb(cluster, *RUN, "--user", "nobody", "--", "sh", "-c", script).returncode == 0
         listed = await_(lambda: verb(cluster, "logs", "db").stdout.split(), "it has looked")
+        second = ["run", "--name=second", "--data", "--replicas=1", "--user=daemon", "--", "sh", "-c", script]
+        assert verb(cluster, *second).returncode == 0
+        await_(lambda: verb(cluster, "logs", "second").stdout, "another one has looked")
         drone.terminate()
+
+        def who_enters(path):
+            return [user for user in ("nobody", "daemon", "bin")
+                    if subprocess.run(["test", "-x", path], user=user, check=False).returncode == 0]  # fmt: skip
+
+        assert who_enters(directory) == ["nobody", "daemon"]
+        assert who_enters(listed[0].removesuffix(b"/files:")) == ["nobody"]
     assert listed[0].endswith(b"/files:") and listed[1:] == [b"a"]
 
 

@@ -1,0 +1,99 @@
+/* The user gets an entry in the access control list of each directory: see acl(5). */
+#include "supervisor/data_access.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <linux/posix_acl.h>
+#include <linux/posix_acl_xattr.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+
+#define ATTRIBUTE "system.posix_acl_access"
+#define ENTRIES   500
+#define NO_ID     ((uint32_t)ACL_UNDEFINED_ID)
+
+struct access_list {
+    struct {
+        struct posix_acl_xattr_header header;
+        /* Ordered by tag and id. */
+        struct posix_acl_xattr_entry entries[ENTRIES];
+    } stored;
+    size_t count;
+};
+
+/* Adds rights to an entry, which is created if necessary. True if that is a change. */
+static bool allow(struct access_list *list, uint16_t tag, uint32_t id, unsigned rights)
+{
+    struct posix_acl_xattr_entry *entry = list->stored.entries, *end = entry + list->count;
+    while (entry < end &&
+           (le16toh(entry->e_tag) < tag || (le16toh(entry->e_tag) == tag && le32toh(entry->e_id) < id)))
+        entry++;
+    if (entry == end || le16toh(entry->e_tag) != tag || le32toh(entry->e_id) != id) {
+        memmove(entry + 1, entry, (size_t)(end - entry) * sizeof *entry);
+        *entry = (struct posix_acl_xattr_entry){.e_tag = htole16(tag), .e_id = htole32(id)};
+        list->count++;
+    }
+    uint16_t before = entry->e_perm;
+    entry->e_perm |= htole16((uint16_t)(rights & S_IRWXO));
+    return entry->e_perm != before;
+}
+
+/* 0, or -1 and errno. */
+static int let_pass(int directory, uid_t user)
+{
+    struct access_list list = {.stored.header.a_version = htole32(POSIX_ACL_XATTR_VERSION)};
+    const size_t head_bytes = sizeof list.stored.header, entry_bytes = sizeof *list.stored.entries;
+    struct stat status;
+    if (fstat(directory, &status) < 0)
+        return -1;
+    if (status.st_mode & S_IXOTH)
+        return 0;
+    /* Room is left for the user and the mask. */
+    ssize_t bytes = fgetxattr(directory, ATTRIBUTE, &list.stored, sizeof list.stored - 2 * entry_bytes);
+    if (bytes < 0 && errno != ENODATA)
+        return -1;
+    if (bytes > (ssize_t)head_bytes) {
+        list.count = ((size_t)bytes - head_bytes) / entry_bytes;
+    } else {
+        allow(&list, ACL_USER_OBJ, NO_ID, status.st_mode >> 6);
+        allow(&list, ACL_GROUP_OBJ, NO_ID, status.st_mode >> 3);
+        allow(&list, ACL_OTHER, NO_ID, status.st_mode);
+    }
+    bool is_changed = allow(&list, ACL_USER, user, ACL_EXECUTE);
+    is_changed |= allow(&list, ACL_MASK, NO_ID, status.st_mode >> 3 | ACL_EXECUTE);
+    return is_changed
+               ? fsetxattr(directory, ATTRIBUTE, &list.stored, head_bytes + list.count * entry_bytes, 0)
+               : 0;
+}
+
+int data_access_grant(const char *data, uid_t user, gid_t group)
+{
+    enum { NAME, STORE, DRONE, LEVELS };
+    int levels[LEVELS];
+    if (chown(data, user, group) < 0)
+        return -1;
+    char *path = hive_strdup(data), *above = path;
+    for (int level = NAME; level < LEVELS; level++) {
+        above = dirname(above);
+        levels[level] = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    }
+    free(path);
+    flock(levels[STORE], LOCK_EX); /* other supervisors change the same lists */
+    /* After a failure, the caller finds that the user has no access. */
+    for (int level = NAME; level < LEVELS; level++)
+        if (let_pass(levels[level], user) < 0 && errno == ENOTSUP && level != DRONE)
+            fchmod(levels[level], S_IRWXU | S_IXGRP | S_IXOTH);
+    for (int level = NAME; level < LEVELS; level++)
+        if (levels[level] >= 0)
+            close(levels[level]);
+    return 0;
+}
