@@ -60,7 +60,7 @@ VERSION       = $(call once,VERSION,sed -n 's/.*HIVE_VERSION "\(.*\)"/\1/p' incl
 show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
 
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ alone.
-COMMON_SOURCES   := $(wildcard $(foreach m,base options security client httpd history,hive/$(m)/*.c))
+COMMON_SOURCES   := $(wildcard $(foreach m,base options security client httpd history relay,hive/$(m)/*.c))
 EMBED_SOURCES    := hive/node/embedded.c
 CORE_SOURCES     := $(filter-out $(COMMON_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)

@@ -205,6 +205,36 @@ void drone_tasks_stop(struct hive_request *request, struct node *node)
     cJSON_Delete(json);
 }
 
+static void reply_published(const char *draining, void *request)
+{
+    struct hive_buffer json = {0};
+    hive_buffer_format(&json, "{\"result\":\"OK\",\"targets\":%s}", draining);
+    hive_request_reply_json(request, 200, &json);
+}
+
+void handle_publish(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    if (!node->drone) {
+        hive_request_reply_problem(request, 400, "wrong-mode",
+                                   "this node is a queen; only drones publish ports");
+        return;
+    }
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    struct hive_error error = {{0}};
+    struct task_order order = {0};
+    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    int code = json ? parse_leadership(json, &order, &error) : -EINVAL;
+    if (!code)
+        code = drone_publish(node->drone, &order, json, reply_published, request, &error);
+    if (code == -EINVAL)
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    else if (code)
+        reply_refusal(request, code, error.message);
+    cJSON_Delete(json);
+}
+
 void drone_tasks_delete_data(struct hive_request *request, struct node *node)
 {
     const char *name = hive_request_segment(request, 0, NULL), *term = hive_request_query(request, "term");

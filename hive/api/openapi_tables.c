@@ -62,7 +62,7 @@ const struct api_document api_documents[] = {
     {"Allowed",
      .fields =
          "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text, "
-         "protocol? int, store? text"},
+         "protocol? int, store? text, published? text"},
     {"RunningTask", .fields = "id text, state TaskState"},
 
     {"Fault", .fields = "to text, cut flag, delay_ms int, jitter_ms int, loss_percent number"},
@@ -120,6 +120,10 @@ const struct api_document api_documents[] = {
     {"Data",
      .fields = "name text, directory text, drone text, drone_name text, task text|null, deleting flag"},
     {"DataPage", .fields = "directories [Data], next text|null"},
+    {"Listener", .fields = "address text, name text, targets [text], backups [text]"},
+    {"PortTable",
+     .fields = "cluster text, term int, index int, digest text, listeners [Listener], detail text"},
+    {"FormerTargets", .fields = "result text, targets [text]"},
     {"StopOrder", .fields = "attempt? int, cluster? text, term? int"},
     {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT
                           "ports? {int}, ending? flag, "
@@ -214,6 +218,7 @@ const struct api_meaning api_meanings[] = {
     {"delay_ms", "How much later messages arrive"},
     {"deleted", "There was such a key"},
     {"detail", "One sentence for people"},
+    {"digest", "Identifies a table of published ports"},
     {"digests", "Hashes of the log, newest first"},
     {"done", "Tasks that have ended since this drone was started"},
     {"Drain.left", "The number of tasks that the drone still has"},
@@ -311,6 +316,9 @@ const struct api_meaning api_meanings[] = {
     {"peers", "The other queens"},
     {"pending", "Tasks that wait for a drone"},
     {"pid", "Of the process"},
+    {"published", "The digest of its table of published ports"},
+    {"listeners", "The published ports"},
+    {"backups", "HOST:PORT of programs whose drone is lost"},
     {"ports", "The number of each port that the program has asked for"},
     {"pre_vote", "A pre-vote: the answer changes neither term nor vote"},
     {"prev_log_index", "The entry before the first one that is sent"},
@@ -546,6 +554,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(list_data), .parameters = PAGE, .answer = "DataPage", .problems = READ_PROBLEMS},
     {OPERATION(delete_data), .parameters = "abandon cluster term " WRITE, .answer = "Done",
      .problems = "404 409 " WRITE_PROBLEMS},
+    {OPERATION(publish), .body = "PortTable", .answer = "FormerTargets", .problems = "409 503"},
     {OPERATION(do_task), .body = "Order", .answer = "Outcome", .problems = "404 409 503"},
 
     {OPERATION(list_keys), .parameters = "prefix values " PAGE, .answer = "KeyPage",

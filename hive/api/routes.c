@@ -76,6 +76,8 @@ const struct hive_route node_routes[] = {
     {"DELETE", "/data/NAME", handle_delete_data, HIVE_ACCESS_TOKEN, 0,
      "Deletes the lasting directory of an instance"},
     {"POST", "/do_task", handle_do_task, HIVE_ACCESS_NODE, HIVE_BODY_BYTES, "Assigns a task to this drone"},
+    {"POST", "/publish", handle_publish, HIVE_ACCESS_NODE, HIVE_BODY_BYTES,
+     "Sets the published ports of this drone"},
 
     {"GET", "/kv", handle_list_keys, HIVE_ACCESS_PUBLIC, 0, "Lists the keys, in pages"},
     {"PUT", "/kv/...", handle_put_key, HIVE_ACCESS_PUBLIC, HIVE_VALUE_BYTES, "Writes a key"},

@@ -48,6 +48,7 @@ void handle_stop_task(struct hive_request *request, void *context);
 void handle_get_output(struct hive_request *request, void *context);
 void handle_list_data(struct hive_request *request, void *context);
 void handle_delete_data(struct hive_request *request, void *context);
+void handle_publish(struct hive_request *request, void *context);
 void handle_do_task(struct hive_request *request, void *context);
 
 void handle_put_key(struct hive_request *request, void *context);

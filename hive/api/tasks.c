@@ -14,6 +14,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "internal/task.h"
+#include "scheduler/controller.h"
 #include "scheduler/policy.h"
 
 static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
@@ -124,6 +125,22 @@ static int parse_task(cJSON *json, struct fsm_command *command, char **spec, str
     return 0;
 }
 
+/* A repeated request gets its first answer. */
+static bool answer_if_port_taken(struct hive_request *request, const struct node *node,
+                                 const struct fsm_command *command)
+{
+    struct hive_error error;
+    struct fsm_bytes key = {0};
+    if (!controller_check_publish(node->controller, command, &error))
+        return false;
+    if (!answer_idempotency_key(request, &key))
+        return true;
+    if (fsm_has_session(queen_state(node->queen), key))
+        return false;
+    hive_request_reply_problem(request, 409, "conflict", "%s", error.message);
+    return true;
+}
+
 /* Checks the description of a program against its task and its cluster. */
 static bool answer_if_unfit(struct hive_request *request, const struct node *node,
                             const struct fsm_command *command)
@@ -143,6 +160,8 @@ static bool answer_if_unfit(struct hive_request *request, const struct node *nod
             "only a service with a name can have data: it needs \"name\" and \"replicas\"");
         return true;
     }
+    if (answer_if_port_taken(request, node, command))
+        return true;
     if (!policy.needs.protocol || fsm_format(fsm) >= 4 || !queen_is_leader(node->queen, &term))
         return false;
     /* A new cluster has format 0 until its queens have reported theirs. */

@@ -11,6 +11,7 @@
 #include "hive/signature.h"
 #include "internal/assignments.h"
 #include "internal/parse.h"
+#include "internal/relay.h"
 
 #define TIMEOUT_MAX_MS ((int64_t)366 * 24 * 3600 * 1000)
 #define GRACE_MAX_MS   (24 * 3600 * 1000)
@@ -21,6 +22,9 @@ static const char *const order_names[] = {"start-first", "stop-first", NULL};
 
 /* clang-format off */
 #define AVAILABILITY_OPTIONS                                                                                 \
+    {OPTION("publish", LIST, publish, "NAME=[IP:]PORT"), .group = "Availability",                            \
+     .help = "On the machine of every drone, forward this TCP port to $PORT_NAME of the ready "              \
+             "instances. Without an IP address, it is on 127.0.0.1; can be repeated"},                       \
     {OPTION("order", CHOICE, order, NULL), .choices = order_names, .group = "Availability",                  \
      .help = "Whether the replacement of an instance starts before that is stopped (default: "               \
              "start-first for a service with a --port and without --data or --volume)"},                     \
@@ -280,6 +284,33 @@ static bool read_env_files(struct run *run)
     return !result;
 }
 
+static void add_port(struct run *run, const char *name, size_t bytes)
+{
+    for (size_t i = 0; i < run->ports.count; i++)
+        if (strlen(run->ports.items[i]) == bytes && !memcmp(run->ports.items[i], name, bytes))
+            return;
+    hive_strings_append(&run->ports, name, bytes);
+}
+
+/* Also asks for the ports. Returns what is wrong, or NULL. */
+static const char *add_publish(struct run *run, cJSON *exec)
+{
+    cJSON *publish = run->publish.count ? cJSON_AddObjectToObject(exec, "publish") : NULL;
+    for (size_t i = 0; i < run->publish.count; i++) {
+        const char *text = run->publish.items[i];
+        size_t bytes = strcspn(text, "=");
+        char listen[HIVE_ADDRESS_BYTES];
+        if (!bytes || !text[bytes] || relay_parse_listen(text + bytes + 1, listen))
+            return "--publish must be NAME=PORT or NAME=IP:PORT, such as http=8000 for a program that "
+                   "listens on $PORT_http";
+        char *name = hive_memdup(text, bytes);
+        cJSON_AddStringToObject(publish, name, text + bytes + 1);
+        add_port(run, name, bytes);
+        free(name);
+    }
+    return NULL;
+}
+
 /* Asks for each port that the arguments use as $PORT_NAME, unless --port or --env has it already, or
  * `kept_env`, the variables of a service that is updated. */
 static void add_used_ports(struct run *run, size_t first, const cJSON *kept_env)
@@ -295,10 +326,8 @@ static void add_used_ports(struct run *run, size_t first, const cJSON *kept_env)
             bool is_known =
                 !bytes || is_set(&run->env, variable) || cJSON_GetObjectItemCaseSensitive(kept_env, variable);
             free(variable);
-            for (size_t k = 0; k < run->ports.count && !is_known; k++)
-                is_known = strlen(run->ports.items[k]) == bytes && !memcmp(run->ports.items[k], name, bytes);
             if (!is_known)
-                hive_strings_append(&run->ports, name, bytes);
+                add_port(run, name, bytes);
             at = name + bytes;
         }
 }
@@ -452,7 +481,7 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
     cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");
     cJSON *argv = cJSON_AddArrayToObject(exec, "argv"), *env = cJSON_AddObjectToObject(exec, "env");
     const cJSON *old = cJSON_GetObjectItemCaseSensitive(service, exec->string);
-    const char *wrong = NULL;
+    const char *wrong = add_publish(run, exec);
     for (size_t i = 0; i < run->ports.count; i++) {
         char *variable = hive_format("PORT_%s", run->ports.items[i]);
         if (is_set(&run->env, variable))
@@ -554,11 +583,11 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
 bool cli_program_has_description(const struct run *run, size_t first)
 {
     return run->cli.arguments.count > first || run->env.count || run->env_files.count || run->volumes.count ||
-           run->ports.count || run->labels.count || run->name || run->cwd || run->user || run->check ||
-           run->check_http || run->check_tcp || run->check_port || run->check_timeout_ms ||
-           run->start_timeout_ms || run->image || run->rootfs || run->network || run->cpus ||
-           run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas || run->restart ||
-           run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0 ||
+           run->ports.count || run->publish.count || run->labels.count || run->name || run->cwd ||
+           run->user || run->check || run->check_http || run->check_tcp || run->check_port ||
+           run->check_timeout_ms || run->start_timeout_ms || run->image || run->rootfs || run->network ||
+           run->cpus || run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas ||
+           run->restart || run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0 ||
            run->copies.count;
 }
 
@@ -602,6 +631,7 @@ void cli_program_finish(struct run *run)
     hive_strings_finish(&run->env);
     hive_strings_finish(&run->env_files);
     hive_strings_finish(&run->ports);
+    hive_strings_finish(&run->publish);
     hive_strings_finish(&run->labels);
     hive_strings_finish(&run->volumes);
     hive_strings_finish(&run->copies);

@@ -11,7 +11,7 @@ struct run {
     bool check_tcp;
     int64_t check_timeout_ms, start_timeout_ms; /* 0: not given */
     struct hive_strings env, env_files, volumes, copies;
-    struct hive_strings ports, labels;
+    struct hive_strings ports, publish, labels;
     const char *cpus;
     int64_t timeout_ms, grace_ms; /* grace_ms -1: the default */
     int64_t memory_mb, replicas;  /* 0: none */

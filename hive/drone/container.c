@@ -153,6 +153,9 @@ int container_check(const cJSON *spec, struct hive_error *error)
         return hive_error_set(
             error, -EINVAL,
             "\"check_http\" and \"check_tcp\" only reach containers in the \"network\" \"host\"");
+    if (strcmp(network, "host") != 0 && cJSON_GetArraySize(hive_json_find(spec, "publish")) > 0)
+        return hive_error_set(error, -EINVAL,
+                              "\"publish\" only reaches containers in the \"network\" \"host\"");
     return check_rest(spec, error);
 }
 

@@ -37,6 +37,7 @@ struct drone {
     struct exec *exec;     /* NULL: it runs no programs, or was not started */
     struct hollow *hollow; /* or NULL */
     char hollow_store[HIVE_DIGEST_BYTES];
+    struct published *published; /* NULL: it takes no programs, or does not run */
 };
 
 static void give_up_programs(void *context, int64_t refused_ms, int64_t lost_ms)
@@ -79,6 +80,7 @@ struct drone *drone_create(const struct drone_config *config)
     drone->task_runner =
         task_runner_create(config->capacity, config->hollow ? HOLLOW_OUTCOMES : HIVE_DRONE_OUTCOMES);
     drone->hollow = config->hollow ? hollow_create(config->hollow) : NULL;
+    drone->published = config->hollow ? published_create(NULL) : NULL;
     drone->registration = registration_create(&(struct registration_config){
         .address = config->address,
         .name = drone->name,
@@ -113,6 +115,8 @@ int drone_start(struct drone *drone, struct hive_error *error)
                                                 .keep = drone->keep_programs,
                                                 .max_grace_ms = drone->max_grace_ms},
                           &drone->exec, error);
+    if (!code && drone->exec)
+        drone->published = published_create(drone->program_directory);
     if (!code)
         code = task_runner_start(drone->task_runner, error);
     return code ? code : registration_start(drone->registration, error);
@@ -144,6 +148,8 @@ bool drone_end_programs(struct drone *drone)
 
 void drone_stop(struct drone *drone)
 {
+    published_destroy(drone->published);
+    drone->published = NULL;
     registration_stop(drone->registration);
     task_runner_stop(drone->task_runner);
     exec_stop(drone->exec);
@@ -185,12 +191,14 @@ bool drone_is_ready(struct drone *drone)
 size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WARNINGS])
 {
     struct machine_problems problems = {0};
-    struct hive_error expiry = {{0}};
+    struct hive_error expiry = {{0}}, ports = {{0}};
     char failure[HIVE_ERROR_BYTES];
     registration_failure(drone->registration, failure);
     bool is_stalled = task_runner_is_stalled(drone->task_runner);
     if (drone->exec)
         exec_problems(drone->exec, &problems);
+    if (drone->published)
+        published_problem(drone->published, &ports);
     hive_tls_expires_soon(&expiry);
     const struct {
         const char *type, *detail;
@@ -198,6 +206,7 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
                              {"no-queen", failure},
                              {"low-space", problems.disk.message},
                              {"no-containers", problems.engine.message},
+                             {"unpublished", ports.message},
                              {"certificate", expiry.message}};
     size_t count = 0;
     for (size_t i = 0; i < DRONE_WARNINGS; i++) {
@@ -244,6 +253,8 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
     const char *store = drone->exec ? exec_data(drone->exec)->id : drone->hollow_store;
     if (drone->exec || drone->hollow)
         hive_buffer_format(json, ",\"protocol\":%d", DRONE_PROTOCOL);
+    if (drone->published && *published_digest(drone->published))
+        hive_buffer_format(json, ",\"published\":\"%s\"", published_digest(drone->published));
     if (*store)
         hive_buffer_format(json, ",\"store\":\"%.*s\"", DRONE_STORE_BYTES - 1, store);
     hive_buffer_append_text(json, "},\"warnings\":");
@@ -304,6 +315,13 @@ int drone_delete_data(struct drone *drone, const struct task_order *order, const
     if (task_runner_uses_data(drone->task_runner, name))
         return -EBUSY;
     return drone->exec && data_store_delete(exec_data(drone->exec), name, error) ? -EIO : 0;
+}
+
+int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,
+                  published_reply *reply, void *context, struct hive_error *error)
+{
+    int code = drone->published ? check_order(drone, order) : -EACCES;
+    return code ? code : published_set(drone->published, table, reply, context, error);
 }
 
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,

@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "drone/drivers.h"
+#include "drone/published.h"
 #include "drone/task_runner.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
@@ -75,7 +76,7 @@ bool drone_is_ready(struct drone *drone);
 bool drone_queen(struct drone *drone, char queen[HIVE_ADDRESS_BYTES]);
 
 /* What works on this drone, but not as it should. Returns how many there are. */
-#define DRONE_WARNINGS 5
+#define DRONE_WARNINGS 6
 size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WARNINGS]);
 
 /* Appends the drone's own fields of /healthz, each after a comma. */
@@ -91,6 +92,10 @@ void drone_stop_task(struct drone *drone, const struct task_order *order, task_r
  * task_answer; -EIO comes with a message. Call it on the same thread as drone_do_task. */
 int drone_delete_data(struct drone *drone, const struct task_order *order, const char *name,
                       struct hive_error *error);
+
+/* Calls published_set if the queen may order that. Order, codes and thread are as above. */
+int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,
+                  published_reply *reply, void *context, struct hive_error *error);
 
 /* See task_runner_find. */
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,

@@ -15,6 +15,7 @@
 #include "hive/signature.h"
 #include "internal/drone_features.h"
 #include "scheduler/drone_health.h"
+#include "scheduler/publisher.h"
 #include "scheduler/services.h"
 
 /* Requests to drones that are begun in one turn of the loop: each takes up to 0.1 ms. The others follow. */
@@ -81,6 +82,7 @@ struct controller {
     int64_t due_ms;   /* when the timer expires; INT64_MAX: it is not set */
     struct drone_health drone_health;
     struct scheduler scheduler;
+    struct publisher *publisher;
     /* The scheduler gets all tasks from this number on, before anything else is done; 0: it has them. */
     uint64_t load_from;
     int64_t homeless_due_ms;
@@ -452,6 +454,45 @@ static void delete_data(struct controller *controller, struct live_drone *drone)
     free(path);
 }
 
+/* ---- published ports ---- */
+
+static void on_published(struct hive_http_response *response, void *context)
+{
+    struct pending_request *request = context;
+    struct controller *controller = request->controller;
+    struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
+    if (drone)
+        publisher_answered(controller->publisher, drone, response->status == 200 ? &response->body : NULL);
+    run_by(controller, publisher_due_ms(controller->publisher));
+    finish_request(request);
+}
+
+/* Sends the table to drones that lack it. Returns when more is due. */
+static int64_t publish(struct controller *controller, const struct fsm *fsm, int64_t now_ms)
+{
+    const struct live_drone *drone;
+    for (int i = 0; i < REQUESTS_AT_ONCE && (drone = publisher_next(controller->publisher, fsm, now_ms));
+         i++) {
+        struct hive_buffer body = {0};
+        hive_buffer_format(&body, "{\"term\":%" PRIu64, controller->term);
+        publisher_append(controller->publisher, &body);
+        hive_buffer_append_text(&body, "}");
+        send_request(new_request(controller, drone->address), drone->name, "POST", "/publish", &body,
+                     on_published);
+        hive_buffer_finish(&body);
+    }
+    return publisher_due_ms(controller->publisher);
+}
+
+int controller_check_publish(struct controller *controller, const struct fsm_command *command,
+                             struct hive_error *error)
+{
+    const struct fsm *fsm = queen_state(controller->config.queen);
+    return controller->is_leading
+               ? publisher_check(controller->publisher, fsm, command->spec, command->task, error)
+               : 0;
+}
+
 /* ---- heartbeats ---- */
 
 static void take_warnings(struct live_drone *drone, const struct hive_health *health)
@@ -538,6 +579,8 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         drone_health_seen(&controller->drone_health, drone, health.running, &offer, now_ms);
         take_warnings(drone, &health);
         delete_data(controller, drone);
+        publisher_seen(controller->publisher, drone, features.published);
+        run_by(controller, publisher_due_ms(controller->publisher));
         if (was_suspect)
             scheduler_wake(&controller->scheduler, drone);
         has_news = was_suspect || scheduler_has_homeless(&controller->scheduler);
@@ -778,6 +821,12 @@ static void send_task(struct pending_request *request, const struct fsm_task *ta
     hive_buffer_finish(&body);
 }
 
+static void take_change(struct controller *controller, uint64_t number, const struct fsm_task *task)
+{
+    scheduler_take(&controller->scheduler, number, task);
+    publisher_take(controller->publisher, number, task);
+}
+
 static bool turn_is_over(const struct controller *controller)
 {
     return controller->requests_left <= 0 || uv_hrtime() >= controller->turn_end_ns;
@@ -827,7 +876,7 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
     struct fsm_task task;
     struct live_drone *drone;
     if (!fsm_task_get(fsm, number, &task)) {
-        scheduler_take(&controller->scheduler, number, NULL);
+        take_change(controller, number, NULL);
         return;
     }
     switch (scheduler_begin(&controller->scheduler, &task, now_ms, &drone)) {
@@ -853,7 +902,10 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
             &(struct fsm_command){.type = FSM_TASK_GIVE_UP, .task = number, .attempt = task.attempt});
         break;
     case SCHEDULER_SEND:
-        send_task(new_task_request(controller, &task, drone, now_ms), &task, drone);
+        if (publisher_delays_stop(controller->publisher, &task, now_ms))
+            scheduler_done(&controller->scheduler, number, now_ms + PUBLISHER_POLL_MS);
+        else
+            send_task(new_task_request(controller, &task, drone, now_ms), &task, drone);
         break;
     case SCHEDULER_GIVE_BACK:
         give_back(new_task_request(controller, &task, drone, now_ms));
@@ -883,9 +935,9 @@ static void take_task(struct controller *controller, const struct fsm *fsm, uint
 {
     struct fsm_task task, service;
     bool is_known = fsm_task_get(fsm, number, &task);
-    scheduler_take(&controller->scheduler, number, is_known ? &task : NULL);
+    take_change(controller, number, is_known ? &task : NULL);
     if (is_known && task.service && fsm_task_get(fsm, task.service, &service))
-        scheduler_take(&controller->scheduler, service.number, &service);
+        take_change(controller, service.number, &service);
 }
 
 static void take_drone(struct controller *controller, const struct fsm *fsm, const char *address)
@@ -969,7 +1021,7 @@ static void on_applied(void *context, const struct fsm *fsm, const struct fsm_co
 static bool load_task(const struct fsm_task *task, void *context)
 {
     struct controller *controller = context;
-    scheduler_take(&controller->scheduler, task->number, task);
+    take_change(controller, task->number, task);
     controller->load_from = task->number + 1;
     return uv_hrtime() < controller->turn_end_ns;
 }
@@ -1004,6 +1056,7 @@ static void take_role(struct controller *controller, int64_t now_ms)
     controller->is_dirty = false;
     if (is_leader && (!controller->is_leading || term != controller->term)) {
         scheduler_clear(&controller->scheduler);
+        publisher_clear(controller->publisher);
         drone_health_start_leading(&controller->drone_health, now_ms);
         controller->load_from = 1;
     } else if (!is_leader && controller->is_leading) {
@@ -1029,6 +1082,8 @@ static int64_t work_on_tasks(struct controller *controller, const struct fsm *fs
     else
         schedule(controller, fsm, now_ms);
     int64_t due_ms = controller->load_from ? now_ms : scheduler_due_ms(&controller->scheduler);
+    if (!controller->load_from)
+        due_ms = earlier(due_ms, publish(controller, fsm, now_ms));
     return scheduler_has_homeless(&controller->scheduler) ? earlier(due_ms, controller->homeless_due_ms)
                                                           : due_ms;
 }
@@ -1086,6 +1141,7 @@ struct controller *controller_start(const struct controller_config *config)
         .heartbeat_ms = config->heartbeat_ms, .suspect_ms = config->suspect_ms, .lost_ms = config->lost_ms};
     drone_health_init(&controller->drone_health);
     scheduler_init(&controller->scheduler, &controller->drone_health);
+    controller->publisher = publisher_create(&controller->drone_health);
     controller->scheduler.lost_after_ms = config->is_loss_final ? 0 : POLICY_LOST_AFTER_MS;
     uv_timer_init(config->loop, &controller->timer);
     uv_idle_init(config->loop, &controller->soon);
@@ -1114,6 +1170,7 @@ void controller_destroy(struct controller *controller)
     while ((request = LIST_FIRST(&controller->requests)))
         finish_request(request);
     scheduler_clear(&controller->scheduler);
+    publisher_destroy(controller->publisher);
     drone_health_clear(&controller->drone_health);
     free(controller);
 }

@@ -66,6 +66,10 @@ void controller_drone_renewed(struct controller *controller, const char *address
 /* That drone reports that its task has ended, become ready or restarted. */
 void controller_task_changed(struct controller *controller, const char *address, uint64_t task);
 
+/* See publisher_check; for a new or changed task. 0 on a follower. */
+int controller_check_publish(struct controller *controller, const struct fsm_command *command,
+                             struct hive_error *error);
+
 /* See drone_health_lost_ms. */
 int64_t controller_lost_ms(struct controller *controller);
 

@@ -166,6 +166,7 @@ static void free_drone(struct live_drone *drone)
     free(drone->address);
     free(drone->name);
     free(drone->warnings);
+    free(drone->table.draining);
     free(drone);
 }
 

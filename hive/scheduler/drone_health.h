@@ -34,6 +34,16 @@ struct failures {
     size_t count;
 };
 
+/* What a drone has of the table of published ports; for publisher.c. */
+struct drone_table {
+    /* The version that it has confirmed, and that of a request in progress; 0: none. */
+    uint64_t version, sent_version;
+    /* Former targets to which it has connections: a JSON array, owned; or NULL. */
+    char *draining;
+    /* It may have ports open; its last request was answered. */
+    bool has_ports, is_reachable;
+};
+
 struct scheduler_item;
 
 struct live_drone {
@@ -61,6 +71,7 @@ struct live_drone {
     struct resources offer;
     int running;
     char *warnings;
+    struct drone_table table;
     /* Monotonic; at first the time of its registration, or when this queen became leader. */
     int64_t last_seen_ms;
     int64_t renewed_ms; /* the same for its last registration */

@@ -9,6 +9,7 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/relay.h"
 #include "internal/task_files.h"
 
 #define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
@@ -147,6 +148,29 @@ static bool has_word(const cJSON *words, const char *wanted)
     return false;
 }
 
+static int check_publish(const cJSON *json, const struct exec_spec *spec, struct hive_error *error)
+{
+    const cJSON *publish = NULL;
+    char listen[HIVE_ADDRESS_BYTES], other[HIVE_ADDRESS_BYTES];
+    if (hive_json_object(json, "publish", &publish, error) == -EINVAL)
+        return -EINVAL;
+    for (const cJSON *port = publish ? publish->child : NULL; port; port = port->next) {
+        if (!has_word(spec->ports, port->string))
+            return hive_error_set(error, -EINVAL, "\"publish\" has \"%.40s\", which is not one of \"ports\"",
+                                  port->string);
+        if (relay_read_listen(port, listen))
+            return hive_error_set(
+                error, -EINVAL,
+                "\"publish\" must have PORT or IP:PORT for \"%.40s\", such as 8000 or 0.0.0.0:8000",
+                port->string);
+        for (const cJSON *earlier = publish->child; earlier != port; earlier = earlier->next)
+            if (strcmp(earlier->string, port->string) == 0 ||
+                (!relay_read_listen(earlier, other) && strcmp(listen, other) == 0))
+                return hive_error_set(error, -EINVAL, "\"publish\" cannot have a name or a port twice");
+    }
+    return 0;
+}
+
 /* By default the only port, or the one called "http". */
 static int read_check_port(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
@@ -253,7 +277,8 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
     if (has_duplicate(spec->ports))
         return hive_error_set(error, -EINVAL, "\"ports\" cannot have a name twice");
-    if (check_port_variables(spec, error) || read_files(json, spec, error))
+    if (check_port_variables(spec, error) || check_publish(json, spec, error) ||
+        read_files(json, spec, error))
         return -EINVAL;
     if (spec->cwd && spec->cwd[0] != '/')
         return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");

@@ -17,9 +17,9 @@
 
 /* The fields that have the same meaning for a container. */
 #define EXEC_SPEC_SHARED_FIELDS                                                                              \
-    "timeout_s", "grace_s", "ports", "cpus", "memory_mb", "labels", "placement", "check", "check_http",      \
-        "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data", "lost_after_s",    \
-        "files"
+    "timeout_s", "grace_s", "ports", "publish", "cpus", "memory_mb", "labels", "placement", "check",         \
+        "check_http", "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data",      \
+        "lost_after_s", "files"
 
 /* The variable with the path of a lasting directory. */
 #define EXEC_SPEC_DATA "HIVE_DATA"

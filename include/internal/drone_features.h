@@ -7,12 +7,15 @@
 /* The version of the leader's orders and of the answers to them. Version 1.0.0 sends none. */
 #define DRONE_PROTOCOL 2
 
-#define DRONE_STORE_BYTES 17 /* 16 hexadecimal digits */
+#define DRONE_STORE_BYTES     17 /* 16 hexadecimal digits */
+#define DRONE_PUBLISHED_BYTES 17
 
 struct drone_features {
     int protocol;
     /* Identifies the directory with the data of its services; empty: it has none. */
     char store[DRONE_STORE_BYTES];
+    /* The digest of its table of published ports; empty: it has none. */
+    char published[DRONE_PUBLISHED_BYTES];
 };
 
 /* hive_health_parse, which also fills `features`. */

@@ -9,7 +9,7 @@ import shutil
 import subprocess
 
 import pytest
-from cluster import BUILD, HIVE, ROOT, TOKEN, Cluster, await_
+from cluster import BUILD, HIVE, ROOT, TOKEN, Cluster, await_, free_port
 from watcher import Watch
 
 jsonschema = pytest.importorskip("jsonschema", reason="needs python3-jsonschema")
@@ -309,6 +309,12 @@ def tasks(api, cluster, queen):
     health, term = drone.health(), queen.health()["term"]
     terms = {"protocol": 2, "keep_ms": 0, "restart": "always", "data": "db.1", "store": health["allow"]["store"]}
     api.call(drone, "DELETE", f"/data/db.1?cluster={health['cluster']}&term={term}")
+    listener = {"address": f"127.0.0.1:{free_port()}", "name": "web", "targets": [drone.address], "backups": [drone.address]}
+    table = {"cluster": health["cluster"], "term": term, "index": 1, "digest": "ab", "listeners": [listener], "detail": ""}
+    api.call(drone, "POST", "/publish", table)
+    published = {"argv": ["sleep", "600"], "cpus": 1000000, "ports": ["http"], "publish": {"http": free_port()}}
+    api.call(queen, "POST", "/submit_task", {"exec": published})
+    await_(lambda: api.call(drone, "GET", "/healthz").json()["allow"].get("published"), "it has the table")
     leaders = {**order, **terms, "id": "task-4712", "cluster": health["cluster"], "term": term}
     api.call(drone, "POST", "/do_task", {**leaders, "exec": {"argv": ["sleep", "600"], "check": "false"}})
     api.call(drone, "GET", "/healthz")

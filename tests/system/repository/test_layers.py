@@ -13,7 +13,7 @@ BUILD = os.path.abspath(os.environ.get("HIVE_BUILD", os.path.join(ROOT, "build")
 CC = os.environ.get("CC", "cc").split()
 
 # What each module may include besides itself. Headers in include/ belong to the module that implements them.
-BASE, COMMON = {"base"}, {"base", "options", "security", "client", "httpd", "history"}
+BASE, COMMON = {"base"}, {"base", "options", "security", "client", "httpd", "history", "relay"}
 CORE = {"raft", "state", "store"}
 BELOW = {
     "base": set(),
@@ -22,6 +22,7 @@ BELOW = {
     "client": BASE | {"options", "security"},
     "httpd": BASE | {"security"},
     "history": BASE,
+    "relay": BASE,
     "raft": BASE,
     "state": BASE,
     "store": BASE | {"raft"},
