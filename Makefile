@@ -19,7 +19,7 @@ CC      ?= cc
 PYTHON  ?= python3
 PREFIX  ?= /usr/local
 
-PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv
+PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv yaml-0.1
 SCREEN   := ncursesw
 UNIT     := cmocka
 
@@ -144,7 +144,7 @@ $(BIN)/hive: $(OBJ)/hive/main.o $(COREHIVE) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
-# The library for programs that embed a queen: everything of hive but its main function, with only those names visible
+# The library for programs that embed a queen: everything of hive but its command line, with only those names visible
 # that the installed headers have, and those that 1.0.0 exported without a header.
 HEADERS    := $(filter-out %/banned.h,$(wildcard include/hive/*.h))
 UNDECLARED := hive_join_name_parse hive_join_token_begins hive_join_token_format hive_join_token_parse \
@@ -154,7 +154,7 @@ EMBED_ABI  := 0
 EMBED_LIBS := $(EMBED).a $(EMBED).so.$(EMBED_ABI) $(BUILD)/embed/hive.pc
 libraries: $(EMBED_LIBS)
 
-$(EMBED).o: $(call objects,$(EMBED_SOURCES) $(CORE_SOURCES) $(COMMON_SOURCES))
+$(EMBED).o: $(call objects,$(EMBED_SOURCES) $(filter-out hive/cli/%,$(CORE_SOURCES)) $(COMMON_SOURCES))
 	@mkdir -p $(@D)
 	@{ sed -zE 's,/\*([^*]|\*+[^*/])*\*+/,,g' $(HEADERS); echo $(UNDECLARED); } | grep -aow 'hive_\w*' > $(EMBED).symbols
 	$(call show,LD,$@)$(LD) -r -o $@ $^ && objcopy --keep-global-symbols=$(EMBED).symbols $@
@@ -164,7 +164,7 @@ $(EMBED).a: $(EMBED).o
 	$(call show,AR,$@)$(AR) rcs $@ $^
 
 $(EMBED).so.$(EMBED_ABI): $(EMBED).o
-	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(LIBS)
+	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml,$(LIBS))
 
 # With -rpath, programs find the library wherever it was installed, also without ldconfig.
 $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
@@ -172,7 +172,7 @@ $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	@printf '%s\n' 'prefix=' 'Name: hive' 'Description: A queen of a Hive cluster inside another program' \
 	  'Version: $(VERSION)' 'Cflags: -I$${prefix}/include' \
 	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv' \
-	  'Requires.private: $(filter-out libuv,$(PACKAGES))' > $@
+	  'Requires.private: $(filter-out libuv yaml-0.1,$(PACKAGES))' > $@
 
 $(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(COMMON)
 	@mkdir -p $(@D)
@@ -321,8 +321,8 @@ install-target: install-path
 	  "run 'sudo make install', or 'make install PREFIX=\$$HOME/.local'" >&2; exit 1; }
 
 # The documents, and the files that they link to. Messages and links need the paths that these have in the sources.
-MANUALS := README.md SECURITY.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LICENSE share/lessons/README share/task.schema.json \
-           $(wildcard docs/*.md docs/*.svg share/examples/*.* share/kubernetes/* share/systemd/*)
+MANUALS := README.md SECURITY.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LICENSE share/lessons/README \
+           $(wildcard docs/*.md docs/*.svg share/*.schema.json share/examples/*.* share/examples/shop/*.* share/kubernetes/* share/systemd/*)
 
 install-manual: install-target
 	@$(foreach folder,$(sort $(dir $(MANUALS))),install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/hive/$(folder) \
@@ -334,7 +334,7 @@ install-programs: install-manual programs docs
 	@for file in $(DOCS:$(BUILD)/%=%); do install -D -m 644 $(BUILD)/$$file $(DESTDIR)$(PREFIX)/$$file || exit 1; done
 	@install -d $(DESTDIR)$(PREFIX)/share/hive/lessons
 	install -m 644 share/lessons/* $(DESTDIR)$(PREFIX)/share/hive/lessons
-	install -m 644 share/task.schema.json $(DESTDIR)$(PREFIX)/share/hive
+	install -m 644 share/*.schema.json $(DESTDIR)$(PREFIX)/share/hive
 	@install -d $(DESTDIR)$(PREFIX)/share/hive/prometheus
 	install -m 644 share/prometheus/* $(DESTDIR)$(PREFIX)/share/hive/prometheus
 
@@ -369,7 +369,7 @@ uninstall: install-path ## Remove what install put there
 	@for p in hive hivetop launcher; do rm -f $(DESTDIR)$(PREFIX)/bin/$$p $(DESTDIR)$(PREFIX)/share/man/man1/$$p.1 \
 	  $(DESTDIR)$(PREFIX)/share/bash-completion/completions/$$p $(DESTDIR)$(PREFIX)/share/zsh/site-functions/_$$p \
 	  $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/$$p.fish; done
-	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/hive/,openapi.json task.schema.json \
+	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/hive/,openapi.json task.schema.json application.schema.json \
 	  $(patsubst share/%,%,$(wildcard share/lessons/* share/prometheus/*))) \
 	  $(addprefix $(DESTDIR)$(PREFIX)/,$(wildcard include/hive/*.h))
 	@rm -f $(addprefix $(DESTDIR)$(PREFIX)/share/doc/hive/,$(MANUALS))

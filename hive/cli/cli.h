@@ -219,8 +219,10 @@ void cli_add_bytes(cJSON *object, const char *name, const void *data, size_t byt
     int cli_##verb(const struct hive_command *command, int argc, char **argv)
 
 CLI_VERB(append);
+CLI_VERB(apply);
 CLI_VERB(data);
 CLI_VERB(del);
+CLI_VERB(down);
 CLI_VERB(drain);
 CLI_VERB(drones);
 CLI_VERB(get);

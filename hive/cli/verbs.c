@@ -14,6 +14,14 @@ const struct hive_command cli_verbs[] = {
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive append PUT pizzatoppings pepperoni cheddar\n    Set a key; 'hive get pizzatoppings' "
                  "reads it\n"},
+    {VERB(apply), .known_as = "compose deploy up", .completion = "file -",
+     .summary = "Start or update the services and jobs of a file", .synopsis = "[FILE]",
+     .description = "Checks FILE, which is YAML or JSON (default: hive.yaml; '-' is standard input). Then "
+                    "creates what is missing and updates what differs, in the order of 'depends_on'. If it "
+                    "is interrupted, the next run continues. See docs/applications.md.",
+     .arguments_max = 1,
+     .examples = "hive apply hive.yaml --wait\n    Start the application, and wait until it is ready\nhive "
+                 "apply --dry-run --prune\n    Show what would be created, updated and stopped\n"},
     {VERB(data), .known_as = "volume volumes", .completion = "delete|abandon -",
      .summary = "List, delete or abandon the data of services", .synopsis = "[delete NAME | abandon NAME]",
      .description = "Each instance of a service with --data has a directory in the --data-dir of its drone. "
@@ -33,6 +41,12 @@ const struct hive_command cli_verbs[] = {
      .arguments_max = 1,
      .examples = "hive del greeting\n    Remove the key, whatever it holds\nhive del --prefix tmp/\n    "
                  "Remove all keys that start with tmp/\n"},
+    {VERB(down), .completion = "file -", .summary = "Stop the services and jobs of a file",
+     .synopsis = "[FILE]",
+     .description =
+         "Stops all that 'hive apply' has started for the application in FILE (default: hive.yaml), in "
+         "reverse order, and waits for its end. The data of services is kept: see 'hive data'.",
+     .arguments_max = 1},
     {VERB(drain), .known_as = "cordon uncordon", .completion = "drone",
      .summary = "Move the tasks of drones to others", .synopsis = "NAME|ADDRESS...",
      .description =

@@ -36,7 +36,7 @@ BELOW = {
     "datagram": COMMON | CORE | {"replica", "io"},
     "api": COMMON | CORE | {"faults", "io", "queen", "scheduler", "supervisor", "drone"},
     "node": COMMON | CORE | {"faults", "queen", "scheduler", "supervisor", "drone", "api"},
-    "cli": COMMON | CORE | {"queen", "datagram", "api"},
+    "cli": COMMON | CORE | {"queen", "datagram", "drone", "api"},
     "main": COMMON | {"supervisor", "node", "cli"},
 }
 # The folders of the other programs. Each may also include COMMON; the files beside the folders may include all.

@@ -1,0 +1,59 @@
+/* An application file, checked and translated into requests. See docs/applications.md. Thread: main. */
+#ifndef CLI_APPLICATION_H
+#define CLI_APPLICATION_H
+
+#include "hive/json.h"
+
+#define APPLICATION_FILE    "hive.yaml"
+#define APPLICATION_ENTRIES 256
+/* Has the application's name in each of its programs. A task and its owner are thus recorded in one write. */
+#define APPLICATION_VARIABLE "HIVE_APPLICATION"
+
+/* A service or a job. */
+struct application_entry {
+    const char *name;
+    const cJSON *node; /* in the tree */
+    bool is_service;
+    cJSON *request; /* for POST /submit_task; NULL before application_translate */
+};
+
+struct application {
+    const char *file, *name;
+    char *directory; /* of the files that it names */
+    cJSON *tree;
+    /* Each comes after those that it depends on. */
+    struct application_entry entries[APPLICATION_ENTRIES];
+    size_t count;
+};
+
+/* All that return an int return 0, or a negative errno with file, line and cause. */
+
+/* Reads the names and their order. `path` is not copied; "-" is standard input. The caller finishes
+ * `application` in any case. */
+int application_read(struct application *application, const char *path, struct hive_error *error);
+
+/* Makes the request of each entry, and reads the files that it names. */
+int application_translate(struct application *application, struct hive_error *error);
+
+void application_finish(struct application *application);
+
+const struct application_entry *application_find(const struct application *application, const char *name);
+bool application_depends_on(const struct application_entry *entry, const char *name);
+
+/* Puts file, line and key of the node before the message, and returns -EINVAL. */
+int application_locate(const struct application *application, const cJSON *node, struct hive_error *error);
+
+/* Sets the message for a key that Hive does not have, and returns -EINVAL. `nearest` may be NULL. */
+int application_refuse_key(const char *key, const char *nearest, struct hive_error *error);
+
+/* The key for a field of a request; or the field, if it has no key of its own. */
+const char *application_key_of(const char *field);
+
+/* "exec" or "container" of a request or a task; or NULL. */
+const cJSON *application_program(const cJSON *task);
+
+/* Appends a line to the array `lines` for each difference between a task, which may be NULL, and a request.
+ * Values of variables, commands of checks and contents of files are left out. */
+void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);
+
+#endif

@@ -1,0 +1,85 @@
+/* Describes how a task differs from its entry in an application file, without secrets. */
+#include "cli/application.h"
+#include "hive/memory.h"
+
+static void add_line(cJSON *lines, char *line)
+{
+    cJSON_AddItemToArray(lines, cJSON_CreateString(line));
+    free(line);
+}
+
+static const char *sign_of(const cJSON *old, const cJSON *wanted)
+{
+    return !old ? "+" : !wanted ? "-" : "~";
+}
+
+/* One of the two values may be NULL. */
+typedef void describe(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines);
+
+static void compare_objects(const cJSON *old, const cJSON *wanted, describe *add, cJSON *lines)
+{
+    const cJSON *item;
+    cJSON_ArrayForEach(item, wanted) {
+        if (!cJSON_Compare(hive_json_find(old, item->string), item, true))
+            add(item->string, hive_json_find(old, item->string), item, lines);
+    }
+    cJSON_ArrayForEach(item, old) {
+        if (!hive_json_has(wanted, item->string))
+            add(item->string, item, NULL, lines);
+    }
+}
+
+static void add_variable(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
+{
+    if (strcmp(name, APPLICATION_VARIABLE) != 0)
+        add_line(lines, hive_format("%s variable %s", sign_of(old, wanted), name));
+}
+
+static void add_file(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
+{
+    add_line(lines, hive_format("%s file %s", sign_of(old, wanted), name));
+}
+
+static cJSON *index_files(const cJSON *files)
+{
+    cJSON *index = cJSON_CreateObject();
+    const cJSON *file;
+    cJSON_ArrayForEach(file, files) {
+        const char *path = "";
+        hive_json_string(file, "path", &path, NULL);
+        cJSON_AddItemToObject(index, path, cJSON_Duplicate(file, true));
+    }
+    return index;
+}
+
+static void add_field(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
+{
+    if (strcmp(name, "env") == 0) {
+        compare_objects(old, wanted, add_variable, lines);
+    } else if (strcmp(name, "files") == 0) {
+        cJSON *before = index_files(old), *after = index_files(wanted);
+        compare_objects(before, after, add_file, lines);
+        cJSON_Delete(before);
+        cJSON_Delete(after);
+    } else if (strcmp(name, "check") == 0) {
+        add_line(lines, hive_format("%s check command", sign_of(old, wanted)));
+    } else {
+        char *before = old ? cJSON_PrintUnformatted(old) : NULL,
+             *after = wanted ? cJSON_PrintUnformatted(wanted) : NULL;
+        add_line(lines, hive_format("%s %s: %s%s%s", sign_of(old, wanted), application_key_of(name),
+                                    before ? before : "", before && after ? " -> " : "", after ? after : ""));
+        cJSON_free(before);
+        cJSON_free(after);
+    }
+}
+
+void application_compare(const cJSON *task, const cJSON *request, cJSON *lines)
+{
+    static const char *const fields[] = {"replicas", "restart", "schedule", "timezone"};
+    compare_objects(application_program(task), application_program(request), add_field, lines);
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        const cJSON *old = hive_json_find(task, fields[i]), *wanted = hive_json_find(request, fields[i]);
+        if (wanted && !cJSON_Compare(old, wanted, true))
+            add_field(fields[i], old, wanted, lines);
+    }
+}

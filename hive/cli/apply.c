@@ -1,0 +1,418 @@
+/* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
+ * its own, so the next run finishes one that was interrupted. */
+#include "cli/application.h"
+#include "cli/program.h"
+#include "cli/wait.h"
+#include "hive/clock.h"
+#include "hive/memory.h"
+#include "hive/terminal.h"
+
+enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
+
+static const struct {
+    const char *name, *done, *planned;
+} actions[] = {
+    [KEEP] = {"keep", "unchanged", "unchanged"},
+    [CREATE] = {"create", "created", "would be created"},
+    [UPDATE] = {"update", "updated", "would be updated"},
+    [REPLACE] = {"replace", "replaced", "would be replaced"},
+    [STOP] = {"stop", "stopped", "would be stopped"},
+    [LEAVE] = {"leave", "no longer in the file; --prune stops it", "no longer in the file; --prune stops it"},
+};
+
+/* What is to be done for the entry with the same index. */
+struct step {
+    enum action action;
+    cJSON *task, *differences; /* `task` is NULL for CREATE */
+    char id[HIVE_ID_BYTES];
+    int revision;
+    bool is_ready;
+};
+
+struct apply {
+    struct cli cli;
+    bool must_wait, is_dry, must_prune, is_check;
+    const char *file;
+    struct cli_wait wait;
+    struct application application;
+    struct step steps[APPLICATION_ENTRIES];
+    cJSON *others; /* the unfinished tasks of the application that no step has */
+    cJSON *report;
+    bool has_changed;
+};
+
+#define AT(member) .offset = offsetof(struct apply, member)
+
+const struct hive_option cli_apply_options[] = {
+    {"wait", 'w', HIVE_OPTION_FLAG, AT(must_wait),
+     .help = "Wait until all services are up, and all jobs without a schedule have "
+             "succeeded. " CLI_WAIT_LIMIT_HELP},
+    {"dry-run", 'n', HIVE_OPTION_FLAG, AT(is_dry), .help = "Show the differences, and change nothing"},
+    {"check", 0, HIVE_OPTION_FLAG, AT(is_check), .help = "Only check the file, which needs no cluster"},
+    {"prune", 0, HIVE_OPTION_FLAG, AT(must_prune),
+     .help = "Stop the services and jobs of the application that are no longer in the file; data is kept"},
+    {"file", 'f', HIVE_OPTION_STRING, AT(file), .argument = "FILE", .completion = "file", .is_selector = true,
+     .help = "The same as the argument"},
+    CLI_OPTIONS,
+};
+
+const struct hive_option cli_down_options[] = {
+    {"dry-run", 'n', HIVE_OPTION_FLAG, AT(is_dry), .help = "Show what would be stopped, and change nothing"},
+    {"file", 'f', HIVE_OPTION_STRING, AT(file), .argument = "FILE", .completion = "file", .is_selector = true,
+     .help = "The same as the argument"},
+    CLI_OPTIONS,
+};
+
+/* ---- the plan ---- */
+
+/* Instances and runs belong to their service or schedule. */
+static bool is_independent(const cJSON *listed)
+{
+    struct hive_task task = hive_task_of(listed);
+    return *task.name && strcmp(task.kind, "text") != 0 && !task.is_instance &&
+           !hive_json_has(listed, "scheduled_by");
+}
+
+/* Of a task or a request. */
+static bool runs_once(const cJSON *task)
+{
+    return !hive_json_has(task, "replicas") && !hive_json_has(task, "schedule");
+}
+
+/* `*task` is the whole document if the listed task belongs to the application, and NULL otherwise. */
+static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJSON **task)
+{
+    struct hive_task fields;
+    const char *owner = "";
+    enum hive_exit result = cli_task_get(&apply->cli, hive_task_of(listed).id, &fields, task);
+    if (!result && !application_program(*task))
+        result = cli_fail(HIVE_EXIT_FAILED, "this needs the cluster's token: set HIVE_TOKEN");
+    hive_json_string(hive_json_find(application_program(*task), "env"), APPLICATION_VARIABLE, &owner, NULL);
+    if (result || strcmp(owner, apply->application.name) != 0) {
+        cJSON_Delete(*task);
+        *task = NULL;
+    }
+    return result;
+}
+
+static enum hive_exit find_unfinished(struct apply *apply)
+{
+    enum hive_exit result;
+    cJSON *all = cli_task_unfinished(&apply->cli, &result);
+    const cJSON *listed, *list = hive_json_find(all, "tasks");
+    cJSON_ArrayForEach(listed, list) {
+        if (result || !is_independent(listed))
+            continue;
+        cJSON *task;
+        const struct application_entry *entry =
+            application_find(&apply->application, hive_task_of(listed).name);
+        struct step *step = entry ? &apply->steps[entry - apply->application.entries] : NULL;
+        result = get_own(apply, listed, &task);
+        if (task && step && !step->task)
+            step->task = task;
+        else if (task)
+            cJSON_AddItemToArray(apply->others, task);
+        else if (!result && entry && entry->request && !runs_once(listed))
+            result = cli_fail(
+                HIVE_EXIT_CONFLICT,
+                "'%s' exists, but is no part of %s: choose another name, or end it with 'hive stop %s'",
+                entry->name, apply->application.name, entry->name);
+    }
+    cJSON_Delete(all);
+    return result;
+}
+
+/* `*task` is the last run of the job if that has succeeded. */
+static enum hive_exit find_success(const struct apply *apply, const char *name, cJSON **task)
+{
+    enum hive_exit result;
+    char *path = hive_format("/tasks?limit=%d&name=%s", HIVE_LIST_ENTRIES, name);
+    cJSON *all = cli_get_pages(&apply->cli, path, "tasks", &result);
+    const cJSON *list = hive_json_find(all, "tasks");
+    for (int i = cJSON_GetArraySize(list); i-- > 0 && !result && !*task;)
+        if (is_independent(cJSON_GetArrayItem(list, i)))
+            result = get_own(apply, cJSON_GetArrayItem(list, i), task);
+    if (strcmp(hive_task_of(*task).state, "succeeded") != 0) {
+        cJSON_Delete(*task);
+        *task = NULL;
+    }
+    cJSON_Delete(all);
+    free(path);
+    return result;
+}
+
+static enum hive_exit plan(const struct apply *apply, const struct application_entry *entry,
+                           struct step *step)
+{
+    bool is_once = runs_once(entry->request);
+    enum hive_exit result =
+        !step->task && is_once ? find_success(apply, entry->name, &step->task) : HIVE_EXIT_OK;
+    struct hive_task task = hive_task_of(step->task);
+    if (hive_task_is(&task, "held"))
+        return cli_fail(HIVE_EXIT_CONFLICT,
+                        "'%s' is held after a restore: run 'hive tasks release --all' first", entry->name);
+    snprintf(step->id, sizeof step->id, "%s", task.id);
+    step->revision = task.revision;
+    step->differences = cJSON_CreateArray();
+    application_compare(step->task, entry->request, step->differences);
+    if (!step->task)
+        step->action = CREATE;
+    else if (task.is_service != entry->is_service || runs_once(step->task) != is_once || task.is_stopping)
+        step->action = REPLACE;
+    else if (step->differences->child)
+        step->action = is_once ? REPLACE : UPDATE;
+    return result;
+}
+
+/* ---- waiting ---- */
+
+static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, const char *id, int revision)
+{
+    struct cli cli = apply->cli;
+    struct cli_wait wait = apply->wait;
+    cli.json = false; /* the report is the only document */
+    wait.cli = &cli;
+    wait.goal = goal;
+    wait.revision = revision;
+    cli_wait_begin(&cli, &wait);
+    return cli_wait_for_goal(wait, id);
+}
+
+static enum hive_exit await_success(const struct apply *apply, const char *name, const char *id)
+{
+    char explained[HIVE_ERROR_BYTES] = "";
+    struct cli cli = apply->cli;
+    enum hive_exit result = HIVE_EXIT_OK;
+    cli.is_patient = !apply->wait.deadline_ms;
+    for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
+        struct hive_task task;
+        cJSON *json;
+        cli_pause(pause_ms);
+        result = cli_task_get(&cli, id, &task, &json);
+        if (result || hive_task_is(&task, "succeeded")) {
+            cJSON_Delete(json);
+            break;
+        }
+        if (hive_task_is_finished(&task) || (task.restart_at_ms && task.restarts >= HIVE_TASK_MANY_RESTARTS))
+            result = cli_fail(HIVE_EXIT_FAILED, "the job %s has not succeeded: %s; see 'hive logs %s'", name,
+                              *task.detail ? task.detail : task.state, id);
+        else if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms)
+            result =
+                cli_fail(HIVE_EXIT_PENDING, "the job %s is not finished yet: see 'hive tasks %s'", name, id);
+        else if (pause_ms == cli_longer_pause(pause_ms))
+            cli_task_explain(&task, explained);
+        cJSON_Delete(json);
+    }
+    return result;
+}
+
+static enum hive_exit await_entry(struct apply *apply, size_t index)
+{
+    const struct application_entry *entry = &apply->application.entries[index];
+    struct step *step = &apply->steps[index];
+    if (step->is_ready || apply->is_dry || hive_json_has(entry->request, "schedule"))
+        return HIVE_EXIT_OK;
+    enum hive_exit result = entry->is_service ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
+                                              : await_success(apply, entry->name, step->id);
+    step->is_ready = !result;
+    return result;
+}
+
+/* ---- changes ---- */
+
+static void report(struct apply *apply, const char *name, const struct step *step)
+{
+    cJSON *item = cJSON_CreateObject();
+    const cJSON *line, *shown = apply->is_dry || step->action != CREATE ? step->differences : NULL;
+    cJSON_AddStringToObject(item, "name", name);
+    cJSON_AddItemToObject(item, "id", *step->id ? cJSON_CreateString(step->id) : cJSON_CreateNull());
+    cJSON_AddStringToObject(item, "action", actions[step->action].name);
+    cJSON_AddItemToObject(item, "differences", shown ? cJSON_Duplicate(shown, true) : cJSON_CreateArray());
+    cJSON_AddItemToArray(apply->report, item);
+    if (apply->cli.json)
+        return;
+    struct hive_buffer text = {0};
+    hive_terminal_escape(&text, name, strlen(name));
+    hive_buffer_format(&text, ": %s",
+                       apply->is_dry ? actions[step->action].planned : actions[step->action].done);
+    cJSON_ArrayForEach(line, shown) {
+        hive_buffer_append_text(&text, "\n  ");
+        hive_terminal_escape(&text, line->valuestring, strlen(line->valuestring));
+    }
+    puts(text.data);
+    fflush(stdout);
+    hive_buffer_finish(&text);
+}
+
+/* Posts to /tasks/ID/CHANGE, or without `change`, submits. Frees `body`, which may be NULL. */
+static enum hive_exit post(struct apply *apply, struct step *step, const char *change, char *body)
+{
+    enum hive_exit result;
+    char *path = change ? cli_path("/tasks/", step->id, change) : hive_strdup("/submit_task");
+    struct hive_call call = {.method = "POST",
+                             .path = path,
+                             .content_type = "application/json",
+                             .body = body,
+                             .body_bytes = body ? strlen(body) : 0,
+                             .is_keyed = true};
+    cJSON *answer = cli_call_json(&apply->cli, call, NULL, &result);
+    struct hive_task task = hive_task_of(answer);
+    if (!change)
+        snprintf(step->id, sizeof step->id, "%s", task.id);
+    if (!change || task.revision)
+        step->revision = task.revision;
+    apply->has_changed |= !result;
+    cJSON_Delete(answer);
+    free(path);
+    free(body);
+    return result;
+}
+
+static enum hive_exit stop(struct apply *apply, struct step *step)
+{
+    apply->cli.harmless_problem = "finished";
+    enum hive_exit result = post(apply, step, "/stop", NULL);
+    apply->cli.harmless_problem = NULL;
+    return result ? result : await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
+}
+
+static enum hive_exit change(struct apply *apply, const struct application_entry *entry, struct step *step)
+{
+    const cJSON *request = entry->request, *replicas = hive_json_find(request, "replicas");
+    bool is_update = step->action == UPDATE;
+    bool keeps_instances = is_update && replicas &&
+                           cJSON_Compare(application_program(step->task), application_program(request), true);
+    enum hive_exit result = step->action == REPLACE ? stop(apply, step) : HIVE_EXIT_OK;
+    if (!result && !keeps_instances)
+        result = post(apply, step, is_update ? "/update" : NULL,
+                      cli_program_seal(&apply->cli, cJSON_PrintUnformatted(request)));
+    if (!result && is_update && replicas && replicas->valueint != hive_task_of(step->task).replicas)
+        result = post(apply, step, "/scale", hive_format("{\"replicas\":%d}", replicas->valueint));
+    return result;
+}
+
+static enum hive_exit take_step(struct apply *apply, size_t index)
+{
+    const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
+    struct step *step = &apply->steps[index];
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
+        if (application_depends_on(entry, entries[i].name))
+            result = await_entry(apply, i);
+    if (!result && step->action != KEEP && !apply->is_dry)
+        result = change(apply, entry, step);
+    if (result)
+        cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
+    else
+        report(apply, entry->name, step);
+    return result;
+}
+
+static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action action)
+{
+    struct step step = {.action = action};
+    snprintf(step.id, sizeof step.id, "%s", hive_task_of(task).id);
+    enum hive_exit result = action == STOP && !apply->is_dry ? stop(apply, &step) : HIVE_EXIT_OK;
+    if (!result)
+        report(apply, hive_task_of(task).name, &step);
+    return result;
+}
+
+/* The newest first, since it may depend on older ones. */
+static enum hive_exit drop_others(struct apply *apply, enum action action)
+{
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (int i = cJSON_GetArraySize(apply->others); i-- > 0 && !result;)
+        result = drop(apply, cJSON_GetArrayItem(apply->others, i), action);
+    return result;
+}
+
+/* ---- the verbs ---- */
+
+static enum hive_exit bring_up(struct apply *apply)
+{
+    size_t count = apply->application.count;
+    enum hive_exit result = find_unfinished(apply);
+    for (size_t i = 0; i < count && !result; i++)
+        result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
+    for (size_t i = 0; i < count && !result; i++)
+        result = take_step(apply, i);
+    /* Old instances may still use what is pruned. */
+    bool must_wait = apply->must_wait || (apply->must_prune && apply->others->child);
+    for (size_t i = 0; i < count && !result && must_wait; i++)
+        result = await_entry(apply, i);
+    if (!result)
+        result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
+    if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
+        printf("%s is ready\n", apply->application.name);
+    return result;
+}
+
+static enum hive_exit take_down(struct apply *apply)
+{
+    enum hive_exit result = find_unfinished(apply);
+    for (size_t i = apply->application.count; i-- > 0 && !result;)
+        if (apply->steps[i].task)
+            result = drop(apply, apply->steps[i].task, STOP);
+    if (!result)
+        result = drop_others(apply, STOP);
+    if (!result && !apply->report->child && !apply->cli.json)
+        printf("%s is not running\n", apply->application.name);
+    return result;
+}
+
+static enum hive_exit run_file(struct apply *apply, bool is_down)
+{
+    struct hive_error error;
+    const struct hive_strings *arguments = &apply->cli.arguments;
+    const char *file = arguments->count ? arguments->items[0] : apply->file;
+    if (arguments->count && apply->file)
+        return cli_fail(HIVE_EXIT_USAGE, "give only one file");
+    if (application_read(&apply->application, file ? file : APPLICATION_FILE, &error) ||
+        (!is_down && application_translate(&apply->application, &error)))
+        return cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
+    if (apply->is_check)
+        return HIVE_EXIT_OK;
+    enum hive_exit result = cli_look_up(&apply->cli, &error);
+    if (result)
+        return cli_fail(result, "%s", error.message);
+    apply->wait = cli_wait_prepare(&apply->cli, CLI_GOAL_UP);
+    result = is_down ? take_down(apply) : bring_up(apply);
+    if (apply->has_changed && (result == HIVE_EXIT_UNAVAILABLE || result == HIVE_EXIT_USAGE))
+        return cli_fail(HIVE_EXIT_INCOMPLETE, "only a part of the changes was made");
+    return result;
+}
+
+static int run_verb(const struct hive_command *command, int argc, char **argv, bool is_down)
+{
+    struct apply apply = {0};
+    int exit_status;
+    if (!cli_parse(&apply.cli, command, argc, argv, &exit_status))
+        return exit_status;
+    cJSON *document = cJSON_CreateObject();
+    apply.report = cJSON_AddArrayToObject(document, "tasks");
+    apply.others = cJSON_CreateArray();
+    enum hive_exit result = run_file(&apply, is_down);
+    if (!result && apply.cli.json)
+        cli_print_json(document);
+    else
+        cJSON_Delete(document);
+    for (size_t i = 0; i < apply.application.count; i++) {
+        cJSON_Delete(apply.steps[i].task);
+        cJSON_Delete(apply.steps[i].differences);
+    }
+    cJSON_Delete(apply.others);
+    application_finish(&apply.application);
+    cli_end(&apply.cli);
+    return (int)result;
+}
+
+int cli_apply(const struct hive_command *command, int argc, char **argv)
+{
+    return run_verb(command, argc, argv, false);
+}
+
+int cli_down(const struct hive_command *command, int argc, char **argv)
+{
+    return run_verb(command, argc, argv, true);
+}
