@@ -67,7 +67,8 @@ static bool is_inherited(const char *name)
     for (const struct hive_option *own = own_options; own->name; own++)
         if (strcmp(own->name, name) == 0)
             return false;
-    return strcmp(name, "top") != 0 && strcmp(name, "tmux") != 0 && strcmp(name, "detach") != 0;
+    return strcmp(name, "top") != 0 && strcmp(name, "tmux") != 0 && strcmp(name, "detach") != 0 &&
+           strcmp(name, "apply") != 0;
 }
 
 void run_options_init(void)

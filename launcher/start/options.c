@@ -26,6 +26,9 @@ const struct hive_option start_options[] = {
      .help = "With --name: drop these kept options, such as env,hive; or all"},
     {"restore", 0, HIVE_OPTION_STRING, AT(backup), .argument = "FILE", .completion = "file",
      .help = "Start a new cluster with the data of this backup, made by 'hive snapshot save'"},
+    {"apply", 0, HIVE_OPTION_STRING, AT(application), .argument = "FILE", .completion = "file",
+     .help = "Start the application in FILE, as 'hive apply' does. If it fails, the cluster stays in the "
+             "background, with the logs"},
     {"top", 't', HIVE_OPTION_FLAG, AT(has_top),
      .help = "Open hivetop in this terminal. When you quit it, you can end the cluster or leave it running "
              "in the background. Without a terminal, print one frame once there is a leader"},

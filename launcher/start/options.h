@@ -28,7 +28,7 @@ struct start {
     bool has_no_faults;
     int64_t slow;
     struct hive_strings forgotten;
-    const char *backup;
+    const char *backup, *application;
 
     /* If set, the cluster starts quietly in the background, and ends with this process at the latest. Once it
  * is ready, this is called with its name, and returns the exit status. */

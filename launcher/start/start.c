@@ -18,6 +18,7 @@
 #include "process/detach.h"
 #include "session/foreground.h"
 #include "session/tmux.h"
+#include "start/application.h"
 #include "start/kept_options.h"
 #include "start/options.h"
 
@@ -143,12 +144,24 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     return status;
 }
 
+static int follow_cluster(const char *name)
+{
+    struct hive_cluster_file cluster_file;
+    struct hive_error error;
+    if (hive_cluster_file_load(name, &cluster_file, &error))
+        return fail(&error);
+    int status = foreground_run(&cluster_file, 0);
+    hive_cluster_file_finish(&cluster_file);
+    return status;
+}
+
 /* Runs the cluster in the background, and returns when it is ready, or when its hivetop or tmux session was
  * closed. */
 static int run_detached(const struct start *start, const struct host_list *hosts,
                         struct node_command_options *command, const char *hivetop, const char *own_name)
 {
-    struct detach detach = {.is_held = start->has_top || start->use, .is_quiet = start->use != NULL};
+    struct detach detach = {.is_held = start->has_top || start->use || start->application,
+                            .is_quiet = start->use != NULL};
     char name[HIVE_NAME_BYTES];
     int status;
     if (detach_begin(&detach, &status, name))
@@ -157,6 +170,15 @@ static int run_detached(const struct start *start, const struct host_list *hosts
         if (start->name)
             print_options(start, stderr);
         return start->use(start, name);
+    }
+    if (status == HIVE_EXIT_OK && start->application) {
+        status = application_start(start, name);
+        if (status != HIVE_EXIT_OK || start->is_detached || start->has_tmux)
+            detach_release(&detach);
+        else if (!start->has_top)
+            return follow_cluster(name);
+        if (status != HIVE_EXIT_OK)
+            detach_print(name);
     }
     if (status == HIVE_EXIT_OK && start->has_top)
         return top_run(name, hivetop, &detach);
@@ -180,6 +202,9 @@ static int check_backup(const char *path, struct hive_error *error)
 
 int start_cluster(struct start *start, const char *own_name)
 {
+    int checked = start->application ? application_check(start) : HIVE_EXIT_OK;
+    if (checked != HIVE_EXIT_OK)
+        return checked;
     struct node_command_options *node = &start->node;
     struct hive_error error = {0};
     char *hive = start->hive ? hive_strdup(start->hive) : spawn_path_beside("hive");
@@ -199,7 +224,7 @@ int start_cluster(struct start *start, const char *own_name)
     if (result && start->kept.count > 1)
         print_options(start, stderr); /* one of them may be the reason */
     int status = result ? fail(&error)
-                 : start->use || start->is_detached || start->has_tmux || start->has_top
+                 : start->use || start->is_detached || start->has_tmux || start->has_top || start->application
                      ? run_detached(start, &hosts, node, hivetop, own_name)
                      : run_cluster(start, &hosts, node, own_name, NULL);
     host_list_finish(&hosts);
