@@ -8,6 +8,7 @@
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "internal/nearest.h"
+#include "internal/relay.h"
 #include "internal/text.h"
 #include "state/state_machine.h"
 
@@ -207,4 +208,19 @@ void application_finish(struct application *application)
 const cJSON *application_program(const cJSON *task)
 {
     return hive_json_find(task, hive_json_has(task, "container") ? "container" : "exec");
+}
+
+bool application_share_port(const cJSON *one, const cJSON *other)
+{
+    char address[HIVE_ADDRESS_BYTES], other_address[HIVE_ADDRESS_BYTES];
+    const cJSON *port, *ports = hive_json_find(application_program(one), "publish");
+    const cJSON *other_port, *other_ports = hive_json_find(application_program(other), "publish");
+    cJSON_ArrayForEach(port, ports) {
+        cJSON_ArrayForEach(other_port, other_ports) {
+            if (!relay_read_listen(port, address) && !relay_read_listen(other_port, other_address) &&
+                strcmp(address, other_address) == 0)
+                return true;
+        }
+    }
+    return false;
 }

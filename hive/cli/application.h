@@ -52,6 +52,9 @@ const char *application_key_of(const char *field);
 /* "exec" or "container" of a request or a task; or NULL. */
 const cJSON *application_program(const cJSON *task);
 
+/* True if two requests or tasks publish the same port. Either may be NULL. */
+bool application_share_port(const cJSON *one, const cJSON *other);
+
 /* Appends a line to the array `lines` for each difference between a task, which may be NULL, and a request.
  * Values of variables, commands of checks and contents of files are left out. */
 void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);

@@ -251,7 +251,13 @@ static int read_publish(struct draft *draft, const char *field, const cJSON *nod
     for (const cJSON *port = node->child; port; port = port->next)
         if (need_scalar(draft, port) || add_port(draft, port->string))
             return -EINVAL;
-    return node->child ? set(draft->program, field, cJSON_Duplicate(node, true)) : 0;
+    if (node->child)
+        set(draft->program, field, cJSON_Duplicate(node, true));
+    draft->at = node;
+    for (const struct application_entry *other = draft->application->entries; other < draft->entry; other++)
+        if (application_share_port(draft->request, other->request))
+            return REFUSE("'%s' publishes the same port", other->name);
+    return 0;
 }
 
 static int read_check_port(struct draft *draft, const char *field, const cJSON *node)

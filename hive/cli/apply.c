@@ -164,6 +164,24 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     return result;
 }
 
+/* A port can pass from one service of the application to another if it is free in time. */
+static enum hive_exit check_ports(const struct apply *apply, size_t index)
+{
+    const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
+    for (const cJSON *task = apply->others->child; task && !apply->must_prune; task = task->next)
+        if (application_share_port(entry->request, task))
+            return cli_fail(HIVE_EXIT_CONFLICT,
+                            "'%s' needs a port of '%s', which is no longer in the file: add --prune",
+                            entry->name, hive_task_of(task).name);
+    for (size_t i = index + 1; i < apply->application.count; i++)
+        if (application_share_port(entry->request, apply->steps[i].task))
+            return cli_fail(
+                HIVE_EXIT_CONFLICT,
+                "'%s' needs a port that '%s' still publishes: change that first, or name it in 'depends_on'",
+                entry->name, entries[i].name);
+    return HIVE_EXIT_OK;
+}
+
 /* ---- waiting ---- */
 
 static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, const char *id, int revision)
@@ -291,23 +309,6 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     return result;
 }
 
-static enum hive_exit take_step(struct apply *apply, size_t index)
-{
-    const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
-    struct step *step = &apply->steps[index];
-    enum hive_exit result = HIVE_EXIT_OK;
-    for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
-        if (application_depends_on(entry, entries[i].name))
-            result = await_entry(apply, i);
-    if (!result && step->action != KEEP && !apply->is_dry)
-        result = change(apply, entry, step);
-    if (result)
-        cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
-    else
-        report(apply, entry->name, step);
-    return result;
-}
-
 static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action action)
 {
     struct step step = {.action = action};
@@ -327,6 +328,37 @@ static enum hive_exit drop_others(struct apply *apply, enum action action)
     return result;
 }
 
+/* A service that was renamed cannot run beside its successor. */
+static enum hive_exit free_ports(struct apply *apply, const struct application_entry *entry)
+{
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (int i = cJSON_GetArraySize(apply->others); i-- > 0 && !result;)
+        if (application_share_port(entry->request, cJSON_GetArrayItem(apply->others, i))) {
+            result = drop(apply, cJSON_GetArrayItem(apply->others, i), STOP);
+            cJSON_DeleteItemFromArray(apply->others, i);
+        }
+    return result;
+}
+
+static enum hive_exit take_step(struct apply *apply, size_t index)
+{
+    const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
+    struct step *step = &apply->steps[index];
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
+        if (application_depends_on(entry, entries[i].name))
+            result = await_entry(apply, i);
+    if (!result && apply->must_prune)
+        result = free_ports(apply, entry);
+    if (!result && step->action != KEEP && !apply->is_dry)
+        result = change(apply, entry, step);
+    if (result)
+        cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
+    else
+        report(apply, entry->name, step);
+    return result;
+}
+
 /* ---- the verbs ---- */
 
 static enum hive_exit bring_up(struct apply *apply)
@@ -335,6 +367,8 @@ static enum hive_exit bring_up(struct apply *apply)
     enum hive_exit result = find_unfinished(apply);
     for (size_t i = 0; i < count && !result; i++)
         result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
+    for (size_t i = 0; i < count && !result; i++)
+        result = check_ports(apply, i);
     for (size_t i = 0; i < count && !result; i++)
         result = take_step(apply, i);
     /* Old instances may still use what is pruned. */
