@@ -80,6 +80,10 @@ static const char *text_of(const cJSON *object, const char *name)
 
 static void open_port(struct port *port, struct hive_error *problem)
 {
+    const char *target = relay_failing_target(port->relay);
+    if (target)
+        hive_error_set(problem, 0, "no instance of %s accepts connections: does it listen at %s?", port->name,
+                       target);
     int result = shared_port_step(&port->shared);
     if (!result)
         result = relay_listen(port->relay, port->shared.listener);

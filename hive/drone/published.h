@@ -14,7 +14,7 @@ struct published;
 /* Gets the former targets that still have connections, as a JSON array. Called on any thread. */
 typedef void published_reply(const char *draining, void *context);
 
-/* Serves the table that is kept in `directory`. If that is NULL, tables are accepted and no port is opened. */
+/* Serves the table that is kept in `directory`. With NULL, tables are accepted and no port is opened. */
 struct published *published_create(const char *directory);
 /* Answers all calls, closes the ports, and gives open connections a second to end. NULL is allowed. */
 void published_destroy(struct published *published);

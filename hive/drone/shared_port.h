@@ -1,4 +1,4 @@
-/* One listening socket for all drones of a cluster that run on this machine as this user. They accept from the
+/* One listening socket for all drones of a cluster on this machine with this user. They accept from the
  * same queue, so the port keeps working if one of them dies or freezes. Nothing blocks. */
 #ifndef DRONE_SHARED_PORT_H
 #define DRONE_SHARED_PORT_H

@@ -57,6 +57,8 @@ struct relay {
     LIST_HEAD(, connection) connections;
     /* The owner, and each target and connection. */
     size_t references;
+    /* A client has waited in vain since the last success. */
+    bool is_failing;
     char buffer[BUFFER_BYTES];
 };
 
@@ -183,6 +185,15 @@ void relay_each_draining(const struct relay *relay, void (*visit)(const char *ad
     TAILQ_FOREACH(target, &relay->targets, link)
         if (!target->is_listed && target->connections)
             visit(target->address, context);
+}
+
+const char *relay_failing_target(const struct relay *relay)
+{
+    for (const struct target *target = TAILQ_FIRST(&relay->targets); target && relay->is_failing;
+         target = TAILQ_NEXT(target, link))
+        if (target->is_listed && target->failed_ms)
+            return target->address;
+    return NULL;
 }
 
 enum rank { RANK_GOOD, RANK_BACKUP, RANK_FAILED, RANK_UNUSABLE };
@@ -348,6 +359,7 @@ static void on_connected(uv_connect_t *request, int status)
     }
     uv_timer_stop(&connection->timer);
     connection->target->failed_ms = 0;
+    connection->relay->is_failing = false;
     uv_tcp_nodelay(&connection->server, true);
     uv_tcp_keepalive(&connection->server, true, KEEPALIVE_S);
     if (uv_read_start((uv_stream_t *)&connection->client, lend_buffer, on_read) ||
@@ -370,6 +382,7 @@ static void try_next(struct connection *connection)
     uint64_t now_ms = uv_now(config->loop);
     assert(!connection->target);
     if (now_ms >= connection->give_up_ms) {
+        connection->relay->is_failing = true;
         close_connection(connection, true);
         return;
     }

@@ -43,6 +43,8 @@ void relay_set_targets(struct relay *relay, const struct relay_target *targets, 
 void relay_each_draining(const struct relay *relay, void (*visit)(const char *address, void *context),
                          void *context);
 bool relay_has_connections(const struct relay *relay);
+/* One of the targets, if a client has waited in vain and none has accepted since; else NULL. */
+const char *relay_failing_target(const struct relay *relay);
 
 /* Reads "PORT", which means loopback, or "IP:PORT", and writes the one spelling of it. 0 or -EINVAL. */
 int relay_parse_listen(const char *text, char listen[HIVE_ADDRESS_BYTES]);

@@ -3,6 +3,7 @@
 
 #include "hive/memory.h"
 #include "internal/parse.h"
+#include "internal/relay.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -21,6 +22,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         hive_address_format(&address, printed);
         assert(hive_address_parse(printed, &strict, NULL) == 0 && strcmp(strict.host, address.host) == 0);
     }
+    char listen[HIVE_ADDRESS_BYTES];
+    if (relay_parse_listen(text, printed) == 0)
+        assert(relay_parse_listen(printed, listen) == 0 && strcmp(printed, listen) == 0);
     assert(hive_parse_int(text, 1, 99, &count) || (count >= 1 && count <= 99));
     assert(hive_parse_size(text, 1, &count) || count >= 0);
     assert(hive_parse_percent(text, &number) || (number >= 0 && number <= 100));
