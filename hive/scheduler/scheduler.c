@@ -408,6 +408,16 @@ int64_t scheduler_patience_ms(const struct scheduler *scheduler, const struct sc
     return item->policy.needs.data ? INT64_MAX : scheduler->lost_after_ms;
 }
 
+/* Drones that were cut off together return one by one. The first must not get the programs of the others. */
+static struct live_drone *pick_substitute(struct scheduler *scheduler, struct scheduler_item *item,
+                                          const struct fsm_task *task, int64_t now_ms)
+{
+    struct live_drone *drone = pick(scheduler, item, task, now_ms);
+    bool has_just_come = drone && drone->steady_since_ms > item->unreachable_ms &&
+                         now_ms - drone->steady_since_ms < drone_health_lost_ms(scheduler->health);
+    return has_just_come ? NULL : drone;
+}
+
 /* The program may still run, so it is only given up for a replacement, on request, or after its time. */
 static enum scheduler_step await_drone(struct scheduler *scheduler, struct scheduler_item *item,
                                        const struct fsm_task *task, int64_t now_ms)
@@ -418,7 +428,7 @@ static enum scheduler_step await_drone(struct scheduler *scheduler, struct sched
     if (item->is_stopping || left_ms <= 0)
         return begin(scheduler, item, SCHEDULER_GIVE_UP);
     if (task->restart != FSM_RESTART_NEVER && item->policy.lost_after_ms < 0)
-        scheduler_reserve(scheduler, item, pick(scheduler, item, task, now_ms));
+        scheduler_reserve(scheduler, item, pick_substitute(scheduler, item, task, now_ms));
     if (item->reserved)
         return begin(scheduler, item, SCHEDULER_GIVE_UP);
     int64_t interval_ms = drone_health_interval_ms(scheduler->health);

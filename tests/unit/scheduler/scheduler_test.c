@@ -585,7 +585,8 @@ static void a_program_goes_to_a_drone_that_offers_what_it_needs(void **state)
                            large = {.exec = true,
                                     .cpus_milli = 2000,
                                     .memory_mb = 1000,
-                                    .protocol = POLICY_PROTOCOL, .labels = "zone=1,disk=ssd"};
+                                    .protocol = POLICY_PROTOCOL,
+                                    .labels = "zone=1,disk=ssd"};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct resources needs;
@@ -698,6 +699,29 @@ static void a_task_that_ends_during_a_step_takes_no_other(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_drone_that_has_just_returned_replaces_no_unreachable_program(void **state)
+{
+    (void)state;
+    struct live_drone *drone;
+    start(0, 0);
+    scheduler.lost_after_ms = POLICY_LOST_AFTER_MS;
+    for (size_t i = 0; i < 2; i++) {
+        tasks[i].state = FSM_TASK_RUNNING;
+        tasks[i].spec = (struct fsm_bytes){"{}", 2};
+        tasks[i].restart = FSM_RESTART_ALWAYS;
+        tasks[i].is_unreachable = true;
+    }
+    take(0);
+    assert_int_equal(scheduler_begin(&scheduler, &tasks[0], 1000, &drone), SCHEDULER_NOTHING);
+    drone_health_register(&health, &drones[0], 2000);
+    answers("a", &(struct resources){.exec = true}, 2000);
+    assert_int_equal(scheduler_begin(&scheduler, &tasks[0], 3000, &drone), SCHEDULER_NOTHING);
+    take(1); /* lost after that return, so it fails over at once */
+    assert_int_equal(scheduler_begin(&scheduler, &tasks[1], 3000, &drone), SCHEDULER_GIVE_UP);
+    assert_int_equal(scheduler_begin(&scheduler, &tasks[0], 2000 + LOST_MS, &drone), SCHEDULER_GIVE_UP);
+    scheduler.lost_after_ms = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -731,6 +755,7 @@ int main(void)
         TEST(programs_that_no_drone_could_take_come_before_texts),
         TEST(a_task_is_returned_after_several_refusals),
         TEST(a_task_that_ends_during_a_step_takes_no_other),
+        TEST(a_drone_that_has_just_returned_replaces_no_unreachable_program),
     };
     return cmocka_run_group_tests_name("scheduler", tests, NULL, NULL);
 }
