@@ -80,6 +80,8 @@ static bool check_task(const struct fsm_task *task, void *context)
             write_label(task, problems->waiting_label);
         }
     }
+    if (task->is_unreachable && problems->unreachable++ == 0)
+        write_label(task, problems->unreachable_label);
     if (!is_unstable(task, problems->time_ms))
         return true;
     if (problems->unstable++ == 0) {
@@ -159,6 +161,11 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
     else if (tasks->unstable)
         warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
              tasks->label);
+    if (tasks->unreachable == 1)
+        warn(status, "tasks-unreachable", "%s is on a lost drone", tasks->unreachable_label);
+    else if (tasks->unreachable)
+        warn(status, "tasks-unreachable", "%zu programs are on lost drones, such as %s", tasks->unreachable,
+             tasks->unreachable_label);
     /* After the failing programs, which are more urgent: a narrow screen shows only the first warning. */
     if (status->waiting_ms >= HIVE_TASK_LONG_WAITING_MS)
         warn(status, "tasks-waiting", "%s has been waiting for a drone for %lld s", tasks->waiting_label,

@@ -114,6 +114,7 @@ def test_jobs_run_once_and_count_although_their_drone_was_lost_for_a_while(start
     start_drone(cluster)
     getattr(cluster.drones[0], leave)()
     await_(lambda: all(cluster.task(identity)["unreachable"] for identity, _ in jobs.values()), "the drone is lost")
+    await_(lambda: b"tasks-unreachable: 3 programs" in verb(cluster, "status").stdout, "the status warns")
     (tmp_path / "early").touch()
     await_(lambda: not alive(jobs["early"][1]), "one has ended meanwhile")
     getattr(cluster.drones[0], come_back)()
@@ -122,6 +123,7 @@ def test_jobs_run_once_and_count_although_their_drone_was_lost_for_a_while(start
         task = cluster.await_task(identity, "failed")
         assert (task["attempt"], task["exit_code"]) == (1, 7)
         assert verb(cluster, "logs", identity).stdout.decode() == f"{name}\n"
+    await_(lambda: b"tasks-unreachable" not in verb(cluster, "status").stdout, "the warning is gone")
 
 
 def test_programs_that_nothing_replaces_outlive_their_drone_for_minutes(start_cluster, tmp_path):
