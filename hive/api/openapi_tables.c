@@ -14,8 +14,9 @@ static const char *const member_kinds[] = {"voter", "joining", "learner", NULL};
 static const char *const operation_kinds[] = {"put", "delete", "get", NULL};
 static const char *const progress[] = {"probe", "replicate", "snapshot", NULL};
 static const char *const task_kinds[] = {"text", "exec", "container", NULL};
-static const char *const task_states[] = {"held",   "pending", "assigned", "running", "succeeded",
-                                          "failed", "stopped", "lost",     "service", NULL};
+static const char *const task_states[] = {"held",      "pending",   "assigned", "running",
+                                          "succeeded", "failed",    "stopped",  "lost",
+                                          "service",   "scheduled", NULL};
 
 #define NODE                                                                                                 \
     "status NodeStatus, version text, mode NodeMode, id text, address text, pid int, started_at int, "       \
@@ -109,7 +110,9 @@ const struct api_document api_documents[] = {
     {"TaskEvent", .task_fields = hive_task_event_fields},
     {"TaskChanged", .fields = "result text, id? text, revision? int"},
     {"Released", .fields = "result text, released int"},
-    {"NewProgram", .fields = "exec? task_exec, container? task_container"},
+    {"NewProgram",
+     .fields =
+         "exec? task_exec, container? task_container, schedule? text, timezone? text, restart? Restart"},
     {"Rollback", .fields = "revision? int"},
     {"Revision", .fields = "revision int, state text, created_at_ms int, text text, detail text"},
     {"Scale", .fields = "replicas int"},
@@ -332,6 +335,8 @@ const struct api_meaning api_meanings[] = {
     {"released", "The number of tasks"},
     {"revision", "The number of a description of the service"},
     {"revisions", "The last ten descriptions of the service, oldest first"},
+    {"NewProgram.schedule", "Five cron fields; required for a schedule"},
+    {"NewProgram.timezone", "The time zone of these fields; by default UTC"},
     {"Revision.created_at_ms", "When the service got it"},
     {"Revision.state", "new, good (it has stayed up), failed, or undone (by a user)"},
     {"Revision.text", "Its command line"},

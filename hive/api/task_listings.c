@@ -15,6 +15,7 @@
 #include "internal/task.h"
 #include "scheduler/controller.h"
 #include "scheduler/policy.h"
+#include "scheduler/schedules.h"
 #include "supervisor/exec_spec.h"
 
 static void append_text_or_null(struct hive_buffer *json, const char *name, const char *text)
@@ -116,6 +117,28 @@ static void fill_instance(struct hive_task *document, const struct fsm *fsm, con
         fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
 }
 
+/* `run_id` and `problem` hold texts of the document. */
+static void fill_schedule(struct hive_task *document, const struct fsm *fsm, const struct fsm_task *task,
+                          const struct answer_clock *clock, char run_id[HIVE_ID_BYTES],
+                          struct hive_error *problem)
+{
+    struct fsm_task run;
+    document->is_schedule = true;
+    document->schedule = task->schedule->cron;
+    document->timezone = task->schedule->zone;
+    if (fsm_task_get(fsm, task->schedule->last_run, &run)) {
+        fsm_task_id(run.number, run_id);
+        document->last_run = run_id;
+        document->last_run_state = fsm_task_state_name(run.state);
+    }
+    if (task->state != FSM_TASK_SCHEDULED)
+        return;
+    document->next_run_at_ms =
+        schedules_due_ms(task, (struct schedules_clock){clock->now_ms, clock->ahead_ms}, problem);
+    if (!document->next_run_at_ms)
+        document->detail = problem->message;
+}
+
 /* Appends the fields of a task, without braces. `document` has those that are not in the replicated state. */
 static void append_task(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
                         const struct answer_clock *clock, struct hive_task document)
@@ -143,6 +166,15 @@ static void append_task(struct hive_buffer *json, const struct fsm *fsm, const s
         fill_service(&document, fsm, task);
     if (task->service)
         fill_instance(&document, fsm, task, service_id);
+    char run_id[HIVE_ID_BYTES], schedule_id[HIVE_ID_BYTES];
+    struct hive_error problem;
+    if (task->schedule)
+        fill_schedule(&document, fsm, task, clock, run_id, &problem);
+    if (task->scheduled_by) {
+        fsm_task_id(task->scheduled_by, schedule_id);
+        document.is_run = true;
+        document.scheduled_by = schedule_id;
+    }
     hive_task_append(json, &document);
     cJSON_Delete(ports);
     free(text);
@@ -293,9 +325,9 @@ static void list_tasks(struct hive_request *request, const struct node *node, co
     }
     const char *state = hive_request_query(request, "state");
     if (state && !(page.state = fsm_task_state_of(state))) {
-        hive_request_reply_problem(
-            request, 400, "bad-request",
-            "state must be held, pending, assigned, running, succeeded, failed, stopped, lost or service");
+        hive_request_reply_problem(request, 400, "bad-request",
+                                   "state must be held, pending, assigned, running, succeeded, failed, "
+                                   "stopped, lost, service or scheduled");
         return;
     }
     hive_buffer_format(&page.json, "{\"now_ms\":%" PRId64 ",\"tasks\":[", clock->now_ms);

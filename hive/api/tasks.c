@@ -36,8 +36,8 @@ static void on_submitted(const struct queen_answer *answer, void *context)
         return;
     if (answer->result->status == FSM_CONFLICT) {
         hive_request_reply_problem(request, 409, "name-taken",
-                                   "there is a service of this name: 'hive update' changes what it runs, and "
-                                   "'hive stop' ends it");
+                                   "there is a service of this name, or a schedule: 'hive update' changes "
+                                   "what it runs, and 'hive stop' ends it");
         return;
     }
     if (answer->result->status != FSM_OK) {
@@ -62,16 +62,44 @@ static int parse_restart(const cJSON *json, enum fsm_restart *restart, struct hi
     return hive_error_set(error, -EINVAL, "\"restart\" must be \"never\", \"on-failure\" or \"always\"");
 }
 
+/* Turns the command for a program into one for a schedule, if the task has that. */
+static int parse_schedule(const cJSON *json, struct fsm_command *command, struct hive_error *error)
+{
+    const char *cron, *zone = "UTC";
+    if (!hive_json_has(json, "schedule") && !hive_json_has(json, "timezone"))
+        return 0;
+    if (hive_json_string(json, "schedule", &cron, error) ||
+        hive_json_string(json, "timezone", &zone, error) == -EINVAL || hive_cron_check(cron, zone, error))
+        return -EINVAL;
+    if (!*zone)
+        return hive_error_set(error, -EINVAL, "\"timezone\" is empty");
+    if (command->restart == FSM_RESTART_ALWAYS)
+        return hive_error_set(error, -EINVAL,
+                              "the runs of a \"schedule\" must end: it can have neither \"replicas\" nor the "
+                              "\"restart\" \"always\"");
+    command->type = FSM_SCHEDULE_CREATE;
+    command->cron = (struct fsm_bytes){.data = cron, .size = strlen(cron)};
+    command->zone = (struct fsm_bytes){.data = zone, .size = strlen(zone)};
+    return 0;
+}
+
 /* Reads the text of a task, or the specification for its driver, which the caller frees. */
 static int parse_work(cJSON *json, struct fsm_command *command, char **spec, struct hive_error *error)
 {
-    static const char *const of_some_kinds[] = {"text", "exec", "container", "restart", "replicas"};
+    static const char *const of_some_kinds[] = {"text",     "exec",     "container", "restart",
+                                                "replicas", "schedule", "timezone"};
     for (size_t i = 0; i < sizeof of_some_kinds / sizeof *of_some_kinds; i++)
         if (!hive_json_has(json, of_some_kinds[i])) /* if null, it must not count as unknown below */
             cJSON_DeleteItemFromObjectCaseSensitive(json, of_some_kinds[i]);
     const struct driver *program = driver_find_program(json);
-    const char *const known[] = {program ? program->name : "text", "name",     "$schema",
-                                 program ? "restart" : NULL,       "replicas", NULL};
+    const char *const known[] = {program ? program->name : "text",
+                                 "name",
+                                 "$schema",
+                                 program ? "restart" : NULL,
+                                 "replicas",
+                                 "schedule",
+                                 "timezone",
+                                 NULL};
     const char *text;
     if (!program && !hive_json_has(json, "text"))
         return hive_error_set(error, -EINVAL, "the task must have \"text\", \"exec\" or \"container\"");
@@ -91,7 +119,7 @@ static int parse_work(cJSON *json, struct fsm_command *command, char **spec, str
         command->kind = (struct fsm_bytes){.data = program->name, .size = strlen(program->name)};
         command->spec = (struct fsm_bytes){.data = *spec, .size = strlen(*spec)};
         return command->spec.size <= HIVE_TASK_TEXT_BYTES
-                   ? 0
+                   ? parse_schedule(json, command, error)
                    : hive_error_set(error, -EINVAL, "\"%s\" must have at most %d bytes; it has %zu",
                                     program->name, HIVE_TASK_TEXT_BYTES, command->spec.size);
     }
@@ -119,6 +147,8 @@ static int parse_task(cJSON *json, struct fsm_command *command, char **spec, str
             error, -EINVAL,
             "\"name\" must have up to %d letters, digits, '.', '_' and '-', and not begin with '.' or '-'",
             HIVE_NAME_BYTES - 1);
+    if (!*name && command->cron.size)
+        return hive_error_set(error, -EINVAL, "a task with a \"schedule\" needs a \"name\"");
     if (fsm_task_number(name))
         return hive_error_set(error, -EINVAL, "\"name\" must not look like the id of a task: %s", name);
     command->name = (struct fsm_bytes){.data = name, .size = strlen(name)};
@@ -152,8 +182,9 @@ static bool answer_if_unfit(struct hive_request *request, const struct node *nod
     if (!command->spec.size)
         return false;
     policy_read(&(struct fsm_task){.kind = command->kind.data, .spec = command->spec}, &policy);
-    bool is_named_service = command->task ? !fsm_task_get(fsm, command->task, &service) || *service.name
-                                          : command->replicas && command->name.size;
+    bool is_named_service =
+        command->task ? !fsm_task_get(fsm, command->task, &service) || (*service.name && !service.schedule)
+                      : command->replicas && command->name.size;
     if (policy.needs.data && !is_named_service) {
         hive_request_reply_problem(
             request, 400, "bad-request",
@@ -162,7 +193,8 @@ static bool answer_if_unfit(struct hive_request *request, const struct node *nod
     }
     if (answer_if_port_taken(request, node, command))
         return true;
-    if (!policy.needs.protocol || fsm_format(fsm) >= 4 || !queen_is_leader(node->queen, &term))
+    if (!(policy.needs.protocol || command->cron.size) || fsm_format(fsm) >= 4 ||
+        !queen_is_leader(node->queen, &term))
         return false;
     /* A new cluster has format 0 until its queens have reported theirs. */
     bool is_settled = fsm_format(fsm) && !queen_is_behind(node->queen);
@@ -240,7 +272,16 @@ static const char *explain_conflict(struct hive_request *request, const char *id
     if (task.state == FSM_TASK_HELD)
         return "is held: 'hive tasks release' begins it";
     bool is_restart = result->type == FSM_TASK_RESTART;
-    if (!is_restart && !task.is_service)
+    if (task.state == FSM_TASK_SCHEDULED && is_restart)
+        return "has a run that has not ended, and runs do not overlap";
+    if (task.state == FSM_TASK_SCHEDULED)
+        return result->type == FSM_TASK_CHANGE ? "is a schedule, so its update needs a \"schedule\""
+                                               : "is a schedule, not a service";
+    if (result->type == FSM_SCHEDULE_CHANGE && !task.schedule)
+        return "is no schedule: 'hive run --schedule' starts one";
+    if (is_restart && task.scheduled_by)
+        return "was a run of a schedule: 'hive restart NAME' starts another one";
+    if (!is_restart && !task.is_service && !task.schedule)
         return "is no service: 'hive run --replicas' starts one";
     if (task.state == FSM_TASK_SERVICE)
         return "has no such revision to return to: 'hive tasks ID' lists those that it has";
@@ -329,7 +370,7 @@ void handle_update_task(struct hive_request *request, void *context)
         hive_request_reply_problem(request, 400, "bad-request",
                                    "give the id of a service, and \"exec\" or \"container\"");
     } else if (answer_idempotency_key(request, &command.idempotency_key)) {
-        command.type = FSM_TASK_CHANGE;
+        command.type = command.cron.size ? FSM_SCHEDULE_CHANGE : FSM_TASK_CHANGE;
         command.task = fsm_task_number(id);
         if (!answer_if_unfit(request, node, &command))
             queen_propose(node->queen, &command, on_changed, request);

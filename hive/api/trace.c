@@ -145,6 +145,9 @@ static const char *const command_words[FSM_COMMAND_TYPES] = {
     [FSM_DATA_DELETE] = "delete data ",
     [FSM_DATA_DELETED] = "no data ",
     [FSM_DATA_ABANDON] = "abandon ",
+    [FSM_SCHEDULE_CREATE] = "schedule ",
+    [FSM_SCHEDULE_CHANGE] = "update ",
+    [FSM_SCHEDULE_STEP] = "step of ",
 };
 
 /* Never more than a few words: programs can have secrets. */

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "cli/files.h"
+#include "cli/schedule.h"
 #include "cli/wait.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
@@ -21,6 +22,12 @@ static const char *const placement_names[] = {"spread", "binpack", NULL};
 static const char *const order_names[] = {"start-first", "stop-first", NULL};
 
 /* clang-format off */
+#define SCHEDULE_OPTIONS                                                                                     \
+    {OPTION("schedule", STRING, schedule, "CRON"), .group = "Schedule",                                      \
+     .help = "Run the program at these times: minute, hour, day, month and weekday, as in '0 3 * * *'"},     \
+    {OPTION("timezone", STRING, zone, "ZONE"), .group = "Schedule",                                          \
+     .help = "The time zone of the schedule, such as Europe/Berlin (UTC)"}
+
 #define AVAILABILITY_OPTIONS                                                                                 \
     {OPTION("publish", LIST, publish, "NAME=[IP:]PORT"), .group = "Availability",                            \
      .help = "On the machine of every drone, forward this TCP port to $PORT_NAME of the ready "              \
@@ -108,6 +115,7 @@ const struct hive_option cli_run_options[] = {
      .max = GRACE_MAX_MS},
     CHECK_OPTIONS,
     AVAILABILITY_OPTIONS,
+    SCHEDULE_OPTIONS,
     {.name = "image", /* no letter: with -i for --image, the -it of docker would be an image called "t" */
      .type = HIVE_OPTION_STRING,
      .offset = offsetof(struct run, image),
@@ -208,6 +216,7 @@ const struct hive_option cli_update_options[] = {
      .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
     CHECK_OPTIONS,
     AVAILABILITY_OPTIONS,
+    SCHEDULE_OPTIONS,
     {OPTION("image", STRING, image, "IMAGE"), .group = "Container",
      .help = "Run containers of this image"},
     {OPTION("rootfs", STRING, rootfs, "DIR"), .group = "Container",
@@ -572,6 +581,7 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
     if (run->name)
         cJSON_AddStringToObject(json, "name", run->name);
     cJSON_AddStringToObject(json, "restart", restart_names[run->restart]);
+    wrong = wrong ? wrong : cli_schedule_add(run, service, json, &error);
     char *body = hive_json_print_and_delete(json);
     if (!wrong)
         return body;
@@ -588,7 +598,7 @@ bool cli_program_has_description(const struct run *run, size_t first)
            run->check_timeout_ms || run->start_timeout_ms || run->image || run->rootfs || run->network ||
            run->cpus || run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas ||
            run->restart || run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0 ||
-           run->copies.count;
+           run->schedule || run->zone || run->copies.count;
 }
 
 char *cli_program_read_body(const struct run *run, size_t first)

@@ -13,6 +13,7 @@ struct run {
     struct hive_strings env, env_files, volumes, copies;
     struct hive_strings ports, publish, labels;
     const char *cpus;
+    const char *schedule, *zone;
     int64_t timeout_ms, grace_ms; /* grace_ms -1: the default */
     int64_t memory_mb, replicas;  /* 0: none */
     int restart, placement;       /* placement -1: not given */

@@ -1,4 +1,5 @@
 /* hive run: starts a program or a service, and waits for it. */
+#include <errno.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -77,12 +78,12 @@ static int wait_for_program(const struct run *run, const char *id)
 }
 
 /* Of a request. */
-static bool is_for_service(const char *body)
+static bool has_field(const char *body, const char *name)
 {
     cJSON *json = hive_json_parse_object(body, strlen(body), NULL);
-    bool is_service = hive_json_has(json, "replicas");
+    bool is_there = hive_json_has(json, name);
     cJSON_Delete(json);
-    return is_service;
+    return is_there;
 }
 
 int cli_run(const struct hive_command *command, int argc, char **argv)
@@ -97,7 +98,11 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
     }
     enum hive_exit result = HIVE_EXIT_USAGE;
     char *body = run.file ? cli_program_read_body(&run, 0) : cli_program_build_body(&run, 0, NULL);
-    if (body)
+    if (body && run.wait && has_field(body, "schedule"))
+        hive_error_set(
+            &error, -EINVAL,
+            "a schedule has no end to wait for: once it exists, 'hive restart -w NAME' runs it at once");
+    else if (body)
         result = cli_look_up(&run.cli, &error);
     if (body && result != HIVE_EXIT_OK) {
         cli_fail(result, "%s", error.message);
@@ -122,7 +127,7 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
     run.cli.is_patient = true;
     exit_status = result == HIVE_EXIT_OK && run.wait ? wait_for_program(&run, id) : (int)result;
     /* A service has no exit code that could be confused with the own one. */
-    if (run.wait && result != HIVE_EXIT_OK && result != HIVE_EXIT_USAGE && !is_for_service(body))
+    if (run.wait && result != HIVE_EXIT_OK && result != HIVE_EXIT_USAGE && !has_field(body, "replicas"))
         exit_status = EXIT_NO_RESULT;
     free(body);
     cli_program_finish(&run);

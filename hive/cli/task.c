@@ -51,6 +51,15 @@ cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status)
     return cli_get_pages(cli, path, "tasks", exit_status);
 }
 
+cJSON *cli_task_named(const struct cli *cli, const char *name, enum hive_exit *exit_status)
+{
+    char *start = hive_format("/tasks?limit=%d&name=", HIVE_LIST_ENTRIES), *path = cli_path(start, name, "");
+    cJSON *json = cli_get_pages(cli, path, "tasks", exit_status);
+    free(start);
+    free(path);
+    return json;
+}
+
 int cli_task_running_instances(const cJSON *json, const char *service, bool must_be_up)
 {
     int running = 0;
@@ -66,11 +75,12 @@ int cli_task_running_instances(const cJSON *json, const char *service, bool must
 /* How well an entry of the list fits a name that several tasks have. Texts come last: users without the token
  * can submit them, and must not hide a program. A service and its instances share one name: it means the
  * service, unless a program is wanted. Then, a task that has not ended is preferred, and of these, a
- * service. */
+ * service. The same holds for a schedule and its runs. */
 static int rank_of(const struct hive_task *task, bool is_program)
 {
-    return 8 * (strcmp(task->kind, "text") != 0) + 4 * !(is_program ? task->is_service : task->is_instance) +
-           (hive_task_is_finished(task) ? 0 : 1 + task->is_service);
+    bool is_parent = task->is_service || task->is_schedule, is_child = task->is_instance || task->is_run;
+    return 8 * (strcmp(task->kind, "text") != 0) + 4 * !(is_program ? is_parent : is_child) +
+           (hive_task_is_finished(task) ? 0 : 1 + is_parent);
 }
 
 /* Each instance of a service has its own output: the user should know that there is more than this one. */
@@ -94,10 +104,7 @@ static enum hive_exit find_by_name(const struct cli *cli, const char *name, bool
 {
     enum hive_exit exit_status;
     int best = 0;
-    char *start = hive_format("/tasks?limit=%d&name=", HIVE_LIST_ENTRIES), *path = cli_path(start, name, "");
-    cJSON *json = cli_get_pages(cli, path, "tasks", &exit_status); /* of an older queen, all tasks */
-    free(start);
-    free(path);
+    cJSON *json = cli_task_named(cli, name, &exit_status);
     const cJSON *entry, *chosen = NULL,
                         *entries = json ? cJSON_GetObjectItemCaseSensitive(json, "tasks") : NULL;
     cJSON_ArrayForEach(entry, entries) {
@@ -118,13 +125,29 @@ static enum hive_exit find_by_name(const struct cli *cli, const char *name, bool
     return exit_status;
 }
 
+/* Replaces the id of a schedule by that of its last run. */
+static enum hive_exit find_run(const struct cli *cli, const char *word, char id[HIVE_ID_BYTES])
+{
+    struct hive_task task;
+    cJSON *json;
+    enum hive_exit result = cli_task_get(cli, id, &task, &json);
+    if (*task.last_run)
+        snprintf(id, HIVE_ID_BYTES, "%s", task.last_run);
+    else if (task.is_schedule)
+        result = cli_fail(HIVE_EXIT_FAILED, "%s has not run yet: 'hive restart %s' runs it now", word, word);
+    cJSON_Delete(json);
+    return result;
+}
+
 enum hive_exit cli_task_find(const struct cli *cli, const char *word, bool is_program, char id[HIVE_ID_BYTES])
 {
     id[0] = '\0';
-    if (!fsm_task_number(word))
-        return find_by_name(cli, word, is_program, id);
-    snprintf(id, HIVE_ID_BYTES, "%s", word);
-    return HIVE_EXIT_OK;
+    enum hive_exit result = HIVE_EXIT_OK;
+    if (fsm_task_number(word))
+        snprintf(id, HIVE_ID_BYTES, "%s", word);
+    else
+        result = find_by_name(cli, word, is_program, id);
+    return result == HIVE_EXIT_OK && is_program ? find_run(cli, word, id) : result;
 }
 
 /* ---- waiting for a task ---- */
@@ -142,6 +165,8 @@ int cli_task_instances(const cJSON *json, const char *service)
 bool cli_task_has_instances(const struct cli *cli, const struct hive_task *service,
                             enum hive_exit *exit_status)
 {
+    if (*service->last_run)
+        return !hive_task_is_finished(&(struct hive_task){.state = service->last_run_state});
     cJSON *json = service->is_service ? cli_task_unfinished(cli, exit_status) : NULL;
     bool is_found = cli_task_instances(json, service->id) > 0;
     cJSON_Delete(json);

@@ -69,4 +69,7 @@ const char *cli_task_drone(const struct hive_task *task);
 /* A task that was asked to stop, but has not ended, no longer counts as running. */
 const char *cli_task_state(const struct hive_task *task);
 
+/* The listing of the tasks with this name; of an older queen, all tasks. NULL: an error was printed. */
+cJSON *cli_task_named(const struct cli *cli, const char *name, enum hive_exit *exit_status);
+
 #endif

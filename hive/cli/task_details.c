@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "cli/schedule.h"
 #include "cli/task.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -25,8 +26,9 @@ static void print_time(const char *name, int64_t unix_ms, int64_t now_ms)
         char *fraction = strchr(text, '.'); /* it is derived from an age, so it differs between requests */
         if (fraction)
             memcpy(fraction, "Z", 2);
-        hive_format_age(cli_table_age_ms(now_ms, unix_ms), age);
-        snprintf(line, sizeof line, now_ms ? "%s (%s ago)" : "%s", text, age);
+        bool is_ahead = unix_ms > now_ms;
+        hive_format_age(is_ahead ? unix_ms - now_ms : cli_table_age_ms(now_ms, unix_ms), age);
+        snprintf(line, sizeof line, !now_ms ? "%s" : is_ahead ? "%s (in %s)" : "%s (%s ago)", text, age);
     }
     print_line(name, line);
 }
@@ -138,42 +140,54 @@ static void print_restart(const struct hive_task *task, int64_t now_ms)
     print_line("restart", line);
 }
 
+static void print_schedule(const struct hive_task *task, int64_t now_ms)
+{
+    if (task->is_run)
+        print_line("run of", task->scheduled_by);
+    if (!task->is_schedule)
+        return;
+    print_line("schedule", task->schedule);
+    print_line("time zone", task->timezone);
+    print_time("next run", task->next_run_at_ms, now_ms);
+}
+
 static enum hive_exit print_task(const cJSON *json)
 {
     struct hive_task task;
     struct hive_error error = {{0}};
     int result = hive_task_read(json, &task, &error);
     if (!result) {
-        bool is_service = task.is_service; /* only its instances are on drones */
+        bool needs_drone = !task.is_service && !task.is_schedule;
         char attempt[16];
         snprintf(attempt, sizeof attempt, "%d", task.attempt);
         print_line("id", task.id);
         print_line("name", task.name);
         print_line("state", cli_task_state(&task));
         print_line(*task.restart ? "command" : "text", task.text);
-        if (!is_service) {
+        if (needs_drone) {
             print_line("drone", cli_task_drone(&task));
             print_line("attempt", attempt);
         }
         print_line("detail", *task.waiting_for ? task.waiting_for : task.detail);
         if (strcmp(task.state, "held") == 0)
             printf("%-10s 'hive tasks release %s' starts it\n", "next", task.id);
-        if (is_service)
+        if (task.is_service)
             printf("%-10s %d\n", "replicas", task.replicas);
         if (task.outdated)
             printf("%-10s %d\n", "outdated", task.outdated);
         print_progress(&task);
+        print_schedule(&task, cli_now_ms(json));
         print_ports(task.ports);
-        if (*task.restart && !is_service) {
+        if (*task.restart && needs_drone) {
             char result_text[64];
             format_exit(task.exit_code, task.signal, result_text);
             print_line("result", result_text);
             print_restart(&task, cli_now_ms(json));
         }
         print_time("submitted", task.submitted_at_ms, cli_now_ms(json));
-        if (!is_service)
+        if (needs_drone)
             print_time("assigned", task.assigned_at_ms, cli_now_ms(json));
-        if (*task.restart && !is_service)
+        if (*task.restart && needs_drone)
             print_time("started", task.started_at_ms, cli_now_ms(json));
         print_time("finished", task.finished_at_ms, cli_now_ms(json));
     }
@@ -296,8 +310,12 @@ enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wa
     struct hive_task task = hive_task_of(json);
     bool has_instances = task.is_service && !cli->json;
     int replicas = hive_task_is_finished(&task) ? -1 : task.replicas;
+    char *schedule = task.is_schedule && !cli->json ? hive_strdup(task.name) : NULL;
     enum hive_exit printed = json ? cli_print(cli, json, print_task) : HIVE_EXIT_OK;
     if (has_instances && printed == HIVE_EXIT_OK)
         printed = list_instances(cli, id, replicas);
+    if (schedule && printed == HIVE_EXIT_OK)
+        printed = cli_schedule_print_runs(cli, schedule);
+    free(schedule);
     return exit_status == HIVE_EXIT_OK ? printed : exit_status;
 }

@@ -14,8 +14,8 @@ struct tasks {
     int state; /* of the tasks to list: index into `states`; -1: any */
 };
 
-static const char *const states[] = {"held",   "pending", "assigned", "running", "stopping", "succeeded",
-                                     "failed", "stopped", "lost",     "service", NULL};
+static const char *const states[] = {"held",   "pending", "assigned", "running", "stopping",  "succeeded",
+                                     "failed", "stopped", "lost",     "service", "scheduled", NULL};
 
 const struct hive_option cli_tasks_options[] = {
     {.name = "state",

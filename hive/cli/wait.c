@@ -130,6 +130,8 @@ static bool is_reached(struct cli_wait *wait, const struct hive_task *task, enum
                            cli_task_failure(task));
     if (wait->goal == CLI_GOAL_ENDED)
         return hive_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
+    if (task->is_schedule) /* a change only concerns later runs */
+        return true;
     return task->is_service ? is_settled(wait, task, result) : is_restarted(wait, task, result);
 }
 

@@ -19,6 +19,7 @@ const char *const hive_task_restart_names[] = {"never", "on-failure", "always", 
     HIVE_JSON_##type, offsetof(struct hive_task, member), offsetof(struct hive_task, flag)
 #define PROGRAM(type, member)  IF(is_program, type, member)
 #define SERVICE(type, member)  IF(is_service, type, member)
+#define SCHEDULE(type, member) IF(is_schedule, type, member)
 #define INSTANCE(type, member) IF(is_instance, type, member)
 
 /* clang-format off */
@@ -90,6 +91,16 @@ const struct hive_task_field hive_task_fields[] = {
                         .meaning = "The instance is from before the last update or restart of its service"},
     {"data",            INSTANCE(STRING, data), .is_nullable = true,
                         .meaning = "The name of its lasting directory; or null"},
+
+    {"schedule",        SCHEDULE(STRING, schedule), .meaning = "When it starts a run: five cron fields"},
+    {"timezone",        SCHEDULE(STRING, timezone), .meaning = "The time zone of these fields"},
+    {"next_run_at_ms",  SCHEDULE(NUMBER, next_run_at_ms),
+                        .meaning = "The next due time, which passes if the last run has not ended. 0: none"},
+    {"last_run",        SCHEDULE(STRING, last_run), .is_nullable = true,
+                        .meaning = "The id of its latest run; or null"},
+    {"last_run_state",  SCHEDULE(STRING, last_run_state), .schema = "TaskState", .is_nullable = true,
+                        .meaning = "The state of that run; or null"},
+    {"scheduled_by",    IF(is_run, STRING, scheduled_by), .meaning = "The id of the schedule of this run"},
 
     {"up",              IF(has_up, FLAG, is_up),
                         .meaning = "The leader has confirmed that it still runs 3 seconds after its start"},
@@ -242,7 +253,8 @@ bool hive_task_is(const struct hive_task *task, const char *state)
 
 bool hive_task_is_finished(const struct hive_task *task)
 {
-    static const char *const unfinished[] = {"held", "pending", "assigned", "running", "service"};
+    static const char *const unfinished[] = {"held",    "pending", "assigned",
+                                             "running", "service", "scheduled"};
     for (size_t i = 0; i < sizeof unfinished / sizeof *unfinished; i++)
         if (hive_task_is(task, unfinished[i]))
             return false;

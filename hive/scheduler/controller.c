@@ -852,6 +852,20 @@ static void plan_service(struct controller *controller, const struct fsm_task *s
         propose_step(controller, i + 1 == count ? service->number : 0, &commands[i]);
 }
 
+/* The wall clock can jump, so it is read at the start of each of its seconds. */
+static void tick_schedule(struct controller *controller, const struct fsm_task *schedule, int64_t now_ms)
+{
+    struct scheduler *scheduler = &controller->scheduler;
+    int64_t offset_ms = hive_clock_offset_ms();
+    struct schedules_clock clock = {now_ms + offset_ms, offset_ms - scheduler->offset_ms};
+    struct scheduler_item *item = scheduler_find(scheduler, schedule->number);
+    struct fsm_command command;
+    if (schedules_plan(scheduler->fsm, schedule, clock, &item->next_run, &command))
+        propose_step(controller, schedule->number, &command);
+    else
+        scheduler_done(scheduler, schedule->number, now_ms + 1000 - clock.now_ms % 1000);
+}
+
 static struct pending_request *new_task_request(struct controller *controller, const struct fsm_task *task,
                                                 const struct live_drone *drone, int64_t now_ms)
 {
@@ -891,6 +905,9 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
         break;
     case SCHEDULER_PLAN:
         plan_service(controller, &task, now_ms);
+        break;
+    case SCHEDULER_TICK:
+        tick_schedule(controller, &task, now_ms);
         break;
     case SCHEDULER_MOVE:
         propose_step(controller, number,
@@ -1007,9 +1024,10 @@ static void on_applied(void *context, const struct fsm *fsm, const struct fsm_co
         take_drone_command(controller, fsm, command);
     if (!controller->is_leading)
         return;
-    bool is_of_service = command->task && fsm_task_get(fsm, command->task, &task) && task.is_service;
+    bool has_children =
+        command->task && fsm_task_get(fsm, command->task, &task) && (task.is_service || task.schedule);
     if (command->type == FSM_TASK_RELEASE ||
-        (is_of_service && (command->type == FSM_TASK_STOP || command->type == FSM_TASK_SCALE)))
+        (has_children && (command->type == FSM_TASK_STOP || command->type == FSM_TASK_SCALE)))
         controller->load_from = 1; /* it may have changed any number of tasks */
     if (command->task)
         take_task(controller, fsm, command->task);

@@ -427,7 +427,7 @@ static enum scheduler_step await_drone(struct scheduler *scheduler, struct sched
     int64_t left_ms = scheduler_patience_ms(scheduler, item) - (now_ms - item->unreachable_ms);
     if (item->is_stopping || left_ms <= 0)
         return begin(scheduler, item, SCHEDULER_GIVE_UP);
-    if (task->restart != FSM_RESTART_NEVER && item->policy.lost_after_ms < 0)
+    if (task->restart != FSM_RESTART_NEVER && !task->scheduled_by && item->policy.lost_after_ms < 0)
         scheduler_reserve(scheduler, item, pick_substitute(scheduler, item, task, now_ms));
     if (item->reserved)
         return begin(scheduler, item, SCHEDULER_GIVE_UP);
@@ -463,6 +463,8 @@ enum scheduler_step scheduler_begin(struct scheduler *scheduler, const struct fs
         return assign(scheduler, item, task, now_ms, drone);
     if (task->state == FSM_TASK_SERVICE)
         return begin(scheduler, item, SCHEDULER_PLAN);
+    if (task->state == FSM_TASK_SCHEDULED)
+        return begin(scheduler, item, SCHEDULER_TICK);
     if (task->is_unreachable)
         return await_drone(scheduler, item, task, now_ms);
     bool is_stranded = !item->drone || item->drone->is_suspect;

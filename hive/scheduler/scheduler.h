@@ -4,6 +4,7 @@
 #define SCHEDULER_H
 
 #include "scheduler/policy.h"
+#include "scheduler/schedules.h"
 
 /* What waits for something that sends no notice is looked at again after this time. */
 #define SCHEDULER_LOOK_MS 200
@@ -12,6 +13,7 @@ enum scheduler_step {
     SCHEDULER_NOTHING,
     SCHEDULER_ASSIGN,  /* propose to assign it to `drone` */
     SCHEDULER_PLAN,    /* it is a service: see services_plan */
+    SCHEDULER_TICK,    /* check whether the schedule is due (schedules.h) */
     SCHEDULER_MOVE,    /* propose to take it from its draining drone */
     SCHEDULER_GIVE_UP, /* propose that its unreachable attempt is lost */
     SCHEDULER_SEND,    /* send it to `drone`, which answers a repeated id and attempt with the task's state */
@@ -62,6 +64,7 @@ struct scheduler_item {
     /* Of a service; monotonic: changes of its instances are not planned before the first time, and it is not
      * spread before the second. */
     int64_t next_plan_ms, spread_ms;
+    struct schedules_cache next_run;
 
     /* ---- for scheduler.c ---- */
 

@@ -45,6 +45,9 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_DATA_DELETE] = data_delete,
     [FSM_DATA_DELETED] = data_forget,
     [FSM_DATA_ABANDON] = data_forget,
+    [FSM_SCHEDULE_CREATE] = tasks_submit,
+    [FSM_SCHEDULE_CHANGE] = tasks_change_schedule,
+    [FSM_SCHEDULE_STEP] = tasks_step_schedule,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {
@@ -189,14 +192,15 @@ const char *fsm_task_state_name(enum fsm_task_state state)
         [FSM_TASK_PENDING] = "pending",     [FSM_TASK_ASSIGNED] = "assigned", [FSM_TASK_RUNNING] = "running",
         [FSM_TASK_SUCCEEDED] = "succeeded", [FSM_TASK_FAILED] = "failed",     [FSM_TASK_STOPPED] = "stopped",
         [FSM_TASK_LOST] = "lost",           [FSM_TASK_HELD] = "held",         [FSM_TASK_SERVICE] = "service",
+        [FSM_TASK_SCHEDULED] = "scheduled",
     };
-    assert(state >= FSM_TASK_PENDING && state <= FSM_TASK_SERVICE);
+    assert(state >= FSM_TASK_PENDING && state <= FSM_TASK_SCHEDULED);
     return names[state];
 }
 
 enum fsm_task_state fsm_task_state_of(const char *name)
 {
-    for (enum fsm_task_state state = FSM_TASK_PENDING; state <= FSM_TASK_SERVICE; state++)
+    for (enum fsm_task_state state = FSM_TASK_PENDING; state <= FSM_TASK_SCHEDULED; state++)
         if (strcmp(name, fsm_task_state_name(state)) == 0)
             return state;
     return 0;

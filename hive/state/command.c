@@ -45,12 +45,16 @@
  *     TASK_GIVE_UP    task attempt
  *     DATA_ASSIGN     task drone store
  *     DATA_DELETE, DATA_DELETED, DATA_ABANDON  key
+ *     SCHEDULE_CREATE name kind restart spec cron zone
+ *     SCHEDULE_CHANGE task kind restart spec cron zone
+ *     SCHEDULE_STEP   task step changed_index served_ms
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
- *     drone, name, version, store,
+ *     drone, name, version, store, cron, zone,
  *     kind, detail, ports    the same, without NUL
  *     unused                 the same, written empty and ignored: the drone's secret, up to version 0.3
  *     condition              1 byte: enum fsm_condition; FSM_IF_INDEX alone is followed by 8: the index
+ *     changed_index, served_ms,
  *     task, lease, instance  8 bytes
  *     capacity, attempt,
  *     exit_code, signal,
@@ -186,6 +190,22 @@ static const struct field fields[][FIELDS_MAX] = {
     [FSM_DATA_DELETE] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
     [FSM_DATA_DELETED] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
     [FSM_DATA_ABANDON] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
+    [FSM_SCHEDULE_CREATE] = {{FIELD(KIND_TEXT, name), 0, HIVE_NAME_BYTES - 1},
+                             {FIELD(KIND_TEXT, kind), 1, HIVE_TASK_KIND_BYTES - 1},
+                             {.kind = KIND_RESTART, .name = "restart"},
+                             {FIELD(KIND_BYTES, spec), 1, HIVE_TASK_TEXT_BYTES},
+                             {FIELD(KIND_TEXT, cron), 1, HIVE_CRON_BYTES - 1},
+                             {FIELD(KIND_TEXT, zone), 0, HIVE_NAME_BYTES - 1}},
+    [FSM_SCHEDULE_CHANGE] = {{FIELD(KIND_U64, task), 0, 0},
+                             {FIELD(KIND_TEXT, kind), 1, HIVE_TASK_KIND_BYTES - 1},
+                             {.kind = KIND_RESTART, .name = "restart"},
+                             {FIELD(KIND_BYTES, spec), 1, HIVE_TASK_TEXT_BYTES},
+                             {FIELD(KIND_TEXT, cron), 1, HIVE_CRON_BYTES - 1},
+                             {FIELD(KIND_TEXT, zone), 0, HIVE_NAME_BYTES - 1}},
+    [FSM_SCHEDULE_STEP] = {{FIELD(KIND_U64, task), 0, 0},
+                           {FIELD(KIND_U32, step), 0, 0},
+                           {FIELD(KIND_U64, changed_index), 0, 0},
+                           {FIELD(KIND_U64, served_ms), 0, 0}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)

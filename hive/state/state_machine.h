@@ -15,6 +15,7 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/limits.h"
+#include "internal/cron.h"
 
 struct fsm;
 
@@ -72,6 +73,9 @@ enum fsm_command_type {
     FSM_DATA_DELETE = 32,      /* requests that its drone deletes it */
     FSM_DATA_DELETED = 33,     /* its drone has done so */
     FSM_DATA_ABANDON = 34,     /* forgets where it is, and stops its instance */
+    FSM_SCHEDULE_CREATE = 35,  /* like FSM_TASK_CREATE, for a program that runs at set times */
+    FSM_SCHEDULE_CHANGE = 36,  /* changes its times and what its next runs do */
+    FSM_SCHEDULE_STEP = 37,    /* records due times as served; with FSM_STEP_START, by a new run */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 
@@ -120,6 +124,8 @@ enum fsm_task_state {
     FSM_TASK_HELD = 8,
     /* Not a task of its own, but what a number of others (its instances) are made from. */
     FSM_TASK_SERVICE = 9,
+    /* The same for tasks (its runs) that are made one after the other, at set times. */
+    FSM_TASK_SCHEDULED = 10,
 };
 bool fsm_task_is_finished(enum fsm_task_state state);
 const char *fsm_task_state_name(enum fsm_task_state state); /* "pending" … */
@@ -196,6 +202,11 @@ struct fsm_command {
     uint32_t revision, instances, ready;
     /* TASK_PROGRESS: how often its drone has restarted this attempt. `ready` is 0 or 1. */
     uint32_t restarts;
+    /* SCHEDULE_CREATE, SCHEDULE_CHANGE, SCHEDULE_STEP: see struct fsm_schedule. A step is refused unless the task
+     * still has this `changed_index`. */
+    struct fsm_bytes cron, zone;
+    int64_t served_ms;
+    uint64_t changed_index;
     /* DATA_ASSIGN: see struct fsm_data. */
     struct fsm_bytes store;
     /* TASK_REPORT: "NAME=PORT NAME=PORT…", up to HIVE_TASK_PORTS_BYTES - 1. */
@@ -384,6 +395,17 @@ struct fsm_drone {
     bool is_draining, is_forced;
 };
 
+struct fsm_schedule {
+    /* For internal/cron.h; not interpreted here, as the time zones of two queens can differ. */
+    char cron[HIVE_CRON_BYTES], zone[HIVE_NAME_BYTES];
+    /* When these were set. */
+    int64_t changed_at_ms;
+    /* Nothing is due up to this time of the leader's wall clock; 0: no step since that change. */
+    int64_t served_ms;
+    /* The only run that can be unfinished; 0: none. */
+    uint64_t last_run;
+};
+
 struct fsm_task {
     /* The log index of its submission: unique. */
     uint64_t number;
@@ -456,6 +478,10 @@ struct fsm_task {
     bool is_changing, has_made_room;
     /* For fsm_revisions_of. */
     struct fsm_bytes revisions;
+    /* Of a schedule, whatever its state; else NULL. Each of its steps sets `changed_index`, too. */
+    struct fsm_schedule *schedule;
+    /* Of a run: the number of its schedule; else 0. */
+    uint64_t scheduled_by;
 };
 
 /* A change of a task's state. Only the newest HIVE_TASK_EVENTS are kept. */
@@ -516,7 +542,7 @@ void fsm_task_each_on_drone(const struct fsm *fsm, const char *address,
                             bool (*visit)(const struct fsm_task *task, void *context), void *context);
 uint32_t fsm_ready_instances(const struct fsm *fsm, uint64_t service);
 struct fsm_task_counts {
-    /* Now. */
+    /* Now. Schedules count as services. */
     uint64_t pending, assigned, running, held, services;
     /* Ever. */
     uint64_t succeeded, failed, stopped, lost;

@@ -136,7 +136,7 @@ fsm_apply_function txn_apply;
 fsm_apply_function drones_register, drones_remove, drones_drain;
 fsm_apply_function tasks_submit, tasks_assign, tasks_update, tasks_release, tasks_stop, tasks_spawn,
     tasks_scale, tasks_change, tasks_restart, tasks_step, tasks_rollback, tasks_progress, tasks_move,
-    tasks_give_up;
+    tasks_give_up, tasks_change_schedule, tasks_step_schedule;
 fsm_apply_function data_delete, data_forget;
 fsm_apply_function entries_append;
 fsm_apply_function leases_grant, leases_renew, leases_revoke;

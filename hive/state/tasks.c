@@ -106,6 +106,7 @@ static void row_destroy(struct task_row *row)
     free((void *)row->task.detail);
     free((void *)row->task.drained_from);
     free((void *)row->task.revisions.data);
+    free(row->task.schedule);
     free(row);
 }
 
@@ -149,7 +150,7 @@ static uint64_t *count_of(struct fsm_task_counts *counts, enum fsm_task_state st
         [FSM_TASK_RUNNING] = &counts->running,  [FSM_TASK_SUCCEEDED] = &counts->succeeded,
         [FSM_TASK_FAILED] = &counts->failed,    [FSM_TASK_STOPPED] = &counts->stopped,
         [FSM_TASK_LOST] = &counts->lost,        [FSM_TASK_HELD] = &counts->held,
-        [FSM_TASK_SERVICE] = &counts->services,
+        [FSM_TASK_SERVICE] = &counts->services, [FSM_TASK_SCHEDULED] = &counts->services,
     };
     return places[state];
 }
@@ -299,12 +300,13 @@ static void finish(struct fsm *fsm, struct task_row *row, enum fsm_task_state st
     }
 }
 
-static bool has_service(const struct tasks *tasks, struct fsm_bytes name)
+static bool is_name_taken(const struct tasks *tasks, struct fsm_bytes name)
 {
     const struct task_row *row;
 
     TAILQ_FOREACH(row, &tasks->unfinished, link) {
-        if (row->task.is_service && fsm_bytes_compare(fsm_bytes_of(row->task.name), name) == 0)
+        if ((row->task.is_service || row->task.schedule) &&
+            fsm_bytes_compare(fsm_bytes_of(row->task.name), name) == 0)
             return true;
     }
     return false;
@@ -322,6 +324,44 @@ enum fsm_task_room fsm_task_room(const struct fsm *fsm, size_t bytes)
     return FSM_TASKS_HAVE_ROOM;
 }
 
+static void set_times(struct fsm_schedule *schedule, struct fsm_bytes cron, struct fsm_bytes zone,
+                      int64_t time_ms)
+{
+    if (fsm_bytes_compare(cron, fsm_bytes_of(schedule->cron)) == 0 &&
+        fsm_bytes_compare(zone, fsm_bytes_of(schedule->zone)) == 0)
+        return;
+    snprintf(schedule->cron, sizeof schedule->cron, "%.*s", (int)cron.size, cron.data);
+    snprintf(schedule->zone, sizeof schedule->zone, "%.*s", (int)zone.size, zone.data);
+    schedule->changed_at_ms = time_ms;
+    schedule->served_ms = 0;
+}
+
+/* It waits for a run that a stopped schedule of the same name has left. */
+static struct fsm_schedule *create_schedule(const struct tasks *tasks, const struct fsm_command *command)
+{
+    struct fsm_schedule *schedule = hive_calloc(1, sizeof *schedule);
+    const struct task_row *row;
+
+    set_times(schedule, command->cron, command->zone, command->time_ms);
+    TAILQ_FOREACH(row, &tasks->unfinished, link) {
+        if (row->task.scheduled_by && fsm_bytes_compare(fsm_bytes_of(row->task.name), command->name) == 0)
+            schedule->last_run = row->task.number;
+    }
+    return schedule;
+}
+
+/* The unfinished run of a schedule, or NULL. */
+static struct task_row *find_run(const struct fsm *fsm, const struct fsm_task *task)
+{
+    struct task_row *run = task->schedule ? row_find(fsm->tasks, task->schedule->last_run) : NULL;
+    return run && !run->end && run->task.scheduled_by ? run : NULL;
+}
+
+static enum fsm_task_state first_state(const struct fsm_task *task)
+{
+    return task->schedule ? FSM_TASK_SCHEDULED : task->is_service ? FSM_TASK_SERVICE : FSM_TASK_PENDING;
+}
+
 /* Adds a task, or an instance of `service`. */
 static void add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                 const struct fsm_task *service, struct fsm_result *result)
@@ -332,15 +372,17 @@ static void add(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         result->status = FSM_FULL;
         return;
     }
-    /* The names of services are unique, so that a repeated 'hive run' does not start a second one. */
-    if (command->replicas && command->name.size && has_service(tasks, command->name)) {
+    /* Names of services and schedules are unique, so that a repeated 'hive run' does not start a second one. */
+    if ((command->replicas || command->cron.size) && command->name.size &&
+        is_name_taken(tasks, command->name)) {
         result->status = FSM_CONFLICT;
         return;
     }
     struct task_row *row = hive_calloc(1, sizeof *row);
     row->task.number = index;
-    row->task.state = command->replicas ? FSM_TASK_SERVICE : FSM_TASK_PENDING;
     row->task.is_service = command->replicas;
+    row->task.schedule = command->cron.size ? create_schedule(tasks, command) : NULL;
+    row->task.state = first_state(&row->task);
     row->task.replicas = command->replicas;
     row->task.service = service ? service->number : 0;
     row->task.changed_index = service ? service->changed_index : 0;
@@ -559,6 +601,9 @@ void tasks_stop(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         stop_surplus(fsm, row, command->time_ms);
         row->task.replicas = replicas; /* for a restart */
     }
+    struct task_row *run = find_run(fsm, &row->task);
+    if (run)
+        stop(fsm, run, command->time_ms);
     stop(fsm, row, command->time_ms);
 }
 
@@ -762,6 +807,24 @@ void tasks_step(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     }
 }
 
+static bool has_room_for_change(const struct tasks *tasks, const struct task_row *row,
+                                const struct fsm_command *command)
+{
+    return command->spec.size <= row->task.spec.size ||
+           tasks->unfinished_bytes + command->spec.size - row->task.spec.size <= HIVE_TASKS_UNFINISHED_BYTES;
+}
+
+static void replace_program(struct fsm *fsm, uint64_t index, struct task_row *row,
+                            const struct fsm_command *command)
+{
+    row_save(fsm, row);
+    fsm->tasks->unfinished_bytes -= row_bytes(row);
+    fsm_text_replace(&row->task.kind, command->kind);
+    fsm_bytes_replace(&row->task.spec, command->spec);
+    fsm->tasks->unfinished_bytes += row_bytes(row);
+    row->task.changed_index = index;
+}
+
 void tasks_change(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
@@ -772,8 +835,7 @@ void tasks_change(struct fsm *fsm, uint64_t index, const struct fsm_command *com
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;
     }
-    if (command->spec.size > row->task.spec.size &&
-        tasks->unfinished_bytes + command->spec.size - row->task.spec.size > HIVE_TASKS_UNFINISHED_BYTES) {
+    if (!has_room_for_change(tasks, row, command)) {
         result->status = FSM_FULL;
         return;
     }
@@ -781,14 +843,68 @@ void tasks_change(struct fsm *fsm, uint64_t index, const struct fsm_command *com
         revise(fsm, index, row, command, result);
         return;
     }
-    set_state(fsm, row, row->task.state);
-    tasks->unfinished_bytes -= row_bytes(row);
-    fsm_text_replace(&row->task.kind, command->kind);
-    fsm_bytes_replace(&row->task.spec, command->spec);
-    tasks->unfinished_bytes += row_bytes(row);
-    row->task.changed_index = index;
+    replace_program(fsm, index, row, command);
     row->task.outdated = row->task.instances;
 }
+
+/* ---- schedules ---- */
+
+static void add_run(struct fsm *fsm, uint64_t index, struct task_row *schedule, int64_t time_ms,
+                    struct fsm_result *result)
+{
+    const struct fsm_task *task = &schedule->task;
+    const struct fsm_command run = {.time_ms = time_ms,
+                                    .name = fsm_bytes_of(task->name),
+                                    .kind = fsm_bytes_of(task->kind),
+                                    .spec = task->spec,
+                                    .restart = task->restart};
+
+    if (find_run(fsm, task))
+        result->status = FSM_CONFLICT;
+    else
+        add(fsm, index, &run, NULL, result);
+    if (result->status != FSM_OK)
+        return;
+    row_save(fsm, schedule);
+    task->schedule->last_run = index;
+    row_find(fsm->tasks, index)->task.scheduled_by = task->number;
+}
+
+void tasks_step_schedule(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                         struct fsm_result *result)
+{
+    struct task_row *row = row_find(fsm->tasks, command->task);
+
+    if (!row || row->task.state != FSM_TASK_SCHEDULED || row->task.changed_index != command->changed_index) {
+        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+        return;
+    }
+    if (command->step == FSM_STEP_START)
+        add_run(fsm, index, row, command->time_ms, result);
+    if (result->status != FSM_OK)
+        return;
+    row_save(fsm, row);
+    row->task.schedule->served_ms = command->served_ms;
+    row->task.changed_index = index;
+}
+
+void tasks_change_schedule(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                           struct fsm_result *result)
+{
+    struct task_row *row = row_find(fsm->tasks, command->task);
+
+    if (!row || row->task.state != FSM_TASK_SCHEDULED) {
+        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
+    } else if (!has_room_for_change(fsm->tasks, row, command)) {
+        result->status = FSM_FULL;
+    } else {
+        replace_program(fsm, index, row, command);
+        row->task.restart = command->restart;
+        set_times(row->task.schedule, command->cron, command->zone, command->time_ms);
+    }
+}
+
+/* ---- restarts and drains ---- */
 
 void tasks_restart(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                    struct fsm_result *result)
@@ -800,12 +916,18 @@ void tasks_restart(struct fsm *fsm, uint64_t index, const struct fsm_command *co
         result->status = FSM_NOT_FOUND;
         return;
     }
+    if (task->state == FSM_TASK_SCHEDULED) {
+        add_run(fsm, index, row, command->time_ms, result);
+        return;
+    }
     bool is_finished = fsm_task_is_finished(task->state);
-    if (is_finished && !task->service) {
+    if (is_finished && !task->service && !task->scheduled_by) {
         const struct fsm_command again = {.time_ms = command->time_ms,
                                           .name = fsm_bytes_of(task->name),
                                           .kind = fsm_bytes_of(task->kind),
                                           .text = task->text,
+                                          .cron = fsm_bytes_of(task->schedule ? task->schedule->cron : ""),
+                                          .zone = fsm_bytes_of(task->schedule ? task->schedule->zone : ""),
                                           .spec = task->spec,
                                           .restart = task->restart,
                                           .replicas =
@@ -917,15 +1039,16 @@ void tasks_release(struct fsm *fsm, uint64_t index, const struct fsm_command *co
         result->status = FSM_CONFLICT;
         return;
     }
-    if (one && !one->task.is_service) {
+    if (one && first_state(&one->task) == FSM_TASK_PENDING) {
         set_state(fsm, one, FSM_TASK_PENDING);
         result->attempt = 1;
         return;
     }
     TAILQ_FOREACH(row, &fsm->tasks->unfinished, link) {
-        if (row->task.state != FSM_TASK_HELD || (one && row != one && row->task.service != one->task.number))
+        if (row->task.state != FSM_TASK_HELD || (one && row != one && row->task.service != one->task.number &&
+                                                 row->task.scheduled_by != one->task.number))
             continue;
-        set_state(fsm, row, row->task.is_service ? FSM_TASK_SERVICE : FSM_TASK_PENDING);
+        set_state(fsm, row, first_state(&row->task));
         result->attempt++;
     }
 }
@@ -1167,12 +1290,21 @@ struct fsm_task_counts fsm_task_counts(const struct fsm *fsm)
 
 /* ---- dump ---- */
 
-enum { FLAG_UNREADY = 1, FLAG_UNREACHABLE = 2, FLAG_CHANGING = 4, FLAG_MADE_ROOM = 8, FLAGS_END = 16 };
+enum {
+    FLAG_UNREADY = 1,
+    FLAG_UNREACHABLE = 2,
+    FLAG_CHANGING = 4,
+    FLAG_MADE_ROOM = 8,
+    FLAG_RUN = 16,
+    FLAG_SCHEDULE = 32,
+    FLAGS_END = 64
+};
 
 static void encode_format_4(const struct fsm_task *task, struct hive_buffer *out)
 {
     unsigned flags = (task->is_unready ? FLAG_UNREADY : 0) | (task->is_unreachable ? FLAG_UNREACHABLE : 0) |
-                     (task->is_changing ? FLAG_CHANGING : 0) | (task->has_made_room ? FLAG_MADE_ROOM : 0);
+                     (task->is_changing ? FLAG_CHANGING : 0) | (task->has_made_room ? FLAG_MADE_ROOM : 0) |
+                     (task->scheduled_by ? FLAG_RUN : 0) | (task->schedule ? FLAG_SCHEDULE : 0);
     bytes_put_number(out, flags, 1);
     bytes_put_number(out, task->failures, 4);
     bytes_put_number(out, task->local_restarts, 4);
@@ -1183,6 +1315,15 @@ static void encode_format_4(const struct fsm_task *task, struct hive_buffer *out
     bytes_put_number(out, task->rolled_back_from, 4);
     bytes_put_string(out, fsm_bytes_of(task->drained_from));
     bytes_put_string(out, task->revisions);
+    if (task->scheduled_by)
+        bytes_put_number(out, task->scheduled_by, 8);
+    if (!task->schedule)
+        return;
+    bytes_put_string(out, fsm_bytes_of(task->schedule->cron));
+    bytes_put_string(out, fsm_bytes_of(task->schedule->zone));
+    bytes_put_number(out, (uint64_t)task->schedule->changed_at_ms, 8);
+    bytes_put_number(out, (uint64_t)task->schedule->served_ms, 8);
+    bytes_put_number(out, task->schedule->last_run, 8);
 }
 
 static void row_encode(const struct task_row *row, unsigned format, struct hive_buffer *out)
@@ -1262,7 +1403,8 @@ static const char *check(const struct fsm *fsm, const struct fsm_task *task, uin
     if (task->number < 1 || task->number > fsm->applied_index)
         return "its number is out of range";
     static const enum fsm_task_state last[] = {FSM_TASK_LOST, FSM_TASK_HELD, FSM_TASK_SERVICE};
-    if (task->state < FSM_TASK_PENDING || task->state > last[fsm->format < 2 ? fsm->format : 2])
+    if (task->state < FSM_TASK_PENDING ||
+        task->state > (task->schedule ? FSM_TASK_SCHEDULED : last[fsm->format < 2 ? fsm->format : 2]))
         return "its state is unknown";
     bool has_drone = is_on_drone(task->state);
     bool is_finished = fsm_task_is_finished(task->state);
@@ -1314,9 +1456,22 @@ static const char *load_more(struct bytes_reader *reader, struct fsm_task *task,
     return events < 0 || events > HIVE_TASK_EVENTS ? "its events are not valid" : NULL;
 }
 
-/* The same for format 4. */
+static bool load_schedule(struct bytes_reader *reader, struct fsm_schedule *schedule)
+{
+    struct fsm_bytes cron, zone;
+
+    if (!bytes_get_text(reader, 1, HIVE_CRON_BYTES - 1, &cron) ||
+        !bytes_get_text(reader, 0, HIVE_NAME_BYTES - 1, &zone))
+        return false;
+    set_times(schedule, cron, zone, (int64_t)bytes_get_number(reader, 8));
+    schedule->served_ms = (int64_t)bytes_get_number(reader, 8);
+    schedule->last_run = bytes_get_number(reader, 8);
+    return !reader->is_short;
+}
+
+/* Like load_more, for format 4. The task may point to `schedule` afterwards. */
 static const char *load_format_4(struct bytes_reader *reader, struct fsm_task *task,
-                                 struct fsm_bytes *drained_from)
+                                 struct fsm_bytes *drained_from, struct fsm_schedule *schedule)
 {
     uint64_t flags = bytes_get_number(reader, 1);
     task->is_unready = flags & FLAG_UNREADY;
@@ -1333,6 +1488,12 @@ static const char *load_format_4(struct bytes_reader *reader, struct fsm_task *t
     if (!bytes_get_text(reader, 0, HIVE_ADDRESS_BYTES - 1, drained_from) ||
         !bytes_get_string(reader, 0, SIZE_MAX, &task->revisions))
         return "it is cut short";
+    task->scheduled_by = flags & FLAG_RUN ? bytes_get_number(reader, 8) : 0;
+    if (flags & FLAG_RUN && (!task->scheduled_by || task->scheduled_by >= task->number))
+        return "the number of its schedule is out of range";
+    task->schedule = flags & FLAG_SCHEDULE ? schedule : NULL;
+    if (task->schedule && (task->is_service || task->scheduled_by || !load_schedule(reader, schedule)))
+        return "its schedule is not valid";
     if (flags >= FLAGS_END || (task->is_unready && task->state != FSM_TASK_ASSIGNED) ||
         (task->is_unreachable && !is_on_drone(task->state)))
         return "its flags do not match its state";
@@ -1343,6 +1504,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
     struct tasks *tasks = fsm->tasks;
     struct fsm_task task = {.exit_code = FSM_NO_EXIT_CODE, .revision = 1};
+    struct fsm_schedule schedule = {0};
     struct fsm_bytes drained_from = fsm_bytes_of("");
     struct fsm_bytes name, drone, detail, kind = fsm_bytes_of("text"), ports = fsm_bytes_of("");
 
@@ -1360,7 +1522,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
         return "one of its texts is too long or not valid text";
     const char *fault = fsm->format >= 2 ? load_more(reader, &task, &kind, &ports) : NULL;
     if (!fault && fsm->format >= 4 && task.spec.size)
-        fault = load_format_4(reader, &task, &drained_from);
+        fault = load_format_4(reader, &task, &drained_from, &schedule);
     if (!fault)
         fault = check(fsm, &task, end);
     if (fault)
@@ -1380,6 +1542,8 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     row->task.detail = hive_memdup(detail.data, detail.size);
     row->task.drained_from = hive_memdup(drained_from.data, drained_from.size);
     row->task.revisions.data = hive_memdup(task.revisions.data, task.revisions.size);
+    row->task.schedule =
+        task.schedule ? memcpy(hive_malloc(sizeof schedule), &schedule, sizeof schedule) : NULL;
     row->end = end;
     RB_INSERT(task_tree, &tasks->rows, row);
     tasks->count++;

@@ -39,6 +39,13 @@ struct hive_task {
     const char *service, *data;
     bool is_superseded;
 
+    bool is_schedule;
+    const char *schedule, *timezone, *last_run, *last_run_state;
+    int64_t next_run_at_ms;
+
+    bool is_run;
+    const char *scheduled_by;
+
     bool has_up, is_up;
 
     bool has_waiting_for;

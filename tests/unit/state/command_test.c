@@ -140,6 +140,15 @@ static struct fsm_command random_command(enum fsm_command_type type)
     case FSM_DATA_ABANDON:
         c.key = random_text(1, 20);
         break;
+    case FSM_SCHEDULE_CREATE:
+    case FSM_SCHEDULE_CHANGE:
+        c.kind = random_text(1, HIVE_TASK_KIND_BYTES - 1);
+        c.spec = random_text(1, 20);
+        c.cron = random_text(1, 20);
+        break;
+    case FSM_SCHEDULE_STEP:
+        c.task = random_bits();
+        break;
     case FSM_COMMAND_TYPES:
         break;
     }

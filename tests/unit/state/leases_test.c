@@ -245,6 +245,7 @@ TEST(results_of_all_commands_are_part_of_snapshots)
                                    .name = bytes_of("n"),
                                    .kind = bytes_of("exec"),
                                    .spec = bytes_of("{}"),
+                                   .cron = bytes_of("@daily"),
                                    .state = FSM_TASK_RUNNING,
                                    .ttl_ms = 1,
                                    .idempotency_key = bytes_of(key)});

@@ -121,6 +121,7 @@ static inline void stream_next(struct stream *stream, uint64_t index)
         command.revision = command.type == FSM_SERVICE_STEP;
         command.slot = command.restarts = (uint32_t)stream_below(stream, 2);
         command.store = command.drone;
+        command.cron = bytes_of("@daily");
         snprintf(key + command.key.size, sizeof key - command.key.size, ".1");
         command.key = bytes_of(key);
     }

@@ -1,0 +1,44 @@
+/* One run serves all due times up to its start, so an outage or a long run is followed by only one. */
+#include "scheduler/schedules.h"
+
+#include <assert.h>
+#include <sys/param.h>
+
+#include "internal/cron.h"
+
+/* A client's command has no time of the wall clock, since a repetition must have the same bytes. */
+static int64_t served_ms(const struct fsm_schedule *schedule, struct schedules_clock clock)
+{
+    if (!schedule->served_ms)
+        return MIN(schedule->changed_at_ms + clock.ahead_ms, clock.now_ms);
+    return schedule->served_ms > clock.now_ms + SCHEDULES_CORRECTION_MS ? clock.now_ms : schedule->served_ms;
+}
+
+int64_t schedules_due_ms(const struct fsm_task *schedule, struct schedules_clock clock,
+                         struct hive_error *error)
+{
+    const struct fsm_schedule *times = schedule->schedule;
+    return hive_cron_next_ms(times->cron, times->zone, served_ms(times, clock), error);
+}
+
+bool schedules_plan(const struct fsm *fsm, const struct fsm_task *schedule, struct schedules_clock clock,
+                    struct schedules_cache *cache, struct fsm_command *command)
+{
+    struct fsm_task run;
+    assert(schedule->state == FSM_TASK_SCHEDULED);
+    *command = (struct fsm_command){.type = FSM_SCHEDULE_STEP,
+                                    .task = schedule->number,
+                                    .changed_index = schedule->changed_index,
+                                    .served_ms = served_ms(schedule->schedule, clock)};
+    if (command->served_ms != schedule->schedule->served_ms)
+        return true;
+    if (!cache->due_ms || cache->changed_index != schedule->changed_index)
+        *cache = (struct schedules_cache){schedule->changed_index, schedules_due_ms(schedule, clock, NULL)};
+    if (!cache->due_ms || cache->due_ms > clock.now_ms)
+        return false;
+    command->served_ms = clock.now_ms;
+    if (fsm_task_get(fsm, schedule->schedule->last_run, &run) && !fsm_task_is_finished(run.state))
+        return run.state == FSM_TASK_PENDING;
+    command->step = FSM_STEP_START;
+    return true;
+}

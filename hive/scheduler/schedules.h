@@ -1,0 +1,30 @@
+/* Decides when a schedule starts a run. The state records up to which time of the wall clock a schedule was
+ * served, so another leader neither repeats nor drops a due time. Reads no clock. */
+#ifndef SCHEDULER_SCHEDULES_H
+#define SCHEDULER_SCHEDULES_H
+
+#include "state/state_machine.h"
+
+/* A clock that is set back by more than this was wrong, and schedules continue from the new time. */
+#define SCHEDULES_CORRECTION_MS (INT64_C(3) * 3600 * 1000)
+
+struct schedules_clock {
+    /* The wall clock, and how far that is ahead of the clock of the state. */
+    int64_t now_ms, ahead_ms;
+};
+
+/* Spares reading the time zone until the schedule changes. Zeroed at first. */
+struct schedules_cache {
+    uint64_t changed_index;
+    int64_t due_ms;
+};
+
+/* The first due time that was not served, which can be in the past. 0 and an error: the zone is unknown here. */
+int64_t schedules_due_ms(const struct fsm_task *schedule, struct schedules_clock clock,
+                         struct hive_error *error);
+
+/* True if `command` should be proposed now. */
+bool schedules_plan(const struct fsm *fsm, const struct fsm_task *schedule, struct schedules_clock clock,
+                    struct schedules_cache *cache, struct fsm_command *command);
+
+#endif
