@@ -40,8 +40,8 @@ struct action {
     char member[HIVE_NAME_BYTES];
     /* pid 0: the node was not running. */
     struct hive_process process;
-    /* The task is a service, with instances. */
-    bool is_service;
+    /* The task is a service, with instances, or a schedule. */
+    bool is_service, is_schedule;
 };
 
 /* For texts and requests. */

@@ -17,13 +17,15 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "hive/terminal.h"
 #include "internal/task.h"
 
 #define ID_PREFIX "task-"
 #define DIGITS    19 /* that always fit into 64 bits */
 
-const char *const task_state_names[TASK_STATES] = {"pending", "assigned", "running", "succeeded", "failed",
-                                                   "stopped", "lost",     "other",   "held",      "service"};
+const char *const task_state_names[TASK_STATES] = {"pending", "assigned", "running",  "succeeded",
+                                                   "failed",  "stopped",  "lost",     "other",
+                                                   "held",    "service",  "scheduled"};
 const char *const task_filter_names[TASK_FILTERS] = {"all", "waiting", "running", "failed",
                                                      "done or stopped"};
 
@@ -45,7 +47,7 @@ bool task_filter_fits(enum task_filter filter, enum task_state state)
 {
     switch (filter) {
     case TASKS_WAITING:
-        return state == TASK_PENDING || state == TASK_HELD;
+        return state == TASK_PENDING || state == TASK_HELD || state == TASK_SCHEDULED;
     case TASKS_AT_WORK:
         return state == TASK_ASSIGNED || state == TASK_RUNNING || state == TASK_SERVICE;
     case TASKS_BAD:
@@ -144,6 +146,9 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .running = -1,
         .outdated = document.outdated,
         .service = task_number(document.service),
+        .last_run = task_number(document.last_run),
+        .last_run_state = task_state_of(document.last_run_state),
+        .next_run_ms = document.next_run_at_ms,
         .submitted_ms = document.submitted_at_ms,
         .assigned_ms = document.assigned_at_ms,
         .started_ms = document.started_at_ms,
@@ -415,6 +420,15 @@ const struct task *task_list_find_instance(const struct task_list *list, uint64_
     return best;
 }
 
+static void describe_schedule(const struct task *task, int64_t now_ms, char *text, size_t bytes)
+{
+    char left[HIVE_AGE_BYTES] = "";
+    if (task->next_run_ms > now_ms)
+        hive_format_age(task->next_run_ms - now_ms, left);
+    snprintf(text, bytes, "%s%s%s%s", *left ? "next in " : "due", left, task->last_run ? ", last run: " : "",
+             task->last_run ? task_state_names[task->last_run_state] : "");
+}
+
 void task_reason(const struct task *task, int64_t now_ms, char *text, size_t bytes)
 {
     const char *detail = task->state == TASK_SUCCEEDED || is_plain(task) ? "" : task->detail;
@@ -429,6 +443,8 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
                  task->running, task->replicas);
     else if (task->state == TASK_SERVICE)
         snprintf(text, bytes, "%d of %d instances run", task->running, task->replicas);
+    else if (task->state == TASK_SCHEDULED && task->next_run_ms)
+        describe_schedule(task, now_ms, text, bytes);
     else if (task->is_stopping && !task_is_finished(task->state))
         snprintf(text, bytes, "being stopped");
     else if (task_is_unstable(task, now_ms))

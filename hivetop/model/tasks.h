@@ -24,6 +24,7 @@ enum task_state {
     TASK_OTHER, /* of a newer version; or it has ended, and its result was not fetched */
     TASK_HELD,  /* restored from a backup, and not released yet */
     TASK_SERVICE,
+    TASK_SCHEDULED,
     TASK_STATES
 };
 extern const char *const task_state_names[TASK_STATES];
@@ -65,6 +66,10 @@ struct task {
     /* Of a service: instances that an update has not replaced yet. */
     int outdated;
     uint64_t service;
+    /* Of a schedule: the number and state of its latest run, and the Unix time of the next; 0: none. */
+    uint64_t last_run;
+    enum task_state last_run_state;
+    int64_t next_run_ms;
     /* If it runs after many restarts: their number, and the unix time of the last one; else 0. A service has
      * those of the instance that was restarted last. */
     int64_t restarts, restarted_ms;

@@ -117,7 +117,9 @@ void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind
         ui_set_status(ui, model, EVENT_WARNING, "%s is from a backup; 'hive tasks release' begins it",
                       task->id);
     } else {
-        ui->action = (struct action){.kind = kind, .is_service = task->state == TASK_SERVICE};
+        ui->action = (struct action){.kind = kind,
+                                     .is_service = task->state == TASK_SERVICE,
+                                     .is_schedule = task->state == TASK_SCHEDULED};
         snprintf(ui->action.node, sizeof ui->action.node, "%s", task->id);
         task_label(task, ui->action.other);
         tasks_keep_selected(ui->tasks);

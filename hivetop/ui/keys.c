@@ -331,7 +331,8 @@ static unsigned open_output(struct ui *ui, const struct model *model, int argume
         return REACTION_NONE;
     }
     const struct task *instance =
-        task_list_find_instance(&ui->tasks->list, task->number, tasks_now_ms(ui->tasks));
+        task->last_run ? task_list_find(&ui->tasks->list, task->last_run)
+                       : task_list_find_instance(&ui->tasks->list, task->number, tasks_now_ms(ui->tasks));
     task = instance ? instance : task;
     task_label(task, name);
     tasks_keep_selected(ui->tasks);

@@ -87,6 +87,9 @@ static void draw_line(const struct ui *ui, struct cells *cells, struct area area
 
 static const char *effect(const struct action *action)
 {
+    if (action->is_schedule)
+        return action->kind == ACTION_STOP_TASK ? "the schedule ends, with its present run"
+                                                : "an extra run starts now";
     return !action->is_service                ? action_words[action->kind].effect
            : action->kind == ACTION_STOP_TASK ? "the service ends, with all its instances"
                                               : "its instances are replaced, one after the other";

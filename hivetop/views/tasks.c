@@ -21,6 +21,8 @@
 /* It has failed, or does not run although it should. If it was stopped, somebody wanted that. */
 static bool is_troubled(const struct task *task, int64_t now_ms)
 {
+    if (task->state == TASK_SCHEDULED)
+        return !task->next_run_ms || task_filter_fits(TASKS_BAD, task->last_run_state);
     return task->state == TASK_FAILED || task->state == TASK_LOST || task->state == TASK_HELD ||
            task_is_overdue(task, now_ms) ||
            (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
@@ -143,7 +145,7 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
     draw_time(page, tasks, "finished", task->finished_ms);
     snprintf(text, sizeof text, "a drone prints the text: press l on %s",
              task->drone[0] ? drone_of(tasks, task) : "it");
-    if (!is_text && task->attempt)
+    if (!is_text && (task->attempt || task->last_run))
         draw_field(page, "output", STYLE_DIM, "press o");
     else if (is_text && task->drone[0])
         draw_field(page, "output", STYLE_DIM, text);

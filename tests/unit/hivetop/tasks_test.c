@@ -486,17 +486,20 @@ SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
     static const struct {
         const char *state, *fields;
         enum style style;
-    } cases[] = {{"running", "'attempt':1", STYLE_NORMAL},
-                 {"running", "'attempt':5,'restarts':4,'started_at_ms':1789999998000", STYLE_WARNING},
-                 {"pending", "'submitted_at_ms':1789999999000", STYLE_NORMAL},
-                 {"pending", "'submitted_at_ms':1789999880000", STYLE_WARNING},
-                 {"pending", "'submitted_at_ms':1789999999000,'restart_at_ms':1790000005000", STYLE_WARNING},
-                 {"service", "'replicas':0", STYLE_NORMAL},
-                 {"service", "'replicas':2", STYLE_WARNING},
-                 {"held", "'attempt':0", STYLE_WARNING},
-                 {"stopped", "'signal':15", STYLE_NORMAL},
-                 {"lost", "'attempt':1", STYLE_WARNING},
-                 {"failed", "'signal':15", STYLE_BAD}};
+    } cases[] = {
+        {"running", "'attempt':1", STYLE_NORMAL},
+        {"running", "'attempt':5,'restarts':4,'started_at_ms':1789999998000", STYLE_WARNING},
+        {"pending", "'submitted_at_ms':1789999999000", STYLE_NORMAL},
+        {"pending", "'submitted_at_ms':1789999880000", STYLE_WARNING},
+        {"pending", "'submitted_at_ms':1789999999000,'restart_at_ms':1790000005000", STYLE_WARNING},
+        {"service", "'replicas':0", STYLE_NORMAL},
+        {"service", "'replicas':2", STYLE_WARNING},
+        {"scheduled", "'schedule':'@daily','next_run_at_ms':1790000005000", STYLE_NORMAL},
+        {"scheduled", "'schedule':'@daily','next_run_at_ms':1,'last_run_state':'failed'", STYLE_WARNING},
+        {"held", "'attempt':0", STYLE_WARNING},
+        {"stopped", "'signal':15", STYLE_NORMAL},
+        {"lost", "'attempt':1", STYLE_WARNING},
+        {"failed", "'signal':15", STYLE_BAD}};
     scene->ui.newest = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     for (size_t i = 0; i < LENGTH(cases); i++) {
