@@ -9,11 +9,12 @@ ARG BUSYBOX=docker.io/library/busybox:stable
 
 FROM $DEBIAN AS build
 COPY . /src
-RUN cd /src && apt-get update && apt-get install -y --no-install-recommends make tmux && share/tools/install-dependencies build \
+RUN cd /src && apt-get update && apt-get install -y --no-install-recommends make tmux tzdata && share/tools/install-dependencies build \
     && make BUILD=/build static
 
 FROM $BUSYBOX
 COPY --from=build /build/static/hive /usr/local
+COPY --from=build /usr/share/zoneinfo /usr/share/zoneinfo
 COPY share/compose/queen /usr/local/bin/queen
 ENV LC_ALL=C.UTF-8 TERM=xterm-256color
 EXPOSE 8080
