@@ -176,7 +176,8 @@ const struct hive_command cli_verbs[] = {
     {VERB(restart), .completion = "task", .summary = "Begin tasks again", .synopsis = "ID|NAME...",
      .description =
          "A running program is stopped and started again, perhaps on another drone; one that waits for its "
-         "next attempt starts at once. The instances of a service are replaced one after the other. A task "
+         "next attempt starts at once. The instances of a service are replaced one after the other. A "
+         "schedule starts an extra run. A task "
          "that has ended is submitted again. Prints the id of the task that runs then; with --json, an "
          "object for each.",
      .arguments_min = 1, .arguments_max = -1,
@@ -305,7 +306,8 @@ const struct hive_command cli_verbs[] = {
      .summary = "Replace the instances of a service, one after the other",
      .synopsis = "ID|NAME [[--] PROGRAM [ARGUMENT...]] | ID|NAME --file FILE",
      .description =
-         "Changes what a service runs: its program, the options of 'hive run' that describe it, or both. "
+         "Changes what a service or schedule runs: its program, the options of 'hive run' that describe it, "
+         "or both. "
          "What is not given stays as it is, unless --image turns a program into a container. --env and "
          "--port add to what there is. Between an option that can be repeated and PROGRAM, write '--'. To "
          "remove an option, describe the whole program in a --file. "

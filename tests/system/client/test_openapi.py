@@ -288,6 +288,13 @@ def tasks(api, cluster, queen):
     api.call(queen, "POST", f"/tasks/{service}/scale", {"replicas": 2})
     instance = await_(lambda: [task for task in api.call(queen, "GET", "/tasks").json()["tasks"] if task.get("service")], "it runs")
     api.call(queen, "GET", f"/tasks/{instance[0]['id']}")
+    yearly = {"exec": {"argv": ["true"]}, "schedule": "@yearly", "timezone": "UTC", "restart": "never"}
+    schedule = api.call(queen, "POST", "/submit_task", {"name": "yearly", **yearly}).json()["id"]
+    api.call(queen, "POST", f"/tasks/{schedule}/update", yearly)
+    run = api.call(queen, "POST", f"/tasks/{schedule}/restart").json()["id"]
+    for path in (f"/tasks/{schedule}", f"/tasks/{run}", "/tasks?name=yearly"):
+        api.call(queen, "GET", path)
+    api.call(queen, "POST", f"/tasks/{schedule}/stop")
     api.call(queen, "POST", "/tasks/all/release")
     api.call(queen, "POST", f"/tasks/{text}/release", status=409)
     api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["true"], "cpus": 1000000}})
