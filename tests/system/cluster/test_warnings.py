@@ -432,8 +432,8 @@ def test_each_warning_is_explained():
     names = [line.split('"')[1] for line in source.splitlines()] + ["no-containers", "no-queen", "stalled", "unpublished"]
     assert len(names) >= 8 and all(f"| `{name}` |" in text for name in names)
     with open(os.path.join(ROOT, "hive", "queen", "status.c"), encoding="utf-8") as file:
-        function = re.search(r"^static const char \*reason\(.*?^}", file.read(), re.MULTILINE | re.DOTALL)[0]
-    reasons = [reason.partition(":")[0] for reason in re.findall(r'(?:return|:) "([^"\n]+)"', function)]
+        function = re.search(r"^static struct reason reason\(.*?^}", file.read(), re.MULTILINE | re.DOTALL)[0]
+    reasons = [reason.partition(":")[0] for reason in re.findall(r'HIVE_REASON_\w+,\s+"([^"\n]+)"', function)]
     assert len(reasons) == 5 and all(f"`{reason}" in text for reason in reasons), reasons
 
 
