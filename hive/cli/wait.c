@@ -175,6 +175,31 @@ static enum hive_exit follow_revision(struct cli_wait *wait, const cJSON *json, 
     return HIVE_EXIT_OK;
 }
 
+/* Instances are up whether or not the drones can open their published ports. */
+static void warn_of_ports(const struct cli *cli, const cJSON *task)
+{
+    const cJSON *program = hive_json_find(task, hive_json_has(task, "container") ? "container" : "exec"),
+                *drone, *warning;
+    const char *last = "";
+    enum hive_exit ignored;
+    if (!cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(program, "publish")))
+        return;
+    cJSON *list = cli_get_pages(cli, "/drones?limit=1000", "drones", &ignored);
+    cJSON_ArrayForEach(drone, cJSON_GetObjectItemCaseSensitive(list, "drones")) {
+        cJSON_ArrayForEach(warning, cJSON_GetObjectItemCaseSensitive(drone, "warnings")) {
+            const char *name = "", *type = "", *detail = "";
+            hive_json_string(drone, "name", &name, NULL);
+            hive_json_string(warning, "type", &type, NULL);
+            hive_json_string(warning, "detail", &detail, NULL);
+            if (strcmp(type, "unpublished") != 0 || strcmp(detail, last) == 0)
+                continue;
+            cli_fail(HIVE_EXIT_OK, "warning from %s: %s", name, detail);
+            last = detail;
+        }
+    }
+    cJSON_Delete(list);
+}
+
 enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
 {
     const struct cli *cli = wait.cli;
@@ -194,6 +219,8 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             result = HIVE_EXIT_FAILED;
             is_over = true;
         }
+        if (is_over && result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED)
+            warn_of_ports(cli, json);
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED)
             cli_print_json(json);
         else

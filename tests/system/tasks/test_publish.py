@@ -149,6 +149,7 @@ def test_a_port_in_use_is_reported_and_taken_once_it_is_free(start_cluster):
         echo = Echo(start_cluster, port=port)
         warning = f"cannot publish echo at 127.0.0.1:{port}: Address already in use".encode()
         await_(lambda: warning in verb(echo.cluster, "drones").stdout, "the drone warns")
+        assert warning in verb(echo.cluster, "scale", "--wait", "echo", "1").stderr
     await_(lambda: echo.reached() == echo.ports(), "the port is served")
     await_(lambda: warning not in verb(echo.cluster, "drones").stdout, "the warning ends")
 
