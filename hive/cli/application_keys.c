@@ -8,6 +8,7 @@
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "internal/assignments.h"
+#include "internal/cron.h"
 #include "internal/nearest.h"
 #include "internal/parse.h"
 #include "internal/words.h"
@@ -296,7 +297,7 @@ static int read_schedule(struct draft *draft, const char *field, const cJSON *no
     const char *schedule = cJSON_GetStringValue(hive_json_find(draft->request, "schedule"));
     if (!schedule)
         return REFUSE("needs a 'schedule'");
-    return 0;
+    return hive_cron_check(schedule, hive_json_find(draft->request, "timezone")->valuestring, draft->error);
 }
 
 /* ---- tables ---- */

@@ -69,8 +69,7 @@ const struct hive_option cli_down_options[] = {
 static bool is_independent(const cJSON *listed)
 {
     struct hive_task task = hive_task_of(listed);
-    return *task.name && strcmp(task.kind, "text") != 0 && !task.is_instance &&
-           !hive_json_has(listed, "scheduled_by");
+    return *task.name && strcmp(task.kind, "text") != 0 && !task.is_instance && !task.is_run;
 }
 
 /* Of a task or a request. */

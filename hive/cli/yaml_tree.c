@@ -33,9 +33,15 @@ static int explain_syntax(struct reader *reader)
         return hive_error_set(reader->error, -EINVAL, "%s: save the file as plain text in UTF-8", problem);
     }
     reader->line = (int)parser->problem_mark.line + 1;
-    const char *line = reader->text;
-    for (int i = 1; i < reader->line && strchr(line, '\n'); i++)
+    const char *line = reader->text, *previous = line;
+    for (int i = 1; i < reader->line && strchr(line, '\n'); i++) {
+        previous = line;
         line = strchr(line, '\n') + 1;
+    }
+    const char *blank = strstr(previous, "\xc2\xa0");
+    if (blank && blank < strchrnul(line, '\n'))
+        return hive_error_set(reader->error, -EINVAL, "%s: replace the no-break space in line %d", problem,
+                              reader->line - (blank < line));
     if (line[strspn(line, " ")] == '\t')
         return hive_error_set(reader->error, -EINVAL,
                               "YAML is indented with spaces, and this line has a tab");
@@ -89,7 +95,7 @@ static int merge(struct reader *reader, cJSON *mapping, const cJSON *source)
 
 static int read_value(struct reader *reader, int depth, cJSON *mapping, const cJSON *key)
 {
-    if (!cJSON_IsString(key))
+    if (!key || !cJSON_IsString(key))
         return hive_error_set(reader->error, -EINVAL, "a key must be a text");
     const cJSON *earlier = cJSON_GetObjectItemCaseSensitive(mapping, key->valuestring);
     if (earlier)

@@ -1,0 +1,203 @@
+"""hive apply and hive down make the cluster match a file."""
+
+import json
+import pathlib
+import random
+import re
+import subprocess
+
+import jsonschema
+import pytest
+from cluster import BUILD, ROOT, await_, free_ports
+from programs import start_drone, verb
+
+SLEEP = {"command": ["sleep", 600]}
+SCHEMA = json.loads(pathlib.Path(ROOT, "share/application.schema.json").read_text())
+
+
+@pytest.fixture
+def file(tmp_path):
+    return tmp_path / "hive.yaml"
+
+
+@pytest.fixture
+def queens(start_cluster):
+    made = start_cluster(queens=1)
+    made.await_leader()
+    return made
+
+
+@pytest.fixture
+def cluster(queens):
+    start_drone(queens)
+    queens.await_drones()
+    return queens
+
+
+def write(file, name="shop", **sections):
+    jsonschema.validate({"name": name, **sections}, SCHEMA)
+    file.write_text(json.dumps({"name": name, **sections}, indent="\t"))
+
+
+def output(cluster, *arguments, status=0):
+    result = verb(cluster, *map(str, arguments))
+    assert result.returncode == status, result
+    return (result.stderr if status else result.stdout).decode()
+
+
+def task(cluster, name):
+    return json.loads(output(cluster, "tasks", name, "--json"))
+
+
+def check(file):
+    return subprocess.run([f"{BUILD}/bin/hive", "apply", "--check"], cwd=file.parent, capture_output=True, text=True)
+
+
+def test_only_differences_are_applied_and_secrets_are_not_shown(queens, file, tmp_path):
+    web = {**SLEEP, "env_file": "a.env", "files": ["page"]}
+    (tmp_path / "a.env").write_text("KEY=secret\nOLD=secret\n")
+    (tmp_path / "page").write_text("secret")
+    write(file, services={"web": web})
+    assert output(queens, "apply", file) == "web: created\n"
+    assert output(queens, "apply", file) == "web: unchanged\n"
+    write(file, services={"web": {**web, "replicas": 2}})
+    assert output(queens, "apply", file) == "web: updated\n  ~ replicas: 1 -> 2\n"
+    assert (task(queens, "web")["revision"], task(queens, "web")["replicas"]) == (1, 2)
+    (tmp_path / "a.env").write_text("KEY=other\n")
+    (tmp_path / "page").write_text("other")
+    differences = "  ~ variable KEY\n  - variable OLD\n  ~ file page\n"
+    assert output(queens, "apply", file, "--dry-run") == "web: would be updated\n" + differences
+    assert output(queens, "apply", file) == "web: updated\n" + differences
+    assert task(queens, "web")["exec"]["env"] == {"HIVE_APPLICATION": "shop", "KEY": "other"}
+
+
+def test_keys_mean_what_the_options_mean(queens, file):
+    write(file, services={"a": {
+        "image": "box", "command": "serve 'a b' $PORT_z", "volumes": ["/a:/b"], "network_mode": "host", "user": 7,
+        "environment": ["A=b=c"], "working_dir": "/w", "ports": ["y", "x"], "cpus": 0.5, "mem_limit": "1g", "data": True,
+        "check": {"http": "/", "port": "x", "timeout": 2, "start_timeout": "1m30s"}, "drone_labels": ["b=1", "a=1"],
+        "placement": "binpack", "stop_grace_period": "100ms", "lost_after": "1h", "order": "stop-first", "restart": "always",
+    }})
+    output(queens, "apply", file)
+    options = """--name b --image box --volume /a:/b --network host --user 7 --env A=b=c --env HIVE_APPLICATION=shop --cwd /w
+        --port y,x --cpus 0.5 --memory 1g --data --check-http / --check-port x --check-timeout 2 --start-timeout 90
+        --label b=1,a=1 --placement binpack --grace 100ms --lost-after 1h --order stop-first"""
+    output(queens, "run", *options.split(), "--", "serve", "a b", "$PORT_z")
+    assert task(queens, "a")["container"] == task(queens, "b")["container"]
+    assert output(queens, "apply", file) == "a: unchanged\nb: no longer in the file; --prune stops it\n"
+
+
+def test_values_keep_their_spelling_and_anchors_are_merged(queens, file, monkeypatch):
+    monkeypatch.setenv("PASSED", "on")
+    file.write_text("name: a\nx-all: &all {A: no, B: 0}\njobs:\n  j:\n    command: env\n"
+                    "    environment: {B: 1.10, <<: *all, C: 007, PASSED}\n", encoding="utf-16")
+    output(queens, "apply", file)
+    assert task(queens, "j")["exec"]["env"] == {"HIVE_APPLICATION": "a", "A": "no", "B": "1.10", "C": "007", "PASSED": "on"}
+
+
+def test_a_schedule_is_updated_or_replaced(queens, file):
+    write(file, jobs={"j": {**SLEEP, "schedule": "0 3 29 2 *"}})
+    output(queens, "apply", file, "--wait")
+    assert output(queens, "apply", file) == "j: unchanged\n"
+    write(file, jobs={"j": {**SLEEP, "schedule": "0  4 29 feb *", "restart": "on-failure"}})
+    assert output(queens, "apply", file).startswith("j: updated\n")
+    assert output(queens, "apply", file) == "j: unchanged\n"
+    write(file, services={"j": SLEEP})
+    assert output(queens, "apply", file).startswith("j: replaced\n")
+    assert output(queens, "down", file) == "j: stopped\n"
+
+
+def test_the_next_apply_continues_after_a_dependency_has_failed(cluster, file, tmp_path):
+    write(file, services={"web": {**SLEEP, "depends_on": ["migrate"]}, "db": SLEEP},
+          jobs={"migrate": {"command": ["rm", f"{tmp_path}/go"], "depends_on": ["db"]}})
+    assert "the job migrate has not succeeded" in output(cluster, "apply", file, status=1)
+    assert task(cluster, "db")["running"] == 1
+    output(cluster, "tasks", "web", status=5)
+    (tmp_path / "go").touch()
+    assert output(cluster, "apply", file) == "db: unchanged\nmigrate: created\nweb: created\n"
+    assert [each["action"] for each in json.loads(output(cluster, "apply", file, "--json"))["tasks"]] == ["keep"] * 3
+    assert output(cluster, "down", file) == "web: stopped\ndb: stopped\n"
+
+
+def test_only_own_tasks_are_stopped_and_data_is_kept(cluster, file):
+    write(file, name="other", services={"theirs": SLEEP})
+    output(cluster, "apply", file)
+    write(file, services={"db": SLEEP, "theirs": SLEEP})
+    assert "'theirs' exists, but is no part of shop" in output(cluster, "apply", file, status=6)
+    assert output(cluster, "down", file) == "shop is not running\n"
+    write(file, services={"db": {**SLEEP, "data": True}})
+    output(cluster, "apply", file)
+    await_(lambda: task(cluster, "db")["running"] == 1, "it runs")
+    write(file, jobs={"j": {"command": ["true"]}})
+    assert output(cluster, "apply", file, "--prune", "--dry-run").endswith("db: would be stopped\n")
+    assert output(cluster, "apply", file, "--prune") == "j: created\ndb: stopped\n"
+    assert [task(cluster, name)["state"] for name in ("db", "theirs")] == ["stopped", "service"]
+    assert "db.1" in output(cluster, "data")
+
+
+def test_a_renamed_service_takes_over_its_port(queens, file):
+    web = {**SLEEP, "publish": {"http": free_ports(1)}}
+    write(file, services={"old": web, "new": web})
+    assert "publish: 'old' publishes the same port" in output(queens, "apply", file, status=2)
+    write(file, services={"old": web})
+    output(queens, "apply", file)
+    write(file, services={"new": web, "old": SLEEP})
+    assert "'old' still publishes" in output(queens, "apply", file, status=6)
+    write(file, services={"new": web})
+    assert "add --prune" in output(queens, "apply", file, status=6)
+    assert output(queens, "apply", file, "--prune") == "old: stopped\nnew: created\n"
+
+
+def test_a_schedule_is_checked_without_a_cluster(file):
+    file.write_text("name: a\njobs:\n  j:\n    command: a\n    schedule: 0 25 * * *\n")
+    assert check(file).stderr.startswith("hive: hive.yaml:5: schedule: ")
+
+
+ALIASES = "x-a: [&a0 x, " + ", ".join(f"&a{i + 1} [*a{i}, *a{i}, *a{i}]" for i in range(20)) + "]"
+
+
+@pytest.mark.parametrize("line, cause", [
+    ("build: .", "build: Hive does not support this key of Compose"),
+    ("replica: 2", "did you mean 'replicas'"),
+    ("replicas:", "has no value"),
+    ("command: b", "is already in line 4"),
+    ("ports: ['80:80']", "publish: {http: 8000}"),
+    ("working_dir: here", "absolute path"),
+    ("mem_limit: 512", "with its unit"),
+    ("image: a:${TAG}", "does not substitute"),
+    ("env_file: none.env", "none.env"),
+    ("files: [none.py]", "none.py"),
+    ("timeout: 1", "only for jobs"),
+    ("depends_on: [db]", "no service or job 'db'"),
+    ("depends_on: [web]", "depends on itself"),
+    ("\tuser: a", "has a tab"),
+    ("check:\u00a0{tcp: a: b}", "no-break space in line 5"),
+    ("x-a: &a [*a]", "no complete anchor"),
+    ("x-a: " + "[" * 40 + "]" * 40, "32 levels"),
+    (ALIASES, "aliases expanded"),
+], ids=lambda text: text[:12])
+def test_a_mistake_gets_file_line_and_cause(file, line, cause):
+    file.write_text(f"name: a\nservices:\n  web:\n    command: [a]\n    {line}\n")
+    result = check(file)
+    assert result.returncode == 2 and result.stderr.startswith("hive: hive.yaml:5: ") and cause in result.stderr, result
+
+
+def test_a_damaged_file_is_accepted_or_gets_a_line(file):
+    chance = random.Random(1)
+    words = ("{ name: a , x-a: &a { command: [ a ] } , services: { b: { <<: *a , environment: [ A=b ] , ports: [ p ] , "
+             "check: { tcp: yes } } , c: { image: i , depends_on: [ b ] } } }").split()
+    statuses = set()
+    for _ in range(60):
+        changed = list(words)
+        changed[chance.randrange(len(words))] = chance.choice([*words, *["~", "[]", "{}", "''", "*a", "b"] * 9])
+        file.write_text(" ".join(changed))
+        result = check(file)
+        statuses.add(result.returncode)
+        assert not result.returncode or re.match(r"hive: hive.yaml:\d+: \S", result.stderr), changed
+    assert statuses == {0, 2}
+
+
+def test_schema_and_guide_have_every_key():
+    keys = set(re.findall(r'^    \{"(\w+)", ', pathlib.Path(ROOT, "hive/cli/application_keys.c").read_text(), re.M))
+    assert keys == {*SCHEMA["$defs"]["entry"]["properties"], *SCHEMA["$defs"]["check"]["properties"]}
+    assert keys <= set(re.findall(r"`(\w+)`", pathlib.Path(ROOT, "docs/applications.md").read_text()))
