@@ -79,6 +79,9 @@ ASSUMED = {
     "docs/tutorial.md": {
         "hive put greeting bye": "$ while hive status | grep -q LEADER; do sleep 0.1; done",  # readers are slower
     },
+    "docs/applications.md": {
+        "launcher --name": "$ cp share/examples/shop/*.* .",
+    },
     "docs/api.md": {
         "curl -X PUT": "$ launcher --detach",
         "curl -H": "$ cp ~/.local/state/hive/hive-a/token .",
