@@ -185,7 +185,8 @@ int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct f
         for (struct entry *entry = RB_MIN(entries, &publisher->entries); entry && !result;
              entry = RB_NEXT(entries, , entry))
             if (has_text(entry->publish, port->valuestring) && fsm_task_get(fsm, entry->task, &task) &&
-                !task.is_stopping && !task.service && task.number != owner)
+                !task.is_stopping && !task.service &&
+                (task.scheduled_by ? task.scheduled_by : task.number) != owner)
                 result = hive_error_set(error, -EADDRINUSE,
                                         "%s is already published by %s: stop that, or choose another port",
                                         port->valuestring, name_of(&task, id));
