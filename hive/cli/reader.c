@@ -1,0 +1,225 @@
+/* Each request names the next byte, so a failed one can be repeated, and a gap is noticed. */
+#include "cli/reader.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "hive/http_client.h"
+#include "hive/memory.h"
+#include "hive/signature.h"
+
+void reader_take_cluster(struct reader *reader, const cJSON *task)
+{
+    const char *cluster = "";
+    hive_json_string(task, "cluster", &cluster, NULL);
+    snprintf(reader->cluster, sizeof reader->cluster, "%s", cluster);
+}
+
+/* Prints the output before `reader->from`. */
+static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
+{
+    bool had_failed = ferror(stdout);
+    if (cli->json && output->size) {
+        cJSON *part = cJSON_CreateObject();
+        cJSON_AddNumberToObject(part, "attempt", reader->attempt);
+        cJSON_AddNumberToObject(part, "from", (double)(reader->from - output->size));
+        cli_add_bytes(part, "output", output->data, output->size);
+        cli_print_json(part);
+    } else {
+        fwrite(output->data, 1, output->size, stdout);
+    }
+    if (fflush(stdout) || (ferror(stdout) && !had_failed))
+        cli_fail(HIVE_EXIT_FAILED, "cannot write to standard output: %s", strerror(errno));
+}
+
+/* Parts can end within a character. Returns the size of its beginning, unless there is nothing else. */
+static size_t unfinished_bytes(const struct hive_buffer *output)
+{
+    size_t bytes = 1;
+    while (bytes < 3 && bytes < output->size && (output->data[output->size - bytes] & 0xc0) == 0x80)
+        bytes++;
+    unsigned char first = bytes < output->size ? (unsigned char)output->data[output->size - bytes] : 0;
+    size_t whole = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    return whole > bytes ? bytes : 0;
+}
+
+static void hold_output(struct reader *reader, const struct hive_buffer *output)
+{
+    struct hive_buffer *held = &reader->held;
+    hive_buffer_append(held, output->data, output->size);
+    size_t start = held->size;
+    for (int64_t lines = reader->lines; start > 0 && lines > 0; lines--)
+        while (--start > 0 && held->data[start - 1] != '\n')
+            continue;
+    hive_buffer_consume(held, start);
+}
+
+/* Everything that was there at first was read. */
+static void print_held(const struct cli *cli, struct reader *reader)
+{
+    if (reader->lines >= 0)
+        write_output(cli, reader, &reader->held);
+    reader->lines = -1;
+    hive_buffer_finish(&reader->held);
+}
+
+/* The drone has not reported a start of this attempt, or has refused it. A short program can end without such
+ * a report, so the state counts, too. */
+static bool has_not_started(const struct hive_task *task)
+{
+    return !task->started_at_ms &&
+           (strcmp(task->state, "assigned") == 0 || strcmp(task->state, "pending") == 0 ||
+            strcmp(task->state, "stopped") == 0);
+}
+
+/* Prints a part of the output, and returns how many bytes that were, or a negative errno. */
+static int64_t print_part(const struct cli *cli, const struct hive_task *task, struct reader *reader)
+{
+    char key[HIVE_TOKEN_BYTES] = "";
+    struct hive_http_response response;
+    struct hive_error error;
+    struct hive_buffer output = {0};
+    struct hive_problem problem;
+    int64_t from = 0, next = 0, end = 0;
+    if (*cli->target.token)
+        hive_drone_key(cli->target.token, reader->drone_name, key);
+    char *url = hive_format("http://%s/tasks/%s/output?attempt=%d&from=%" PRIu64 "&cluster=%s", reader->drone,
+                            task->id, reader->attempt, reader->from, reader->cluster);
+    int result = hive_http_call(
+        &(struct hive_http_request){.method = "GET", .url = url, .token = key, .timeout_ms = cli->timeout_ms},
+        &response, &error);
+    free(url);
+    if (response.status != 200) {
+        hive_problem_read(&response, &problem);
+        result = hive_error_set(&error, result ? result : -EIO, "%s", problem.detail);
+    }
+    cJSON *json = result ? NULL : hive_json_parse_object(response.body.data, response.body.size, &error);
+    if (!result && (!json || hive_json_bytes(json, "output", &output, &error) ||
+                    hive_json_int(json, "from", 0, INT64_MAX, &from, &error) ||
+                    hive_json_int(json, "next", 0, INT64_MAX, &next, &error) ||
+                    hive_json_int(json, "end", 0, INT64_MAX, &end, &error)))
+        result = -EINVAL;
+    /* The drone has dropped the rest of what was there at first. */
+    bool is_over = !result && reader->is_once && reader->has_begun && (uint64_t)from > reader->end;
+    /* There may be no output yet. A command that waits also ignores the loss of the drone at that stage. */
+    bool is_starting = (response.status == 404 && has_not_started(task)) ||
+                       (!reader->is_once && strcmp(task->state, "assigned") == 0);
+    if (result && !reader->has_failed && !is_starting)
+        cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s%s", task->id, reader->drone,
+                 error.message, reader->is_once ? "" : "; trying again");
+    reader->has_failed = result && !is_starting;
+    if (is_over) {
+        output.size = 0;
+    } else if (!result) {
+        if (!reader->has_begun)
+            reader->end = (uint64_t)end;
+        reader->has_begun = true;
+        reader->has_gap |= (uint64_t)from > reader->from;
+        if ((uint64_t)from > reader->from && reader->lines < 0) /* else only the end is wanted */
+            cli_fail(HIVE_EXIT_FAILED, "%" PRIu64 " bytes are missing here: the drone has dropped them",
+                     (uint64_t)from - reader->from);
+        size_t unfinished = cli->json ? unfinished_bytes(&output) : 0; /* it comes again, with its rest */
+        output.size -= unfinished;
+        reader->from = (uint64_t)next - unfinished;
+        if (reader->lines < 0)
+            write_output(cli, reader, &output);
+        else
+            hold_output(reader, &output);
+        if (reader->from >= reader->end)
+            print_held(cli, reader);
+    }
+    cJSON_Delete(json);
+    hive_http_response_finish(&response);
+    int64_t bytes = (int64_t)output.size;
+    hive_buffer_finish(&output);
+    return result && !is_starting ? result : ferror(stdout) ? -EPIPE : bytes;
+}
+
+int64_t reader_print_attempt(const struct cli *cli, const struct hive_task *task, struct reader *reader)
+{
+    int64_t bytes, all = 0;
+    do {
+        bytes = print_part(cli, task, reader);
+        all += bytes;
+    } while (bytes > 0 && !(reader->is_once && reader->from >= reader->end));
+    if (reader->has_begun)
+        print_held(cli, reader);
+    return bytes < 0 ? bytes : all;
+}
+
+bool reader_find_attempt(const cJSON *json, struct reader *reader)
+{
+    const cJSON *entry;
+    bool has_run = false;
+    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "events")) {
+        struct hive_task_event event;
+        hive_task_event_read(entry, &event, NULL);
+        if (event.attempt != reader->attempt)
+            continue;
+        snprintf(reader->drone, sizeof reader->drone, "%s", event.drone);
+        snprintf(reader->drone_name, sizeof reader->drone_name, "%s", event.drone_name);
+        has_run |= strcmp(event.state, "assigned") != 0 && strcmp(event.state, "pending") != 0;
+    }
+    return has_run || !*reader->drone;
+}
+
+/* Prints the rest of the attempt at which `last` is, and those that have begun and ended since, for example
+ * while standard output was blocked. Returns false if a part of their output is missing. */
+static bool print_earlier_attempts(const struct cli *cli, const struct hive_task *task, const cJSON *json,
+                                   const struct reader *last)
+{
+    struct hive_task ended = *task;
+    int missing = 0;
+    bool is_whole = true;
+    ended.state = ""; /* it is that of the last attempt */
+    for (int attempt = last->attempt ? last->attempt : 1; attempt < task->attempt; attempt++) {
+        struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1};
+        reader_take_cluster(&reader, json);
+        bool is_last = attempt == last->attempt;
+        if (is_last) {
+            reader.from = last->from;
+            memcpy(reader.drone, last->drone, sizeof reader.drone);
+            memcpy(reader.drone_name, last->drone_name, sizeof reader.drone_name);
+        }
+        if (!(is_last && last->has_begun) && !reader_find_attempt(json, &reader))
+            continue;
+        if (!*reader.drone_name)
+            missing++;
+        else if (reader_print_attempt(cli, &ended, &reader) < 0 || reader.has_gap)
+            is_whole = false;
+    }
+    if (missing)
+        cli_fail(HIVE_EXIT_FAILED, "output of %d attempt%s of %s may be missing here", missing,
+                 missing == 1 ? "" : "s", task->id);
+    return is_whole && !missing;
+}
+
+int reader_print(const struct cli *cli, const struct hive_task *task, const cJSON *json,
+                 struct reader *reader)
+{
+    if (!task->attempt || !*task->restart)
+        return 0;
+    if (!*task->drone_name) { /* the drone is not registered */
+        if (!hive_task_is_finished(task))
+            return 0;
+        if (!reader->has_failed)
+            cli_fail(HIVE_EXIT_FAILED, "the output of %s is on %s, which has left the cluster", task->id,
+                     task->drone);
+        reader->has_failed = true;
+        return -ENOENT;
+    }
+    if (task->attempt != reader->attempt) {
+        if (reader->attempt || reader->wants_status) /* else it begins with the last attempt */
+            reader->has_gap |= !print_earlier_attempts(cli, task, json, reader);
+        *reader = (struct reader){.attempt = task->attempt,
+                                  .has_gap = reader->has_gap,
+                                  .is_once = reader->is_once,
+                                  .wants_status = reader->wants_status,
+                                  .lines = reader->lines};
+        snprintf(reader->drone, sizeof reader->drone, "%s", task->drone);
+        snprintf(reader->drone_name, sizeof reader->drone_name, "%s", task->drone_name);
+    }
+    reader_take_cluster(reader, json);
+    int64_t bytes = reader_print_attempt(cli, task, reader);
+    return bytes < 0 ? (int)bytes : bytes > 0;
+}
