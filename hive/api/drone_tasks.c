@@ -12,6 +12,8 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "supervisor/attachment.h"
+#include "supervisor/task_directory.h"
 
 /* POST /do_task: a queen assigns a task to this drone. The answer is sent when the task runs or has ended, so
  * that the queen needs only one request. The connection is suspended until then. */
@@ -256,15 +258,30 @@ void drone_tasks_delete_data(struct hive_request *request, struct node *node)
     hive_request_reply_json(request, 200, &json);
 }
 
-/* ---- output ---- */
+/* ---- output and input ---- */
 
 #define OUTPUT_BYTES (256 * 1024) /* maximum size of one answer */
+
+/* See drone_task_directory. */
+static char *find_directory(struct hive_request *request, const struct node *node, uint32_t attempt)
+{
+    const char *cluster = hive_request_query(request, "cluster");
+    return drone_task_directory(node->drone, cluster ? cluster : "", hive_request_segment(request, 0, NULL),
+                                attempt);
+}
+
+static void append_errors_end(struct hive_buffer *json, const char *errors)
+{
+    uint64_t offset = UINT64_MAX, end;
+    if (task_output_read(errors, &offset, 0, &(struct hive_buffer){0}, &end) == 0)
+        hive_buffer_format(json, ",\"stderr_end\":%" PRIu64, end);
+}
 
 void handle_get_output(struct hive_request *request, void *context)
 {
     struct node *node = context;
     const char *id = hive_request_segment(request, 0, NULL), *from = hive_request_query(request, "from");
-    const char *cluster = hive_request_query(request, "cluster");
+    bool wants_errors = false, must_hold = false;
     uint64_t offset = from ? strtoull(from, NULL, 10) : 0, end = 0;
     uint32_t attempt;
     struct hive_buffer json = {0}, data = {0};
@@ -274,13 +291,17 @@ void handle_get_output(struct hive_request *request, void *context)
                                    "'hive logs ID' shows it");
         return;
     }
-    if (!read_attempt(request, &attempt))
+    if (!read_attempt(request, &attempt) || !answer_flag(request, "stderr", &wants_errors) ||
+        !answer_flag(request, "hold", &must_hold))
         return;
     /* Read the state first: a task that has ended writes no more output. */
     enum fsm_task_state state = drone_task_state(node->drone, id, attempt);
-    int result = hive_is_name(id) ? drone_read_output(node->drone, cluster ? cluster : "", id, attempt,
-                                                      &offset, OUTPUT_BYTES, &data, &end)
-                                  : -ENOENT;
+    char *directory = find_directory(request, node, attempt);
+    char *errors = directory ? task_errors_directory(directory) : NULL;
+    const char *stream = wants_errors ? errors : directory;
+    if (stream && must_hold && attachment_renew(directory) == 0)
+        attachment_set_delivered(stream, offset);
+    int result = stream ? task_output_read(stream, &offset, OUTPUT_BYTES, &data, &end) : -ENOENT;
     if (result) {
         hive_request_reply_problem(request, 404, "not-found",
                                    "this drone does not have the output of this task (any more): %s",
@@ -290,8 +311,68 @@ void handle_get_output(struct hive_request *request, void *context)
             &json, "{\"state\":\"%s\",\"from\":%" PRIu64 ",\"next\":%" PRIu64 ",\"end\":%" PRIu64 ",",
             fsm_task_state_name(state ? state : FSM_TASK_LOST), offset, offset + data.size, end);
         answer_append_bytes(&json, "output", (struct fsm_bytes){data.data ? data.data : "", data.size});
+        append_errors_end(&json, errors);
         hive_buffer_append_text(&json, "}");
         hive_request_reply_json(request, 200, &json);
     }
     hive_buffer_finish(&data);
+    free(errors);
+    free(directory);
+}
+
+/* Without a part, `*from` stays unchanged. */
+static int parse_input(struct hive_request *request, int64_t *from, struct hive_buffer *part,
+                       struct hive_error *error)
+{
+    static const char *const known[] = {"from", "input", "input_encoding", NULL};
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    cJSON *json = hive_json_parse_body(body, bytes, error);
+    bool is_wrong = !json || task_fields_unseal(request, json, error) ||
+                    hive_json_check_names(json, "the body", known, error) ||
+                    (json->child && (hive_json_int(json, "from", 0, INT64_MAX, from, error) ||
+                                     hive_json_bytes(json, "input", part, error)));
+    cJSON_Delete(json);
+    return is_wrong ? -EINVAL : 0;
+}
+
+static void store_input(struct hive_request *request, const char *directory, int64_t from,
+                        const struct hive_buffer *part)
+{
+    static const char done[] = "{\"result\":\"OK\"}";
+    int result = directory ? attachment_renew(directory) : -ENOENT;
+    if (!result && from >= 0)
+        result = attachment_offer_input(directory, (uint64_t)from, part);
+    if (result == -ENOENT) {
+        reply_refusal(request, result, "");
+    } else if (result == -EAGAIN) {
+        hive_request_reply_problem(
+            request, 409, "conflict",
+            "the program has not read the input before this part yet: send it again later");
+    } else if (result) {
+        hive_request_reply_problem(request, 500, "internal", "this drone cannot store the input: %s",
+                                   strerror(-result));
+    } else {
+        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+    }
+}
+
+void handle_send_input(struct hive_request *request, void *context)
+{
+    const struct node *node = context;
+    struct hive_buffer part = {0};
+    struct hive_error error;
+    int64_t from = -1;
+    uint32_t attempt;
+    if (!node->drone) {
+        hive_request_reply_problem(request, 400, "wrong-mode",
+                                   "the input of a task goes to its drone: GET /tasks/ID has the address");
+    } else if (parse_input(request, &from, &part, &error)) {
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    } else if (read_attempt(request, &attempt)) {
+        char *directory = find_directory(request, node, attempt);
+        store_input(request, directory, from, &part);
+        free(directory);
+    }
+    hive_buffer_finish(&part);
 }

@@ -148,6 +148,38 @@ static void add_state(struct hive_buffer *text, const struct node *node, const s
     add_labelled(text, "hive_tasks_finished_total", "state", "lost", (double)tasks->lost);
 }
 
+struct service_metric {
+    struct hive_buffer *text;
+    const struct fsm *fsm;
+    const char *name;
+    bool counts_ready;
+};
+
+/* Names need no escapes, but several services can have the same. */
+static bool add_service(const struct fsm_task *task, void *context)
+{
+    const struct service_metric *metric = context;
+    char id[HIVE_ID_BYTES];
+    if (task->state != FSM_TASK_SERVICE)
+        return true;
+    fsm_task_id(task->number, id);
+    hive_buffer_format(metric->text, "%s{service=\"%s\",task=\"%s\"} %" PRIu32 "\n", metric->name,
+                       *task->name ? task->name : id, id,
+                       metric->counts_ready ? fsm_ready_instances(metric->fsm, task->number)
+                                            : task->replicas);
+    return true;
+}
+
+static void add_services(struct hive_buffer *text, const struct fsm *fsm)
+{
+    struct service_metric wanted = {text, fsm, "hive_service_wanted_instances", false};
+    struct service_metric ready = {text, fsm, "hive_service_ready_instances", true};
+    begin(text, wanted.name, "gauge", "Instances that a service should have.");
+    fsm_task_each_unfinished(fsm, add_service, &wanted);
+    begin(text, ready.name, "gauge", "Instances of a service that clients can use.");
+    fsm_task_each_unfinished(fsm, add_service, &ready);
+}
+
 static void add_drone_warnings(struct hive_buffer *text, const struct node *node)
 {
     struct hive_warning warnings[DRONE_WARNINGS];
@@ -171,6 +203,7 @@ void handle_metrics(struct hive_request *request, void *context)
         controller_add_warnings(node->controller, &status);
         add_warnings(&text, &status);
         add_state(&text, node, &status);
+        add_services(&text, queen_state(node->queen));
     } else {
         add(&text, "hive_drone_is_ready", "gauge", "1 if a queen knows this drone.",
             drone_is_ready(node->drone));

@@ -131,8 +131,16 @@ const struct api_document api_documents[] = {
     {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT
                           "ports? {int}, ending? flag, "
                           "ready? flag, restarts? int"},
-    {"Output",
-     .fields = "state TaskState, from int, next int, end int, output text, output_encoding? Encoding"},
+    {"Output", .fields = "state TaskState, from int, next int, end int, output text, output_encoding? "
+                         "Encoding, stderr_end? int"},
+    {"Input", .fields = "from? int, input? text, input_encoding? Encoding, sealed? text"},
+    {"ServiceEndpoint", .fields = "address text, task text"},
+    {"Service",
+     .fields =
+         "id text, name text, replicas int, running int, publish {text}, endpoints {[ServiceEndpoint]}"},
+    {"Services", .fields = "services [Service]"},
+    {"TraefikServices", .fields = "http? {{{{[{text}]}}}}"},
+    {"PrometheusTargets", .fields = "targets [text], labels {text}"},
 
     {"KeyChanged", .fields = KEY "key_base64? text, index int"},
     {"KeyEntry", .fields = KEY "value? text, value_encoding? Encoding, index int, changes int, lease? int, "
@@ -183,6 +191,17 @@ const struct api_document api_documents[] = {
 };
 
 const struct api_meaning api_meanings[] = {
+    {"Input.input", "A part of the standard input; an empty one is its end"},
+    {"Input.input_encoding", "The input is not text"},
+    {"Input.sealed", "The other fields, encrypted with the key that signs the request"},
+    {"Output.stderr_end", "With `pipe`: how much the program has written to standard error so far"},
+    {"PrometheusTargets.labels", "service, __meta_hive_port and __meta_hive_task"},
+    {"targets", "HOST:PORT of programs"},
+    {"Service.endpoints", "The ready instances, by the name of the port"},
+    {"Service.publish", "The published ports, by name"},
+    {"ServiceEndpoint.address", "HOST:PORT of a ready instance"},
+    {"Services.services", "Those that were not stopped"},
+    {"TraefikServices.http", "Has services.SERVICE-PORT.loadBalancer.servers, each with a url"},
     {"address", "HOST:PORT of a node"},
     {"age_ms", "How old the newest message of the leader was"},
     {"allow", "What this drone runs, and what tasks can reserve"},
@@ -433,6 +452,9 @@ const struct api_parameter api_parameters[] = {
     {"force", "query", "int", "1: also stop services and programs with `restart` that cannot run elsewhere"},
     {"unfinished", "query", "int", "1: only tasks that have not ended"},
     {"name", "query", "text", "Only tasks with this name"},
+    {"port", "query", "text", "Only ports with this name"},
+    {"stderr", "query", "int", "1: read the standard error of a program with `pipe`"},
+    {"hold", "query", "int", "1: for 30 s, block the program rather than drop output after `from`"},
     {"state", "query", "text", "Only tasks in this state"},
     {"attempt", "query", "int", "Asks a drone about this attempt of the task"},
     {"abandon", "query", "int", "1: forget the data without its drone, and replace its instance"},
@@ -543,7 +565,10 @@ const struct api_operation api_operations[] = {
      .problems = READ_PROBLEMS},
     {OPERATION(get_task), .parameters = "attempt cluster " READ, .answer = "TaskDetails|Outcome",
      .problems = "404 " READ_PROBLEMS},
-    {OPERATION(get_output), .parameters = "attempt cluster from", .answer = "Output", .problems = "404"},
+    {OPERATION(get_output), .parameters = "attempt cluster from stderr hold", .answer = "Output",
+     .problems = "404"},
+    {OPERATION(send_input), .parameters = "attempt cluster", .body = "Input", .answer = "Done",
+     .problems = "404 409 500"},
     {OPERATION(update_task), .parameters = WRITE, .body = "NewProgram", .answer = "TaskChanged",
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(rollback_task), .parameters = WRITE, .body = "Rollback?", .answer = "TaskChanged",
@@ -556,6 +581,12 @@ const struct api_operation api_operations[] = {
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(release_task), .parameters = WRITE, .answer = "Released",
      .problems = "404 409 " WRITE_PROBLEMS},
+    {OPERATION(list_services), .parameters = "name port " READ, .answer = "Services",
+     .problems = READ_PROBLEMS},
+    {OPERATION(list_traefik_services), .parameters = "name port " READ, .answer = "TraefikServices",
+     .problems = READ_PROBLEMS},
+    {OPERATION(list_prometheus_targets), .parameters = "name port " READ, .answer = "[PrometheusTargets]",
+     .problems = READ_PROBLEMS},
     {OPERATION(list_data), .parameters = PAGE, .answer = "DataPage", .problems = READ_PROBLEMS},
     {OPERATION(delete_data), .parameters = "abandon cluster term " WRITE, .answer = "Done",
      .problems = "404 409 " WRITE_PROBLEMS},

@@ -236,6 +236,7 @@ CLI_VERB(replica);
 CLI_VERB(rollback);
 CLI_VERB(run);
 CLI_VERB(scale);
+CLI_VERB(services);
 CLI_VERB(snapshot);
 CLI_VERB(status);
 CLI_VERB(stop);

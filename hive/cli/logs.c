@@ -5,6 +5,8 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "cli/attachment.h"
+#include "cli/merged_logs.h"
 #include "cli/reader.h"
 #include "hive/clock.h"
 #include "hive/json.h"
@@ -79,17 +81,21 @@ static enum hive_exit read_output(const struct cli *cli, const char *id, bool wi
     }
 }
 
-enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct hive_task *task, cJSON **json)
+enum hive_exit cli_task_follow(const struct cli *cli, const char *id, bool with_input, struct hive_task *task,
+                               cJSON **json)
 {
     struct reader reader = {.lines = -1, .wants_status = true};
-    return read_output(cli, id, !cli->json, &reader, task, json);
+    reader.attachment = cli_attachment_create(cli, id, with_input);
+    enum hive_exit exit_status = read_output(cli, id, !cli->json, &reader, task, json);
+    cli_attachment_destroy(reader.attachment);
+    return exit_status;
 }
 
 /* ---- logs ---- */
 
 struct logs {
     struct cli cli;
-    bool follow;
+    bool follow, all;
     int64_t lines;   /* -1: all */
     int64_t attempt; /* 0: the last one */
 };
@@ -100,6 +106,12 @@ const struct hive_option cli_logs_options[] = {
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct logs, follow),
      .help = "Continue until the task has ended"},
+    {.name = "all",
+     .letter = 'a',
+     .type = HIVE_OPTION_FLAG,
+     .offset = offsetof(struct logs, all),
+     .help = "Merge all instances of a service, with task and drone before each line. On a terminal, this is "
+             "the default"},
     {.name = "lines",
      .letter = 'n',
      .type = HIVE_OPTION_INT,
@@ -150,6 +162,21 @@ static void explain_silence(const struct cli *cli, const struct hive_task *task)
         cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, hive_task_is_finished(task) ? "" : " yet");
 }
 
+/* True if the output is to be merged, and then of which task; or if the search has failed. */
+static bool find_merged(const struct logs *logs, char id[HIVE_ID_BYTES], int *exit_status)
+{
+    const struct cli *cli = &logs->cli;
+    struct hive_task task = {0};
+    cJSON *json = NULL;
+    if (!logs->all && (logs->attempt || cli->json || !isatty(STDOUT_FILENO)))
+        return false;
+    *exit_status = cli_task_find(cli, cli->arguments.items[0], false, id);
+    if (*exit_status == HIVE_EXIT_OK)
+        *exit_status = cli_task_get(cli, id, &task, &json);
+    cJSON_Delete(json);
+    return *exit_status != HIVE_EXIT_OK || task.is_service || (logs->all && task.is_program);
+}
+
 int cli_logs(const struct hive_command *command, int argc, char **argv)
 {
     struct logs logs = {.lines = -1};
@@ -164,15 +191,24 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
         return cli_fail(HIVE_EXIT_USAGE,
                         "--follow and --attempt cannot be combined: --follow begins with the last attempt");
     }
+    if (logs.all && logs.attempt) {
+        cli_end(&logs.cli);
+        return cli_fail(HIVE_EXIT_USAGE,
+                        "--all and --attempt cannot be combined: each instance has its own attempts");
+    }
     if (!cli_find(&logs.cli, &exit_status))
         return exit_status;
     struct reader reader = {.is_once = !logs.follow, .lines = logs.lines};
     bool is_patient = logs.follow && !logs.cli.timeout_ms; /* unless the user has set a limit */
     if (!logs.cli.timeout_ms)
         logs.cli.timeout_ms = CLI_TIMEOUT_MS;
-    exit_status = cli_task_find(&logs.cli, logs.cli.arguments.items[0], true, id);
+    bool is_merged = find_merged(&logs, id, &exit_status);
+    if (!is_merged)
+        exit_status = cli_task_find(&logs.cli, logs.cli.arguments.items[0], true, id);
     logs.cli.is_patient = is_patient;
-    if (exit_status == HIVE_EXIT_OK && logs.attempt)
+    if (exit_status == HIVE_EXIT_OK && is_merged)
+        exit_status = cli_merge_logs(&logs.cli, id, logs.follow, logs.lines);
+    else if (exit_status == HIVE_EXIT_OK && logs.attempt)
         exit_status = print_attempt(&logs.cli, id, (int)logs.attempt, logs.lines);
     else if (exit_status == HIVE_EXIT_OK)
         exit_status = read_output(&logs.cli, id, true, &reader, &task, &json);
@@ -183,10 +219,11 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
             exit_status =
                 cli_fail(HIVE_EXIT_FAILED, "%s is a text, which its drone has printed into its own log", id);
         else if (task.is_service)
-            exit_status = cli_fail(
-                HIVE_EXIT_FAILED,
-                "%s is a service: 'hive tasks %s' lists its instances, which have the output", id, id);
-        else if (exit_status == HIVE_EXIT_OK && !reader.from)
+            exit_status = cli_fail(HIVE_EXIT_FAILED,
+                                   "%s is a service: 'hive tasks %s' lists its instances, which have the "
+                                   "output; --all merges it",
+                                   id, id);
+        else if (exit_status == HIVE_EXIT_OK && !reader.from && !reader.errors_from)
             explain_silence(&logs.cli, &task);
         else if (task.has_lost_output)
             cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);

@@ -53,6 +53,8 @@ const struct hive_option cli_run_options[] = {
          "wait until all instances have run for 3 seconds, or one does not stay up. With --json, the task "
          "is printed instead of the output, which 'hive logs' has. If the reader of a pipe has ended, this "
          "waits for 3 more seconds at most"},
+    {OPTION("pipe", FLAG, pipe, NULL),
+     .help = "Like --wait, but also pass standard input on, and keep standard error apart"},
     {.name = "name",
      .letter = 'n',
      .type = HIVE_OPTION_STRING,
@@ -113,6 +115,8 @@ const struct hive_option cli_run_options[] = {
      .argument = "TIME",
      .help = "When the program is stopped, the time from SIGTERM to SIGKILL (10s)",
      .max = GRACE_MAX_MS},
+    {OPTION("tty", FLAG, tty, NULL),
+     .help = "Give the program a terminal for its output, so that it prints each line at once"},
     CHECK_OPTIONS,
     AVAILABILITY_OPTIONS,
     SCHEDULE_OPTIONS,
@@ -214,6 +218,8 @@ const struct hive_option cli_update_options[] = {
      .help = "User on the drone, which must run as root for that, or in the container"},
     {OPTION("grace", MS, grace_ms, "TIME"), .max = GRACE_MAX_MS,
      .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
+    {OPTION("tty", FLAG, tty, NULL),
+     .help = "Give the program a terminal for its output, so that it prints each line at once"},
     CHECK_OPTIONS,
     AVAILABILITY_OPTIONS,
     SCHEDULE_OPTIONS,
@@ -519,6 +525,8 @@ char *cli_program_build_body(struct run *run, size_t first, const cJSON *service
         cJSON_AddStringToObject(exec, "cwd", run->cwd);
     if (run->user)
         cJSON_AddStringToObject(exec, "user", run->user);
+    if (run->tty)
+        cJSON_AddTrueToObject(exec, "tty");
     add_check(run, exec);
     if (run->timeout_ms)
         cJSON_AddNumberToObject(exec, "timeout_s", (double)run->timeout_ms / 1000);
@@ -597,8 +605,8 @@ bool cli_program_has_description(const struct run *run, size_t first)
            run->user || run->check || run->check_http || run->check_tcp || run->check_port ||
            run->check_timeout_ms || run->start_timeout_ms || run->image || run->rootfs || run->network ||
            run->cpus || run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas ||
-           run->restart || run->placement >= 0 || run->order >= 0 || run->data || run->lost_after_ms >= 0 ||
-           run->schedule || run->zone || run->copies.count;
+           run->restart || run->placement >= 0 || run->order >= 0 || run->data || run->tty ||
+           run->lost_after_ms >= 0 || run->schedule || run->zone || run->copies.count;
 }
 
 char *cli_program_read_body(const struct run *run, size_t first)

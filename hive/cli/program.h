@@ -19,7 +19,7 @@ struct run {
     int restart, placement;       /* placement -1: not given */
     int order;                    /* -1: not given */
     int64_t lost_after_ms;        /* the same */
-    bool data, wait;
+    bool tty, pipe, data, wait;
 };
 
 #define RUN_DEFAULTS .grace_ms = -1, .placement = -1, .order = -1, .lost_after_ms = -1

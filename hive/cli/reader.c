@@ -4,9 +4,13 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "cli/attachment.h"
+#include "hive/encoding.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+
+#define LINE_BYTES ((size_t)64 * 1024) /* a line with a label is ended once it is longer */
 
 void reader_take_cluster(struct reader *reader, const cJSON *task)
 {
@@ -15,18 +19,51 @@ void reader_take_cluster(struct reader *reader, const cJSON *task)
     snprintf(reader->cluster, sizeof reader->cluster, "%s", cluster);
 }
 
+void reader_end_line(struct reader_label *label)
+{
+    struct hive_buffer *line = &label->line;
+    if (line->size) {
+        printf("%s %s | ", label->id, label->drone);
+        fwrite(line->data, 1, line->size - (line->data[line->size - 1] == '\n'), stdout);
+        putchar('\n');
+    }
+    hive_buffer_finish(line);
+}
+
+static void write_labelled(const struct reader *reader, const struct hive_buffer *output)
+{
+    struct reader_label *label = reader->label;
+    if (label->attempt != reader->attempt)
+        reader_end_line(label);
+    label->attempt = reader->attempt;
+    snprintf(label->drone, sizeof label->drone, "%s", hive_drone_label(reader->drone_name, reader->drone));
+    for (size_t at = 0, bytes; at < output->size; at += bytes) {
+        const char *start = output->data + at, *end = memchr(start, '\n', output->size - at);
+        bytes = end ? (size_t)(end - start) + 1 : output->size - at;
+        hive_buffer_append(&label->line, start, bytes);
+        if (end || label->line.size > LINE_BYTES)
+            reader_end_line(label);
+    }
+}
+
 /* Prints the output before `reader->from`. */
 static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
 {
     bool had_failed = ferror(stdout);
     if (cli->json && output->size) {
         cJSON *part = cJSON_CreateObject();
+        if (reader->label)
+            cJSON_AddStringToObject(part, "task", reader->label->id);
+        if (reader->reads_errors)
+            cJSON_AddTrueToObject(part, "stderr");
         cJSON_AddNumberToObject(part, "attempt", reader->attempt);
         cJSON_AddNumberToObject(part, "from", (double)(reader->from - output->size));
         cli_add_bytes(part, "output", output->data, output->size);
         cli_print_json(part);
-    } else {
-        fwrite(output->data, 1, output->size, stdout);
+    } else if (reader->label) {
+        write_labelled(reader, output);
+    } else if (output->size) {
+        fwrite(output->data, 1, output->size, reader->reads_errors ? stderr : stdout);
     }
     if (fflush(stdout) || (ferror(stdout) && !had_failed))
         cli_fail(HIVE_EXIT_FAILED, "cannot write to standard output: %s", strerror(errno));
@@ -80,11 +117,12 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     struct hive_error error;
     struct hive_buffer output = {0};
     struct hive_problem problem;
-    int64_t from = 0, next = 0, end = 0;
+    int64_t from = 0, next = 0, end = 0, errors_end = 0;
     if (*cli->target.token)
         hive_drone_key(cli->target.token, reader->drone_name, key);
-    char *url = hive_format("http://%s/tasks/%s/output?attempt=%d&from=%" PRIu64 "&cluster=%s", reader->drone,
-                            task->id, reader->attempt, reader->from, reader->cluster);
+    char *url = hive_format("http://%s/tasks/%s/output?attempt=%d&from=%" PRIu64 "&cluster=%s%s%s",
+                            reader->drone, task->id, reader->attempt, reader->from, reader->cluster,
+                            reader->reads_errors ? "&stderr=1" : "", reader->attachment ? "&hold=1" : "");
     int result = hive_http_call(
         &(struct hive_http_request){.method = "GET", .url = url, .token = key, .timeout_ms = cli->timeout_ms},
         &response, &error);
@@ -111,9 +149,11 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     if (is_over) {
         output.size = 0;
     } else if (!result) {
-        if (!reader->has_begun)
+        if (!reader->has_begun || (reader->label && reader->from >= reader->end))
             reader->end = (uint64_t)end;
         reader->has_begun = true;
+        hive_json_int(json, "stderr_end", 0, INT64_MAX, &errors_end, NULL);
+        reader->errors_end = (uint64_t)errors_end;
         reader->has_gap |= (uint64_t)from > reader->from;
         if ((uint64_t)from > reader->from && reader->lines < 0) /* else only the end is wanted */
             cli_fail(HIVE_EXIT_FAILED, "%" PRIu64 " bytes are missing here: the drone has dropped them",
@@ -135,13 +175,39 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     return result && !is_starting ? result : ferror(stdout) ? -EPIPE : bytes;
 }
 
+/* Prints the standard error that the last part of the output has reported. Returns like print_part. */
+static int64_t print_errors(const struct cli *cli, const struct hive_task *task, struct reader *reader,
+                            int64_t lines)
+{
+    struct reader errors = *reader;
+    int64_t bytes = 1, all = 0;
+    errors.reads_errors = true;
+    errors.from = reader->errors_from;
+    errors.end = reader->errors_end;
+    errors.lines = lines;
+    errors.held = (struct hive_buffer){0};
+    errors.label = NULL;
+    while (bytes > 0 && errors.from < errors.end) {
+        bytes = print_part(cli, task, &errors);
+        all += bytes;
+    }
+    print_held(cli, &errors);
+    reader->errors_from = errors.from;
+    reader->has_gap = errors.has_gap;
+    return bytes < 0 ? bytes : all;
+}
+
 int64_t reader_print_attempt(const struct cli *cli, const struct hive_task *task, struct reader *reader)
 {
     int64_t bytes, all = 0;
+    bool is_bounded = reader->is_once || reader->label; /* other tasks get their turn */
     do {
+        int64_t lines = reader->lines;
         bytes = print_part(cli, task, reader);
-        all += bytes;
-    } while (bytes > 0 && !(reader->is_once && reader->from >= reader->end));
+        int64_t errors = bytes < 0 ? 0 : print_errors(cli, task, reader, lines);
+        bytes = errors < 0 ? errors : bytes;
+        all += bytes + errors;
+    } while (bytes > 0 && !(is_bounded && reader->from >= reader->end));
     if (reader->has_begun)
         print_held(cli, reader);
     return bytes < 0 ? bytes : all;
@@ -173,11 +239,12 @@ static bool print_earlier_attempts(const struct cli *cli, const struct hive_task
     bool is_whole = true;
     ended.state = ""; /* it is that of the last attempt */
     for (int attempt = last->attempt ? last->attempt : 1; attempt < task->attempt; attempt++) {
-        struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1};
+        struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1, .label = last->label};
         reader_take_cluster(&reader, json);
         bool is_last = attempt == last->attempt;
         if (is_last) {
             reader.from = last->from;
+            reader.errors_from = last->errors_from;
             memcpy(reader.drone, last->drone, sizeof reader.drone);
             memcpy(reader.drone_name, last->drone_name, sizeof reader.drone_name);
         }
@@ -200,11 +267,11 @@ int reader_print(const struct cli *cli, const struct hive_task *task, const cJSO
     if (!task->attempt || !*task->restart)
         return 0;
     if (!*task->drone_name) { /* the drone is not registered */
-        if (!hive_task_is_finished(task))
+        if (!hive_task_is_finished(task) && !(task->is_unreachable && reader->is_once))
             return 0;
         if (!reader->has_failed)
-            cli_fail(HIVE_EXIT_FAILED, "the output of %s is on %s, which has left the cluster", task->id,
-                     task->drone);
+            cli_fail(HIVE_EXIT_FAILED, "the output of %s is on %s, which %s", task->id, task->drone,
+                     task->is_unreachable ? "does not answer" : "has left the cluster");
         reader->has_failed = true;
         return -ENOENT;
     }
@@ -215,11 +282,15 @@ int reader_print(const struct cli *cli, const struct hive_task *task, const cJSO
                                   .has_gap = reader->has_gap,
                                   .is_once = reader->is_once,
                                   .wants_status = reader->wants_status,
+                                  .label = reader->label,
+                                  .attachment = reader->attachment,
                                   .lines = reader->lines};
         snprintf(reader->drone, sizeof reader->drone, "%s", task->drone);
         snprintf(reader->drone_name, sizeof reader->drone_name, "%s", task->drone_name);
     }
     reader_take_cluster(reader, json);
+    if (reader->attachment)
+        cli_attachment_follow(reader->attachment, reader);
     int64_t bytes = reader_print_attempt(cli, task, reader);
     return bytes < 0 ? (int)bytes : bytes > 0;
 }

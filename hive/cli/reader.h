@@ -4,6 +4,16 @@
 
 #include "cli/task.h"
 
+/* For output that is merged with that of other tasks: only whole lines are printed, each with a label. */
+struct reader_label {
+    char id[HIVE_ID_BYTES], drone[HIVE_ADDRESS_BYTES];
+    int attempt;
+    struct hive_buffer line; /* not ended yet */
+};
+
+/* Prints a line that has not ended, and frees it. */
+void reader_end_line(struct reader_label *label);
+
 /* Where a reader of the output is. */
 struct reader {
     int attempt;
@@ -19,6 +29,12 @@ struct reader {
     /* Of what was there at first, only the last lines are printed. -1: all, or that was done. */
     int64_t lines;
     struct hive_buffer held;
+    /* Of a program whose standard error is kept apart: the next byte, and the size so far. */
+    uint64_t errors_from, errors_end;
+    bool reads_errors; /* instead of the output */
+    /* Neither is owned, and both may be NULL. With an attachment, the drone drops nothing unread. */
+    struct reader_label *label;
+    struct cli_attachment *attachment;
 };
 
 void reader_take_cluster(struct reader *reader, const cJSON *task);

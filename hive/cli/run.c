@@ -1,6 +1,7 @@
 /* hive run: starts a program or a service, and waits for it. */
 #include <errno.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "cli/program.h"
@@ -8,8 +9,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 
-#define EXIT_NO_RESULT 125 /* of 'run --wait': no program should use it, as with docker and timeout(1) */
-#define EXIT_SIGNAL    128 /* and the number of the signal, as in a shell */
+#define EXIT_SIGNAL 128 /* and the number of the signal, as in a shell */
 
 /* The exit status for a task that has ended. Whatever the exit code alone does not say is printed. Many
  * programs exit with 0 if they are stopped, for example by their timeout: that is no success. */
@@ -27,7 +27,7 @@ static int exit_status_of(const struct hive_task *task)
         cli_fail(HIVE_EXIT_FAILED, "%s %s%s%s", task->id, task->state, *detail ? ": " : "", detail);
     if (task->signal)
         return EXIT_SIGNAL + task->signal;
-    return task->exit_code > 0 ? task->exit_code : EXIT_NO_RESULT;
+    return task->exit_code > 0 ? task->exit_code : CLI_NO_RESULT;
 }
 
 /* ---- waiting for a program ---- */
@@ -43,7 +43,19 @@ static void on_interrupt(int number)
     raise(number);
 }
 
-static int wait_for_program(const struct run *run, const char *id)
+/* An empty pipe, as under ssh or cron, is no reason for a warning. Returns true if one was printed. */
+static bool warn_of_input(const struct run *run)
+{
+    int bytes = 0;
+    if (run->pipe || run->cli.quiet || isatty(STDIN_FILENO) || ioctl(STDIN_FILENO, FIONREAD, &bytes) < 0 ||
+        !bytes)
+        return false;
+    cli_fail(HIVE_EXIT_OK,
+             "the program does not get this standard input: use --pipe to pass it on, or </dev/null");
+    return true;
+}
+
+static int wait_for_program(const struct run *run, const char *id, bool may_warn)
 {
     snprintf(interrupted, sizeof interrupted, "%shive: %s may still run: to end it, run 'hive stop %s'\n",
              isatty(STDERR_FILENO) ? "\n" : "", id, id);
@@ -53,16 +65,19 @@ static int wait_for_program(const struct run *run, const char *id)
             signal(signals[i], on_interrupt);
     struct hive_task task;
     cJSON *json;
-    bool is_whole = cli_task_follow(&run->cli, id, &task, &json) == HIVE_EXIT_OK;
+    bool has_warned = may_warn && warn_of_input(run);
+    bool is_whole = cli_task_follow(&run->cli, id, run->pipe, &task, &json) == HIVE_EXIT_OK;
+    if (may_warn && !has_warned) /* the writer may have been slow */
+        warn_of_input(run);
     if (!json) {
         cli_fail(HIVE_EXIT_FAILED, "%s was accepted, but its result is not known: see 'hive tasks %s'", id,
                  id);
-        return EXIT_NO_RESULT;
+        return CLI_NO_RESULT;
     }
     bool is_service = task.is_service;
     int exit_status = is_service ? HIVE_EXIT_OK : exit_status_of(&task);
     if (exit_status == HIVE_EXIT_OK && !is_whole) /* "hive run -w -- backup >file" */
-        exit_status = EXIT_NO_RESULT;
+        exit_status = CLI_NO_RESULT;
     if (is_service) { /* it has no output, so its id is printed, as without --wait */
         cJSON_Delete(json);
         if (!run->cli.json)
@@ -86,6 +101,39 @@ static bool has_field(const char *body, const char *name)
     return is_there;
 }
 
+/* Why the request cannot have --pipe, or NULL. */
+static const char *check_pipe(const struct run *run, const cJSON *json, const cJSON *program)
+{
+    const char *restart = "never";
+    hive_json_string(json, "restart", &restart, NULL);
+    if (!cJSON_IsObject(program))
+        return "--pipe needs a program";
+    if (hive_json_has(json, "replicas") || hive_json_has(json, "schedule") || strcmp(restart, "never") != 0)
+        return "--pipe can pass the input on only once: it cannot be combined with --replicas, --restart or "
+               "--schedule";
+    if (cJSON_IsTrue(hive_json_find(program, "tty")))
+        return "--pipe and --tty cannot be combined: a terminal mixes output and errors";
+    return run->cli.json ? "--pipe and --json cannot be combined: the output is the program's" : NULL;
+}
+
+/* Takes the body of the request, and returns the new one, or NULL with a message. */
+static char *add_pipe(const struct run *run, char *body)
+{
+    cJSON *json = hive_json_parse_object(body, strlen(body), NULL);
+    cJSON *program =
+        cJSON_GetObjectItemCaseSensitive(json, hive_json_has(json, "exec") ? "exec" : "container");
+    const char *wrong = check_pipe(run, json, program);
+    free(body);
+    if (wrong) {
+        cli_fail(HIVE_EXIT_USAGE, "%s", wrong);
+        cJSON_Delete(json);
+        return NULL;
+    }
+    cJSON_DeleteItemFromObjectCaseSensitive(program, "pipe");
+    cJSON_AddTrueToObject(program, "pipe");
+    return hive_json_print_and_delete(json);
+}
+
 int cli_run(const struct hive_command *command, int argc, char **argv)
 {
     struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", RUN_DEFAULTS};
@@ -98,6 +146,9 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
     }
     enum hive_exit result = HIVE_EXIT_USAGE;
     char *body = run.file ? cli_program_read_body(&run, 0) : cli_program_build_body(&run, 0, NULL);
+    run.wait |= run.pipe;
+    if (body && run.pipe)
+        body = add_pipe(&run, body);
     if (body && run.wait && has_field(body, "schedule"))
         hive_error_set(
             &error, -EINVAL,
@@ -125,10 +176,12 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
         }
     }
     run.cli.is_patient = true;
-    exit_status = result == HIVE_EXIT_OK && run.wait ? wait_for_program(&run, id) : (int)result;
+    exit_status = result == HIVE_EXIT_OK && run.wait
+                      ? wait_for_program(&run, id, !has_field(body, "replicas"))
+                      : (int)result;
     /* A service has no exit code that could be confused with the own one. */
     if (run.wait && result != HIVE_EXIT_OK && result != HIVE_EXIT_USAGE && !has_field(body, "replicas"))
-        exit_status = EXIT_NO_RESULT;
+        exit_status = CLI_NO_RESULT;
     free(body);
     cli_program_finish(&run);
     cli_end(&run.cli);

@@ -7,6 +7,8 @@
 #include "hive/limits.h"
 #include "internal/task.h"
 
+#define CLI_NO_RESULT 125 /* of 'run --wait': no program should use it, as with docker and timeout(1) */
+
 /* It has succeeded, and waits for its next run (--restart always). False for instances, which should not
  * end. */
 bool cli_task_is_due_again(const struct hive_task *task);
@@ -25,7 +27,8 @@ bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BY
 /* Waits for the end of the task, and prints its output unless --json was given. INCOMPLETE: the drone has
  * dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state, for the caller
  * to release, also if the output could not be read. */
-enum hive_exit cli_task_follow(const struct cli *cli, const char *id, struct hive_task *task, cJSON **json);
+enum hive_exit cli_task_follow(const struct cli *cli, const char *id, bool with_input, struct hive_task *task,
+                               cJSON **json);
 
 /* All tasks that have not ended, as GET /tasks lists them, for the caller to delete. NULL: see
  * `*exit_status`. Prints errors. */

@@ -128,7 +128,8 @@ const struct hive_command cli_verbs[] = {
          "restart, the output is that of the last attempt.\n\nWith --json, each part of the output "
          "is an object in a line of its own, with the number of the attempt and of the first byte.",
      .arguments_min = 1, .arguments_max = 1,
-     .examples = "hive logs -f -n 20 web\n    The last 20 lines, and then new ones until the task ends\n"},
+     .examples = "hive logs -f -n 20 web\n    The last 20 lines, and then new ones until the task ends\n"
+                 "hive logs --all -f web\n    All instances of a service, also those of later updates\n"},
     {VERB(members), .summary = "List, add, promote or remove queens, or transfer leadership",
      .synopsis = "[add ADDRESS | promote ID | remove ID | transfer [ID] | init]",
      .description =
@@ -222,6 +223,13 @@ const struct hive_command cli_verbs[] = {
                     "that are not ready or not reachable are stopped first. With --data, the last ones are "
                     "stopped, and their data is kept.",
      .arguments_min = 2, .arguments_max = 2, .examples = "hive scale web 5\n    Run five instances\n"},
+    {VERB(services), .completion = "service -",
+     .summary = "List the addresses of the ready instances of services", .synopsis = "[ID|NAME]",
+     .description = "Prints a row for each port of a service. An instance is ready if it runs, has passed "
+                    "its health check, and is not being stopped.\n\nTraefik and Prometheus can poll the same "
+                    "list from any queen, at /services/traefik and /services/prometheus.",
+     .arguments_max = 1,
+     .examples = "hive services --port metrics --format prometheus\n    Targets for Prometheus\n"},
     {VERB(snapshot), .known_as = "backup restore",
      .summary = "Save or verify a backup of the cluster's state", .synopsis = "save|verify FILE",
      .description =

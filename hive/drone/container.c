@@ -257,14 +257,15 @@ static int write_script(const char *script, const char *container, const char *d
     return write_and_delete(command, directory, file);
 }
 
-static int write_scripts(const char *engine, const char *container, const char *directory)
+static int write_scripts(const char *engine, const char *container, bool has_tty, const char *directory)
 {
-    /* "ENGINE stop" would have a grace period of its own, and succeeds before the container has started. */
+    /* "ENGINE stop" would have a grace period of its own, and succeeds before the container has started. With
+     * a terminal, docker's client passes no signal on. */
     char *stop =
         hive_format("signal=$(%s container inspect --format '{{.Config.StopSignal}}' \"$0\") || exit; "
-                    "case $signal in '' | 15 | SIGTERM) exit 1;; esac; "
+                    "case $signal in '' | 15 | SIGTERM) %s;; esac; "
                     "exec %s kill --signal \"$signal\" \"$0\"",
-                    engine, engine);
+                    engine, has_tty ? "signal=TERM" : "exit 1", engine);
     /* Docker's daemon may be restarting, and can keep its containers then. By itself, "podman rm" waits for
      * 10 s before it kills, and docker has no option for that. */
     char *remove = hive_format("for second in 1 2 3 4 5 6 7 8; do %s version && break; sleep 1; done; "
@@ -292,6 +293,11 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     add_words(argv, engine);
     add_word(argv, "run");
     add_word(argv, "--rm");
+    bool has_tty = cJSON_IsTrue(hive_json_find(spec, "tty"));
+    if (has_tty)
+        add_word(argv, "--tty");
+    if (cJSON_IsTrue(hive_json_find(spec, "pipe")))
+        add_word(argv, "--interactive");
     /* Else the engine keeps a copy of the output, without a limit. */
     add_option(argv, "--log-driver", "none");
     add_option(argv, "--name", name);
@@ -328,7 +334,7 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     }
 
     int result = write_environment(cJSON_GetObjectItemCaseSensitive(spec, "env"), data != NULL, directory);
-    int scripts_result = write_scripts(engine, name, directory);
+    int scripts_result = write_scripts(engine, name, has_tty, directory);
     int exec_result = write_and_delete(exec, directory, "spec");
     free(name);
     free(env_path);

@@ -336,15 +336,14 @@ enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32
     return state || !drone->exec || !hive_is_name(id) ? state : exec_read_end(drone->exec, id, attempt);
 }
 
-int drone_read_output(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
-                      uint64_t *offset, size_t most, struct hive_buffer *data, uint64_t *end)
+char *drone_task_directory(struct drone *drone, const char *cluster, const char *id, uint32_t attempt)
 {
-    if (!drone->exec)
-        return -ENOENT;
+    if (!drone->exec || !hive_is_name(id))
+        return NULL;
     /* The drone may not have received the task yet, and have one with the same id from an earlier cluster. */
     char *owner = exec_read_cluster(drone->exec, id, attempt);
     bool is_other = *cluster ? *owner && strcmp(owner, cluster) != 0
                              : registration_is_other_cluster(drone->registration, owner);
     free(owner);
-    return is_other ? -ENOENT : exec_read_output(drone->exec, id, attempt, offset, most, data, end);
+    return is_other ? NULL : exec_task_directory(drone->exec, id, attempt);
 }

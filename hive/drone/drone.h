@@ -104,9 +104,8 @@ void drone_find_task(struct drone *drone, const char *cluster, const char *id, u
 /* See task_runner_state. A program's end is known for as long as its output is kept. */
 enum fsm_task_state drone_task_state(struct drone *drone, const char *id, uint32_t attempt);
 
-/* See exec_read_output. -ENOENT also if this drone runs no programs, or the task is not of `cluster` (empty:
- * the drone's own). */
-int drone_read_output(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,
-                      uint64_t *offset, size_t most, struct hive_buffer *data, uint64_t *end);
+/* See exec_task_directory. NULL if this drone runs no programs, or the task is not of `cluster` (empty: the
+ * drone's own). */
+char *drone_task_directory(struct drone *drone, const char *cluster, const char *id, uint32_t attempt);
 
 #endif

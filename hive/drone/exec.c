@@ -295,11 +295,7 @@ enum fsm_task_state exec_read_end(struct exec *exec, const char *id, uint32_t at
     return has_ended ? status.state : 0;
 }
 
-int exec_read_output(struct exec *exec, const char *id, uint32_t attempt, uint64_t *offset, size_t most,
-                     struct hive_buffer *data, uint64_t *end)
+char *exec_task_directory(const struct exec *exec, const char *id, uint32_t attempt)
 {
-    char *directory = task_directory_path(exec->directory, id, attempt);
-    int result = task_output_read(directory, offset, most, data, end);
-    free(directory);
-    return result;
+    return task_directory_path(exec->directory, id, attempt);
 }

@@ -56,8 +56,7 @@ void exec_problems(const struct exec *exec, struct machine_problems *problems);
 char *exec_read_cluster(struct exec *exec, const char *id, uint32_t attempt);
 /* The state in which a task has ended, according to its directory; 0: none. */
 enum fsm_task_state exec_read_end(struct exec *exec, const char *id, uint32_t attempt);
-/* Reads the output of a task: see task_output_read. -ENOENT: its directory is gone. */
-int exec_read_output(struct exec *exec, const char *id, uint32_t attempt, uint64_t *offset, size_t most,
-                     struct hive_buffer *data, uint64_t *end);
+/* The path of a task's directory, which may not exist. Owned by the caller. */
+char *exec_task_directory(const struct exec *exec, const char *id, uint32_t attempt);
 
 #endif

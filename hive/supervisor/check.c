@@ -110,7 +110,7 @@ static _Noreturn void become_command(const struct launch *launch, int output)
     spec.files = NULL; /* the program may have changed them */
     checker.spec = &spec;
     checker.is_container = false;
-    enum start_step step = launch_become(&checker, output);
+    enum start_step step = launch_become(&checker, (int[]){-1, output, -1});
     dprintf(output, "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
             strerror(errno));
     _exit(NOT_FOUND);

@@ -259,6 +259,16 @@ static int read_files(const cJSON *json, struct exec_spec *spec, struct hive_err
     return hive_task_files_check(spec->files, error);
 }
 
+static int read_streams(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+{
+    if (hive_json_bool(json, "tty", &spec->has_tty, error) == -EINVAL ||
+        hive_json_bool(json, "pipe", &spec->is_piped, error) == -EINVAL)
+        return -EINVAL;
+    return spec->has_tty && spec->is_piped
+               ? hive_error_set(error, -EINVAL, "give only one of \"tty\" and \"pipe\"")
+               : 0;
+}
+
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
     static const char *const known[] = {"argv", "env", "cwd", "user", EXEC_SPEC_SHARED_FIELDS, NULL};
@@ -271,7 +281,8 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
         read_seconds(json, "timeout_s", 0.001, &spec->timeout_ms, error) ||
         read_seconds(json, "grace_s", 0, &spec->grace_ms, error) ||
         read_words(json, "ports", "_", HIVE_TASK_PORTS_BYTES / 2, &spec->ports, error) == -EINVAL ||
-        read_needs(json, spec, error) || read_check(json, spec, error) || check_policy(json, spec, error))
+        read_streams(json, spec, error) || read_needs(json, spec, error) || read_check(json, spec, error) ||
+        check_policy(json, spec, error))
         return -EINVAL;
     if (cJSON_GetArraySize(spec->ports) > PORTS_MAX)
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);

@@ -19,7 +19,7 @@
 #define EXEC_SPEC_SHARED_FIELDS                                                                              \
     "timeout_s", "grace_s", "ports", "publish", "cpus", "memory_mb", "labels", "placement", "check",         \
         "check_http", "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data",      \
-        "lost_after_s", "files"
+        "lost_after_s", "tty", "pipe", "files"
 
 /* The variable with the path of a lasting directory. */
 #define EXEC_SPEC_DATA "HIVE_DATA"
@@ -55,6 +55,8 @@ struct exec_spec {
     /* For its own directory (internal/task_files.h); or NULL. */
     const cJSON *files;
     struct check_spec check;
+    /* Its output is a terminal; or a client sends its input, and its errors are kept apart. */
+    bool has_tty, is_piped;
     /* Reserved on the drone, and the program's limits if the drone can set any; 0: none. */
     int64_t cpus_milli, memory_mb;
 };

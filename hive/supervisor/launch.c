@@ -67,10 +67,11 @@ static int become_user(const struct launch *launch)
         return -1;
     if (user->pw_uid == geteuid())
         return 0;
-    struct stat output;
-    if (fstat(STDOUT_FILENO, &output) == 0 && S_ISFIFO(output.st_mode) &&
-        fchown(STDOUT_FILENO, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
-        return -1;
+    struct stat stream;
+    for (int i = STDIN_FILENO; i <= STDERR_FILENO; i++)
+        if (fstat(i, &stream) == 0 && (S_ISFIFO(stream.st_mode) || isatty(i)) &&
+            fchown(i, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
+            return -1;
     if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
@@ -101,16 +102,18 @@ static bool write_files(const struct launch *launch)
     return !errno;
 }
 
-enum start_step launch_become(const struct launch *launch, int output)
+enum start_step launch_become(const struct launch *launch, const int streams[3])
 {
     const struct exec_spec *spec = launch->spec;
     const cJSON *variable;
     struct rlimit limit;
-    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    int input = streams[STDIN_FILENO] >= 0 ? streams[STDIN_FILENO] : open("/dev/null", O_RDONLY | O_CLOEXEC);
+    int output = streams[STDOUT_FILENO],
+        errors = streams[STDERR_FILENO] >= 0 ? streams[STDERR_FILENO] : output;
     cgroup_enter(launch->group);
     setsid();
-    if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
-        dup2(output, STDERR_FILENO) < 0)
+    if (input < 0 || dup2(input, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
+        dup2(errors, STDERR_FILENO) < 0)
         return STEP_RUN;
     if (chdir(launch->work) < 0)
         return STEP_CWD;
@@ -121,6 +124,8 @@ enum start_step launch_become(const struct launch *launch, int output)
         setrlimit(RLIMIT_NOFILE, &limit);
     }
     unsetenv("HIVE_TOKEN");
+    if (spec->has_tty)
+        setenv("PAGER", "cat", 1);      /* nobody can press a key */
     setenv("PYTHONUNBUFFERED", "1", 0); /* else 'hive logs' has nothing for long, and a stop loses the rest */
     if (spec->user && become_user(launch) < 0)
         return STEP_USER;
@@ -175,27 +180,29 @@ void launch_fail(struct task_status *status, uint32_t exit_code, const char *wha
              code ? strerror(code) : "there is no such user", hint);
 }
 
-pid_t launch_program(const struct launch *launch, int *reader, struct task_status *status)
+pid_t launch_program(const struct launch *launch, const int streams[3], struct task_status *status)
 {
     const struct exec_spec *spec = launch->spec;
     struct {
         enum start_step step;
         int code;
     } failed = {0};
-    int output[2], failure[2];
-    if (pipe2(output, O_CLOEXEC) < 0 || pipe2(failure, O_CLOEXEC) < 0) {
+    int failure[2];
+    if (pipe2(failure, O_CLOEXEC) < 0) {
         launch_fail(status, FSM_NO_EXIT_CODE, "run", spec->argv[0], errno, "");
         return 0;
     }
     pid_t program = fork();
     if (program == 0) {
-        failed.step = launch_become(launch, output[1]);
+        failed.step = launch_become(launch, streams);
         failed.code = errno;
         _exit(write(failure[1], &failed, sizeof failed) == sizeof failed ? 127 : 126);
     }
     if (program < 0)
         failed.code = errno;
-    close(output[1]);
+    for (int i = STDIN_FILENO; i <= STDERR_FILENO; i++)
+        if (streams[i] >= 0)
+            close(streams[i]);
     close(failure[1]);
     if (program < 0 || read(failure[0], &failed, sizeof failed) == sizeof failed) {
         if (program > 0)
@@ -213,13 +220,10 @@ pid_t launch_program(const struct launch *launch, int *reader, struct task_statu
         else /* the same codes as in a shell */
             launch_fail(status, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
                         failed.code == ENOENT ? explain_missing(spec, failed.step) : "");
-        close(output[0]);
         close(failure[0]);
         return 0;
     }
     close(failure[0]);
-    fcntl(output[0], F_SETFL, O_NONBLOCK);
-    *reader = output[0];
     return program;
 }
 

@@ -23,12 +23,12 @@ struct launch {
 enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA, STEP_FILES };
 
 /* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
- * errno. */
-enum start_step launch_become(const struct launch *launch, int output);
+ * errno. Of its standard streams, -1 is an empty input, or errors that go to the output. */
+enum start_step launch_become(const struct launch *launch, const int streams[3]);
 
-/* Starts the program. Returns its pid, and the read end of its output, which does not block. 0: it does not
- * run, and the status says why. */
-pid_t launch_program(const struct launch *launch, int *reader, struct task_status *status);
+/* Starts the program, and closes its `streams`. Returns its pid. 0: it does not run, and the status says
+ * why. */
+pid_t launch_program(const struct launch *launch, const int streams[3], struct task_status *status);
 
 /* Sets the status of a program that was not started: "cannot WHAT NAME: ERRNO HINT". */
 void launch_fail(struct task_status *status, uint32_t exit_code, const char *what, const char *name, int code,

@@ -30,6 +30,7 @@
 #include "supervisor/engine.h"
 #include "supervisor/launch.h"
 #include "supervisor/ports.h"
+#include "supervisor/streams.h"
 #include "supervisor/terms.h"
 
 #define CHECK_MS      1000 /* how often to check that the drone is there */
@@ -39,8 +40,7 @@
 /* After the end of the program, for filters of its output such as "exec > >(tee log)". */
 #define LINGER_MS 1000
 
-#define READ_BYTES (64 * 1024)
-#define NO_ENGINE  125 /* what the client of a container engine returns if the engine has failed */
+#define NO_ENGINE 125 /* what the client of a container engine returns if the engine has failed */
 
 /* Why the task is being stopped. */
 enum reason {
@@ -49,6 +49,7 @@ enum reason {
     REASON_TIMEOUT,
     REASON_UNHEALTHY,
     REASON_NEVER_READY,
+    REASON_INPUT_CUT,
     REASON_STOPPED,
     REASON_DRONE_STOPPED,
     REASON_DRONE_GONE
@@ -67,9 +68,7 @@ struct supervisor {
     int engine_stop;       /* see engine_begin_stop; -1: none is under way */
     char *group;           /* its control group, or NULL */
     struct task_status status;
-    struct task_output output;
-    int output_error; /* a negative errno: output was lost */
-    int pipe;         /* the program's output; -1: closed */
+    struct streams streams;
     int signals;
     pid_t program; /* 0: it has ended, with this status: */
     int wait_status;
@@ -196,35 +195,20 @@ static bool reap(struct supervisor *supervisor)
 
 /* ---- while it runs ---- */
 
-/* Copies what the program has written. */
-static void copy_output(struct supervisor *supervisor)
-{
-    char data[READ_BYTES];
-    ssize_t bytes = read(supervisor->pipe, data, sizeof data);
-    if (bytes > 0) {
-        int result = task_output_write(&supervisor->output, data, (size_t)bytes);
-        if (result)
-            supervisor->output_error = result; /* the program goes on: only its output is lost */
-    } else if (bytes == 0 || (errno != EAGAIN && errno != EINTR)) {
-        close(supervisor->pipe);
-        supervisor->pipe = -1;
-    }
-}
-
 /* The output is copied meanwhile: the engine does not finish while it waits to write some. */
 static void remove_container(struct supervisor *supervisor)
 {
     if (supervisor->is_removed)
         return;
     supervisor->is_removed = true;
-    struct pollfd events[] = {{.fd = engine_begin_removal(supervisor->directory), .events = POLLIN},
-                              {.events = POLLIN}};
+    struct pollfd events[1 + STREAMS] = {
+        {.fd = engine_begin_removal(supervisor->directory), .events = POLLIN}};
     if (events[0].fd < 0)
         return;
     while (!events[0].revents) {
-        events[1].fd = supervisor->pipe;
-        if (poll(events, 2, -1) > 0 && events[1].revents)
-            copy_output(supervisor);
+        streams_prepare(&supervisor->streams, false, events + 1);
+        if (poll(events, 1 + STREAMS, -1) > 0)
+            streams_copy(&supervisor->streams, events + 1);
     }
     close(events[0].fd);
 }
@@ -305,7 +289,7 @@ static void report_ending(struct supervisor *supervisor)
 static void linger(struct supervisor *supervisor, int64_t now_ms)
 {
     int64_t stop_ms = now_ms + LINGER_MS;
-    if (stop_ms < supervisor->stop_ms)
+    if (stop_ms < supervisor->stop_ms || supervisor->streams.is_held) /* a filter may wait for the client */
         supervisor->stop_ms = stop_ms;
 }
 
@@ -341,6 +325,8 @@ static void supervise(struct supervisor *supervisor)
             linger(supervisor, now_ms);
         if (now_ms >= supervisor->stop_ms)
             stop_task(supervisor, REASON_TIMEOUT, supervisor->spec.grace_ms);
+        if (supervisor->reason == REASON_NONE && streams_is_input_cut(&supervisor->streams))
+            stop_task(supervisor, REASON_INPUT_CUT, supervisor->spec.grace_ms);
         if (now_ms >= supervisor->check_ms)
             check_drone(supervisor, now_ms);
         if (supervisor->reason != REASON_NONE || !supervisor->program)
@@ -362,25 +348,23 @@ static void supervise(struct supervisor *supervisor)
             due_ms = supervisor->kill_ms;
         if (supervisor->check.due_ms < due_ms)
             due_ms = supervisor->check.due_ms;
-        struct pollfd events[] = {{.fd = supervisor->signals, .events = POLLIN},
-                                  {.fd = supervisor->pipe, .events = POLLIN},
-                                  {.fd = supervisor->check.pipe, .events = POLLIN},
-                                  {.fd = supervisor->engine_stop, .events = POLLIN}};
+        struct pollfd events[3 + STREAMS] = {{.fd = supervisor->signals, .events = POLLIN},
+                                             {.fd = supervisor->check.pipe, .events = POLLIN},
+                                             {.fd = supervisor->engine_stop, .events = POLLIN}};
+        int64_t streams_ms = streams_prepare(&supervisor->streams, true, events + 3);
+        if (streams_ms < due_ms)
+            due_ms = streams_ms;
         now_ms = hive_clock_monotonic_ms();
         poll(events, sizeof events / sizeof *events, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
         if (events[0].revents)
             take_signal(supervisor);
+        streams_copy(&supervisor->streams, events + 3);
         if (events[1].revents)
-            copy_output(supervisor);
-        if (events[2].revents)
             check_read(&supervisor->check);
-        if (events[3].revents)
+        if (events[2].revents)
             take_engine_stop(supervisor);
     }
-    for (struct pollfd rest = {.fd = supervisor->pipe, .events = POLLIN};
-         supervisor->pipe >= 0 && poll(&rest, 1, 0) > 0;)
-        copy_output(supervisor);
-    task_output_end(&supervisor->output);
+    streams_drain(&supervisor->streams);
 }
 
 /* ---- the end ---- */
@@ -435,6 +419,11 @@ static void describe_end(struct supervisor *supervisor)
                  "stopped because its health check failed for %g s (--start-timeout): %s",
                  (double)supervisor->spec.check.start_timeout_ms / 1000, supervisor->check.failure);
         break;
+    case REASON_INPUT_CUT:
+        status->state = FSM_TASK_FAILED;
+        snprintf(detail, sizeof detail,
+                 "stopped because no 'hive run --pipe' has sent the rest of its input");
+        break;
     case REASON_STOPPED:
         status->state = FSM_TASK_STOPPED;
         break;
@@ -447,9 +436,9 @@ static void describe_end(struct supervisor *supervisor)
         break;
     }
     snprintf(status->detail, sizeof status->detail, "%s%s%s%s", detail,
-             *detail && supervisor->output_error ? "; " : "",
-             supervisor->output_error ? FSM_OUTPUT_LOST ": " : "",
-             supervisor->output_error ? strerror(-supervisor->output_error) : "");
+             *detail && supervisor->streams.error ? "; " : "",
+             supervisor->streams.error ? FSM_OUTPUT_LOST ": " : "",
+             supervisor->streams.error ? strerror(-supervisor->streams.error) : "");
 }
 
 char *supervisor_mark(struct hive_process supervisor)
@@ -517,8 +506,19 @@ static int begin_or_resume(struct supervisor *supervisor)
              *restarts.detail ? restarts.detail : "exit code 0");
     memcpy(status->ports, restarts.ports, sizeof status->ports);
     ports_reserve(status->ports);
-    task_output_resume(&supervisor->output);
+    streams_resume(&supervisor->streams);
     return 0;
+}
+
+static void start_program(struct supervisor *supervisor)
+{
+    int streams[STREAMS];
+    int result = streams_open(&supervisor->streams, &supervisor->spec, supervisor->is_container, streams);
+    if (result)
+        launch_fail(&supervisor->status, FSM_NO_EXIT_CODE, "open the standard streams of",
+                    supervisor->spec.argv[0], -result, "");
+    else
+        supervisor->program = launch_program(&supervisor->launch, streams, &supervisor->status);
 }
 
 /* Returns 0, or a negative errno if the program was not started because its directory or status cannot be
@@ -551,7 +551,7 @@ static int run(struct supervisor *supervisor, mode_t mask)
         launch_fail(&supervisor->status, FSM_NO_EXIT_CODE, "choose ports for", supervisor->spec.argv[0],
                     -chosen, "");
     else
-        supervisor->program = launch_program(&supervisor->launch, &supervisor->pipe, &supervisor->status);
+        start_program(supervisor);
     bool is_running = supervisor->program != 0;
     if (is_running) {
         record_session(supervisor);
@@ -625,12 +625,11 @@ int supervisor_main(const char *directory)
     struct supervisor supervisor = {
         .directory = directory,
         .status = {.supervisor = hive_process_of(getpid()), .exit_code = FSM_NO_EXIT_CODE},
-        .output = {.directory = directory, .most = HIVE_TASK_OUTPUT_BYTES, .file = -1},
-        .pipe = -1,
         .engine_stop = -1,
         .check.pipe = -1,
         .signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK),
     };
+    streams_init(&supervisor.streams, directory);
     /* Without a valid specification there is nothing to report to: the directory is gone, or not the
      * drone's. */
     int result = exec_spec_load(directory, "spec", &supervisor.document, &supervisor.spec), started = 0;
@@ -645,6 +644,7 @@ int supervisor_main(const char *directory)
         started = run(&supervisor, mask);
     else if (lacks_room(claimed))
         started = claimed;
+    streams_finish(&supervisor.streams);
     exec_spec_finish(&supervisor.spec);
     free(supervisor.data);
     cJSON_Delete(supervisor.document);

@@ -203,6 +203,11 @@ int task_status_read(const char *directory, struct task_status *status, struct h
 
 /* ---- output ---- */
 
+char *task_errors_directory(const char *directory)
+{
+    return hive_format("%s/errors", directory);
+}
+
 static char *output_path(const char *directory, uint64_t start)
 {
     return hive_format("%s/" OUTPUT_PREFIX "%" PRIu64, directory, start);
@@ -360,11 +365,19 @@ static void drop_file(uint64_t start, uint64_t bytes, void *context)
     free(path);
 }
 
-void task_output_drop(const char *directory)
+static void drop_files(const char *directory)
 {
     struct search found = {0};
     each_output(directory, search, &found);
     each_output(directory, drop_file, &(struct drop){directory, found.end});
+}
+
+void task_output_drop(const char *directory)
+{
+    char *errors = task_errors_directory(directory);
+    drop_files(directory);
+    drop_files(errors);
+    free(errors);
 }
 
 static void add_size(uint64_t start, uint64_t bytes, void *context)
@@ -376,6 +389,9 @@ static void add_size(uint64_t start, uint64_t bytes, void *context)
 uint64_t task_output_size(const char *directory)
 {
     uint64_t bytes = 0;
+    char *errors = task_errors_directory(directory);
     each_output(directory, add_size, &bytes);
+    each_output(errors, add_size, &bytes);
+    free(errors);
     return bytes;
 }

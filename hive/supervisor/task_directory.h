@@ -12,6 +12,7 @@
  *     session       the name of the program's session
  *     status        how far it has come: struct task_status
  *     output-N      standard output and error, from byte N on; the last two of these files are kept
+ *     errors/       with "pipe": the output-N of standard error; see also attachment.h
  *     work/         the program's working directory, unless it has another one. Removed at its end
  *
  * Thread-safe, as long as each directory has one writer. */
@@ -77,6 +78,9 @@ int task_directory_claim(const char *directory);
 
 /* Removes what an ended supervisor has recorded, except for the output, so that another one can begin. */
 void task_directory_reset(const char *directory);
+
+/* The directory whose output is the standard error, if that is kept apart. Owned by the caller. */
+char *task_errors_directory(const char *directory);
 
 /* Appends to the output. Starts a new file after `most` bytes, and removes the last but one. */
 struct task_output {

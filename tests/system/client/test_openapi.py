@@ -279,8 +279,17 @@ def tasks(api, cluster, queen):
     api.call(queen, "GET", f"/tasks/{running}?consistency=stale")
     api.call(on, "GET", f"/tasks/{running}?attempt=1")
     await_(lambda: api.call(on, "GET", f"/tasks/{running}/output?attempt=1&from=0").json()["next"] > 6, "there is output")
+    api.call(on, "POST", f"/tasks/{running}/input?attempt=1", {"from": 0, "input": "/w==", "input_encoding": "base64"})
+    api.call(on, "POST", f"/tasks/{running}/input", {"from": 1, "input": ""}, status=409)
+    api.call(on, "POST", f"/tasks/{running}/input", {"sealed": "c29tZXRoaW5n"}, status=400)
+    piped = api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["true"], "pipe": True}}).json()["id"]
+    await_(lambda: api.call(queen, "GET", f"/tasks/{piped}").json()["state"] == "succeeded", "it has ended")
+    api.call(on, "GET", f"/tasks/{piped}/output?stderr=1&hold=1")
     api.call(queen, "POST", f"/tasks/{running}/restart")
     service = api.call(queen, "POST", "/submit_task", {"exec": program, "replicas": 1}).json()["id"]
+    await_(lambda: api.call(queen, "GET", "/services/prometheus").json(), "an instance is ready")
+    api.call(queen, "GET", "/services/traefik?port=http")
+    api.call(queen, "GET", f"/services?name={service}")
     api.call(queen, "POST", f"/tasks/{service}/update", {"exec": {"argv": ["sleep", "1000"]}})
     api.call(queen, "POST", f"/tasks/{text}/update", {"container": container}, status=409)
     api.call(queen, "POST", f"/tasks/{service}/rollback", {"revision": 1})

@@ -8,7 +8,7 @@ import subprocess
 import time
 
 import pytest
-from cluster import TOKEN, await_, hive
+from cluster import HIVE, TOKEN, await_, hive
 from containers import BUSYBOX, ENGINE_ARGS, import_image, needs_podman, open_engine
 from processes import is_alive
 
@@ -55,6 +55,15 @@ def test_a_container_runs_like_a_program(cluster, engine, tmp_path):
                   "head -c 60000000 /dev/zero | tail; exit $?")  # fmt: skip
     assert killed.returncode == 137 and b"perhaps because it was out of memory" in killed.stderr, killed
     assert containers(engine) == []
+
+
+def test_a_container_can_have_input_or_a_terminal(cluster):
+    command = [HIVE, "run", f"--connect={cluster.queens[0].address}", "--pipe", "--image", "box", "sh"]
+    piped = subprocess.run(command, input=b"echo out; echo oops >&2", env={**os.environ, "HIVE_TOKEN": TOKEN},
+                           capture_output=True, check=True)
+    assert piped.stdout == b"out\n" and b"oops\n" in piped.stderr
+    result = verb(cluster, "run", "--wait", "--tty", "--image", "box", "--", "sh", "-c", "test -t 1 && echo terminal")
+    assert (result.returncode, result.stdout.split()) == (0, [b"terminal"])
 
 
 @pytest.mark.parametrize("variable", ["A=x\r", "A=x\ny", "#B=1", " C=2"])

@@ -29,18 +29,6 @@ def test_the_output_of_python_can_be_read_while_it_runs(start_cluster, monkeypat
     await_(lambda: verb(made, "logs", "ticker").stdout == b"tick\n", "the output is there")
 
 
-def test_run_fails_if_a_part_of_the_output_is_lost(cluster):
-    """The drone keeps the last 8 MiB, and this reader is slower than the program."""
-    command = [HIVE, "run", "--wait", "--name", "flood", "--", "head", "-c", "20000000", "/dev/zero"]
-    clean = {k: v for k, v in os.environ.items() if not k.startswith("HIVE_")}
-    variables = {**clean, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TOKEN": TOKEN}
-    with subprocess.Popen(command, env=variables, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as reader:
-        await_(lambda: b"succeeded" in verb(cluster, "tasks", "flood").stdout, "it has ended")
-        output, errors = reader.communicate(timeout=PATIENCE_S)
-    assert reader.returncode == 125 and len(output) < 20000000 and b"bytes are missing" in errors
-    assert verb(cluster, "logs", "flood").returncode == 0
-
-
 def test_run_gets_the_output_from_a_drone_that_is_restarted(cluster):
     command = [HIVE, "run", "--wait", "--name", "long", "--", "head", "-c", "1000000", "/dev/zero"]
     clean = {k: v for k, v in os.environ.items() if not k.startswith("HIVE_")}

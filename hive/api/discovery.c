@@ -1,0 +1,191 @@
+/* GET /services: the addresses of the ready instances. The formats of Traefik's HTTP provider and of
+ * Prometheus's HTTP discovery are made from the same document. */
+#include "api/answer.h"
+#include "api/routes.h"
+#include "api/task_fields.h"
+#include "hive/address.h"
+#include "hive/memory.h"
+
+struct listing {
+    const struct fsm *fsm;
+    const char *name, *port; /* NULL: all */
+    cJSON *services;
+    cJSON *ports; /* of the last service */
+};
+
+static cJSON *field(const cJSON *object, const char *name)
+{
+    return cJSON_GetObjectItemCaseSensitive(object, name);
+}
+
+static const char *text_of(const cJSON *object, const char *name)
+{
+    return cJSON_GetStringValue(field(object, name));
+}
+
+/* Both return the member, which is added if it is missing. */
+static cJSON *object_in(cJSON *object, const char *name)
+{
+    cJSON *found = field(object, name);
+    return found ? found : cJSON_AddObjectToObject(object, name);
+}
+
+static cJSON *array_in(cJSON *object, const char *name)
+{
+    cJSON *found = field(object, name);
+    return found ? found : cJSON_AddArrayToObject(object, name);
+}
+
+static cJSON *append_object(cJSON *array)
+{
+    cJSON *object = cJSON_CreateObject();
+    cJSON_AddItemToArray(array, object);
+    return object;
+}
+
+static bool matches(const char *wanted, const char *name)
+{
+    return !wanted || strcmp(wanted, name) == 0;
+}
+
+static bool add_instance(const struct fsm_task *task, void *context)
+{
+    const struct listing *listing = context;
+    struct hive_address address;
+    char id[HIVE_ID_BYTES], text[HIVE_ADDRESS_BYTES];
+    if (!fsm_task_is_ready(task) || hive_address_parse(task->drone, &address, NULL))
+        return true;
+    fsm_task_id(task->number, id);
+    cJSON *ports = task_fields_ports(task->ports);
+    for (const cJSON *port = ports->child; port; port = port->next) {
+        if (!matches(listing->port, port->string))
+            continue;
+        address.port = (uint16_t)port->valueint;
+        hive_address_format(&address, text);
+        cJSON *endpoint = append_object(array_in(listing->ports, port->string));
+        cJSON_AddStringToObject(endpoint, "address", text);
+        cJSON_AddStringToObject(endpoint, "task", id);
+    }
+    cJSON_Delete(ports);
+    return true;
+}
+
+static bool add_service(const struct fsm_task *task, void *context)
+{
+    struct listing *listing = context;
+    char id[HIVE_ID_BYTES];
+    if (task->state != FSM_TASK_SERVICE)
+        return true;
+    fsm_task_id(task->number, id);
+    if (!matches(listing->name, task->name) && !matches(listing->name, id))
+        return true;
+    cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
+    cJSON *service = append_object(listing->services);
+    const cJSON *port, *publish = field(spec, "publish");
+    cJSON_AddStringToObject(service, "id", id);
+    cJSON_AddStringToObject(service, "name", *task->name ? task->name : id);
+    cJSON_AddNumberToObject(service, "replicas", task->replicas);
+    cJSON_AddNumberToObject(service, "running", fsm_ready_instances(listing->fsm, task->number));
+    cJSON_AddItemToObject(service, "publish",
+                          cJSON_IsObject(publish) ? cJSON_Duplicate(publish, true) : cJSON_CreateObject());
+    listing->ports = cJSON_AddObjectToObject(service, "endpoints");
+    cJSON_ArrayForEach(port, field(spec, "ports")) {
+        if (cJSON_IsString(port) && matches(listing->port, port->valuestring))
+            array_in(listing->ports, port->valuestring);
+    }
+    fsm_task_each_instance(listing->fsm, task->number, add_instance, listing);
+    cJSON_Delete(spec);
+    return true;
+}
+
+/* Adds one port of a service to a document in another format. */
+typedef void convert_port(cJSON *document, const char *service, const cJSON *port);
+
+/* There are no routers: what is exposed is the user's decision. Traefik refuses empty sections. */
+static void add_for_traefik(cJSON *document, const char *service, const cJSON *port)
+{
+    char *name = hive_format("%s-%s", service, port->string);
+    cJSON *entry = object_in(object_in(object_in(document, "http"), "services"), name);
+    cJSON *servers = array_in(object_in(entry, "loadBalancer"), "servers");
+    for (const cJSON *endpoint = port->child; endpoint; endpoint = endpoint->next) {
+        char *url = hive_format("http://%s", text_of(endpoint, "address"));
+        cJSON_AddStringToObject(append_object(servers), "url", url);
+        free(url);
+    }
+    free(name);
+}
+
+static void add_for_prometheus(cJSON *document, const char *service, const cJSON *port)
+{
+    for (const cJSON *endpoint = port->child; endpoint; endpoint = endpoint->next) {
+        cJSON *group = append_object(document);
+        cJSON_AddItemToArray(array_in(group, "targets"), cJSON_CreateString(text_of(endpoint, "address")));
+        cJSON *labels = object_in(group, "labels");
+        cJSON_AddStringToObject(labels, "service", service);
+        cJSON_AddStringToObject(labels, "__meta_hive_port", port->string);
+        cJSON_AddStringToObject(labels, "__meta_hive_task", text_of(endpoint, "task"));
+    }
+}
+
+/* Takes the empty `document`. Without `convert`, it gets Hive's own format. */
+static void reply(struct hive_request *request, const struct queen_answer *answer, cJSON *document,
+                  convert_port *convert)
+{
+    if (answer_unless_done(request, answer)) {
+        cJSON_Delete(document);
+        return;
+    }
+    struct listing listing = {.fsm = answer->fsm,
+                              .name = hive_request_query(request, "name"),
+                              .port = hive_request_query(request, "port"),
+                              .services = cJSON_CreateArray()};
+    fsm_task_each_unfinished(answer->fsm, add_service, &listing);
+    if (convert) {
+        for (const cJSON *service = listing.services->child; service; service = service->next)
+            for (const cJSON *port = field(service, "endpoints")->child; port; port = port->next)
+                convert(document, text_of(service, "name"), port);
+        cJSON_Delete(listing.services);
+    } else {
+        cJSON_AddItemToObject(document, "services", listing.services);
+    }
+    char *text = hive_json_print_and_delete(document);
+    hive_request_reply(request, 200, "application/json", text, strlen(text));
+    free(text);
+}
+
+static void on_list(const struct queen_answer *answer, void *request)
+{
+    reply(request, answer, cJSON_CreateObject(), NULL);
+}
+
+static void on_traefik(const struct queen_answer *answer, void *request)
+{
+    reply(request, answer, cJSON_CreateObject(), add_for_traefik);
+}
+
+static void on_prometheus(const struct queen_answer *answer, void *request)
+{
+    reply(request, answer, cJSON_CreateArray(), add_for_prometheus);
+}
+
+static void read_services(struct hive_request *request, const struct node *node, queen_done *done)
+{
+    bool stale;
+    if (!answer_if_drone(request, node) && answer_reads_stale(request, &stale))
+        answer_read(request, node, stale, done, request);
+}
+
+void handle_list_services(struct hive_request *request, void *context)
+{
+    read_services(request, context, on_list);
+}
+
+void handle_list_traefik_services(struct hive_request *request, void *context)
+{
+    read_services(request, context, on_traefik);
+}
+
+void handle_list_prometheus_targets(struct hive_request *request, void *context)
+{
+    read_services(request, context, on_prometheus);
+}

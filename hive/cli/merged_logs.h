@@ -1,0 +1,11 @@
+/* hive logs --all. Thread: main. */
+#ifndef CLI_MERGED_LOGS_H
+#define CLI_MERGED_LOGS_H
+
+#include "cli/cli.h"
+
+/* Prints the output of all instances of the service with this id, or that of any other program, with a label
+ * on each line. Of what each has written so far, only the last `lines` are printed; -1: all. */
+enum hive_exit cli_merge_logs(const struct cli *cli, const char *id, bool follow, int64_t lines);
+
+#endif
