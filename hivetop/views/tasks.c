@@ -218,7 +218,7 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
         if (task_style(tasks, task) == STYLE_NORMAL)
             snprintf(text, bytes, "%s", task->state_name);
         else
-            snprintf(text, bytes, "%s !", task->state_name);
+            snprintf(text, bytes, "%s !", task->state == TASK_SCHEDULED ? "failing" : task->state_name);
         return;
     case RESULT:
         task_result(task, word);

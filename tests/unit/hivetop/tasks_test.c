@@ -517,6 +517,8 @@ SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
         assert_int_equal(style_of(scene, "job"), cases[i].style);
         scene->ui.screen = UI_SCREEN_TASKS;
         snprintf(text, sizeof text, "%s %c ", cases[i].state, cases[i].style == STYLE_NORMAL ? ' ' : '!');
+        if (strstr(cases[i].fields, "last_run_state"))
+            snprintf(text, sizeof text, "failing ! ");
         assert_int_equal(style_of(scene, text), cases[i].style);
         press(scene, "\r");
         assert_int_equal(style_of(scene, cases[i].state), cases[i].style);
