@@ -49,7 +49,8 @@ def build_image(engine, name):
     import_image(engine, "busybox", ("sh", "env", "rm", "kill", "hostname", "sleep"))
     with tempfile.TemporaryDirectory() as directory, open(os.path.join(ROOT, "Dockerfile"), encoding="utf-8") as file:
         last = file.read().split("FROM $BUSYBOX\n")[1].replace("--from=build /build/static/hive", "hive")
-        os.mkdir(os.path.join(directory, "context"))
+        last = last.replace("--from=build /usr/share/zoneinfo", "zoneinfo")
+        os.makedirs(os.path.join(directory, "context", "zoneinfo"))
         shutil.move(pack_programs(directory), os.path.join(directory, "context", "hive"))
         shutil.copytree(os.path.join(ROOT, "share"), os.path.join(directory, "context", "share"))
         with open(os.path.join(directory, "context", "Dockerfile"), "w", encoding="utf-8") as dockerfile:
