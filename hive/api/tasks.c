@@ -13,6 +13,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/cron.h"
 #include "internal/task.h"
 #include "scheduler/controller.h"
 #include "scheduler/policy.h"
@@ -61,6 +62,8 @@ static int parse_restart(const cJSON *json, enum fsm_restart *restart, struct hi
             return 0;
     return hive_error_set(error, -EINVAL, "\"restart\" must be \"never\", \"on-failure\" or \"always\"");
 }
+
+_Static_assert(HIVE_CRON_BYTES <= FSM_CRON_BYTES, "every valid schedule fits into a command");
 
 /* Turns the command for a program into one for a schedule, if the task has that. */
 static int parse_schedule(const cJSON *json, struct fsm_command *command, struct hive_error *error)

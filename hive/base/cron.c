@@ -1,4 +1,5 @@
-/* Each field becomes a set of bits. The search visits matching local times, and converts them to Unix times. */
+/* Each field becomes a set of bits. The search visits matching local times, and converts them to Unix
+ * times. */
 #include "internal/cron.h"
 
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /* Reads TZif files of version 2 and later (RFC 9636): a list of transitions, and a rule such as
- * "CET-1CEST,M3.5.0,M10.5.0/3" for the time after the last one. Leap seconds and rules with days of the year are
- * rejected. */
+ * "CET-1CEST,M3.5.0,M10.5.0/3" for the time after the last one. Leap seconds and rules with days of the year
+ * are rejected. */
 #include "internal/timezone.h"
 
 #include <ctype.h>

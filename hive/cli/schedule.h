@@ -4,8 +4,8 @@
 
 #include "cli/program.h"
 
-/* Adds --schedule and --timezone to a request, and what an update keeps of the task `old`, which is NULL for a new
- * one. Returns what is wrong, which may be the message of `error`, or NULL. */
+/* Adds --schedule and --timezone to a request, and what an update keeps of the task `old`, which is NULL for
+ * a new one. Returns what is wrong, which may be the message of `error`, or NULL. */
 const char *cli_schedule_add(const struct run *run, const cJSON *old, cJSON *request,
                              struct hive_error *error);
 

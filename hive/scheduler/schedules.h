@@ -19,7 +19,8 @@ struct schedules_cache {
     int64_t due_ms;
 };
 
-/* The first due time that was not served, which can be in the past. 0 and an error: the zone is unknown here. */
+/* The first due time that was not served, which can be in the past. 0 and an error: the zone is unknown
+ * here. */
 int64_t schedules_due_ms(const struct fsm_task *schedule, struct schedules_clock clock,
                          struct hive_error *error);
 

@@ -15,7 +15,6 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/limits.h"
-#include "internal/cron.h"
 
 struct fsm;
 
@@ -202,8 +201,8 @@ struct fsm_command {
     uint32_t revision, instances, ready;
     /* TASK_PROGRESS: how often its drone has restarted this attempt. `ready` is 0 or 1. */
     uint32_t restarts;
-    /* SCHEDULE_CREATE, SCHEDULE_CHANGE, SCHEDULE_STEP: see struct fsm_schedule. A step is refused unless the task
-     * still has this `changed_index`. */
+    /* SCHEDULE_CREATE, SCHEDULE_CHANGE, SCHEDULE_STEP: see struct fsm_schedule. A step is refused unless the
+     * task still has this `changed_index`. */
     struct fsm_bytes cron, zone;
     int64_t served_ms;
     uint64_t changed_index;
@@ -395,9 +394,11 @@ struct fsm_drone {
     bool is_draining, is_forced;
 };
 
+#define FSM_CRON_BYTES 256
+
 struct fsm_schedule {
     /* For internal/cron.h; not interpreted here, as the time zones of two queens can differ. */
-    char cron[HIVE_CRON_BYTES], zone[HIVE_NAME_BYTES];
+    char cron[FSM_CRON_BYTES], zone[HIVE_NAME_BYTES];
     /* When these were set. */
     int64_t changed_at_ms;
     /* Nothing is due up to this time of the leader's wall clock; 0: no step since that change. */

@@ -372,7 +372,8 @@ static void add(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         result->status = FSM_FULL;
         return;
     }
-    /* Names of services and schedules are unique, so that a repeated 'hive run' does not start a second one. */
+    /* Names of services and schedules are unique, so that a repeated 'hive run' does not start a second
+     * one. */
     if ((command->replicas || command->cron.size) && command->name.size &&
         is_name_taken(tasks, command->name)) {
         result->status = FSM_CONFLICT;
@@ -1460,7 +1461,7 @@ static bool load_schedule(struct bytes_reader *reader, struct fsm_schedule *sche
 {
     struct fsm_bytes cron, zone;
 
-    if (!bytes_get_text(reader, 1, HIVE_CRON_BYTES - 1, &cron) ||
+    if (!bytes_get_text(reader, 1, FSM_CRON_BYTES - 1, &cron) ||
         !bytes_get_text(reader, 0, HIVE_NAME_BYTES - 1, &zone))
         return false;
     set_times(schedule, cron, zone, (int64_t)bytes_get_number(reader, 8));

@@ -12,8 +12,9 @@
 /* 0, or -EINVAL if the schedule is malformed or never due, or the zone is unknown. */
 int hive_cron_check(const char *schedule, const char *zone, struct hive_error *error);
 
-/* The first due Unix time after `after_ms`; or 0 and one of those errors. If the clocks change, a skipped time
- * is due at the change, and a repeated one only once. A schedule for all hours just follows the clock. */
+/* The first due Unix time after `after_ms`; or 0 and one of those errors. If the clocks change, a skipped
+ * time is due at the change, and a repeated one only once. A schedule for all hours just follows the
+ * clock. */
 int64_t hive_cron_next_ms(const char *schedule, const char *zone, int64_t after_ms, struct hive_error *error);
 
 #endif

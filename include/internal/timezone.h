@@ -1,5 +1,5 @@
-/* Time zones from the system's database, in $TZDIR or /usr/share/zoneinfo. The C library has only one zone for
- * the whole process, and cannot change it while other threads run. Thread-safe. */
+/* Time zones from the system's database, in $TZDIR or /usr/share/zoneinfo. The C library has only one zone
+ * for the whole process, and cannot change it while other threads run. Thread-safe. */
 #ifndef INTERNAL_TIMEZONE_H
 #define INTERNAL_TIMEZONE_H
 
@@ -10,8 +10,8 @@
 
 struct hive_timezone;
 
-/* Reads a zone such as "Europe/Berlin", for the caller to free(). NULL, "" and "UTC" need no database. Returns
- * NULL and an error if it is unknown. */
+/* Reads a zone such as "Europe/Berlin", for the caller to free(). NULL, "" and "UTC" need no database.
+ * Returns NULL and an error if it is unknown. */
 struct hive_timezone *hive_timezone_load(const char *name, struct hive_error *error);
 
 /* The same from the bytes of a TZif file. */
