@@ -1,4 +1,6 @@
 # yaml-language-server: $schema=../../application.schema.json
+# Both services listen on loopback. On several machines of a trusted network, set LISTEN=0.0.0.0 for web, and
+# give redis `--protected-mode, "no"` instead of its --bind.
 name: shop
 services:
   redis:
