@@ -3,6 +3,7 @@
 import os
 import socket
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -87,12 +88,12 @@ def test_a_stop_closes_the_port_first_and_waits_for_connections_but_not_for_ever
     echo = Echo(start_cluster)
     with echo.connect() as client:
         client.recv(5)
+        began = time.monotonic()
         assert echo.cluster.request("POST", f"/tasks/{echo.id}/stop").status == 200
         await_(lambda: is_refused("127.0.0.1", echo.port), "the port is closed")
-        for _ in range(20):
-            client.sendall(b"x")
-            assert client.recv(1) == b"x"
-        assert client.recv(1) == b""
+        client.sendall(b"x")
+        assert (client.recv(1), client.recv(1)) == (b"x", b"")
+        assert time.monotonic() - began > 4.9
 
 
 def test_clients_wait_while_the_only_instance_is_replaced(start_cluster):
