@@ -177,7 +177,7 @@ def type_of(schema):
 def test_a_name_has_one_type():
     types = {}
     for name, schema in SCHEMAS.items():
-        if name != "NewTask" and not name.startswith("task_"):
+        if name not in ("NewTask", "PrometheusTargets") and not name.startswith("task_"):  # Prometheus has its own names
             for field, inner in schema.get("properties", {}).items():
                 types.setdefault(field, set()).add(type_of(inner))
     assert {name for name, found in types.items() if len(found) > 1} == TWO_TYPES
@@ -283,8 +283,7 @@ def tasks(api, cluster, queen):
     api.call(on, "POST", f"/tasks/{running}/input", {"from": 1, "input": ""}, status=409)
     api.call(on, "POST", f"/tasks/{running}/input", {"sealed": "c29tZXRoaW5n"}, status=400)
     piped = api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["true"], "pipe": True}}).json()["id"]
-    await_(lambda: api.call(queen, "GET", f"/tasks/{piped}").json()["state"] == "succeeded", "it has ended")
-    api.call(on, "GET", f"/tasks/{piped}/output?stderr=1&hold=1")
+    api.call(cluster.node_at(cluster.await_task(piped)["drone"]), "GET", f"/tasks/{piped}/output?stderr=1&hold=1")
     api.call(queen, "POST", f"/tasks/{running}/restart")
     service = api.call(queen, "POST", "/submit_task", {"exec": program, "replicas": 1}).json()["id"]
     await_(lambda: api.call(queen, "GET", "/services/prometheus").json(), "an instance is ready")

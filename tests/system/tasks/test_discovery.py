@@ -37,3 +37,9 @@ def test_only_ready_instances_are_listed_in_every_format(start_cluster):
 
     verb(cluster, "stop", "web")
     assert get("/services/prometheus") == [] and verb(cluster, "services", "web").returncode == 5
+
+
+def test_published_ports_are_shown(start_cluster):
+    cluster = start_cluster(queens=1)  # without a drone, nothing listens
+    run(cluster, "-n", "web", "--replicas", "1", "--publish", "http=127.0.0.1:8000", "--", "serve", "$PORT_http")
+    assert verb(cluster, "services").stdout.split()[5:] == [b"web", b"0/1", b"http", b"127.0.0.1:8000", b"-"]

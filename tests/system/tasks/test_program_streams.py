@@ -66,7 +66,8 @@ def test_all_three_streams_carry_any_bytes(cluster):
 @pytest.mark.parametrize("option, number", [("--wait", 1), ("--pipe", 2)])
 def test_a_program_waits_for_a_slow_reader(cluster, option, number):
     """The drone keeps two files of 4 MiB."""
-    with client(cluster, "run", option, "--", "sh", "-c", f"yes 123456789 | head -c 14000000 >&{number}") as reader:
+    script = f"until test -s ../attached; do sleep 0.05; done; yes 123456789 | head -c 14000000 >&{number}"
+    with client(cluster, "run", option, "--", "sh", "-c", script) as reader:
         await_(lambda: task_files(cluster, "**/output-[1-9]*"), "the first file is full")
         sizes = [len(stream) for stream in reader.communicate(timeout=4 * PATIENCE_S)]
         assert (reader.returncode, sizes[number - 1], sum(sizes)) == (0, 14000000, 14000000)
