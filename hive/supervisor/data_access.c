@@ -87,7 +87,7 @@ int data_access_grant(const char *data, uid_t user, gid_t group)
         levels[level] = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     }
     free(path);
-    flock(levels[STORE], LOCK_EX); /* other supervisors change the same lists */
+    flock(levels[DRONE], LOCK_EX); /* other supervisors change the same lists */
     /* After a failure, the caller finds that the user has no access. */
     for (int level = NAME; level < LEVELS; level++)
         if (let_pass(levels[level], user) < 0 && errno == ENOTSUP && level != DRONE)

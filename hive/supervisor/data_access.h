@@ -6,7 +6,8 @@
 
 /* Makes the user the owner of `data`, a path of drone/data.h, and lets this user alone pass the drone's
  * directories above it. On a file system without access control lists, it is left to the administrator to
- * open the drone's data directory. 0, or -1 and errno. */
+ * open the drone's data directory. The same works for the working directory of a task, which lies equally
+ * deep. 0, or -1 and errno. */
 int data_access_grant(const char *data, uid_t user, gid_t group);
 
 #endif

@@ -73,6 +73,7 @@ static int become_user(const struct launch *launch)
             fchown(i, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
             return -1;
     if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
+        (launch->spec->files && data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
         return -1;

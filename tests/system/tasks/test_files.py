@@ -1,6 +1,7 @@
 """Files that travel with a program."""
 
 import os
+import tempfile
 
 import pytest
 from cluster import TOKEN, await_, hive
@@ -61,6 +62,17 @@ def test_mistakes_are_named(cluster, tmp_path):
         assert result.returncode and message in result.stderr, result
     (tmp_path / "task").write_text('{"exec": {"argv": ["true"], "files": [{"path": "a/../../b", "content": ""}]}}')
     assert b"relative paths" in verb(cluster, "run", "--file=task").stderr
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_another_user_owns_them_and_reaches_them_by_their_full_path(cluster):
+    """Python opens its script that way."""
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        drone = cluster.add_drone("--allow=exec", "--label=users=all", "--data-dir", directory)
+        result = verb(cluster, "run", "-w", "--label=users=all", "--user=nobody", "--copy=conf", "--",
+                      "sh", "-c", "touch $PWD/conf/empty && test ! -r ../spec")
+        drone.terminate()
+    assert result.returncode == 0, result
 
 
 @needs_podman
