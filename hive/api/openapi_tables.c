@@ -137,7 +137,7 @@ const struct api_document api_documents[] = {
     {"ServiceEndpoint", .fields = "address text, task text"},
     {"Service",
      .fields =
-         "id text, name text, replicas int, running int, publish {text}, endpoints {[ServiceEndpoint]}"},
+         "id text, name text, replicas int, running int, publish {text|int}, endpoints {[ServiceEndpoint]}"},
     {"Services", .fields = "services [Service]"},
     {"TraefikServices", .fields = "http? {{{{[{text}]}}}}"},
     {"PrometheusTargets", .fields = "targets [text], labels {text}"},
