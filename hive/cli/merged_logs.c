@@ -21,6 +21,7 @@ struct source {
 struct merge {
     const struct cli *cli;
     const char *id;
+    const char *last_run; /* of a schedule: it is shown even if it has ended */
     bool follow, has_failed;
     int64_t lines;
     bool skips_ended;            /* in the first round: they were replaced before */
@@ -38,7 +39,8 @@ static struct source *find_source(struct merge *merge, const struct hive_task *t
     snprintf(source->label.id, sizeof source->label.id, "%s", task->id);
     source->reader =
         (struct reader){.is_once = !merge->follow, .lines = merge->lines, .label = &source->label};
-    source->is_done = merge->skips_ended && hive_task_is_finished(task);
+    source->is_done =
+        merge->skips_ended && strcmp(task->id, merge->last_run) != 0 && hive_task_is_finished(task);
     return source;
 }
 
@@ -99,9 +101,10 @@ static enum hive_exit read_round(struct merge *merge, const char *path, const cJ
     merge->is_active = merge->has_printed = false;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
         struct hive_task task = hive_task_of(entry);
-        if (ferror(stdout) || (strcmp(task.id, merge->id) != 0 && strcmp(task.service, merge->id) != 0))
+        const char *parent = task.is_run ? task.scheduled_by : task.service;
+        if (ferror(stdout) || (strcmp(task.id, merge->id) != 0 && strcmp(parent, merge->id) != 0))
             continue;
-        if (task.is_service)
+        if (task.is_service || task.is_schedule)
             merge->is_active |= merge->follow && !hive_task_is_finished(&task);
         else
             read_instance(merge, &task, service);
@@ -120,6 +123,7 @@ enum hive_exit cli_merge_logs(const struct cli *cli, const char *id, bool follow
     enum hive_exit exit_status = cli_task_get(cli, id, &service, &json);
     struct merge merge = {.cli = cli,
                           .id = id,
+                          .last_run = service.last_run,
                           .follow = follow,
                           .lines = lines,
                           .skips_ended = !hive_task_is_finished(&service)};

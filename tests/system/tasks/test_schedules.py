@@ -79,6 +79,7 @@ def test_a_schedule_is_tried_updated_and_stopped(start_cluster):
         assert result.returncode and message in result.stderr.decode(), result
     verb(cluster, "restart", "-w", "backup")
     assert verb(cluster, "logs", "-f", "backup") == verb(cluster, "logs", backup(cluster)["id"]) == "one\n"
+    assert verb(cluster, "logs", "--all", "backup").endswith(" one\n")
 
     verb(cluster, "update", "-w", "backup", "--", "sleep", "600")
     verb(cluster, "update", "backup", f"--schedule=0 4 1 {month} *")
