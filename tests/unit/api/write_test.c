@@ -136,6 +136,13 @@ void controller_drone_renewed(struct controller *controller, const char *address
     (void)controller, (void)address;
 }
 
+int controller_check_publish(struct controller *controller, const struct fsm_command *command,
+                             struct hive_error *error)
+{
+    (void)controller, (void)command, (void)error;
+    return 0;
+}
+
 int64_t controller_lost_ms(struct controller *controller)
 {
     (void)controller;
