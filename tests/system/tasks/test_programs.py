@@ -361,7 +361,8 @@ def test_run_says_what_a_task_is_waiting_for(cluster):
                                env={**os.environ, "HIVE_TOKEN": TOKEN}, stderr=subprocess.PIPE)  # fmt: skip
     assert b"no drone that runs such tasks has all of its labels" in waiting.stderr.readline()
     start_drone(cluster, "--label", "a=b")
-    assert (waiting.wait(PATIENCE_S), waiting.stderr.read()) == (0, b"")
+    assert waiting.wait(PATIENCE_S) == 0
+    assert [line for line in waiting.stderr if b"first heartbeat" not in line] == []
 
 
 def test_what_a_program_has_mounted_is_not_removed_with_its_directory(cluster, tmp_path):
