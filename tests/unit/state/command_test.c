@@ -145,6 +145,7 @@ static struct fsm_command random_command(enum fsm_command_type type)
         c.kind = random_text(1, HIVE_TASK_KIND_BYTES - 1);
         c.spec = random_text(1, 20);
         c.cron = random_text(1, 20);
+        c.zone = random_text(0, 20);
         break;
     case FSM_SCHEDULE_STEP:
         c.task = random_bits();
@@ -179,13 +180,14 @@ static struct fsm_bytes random_list(bool is_comparison)
     return (struct fsm_bytes){hive_buffer_take(&list), size};
 }
 
-enum { STRINGS = 15 };
+enum { STRINGS = 17 };
 
 static struct fsm_bytes *string_of(struct fsm_command *c, size_t i)
 {
     return (struct fsm_bytes *[STRINGS]){
         &c->key,  &c->value,           &c->drone, &c->name,    &c->version, &c->text,    &c->detail, &c->kind,
-        &c->spec, &c->idempotency_key, &c->ports, &c->compare, &c->success, &c->failure, &c->store}[i];
+        &c->spec, &c->idempotency_key, &c->ports, &c->compare, &c->success, &c->failure, &c->store,  &c->cron,
+        &c->zone}[i];
 }
 
 static void finish(struct fsm_command *command)
