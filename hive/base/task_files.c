@@ -12,9 +12,8 @@
 
 const char *hive_task_file_path(const cJSON *file)
 {
-    const char *path = "";
-    hive_json_string(file, "path", &path, NULL);
-    return path;
+    const char *path = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(file, "path"));
+    return path ? path : "";
 }
 
 /* A colon separates the parts of a container's mount. */
