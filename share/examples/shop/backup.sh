@@ -3,5 +3,5 @@
 set -eu
 folder=${BACKUPS:-$HOME/shop-backups}
 mkdir -p "$folder"
-redis-cli -u "redis://$REDIS" --rdb "$folder/new.rdb"
+redis-cli -u "redis://${REDIS:-127.0.0.1:6379}" --rdb "$folder/new.rdb"
 mv "$folder/new.rdb" "$folder/$(date +%a).rdb"
