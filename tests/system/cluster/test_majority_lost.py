@@ -333,6 +333,7 @@ def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
 def test_the_option_splits_no_group_later_also_if_it_had_nothing_to_change(start_cluster):
     cluster = start_cluster(queens=1)
     first = cluster.await_leader()
+    cluster.put("a", b"1")  # the log is on disk
     first.kill()
     force(first)
     second = cluster.add_queen("--join", first.address)
