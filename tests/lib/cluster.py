@@ -415,6 +415,9 @@ class Cluster:
                 assert "retry-after" in answer.headers, answer
                 problem = answer
                 time.sleep(0.01)
+            elif answer.status == 409 and answer.problem == "too-early":  # a new leader cannot change the members yet
+                problem = answer
+                time.sleep(0.01)
             elif answer.status == 504:
                 raise Unknown(f"{method} {path}: {answer}")
             else:
