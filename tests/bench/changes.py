@@ -137,7 +137,7 @@ def catchup(options, directory):
             leader = hive.await_leader()
             pieces = itertools.count()
             while leader.health()["log"]["last"] < last + options.entries:
-                load.wrk("http://" + leader.address, 64, "hive", "keys", 2, hive.token, f"{i}.{next(pieces)}")
+                load.wrk("http://" + leader.address, 64, "keys", 2, hive.token, f"{i}.{next(pieces)}")
             behind = leader.health()["log"]["last"] - last
             with Stream(hive, 200, prefix=f"catchup-{i}") as stream:
                 time.sleep(1)
@@ -190,7 +190,7 @@ def grow(options, directory):
     for i in range(options.rounds):
         hive = harness.Cluster(os.path.join(directory, f"grow-{i}"), queens=5)
         try:
-            load.wrk("http://" + hive.await_leader().address, 64, "hive", "writes", 3, hive.token)
+            load.wrk("http://" + hive.await_leader().address, 64, "writes", 3, hive.token)
             old = [hive.await_leader(), hive.followers()[0]]
             with Stream(hive, 500, prefix="grow") as stream:
                 time.sleep(1)

@@ -1,0 +1,200 @@
+"""The systems that are compared, three nodes each, and how h2load drives them.
+
+measure() returns the figures of one measurement, after it has checked that the requests had their effect."""
+
+import base64
+import contextlib
+import itertools
+import os
+import re
+import struct
+import subprocess
+import threading
+
+import cluster as harness
+
+VALUE = b"v" * 64
+
+
+def key(number):
+    return f"k{number:011}"
+
+
+def write_file(directory, name, content):
+    path = os.path.join(directory, name)
+    with open(path, "wb") as file:
+        file.write(content)
+    return path
+
+
+def h2load(directory, what, seconds, arguments):
+    log = write_file(directory, "requests", b"")
+    command = ["h2load", "--warm-up-time", "500ms", "--duration", str(seconds), "--log-file", log, *arguments]
+    out = subprocess.run(command, check=True, capture_output=True, text=True, timeout=seconds + 60).stdout
+    with open(log, encoding="ascii") as file:
+        requests = [line.split() for line in file]
+    times_ms = sorted(int(time_us) / 1000 for _, status, time_us in requests if status.startswith("2"))
+    count = len(times_ms)
+    errors = sum(status[0] not in "02" for _, status, _ in requests)  # 0: the status came during the warm-up
+    assert count, out
+    if what == "reads":  # gRPC reports errors with status 200, but without data
+        assert int(re.search(r"\((\d+)\) data", out)[1]) >= 0.99 * count * len(VALUE), out
+    return {"count": count, "per_second": count / seconds, "errors": errors,
+            "p50_ms": times_ms[count // 2], "p99_ms": times_ms[count * 99 // 100]}
+
+
+def http_load(directory, url, what, keys, in_flight, seconds):
+    urls = write_file(directory, "urls", "".join(f"{url}/kv/{key(i)}\n" for i in range(keys)).encode())
+    arguments = ["--h1", f"-c{in_flight}", "-i", urls, "-H", f"Authorization: Bearer {harness.TOKEN}"]
+    if what == "writes":
+        arguments += ["-H", ":method: PUT", "-d", write_file(directory, "value", VALUE)]
+    return h2load(directory, what, seconds, arguments)
+
+
+class Hive:
+    def __init__(self, name, program, directory, keys, authority):
+        self.name, self.directory, self.scheme = name, directory, "https" if authority else "http"
+        tls = {"queen_options": authority.options(), "authority": authority.path} if authority else {}
+        self.cluster = harness.Cluster(directory, queens=3, program=program, **tls)
+        self.cluster.fill((key(i), VALUE) for i in range(keys))
+
+    def measure(self, what, keys, in_flight, seconds):
+        leader = self.cluster.await_leader()
+        before = leader.health()["log"]["applied"]
+        result = http_load(self.directory, f"{self.scheme}://{leader.address}", what, keys, in_flight, seconds)
+        assert what == "reads" or leader.health()["log"]["applied"] - before >= result["count"]
+        return result
+
+    def stop(self):
+        self.cluster.stop()
+
+
+def grpc_frame(*fields):
+    """A message whose fields 1, 2 … are these bytes, each shorter than 128."""
+    message = b"".join(bytes([number << 3 | 2, len(field)]) + field for number, field in enumerate(fields, 1))
+    return struct.pack(">BI", 0, len(message)) + message
+
+
+@contextlib.contextmanager
+def changing(path, frames):
+    """h2load has one file for all bodies, and reads it for each request. This puts the next frame there every 2 ms."""
+    is_over = threading.Event()
+
+    def change():
+        with open(path, "r+b", buffering=0) as file:
+            for frame in itertools.cycle(frames):
+                os.pwrite(file.fileno(), frame, 0)
+                if is_over.wait(0.002 if len(frames) > 1 else None):
+                    return
+
+    thread = threading.Thread(target=change)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        thread.join()
+
+
+class Etcd:
+    """etcd with its defaults, over gRPC."""
+
+    def __init__(self, program, directory, keys, authority):
+        version = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[2]
+        self.name, self.directory = f"etcd {version}", directory
+        self.scheme, self.authority = ("https", authority.path) if authority else ("http", None)
+        self.clients = [f"127.0.0.1:{harness.free_port()}" for _ in range(3)]
+        peers = {f"e{i}": f"{self.scheme}://127.0.0.1:{harness.free_port()}" for i in range(3)}
+        common = ["--initial-cluster", ",".join(f"{name}={url}" for name, url in peers.items())]
+        if authority:
+            _, certificate, _, secret, _, _ = authority.options("etcd")
+            common += ["--cert-file", certificate, "--key-file", secret, "--peer-cert-file", certificate,
+                       "--peer-key-file", secret, "--peer-trusted-ca-file", authority.path]
+        self.processes = []
+        for address, (name, peer) in zip(self.clients, peers.items()):
+            client = f"{self.scheme}://{address}"
+            command = [program, "--name", name, "--data-dir", os.path.join(directory, name), *common,
+                       "--listen-client-urls", client, "--advertise-client-urls", client,
+                       "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
+            with open(os.path.join(directory, name + ".log"), "wb") as log:
+                self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
+        leader = harness.await_(self.find_leader, "etcd has a leader")
+        puts = [{"requestPut": {"key": self.encode(key(i).encode()), "value": self.encode(VALUE)}} for i in range(keys)]
+        for first in range(0, keys, 100):
+            assert self.call(leader, "kv/txn", {"success": puts[first:first + 100]})["succeeded"]
+
+    @staticmethod
+    def encode(data):
+        return base64.b64encode(data).decode()
+
+    def call(self, address, name, body):
+        return harness.call(address, "POST", f"/v3/{name}", body, token=None, authority=self.authority).json()
+
+    def find_leader(self):
+        for address in self.clients:
+            status = self.call(address, "maintenance/status", {})
+            if status.get("leader") and status["leader"] == status["header"]["member_id"]:
+                return address
+        return None
+
+    def measure_once(self, what, keys, seconds, connections, streams):
+        leader = harness.await_(self.find_leader, "etcd has a leader")
+        before = int(self.call(leader, "maintenance/status", {})["header"]["revision"])
+        method, rest = ("Put", [VALUE]) if what == "writes" else ("Range", [])
+        frames = [grpc_frame(key(i).encode(), *rest) for i in range(keys)]
+        body = write_file(self.directory, "frame", frames[0])
+        with changing(body, frames):
+            result = h2load(self.directory, what, seconds, [
+                f"-c{connections}", f"-m{streams}", "-d", body, "-H", "content-type: application/grpc", "-H", "te: trailers",
+                f"{self.scheme}://{leader}/etcdserverpb.KV/{method}"])
+        if what == "writes":
+            changed = self.call(leader, "kv/range", {"key": self.encode(b"k"), "range_end": self.encode(b"l"),
+                                                     "min_mod_revision": before + 1, "keys_only": True})
+            revision = int(changed["header"]["revision"])
+            assert revision - before >= result["count"] and len(changed["kvs"]) > keys // 10
+            self.call(leader, "kv/compaction", {"revision": revision, "physical": True})  # or later rounds would be slower
+        return result
+
+    def measure(self, what, keys, in_flight, seconds):
+        """The better of one multiplexed connection and many."""
+        results = [self.measure_once(what, keys, seconds, *shape) for shape in {(1, in_flight), (in_flight, 1)}]
+        return max(results, key=lambda result: result["per_second"])
+
+    def stop(self):
+        for process in self.processes:
+            process.kill()
+            process.wait(20)
+
+
+class Probe:
+    """A program that replicates writes to two others without consensus: how fast that can be on this machine. It is run as
+    PROGRAM f PORT FILE for each follower, and as PROGRAM l PORT FILE PORT PORT for the leader."""
+
+    name = "probe"
+
+    def __init__(self, program, directory):
+        self.directory = directory
+        ports = [harness.free_port() for _ in range(3)]
+        arguments = [["f", ports[0], "log0"], ["f", ports[1], "log1"], ["l", ports[2], "log2", *ports[:2]]]
+        self.processes = []
+        for each in arguments:
+            self.processes.append(subprocess.Popen([os.path.abspath(program), *map(str, each)], cwd=directory,
+                                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))  # fmt: skip
+            if each[0] == "f":
+                harness.await_(lambda port=each[1]: is_listening(port), "the probe's follower listens", 60)
+        self.leader = f"http://127.0.0.1:{ports[2]}"
+        harness.await_(lambda: is_listening(ports[2]), "the probe's leader listens", 60)
+
+    def measure(self, what, keys, in_flight, seconds):
+        return http_load(self.directory, self.leader, what, keys, in_flight, seconds)
+
+    def stop(self):
+        for process in self.processes:
+            process.kill()
+            process.wait(20)
+
+
+def is_listening(port):
+    """Without connecting: the probe's followers accept one connection only."""
+    with open("/proc/net/tcp", encoding="ascii") as file:
+        return any(line.split()[1].endswith(f":{port:04X}") and line.split()[3] == "0A" for line in file.readlines()[1:])
