@@ -75,6 +75,7 @@ struct order {
 /* A linearizable read. */
 struct read {
     STAILQ_ENTRY(read) link;
+    struct read *next; /* of those that share a read of the replica */
     struct queen *queen;
     bool is_last; /* of queen_read_last */
     queen_done *done;
@@ -256,6 +257,14 @@ static void on_read(const struct queen_answer *answer, void *context)
     run_again(queen);
 }
 
+static void on_reads(const struct queen_answer *answer, void *first)
+{
+    for (struct read *read = first, *next; read; read = next) {
+        next = read->next;
+        on_read(answer, read);
+    }
+}
+
 static void answer_confirmed_reads(struct queen *queen, int64_t now_ms)
 {
     struct read *read;
@@ -283,7 +292,7 @@ static void order_read(struct queen *queen, bool is_last, queen_done *done, void
     }
     struct read *read = hive_malloc(sizeof *read);
     *read = (struct read){.queen = queen, .is_last = is_last, .done = done, .context = context};
-    add_order(queen, &(struct order){.type = ORDER_READ, .done = on_read, .context = read});
+    add_order(queen, &(struct order){.type = ORDER_READ, .done = on_reads, .context = read});
 }
 
 void queen_read(struct queen *queen, bool stale, queen_done *done, void *context)
@@ -868,6 +877,9 @@ static void follow_orders(struct queen *queen, int64_t now_ms)
     queen->order_count = queen->order_capacity = 0;
     for (size_t i = 0; i < count; i++) {
         struct order *order = &orders[i];
+        /* If reads were passed on one by one, all but the first would have to wait for a second round. */
+        for (; order->type == ORDER_READ && i + 1 < count && orders[i + 1].type == ORDER_READ; i++)
+            ((struct read *)orders[i].context)->next = orders[i + 1].context;
         if (order->type == ORDER_READ)
             replica_read(queen->replica, now_ms, false, order->done, order->context);
         else if (order->type == ORDER_CHANGE)
