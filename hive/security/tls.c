@@ -64,6 +64,8 @@ struct end {
     int socket;
     uv_poll_t poll;
     int events;
+    /* The last read has emptied it, and the loop has not reported more. */
+    bool is_drained;
 };
 
 struct hive_tls {
@@ -357,9 +359,10 @@ static void receive(struct hive_tls *tls)
     if (half->is_ended || half->sent < half->size)
         return;
     half->sent = half->size = 0;
-    if (!may_receive(tls))
+    if (tls->network.is_drained || !may_receive(tls))
         return;
     ssize_t count = gnutls_record_recv(tls->session, half->data, sizeof half->data);
+    tls->network.is_drained = count == GNUTLS_E_AGAIN;
     half->size = count > 0 ? (size_t)count : 0;
     half->is_ended = count == 0;
     if (count < 0 && gnutls_error_is_fatal((int)count))
@@ -383,8 +386,11 @@ static void take(struct hive_tls *tls)
     struct half *half = &tls->written;
     if (half->is_ended || half->sent < half->size)
         return;
+    half->sent = half->size = 0;
+    if (tls->caller.is_drained)
+        return;
     ssize_t count = recv(tls->caller.socket, half->data, sizeof half->data, 0);
-    half->sent = 0;
+    tls->caller.is_drained = count < (ssize_t)sizeof half->data;
     half->size = count > 0 ? (size_t)count : 0;
     half->is_ended = count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR);
 }
@@ -580,9 +586,11 @@ static void on_shaken(uv_work_t *handshake, int status)
 static void on_events(uv_poll_t *poll, int status, int events)
 {
     struct hive_tls *tls = poll->data;
+    struct end *end = poll == &tls->network.poll ? &tls->network : &tls->caller;
     (void)events;
+    end->is_drained = false;
     if (status < 0) /* libuv has stopped watching this socket. Reading returns the error */
-        (poll == &tls->network.poll ? &tls->network : &tls->caller)->events = 0;
+        end->events = 0;
     run(tls);
 }
 
@@ -672,6 +680,7 @@ void hive_tls_release(struct hive_tls *tls, bool flush)
     if (!tls)
         return;
     tls->is_released = true;
+    tls->network.is_drained = tls->caller.is_drained = false; /* this may be the last run */
     bool is_unused = !tls->is_open && recv(tls->caller.socket, &first, 1, MSG_PEEK) <= 0;
     if (!is_unused)
         run(tls);
