@@ -131,8 +131,10 @@ static bool read_value(struct hive_request *request, struct fsm_bytes *value)
     const char *range = hive_request_header(request, "Content-Range");
     char whole[64];
     value->data = hive_request_body(request, &value->size);
+    if (!range)
+        return true;
     snprintf(whole, sizeof whole, "bytes 0-%zu/%zu", value->size - 1, value->size);
-    if (!range || strcmp(range, whole) == 0)
+    if (strcmp(range, whole) == 0)
         return true;
     hive_request_reply_problem(request, 400, "bad-request",
                                "a value cannot be written in parts: send all of it, without Content-Range");

@@ -406,6 +406,7 @@ static enum MHD_Result send_answer(struct hive_request *request)
     if (request->connection->phase != CONNECTION_REFUSED)
         connection_enter(request->connection, CONNECTION_SENDING);
     request->is_sending = true;
+    response_add_headers(request);
     /* A connection with one request after the other is never idle, so it would never make room for others. */
     const struct connections *connections = &request->server->connections;
     if (connections_count(connections) >= connections->limit && !request->upgrade &&

@@ -108,6 +108,10 @@ const char *headers_find(const struct hive_buffer *headers, const char *name);
  * be freed when this returns. */
 void request_publish(struct hive_request *request, unsigned status, struct MHD_Response *response);
 
+/* Copies `headers` into `response`. That takes three allocations for each, which are cheap only if they are
+ * freed before the next answer's, so it is done just before sending. */
+void response_add_headers(struct hive_request *request);
+
 /* Sets the memory that the answer takes. */
 void request_hold(struct hive_request *request, size_t bytes);
 

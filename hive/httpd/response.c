@@ -31,11 +31,16 @@ void hive_request_set_header(struct hive_request *request, const char *name, con
     hive_buffer_append(&request->headers, value, strlen(value) + 1);
 }
 
-static void add_header(struct MHD_Response *response, const char *name, const char *value)
+void response_add_headers(struct hive_request *request)
 {
-    /* libmicrohttpd rejects line breaks, so a value from a request cannot add a header. */
-    if (MHD_add_response_header(response, name, value) == MHD_NO)
-        hive_log_warning("left out an invalid response header", LOG_S("name", name));
+    for (size_t at = 0; at < request->headers.size;) {
+        const char *name = request->headers.data + at;
+        const char *value = name + strlen(name) + 1;
+        /* libmicrohttpd rejects line breaks, so a value from a request cannot add a header. */
+        if (MHD_add_response_header(request->response, name, value) == MHD_NO)
+            hive_log_warning("left out an invalid response header", LOG_S("name", name));
+        at = (size_t)(value - request->headers.data) + strlen(value) + 1;
+    }
 }
 
 /* Adds the headers, and answers the request. */
@@ -47,18 +52,12 @@ static void reply(struct hive_request *request, unsigned status, const char *con
         abort();
     }
     if (content_type)
-        add_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, content_type);
+        hive_request_set_header(request, MHD_HTTP_HEADER_CONTENT_TYPE, content_type);
     /* Not every GET of a web page can be recognized (request_head.c). The page must not get the answer. */
     if (strcmp(request->method, MHD_HTTP_METHOD_GET) == 0 ||
         strcmp(request->method, MHD_HTTP_METHOD_HEAD) == 0) {
-        add_header(response, "Cross-Origin-Resource-Policy", "same-origin");
-        add_header(response, "X-Frame-Options", "DENY");
-    }
-    for (size_t at = 0; at < request->headers.size;) {
-        const char *name = request->headers.data + at;
-        const char *value = name + strlen(name) + 1;
-        add_header(response, name, value);
-        at = (size_t)(value - request->headers.data) + strlen(value) + 1;
+        hive_request_set_header(request, "Cross-Origin-Resource-Policy", "same-origin");
+        hive_request_set_header(request, "X-Frame-Options", "DENY");
     }
     request_publish(request, status, response);
 }

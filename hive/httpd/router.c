@@ -51,12 +51,19 @@ static bool matches(const char *pattern, const char *path, size_t path_bytes, st
     return pattern == pattern_end && path == end;
 }
 
+/* Rules out most routes by the first letter. */
+static bool may_match(const char *pattern, const char *path)
+{
+    return pattern[1] == path[1] || pattern[1] < 'a';
+}
+
 const struct hive_route *router_find(const struct hive_route *routes, const char *method, const char *path,
                                      size_t path_bytes, struct router_match *match)
 {
     const char *wanted = strcmp(method, "HEAD") == 0 ? "GET" : method;
     for (const struct hive_route *route = routes; route->method; route++)
-        if (!strcmp(route->method, wanted) && matches(route->path, path, path_bytes, match))
+        if (may_match(route->path, path) && !strcmp(route->method, wanted) &&
+            matches(route->path, path, path_bytes, match))
             return route;
     return NULL;
 }
