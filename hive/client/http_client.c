@@ -26,6 +26,7 @@
 #include "hive/signature.h"
 #include "hive/tls.h"
 #include "hive/version.h"
+#include "internal/foreign_http.h"
 
 /* The negative errno and a phrase for curl's `code`, and the reason `os_error` from the system (0: none). */
 static int http_failure_describe(CURLcode code, long os_error, const char **phrase);
@@ -90,6 +91,9 @@ struct exchange {
     size_t held_bytes;
     /* Explains why curl could not open a TLS connection. */
     char tls_failure[CURL_ERROR_SIZE];
+    /* From the trailers of a gRPC call; else 0 and empty. */
+    int grpc_status;
+    char grpc_message[160];
 };
 
 struct hive_http_client {
@@ -420,10 +424,50 @@ static void set_certificates(struct exchange *exchange, const struct hive_tls_fi
         curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, limit_certificates);
 }
 
-static void set_options(struct exchange *exchange, const struct hive_http_request *request)
+static size_t receive_grpc_header(char *data, size_t size, size_t count, void *context)
+{
+    struct exchange *exchange = context;
+    char *name = hive_memdup(data, size * count), *value = name;
+    name[strcspn(name, "\r\n")] = '\0';
+    strsep(&value, " ");
+    if (value && strcmp(name, "grpc-status:") == 0)
+        exchange->grpc_status = (int)(strtoul(value, NULL, 10) % INT_MAX);
+    if (value && strcmp(name, "grpc-message:") == 0)
+        snprintf(exchange->grpc_message, sizeof exchange->grpc_message, "%s", value);
+    free(name);
+    return size * count;
+}
+
+static void set_foreign_options(struct exchange *exchange, const char *url,
+                                const struct hive_foreign_request *foreign)
 {
     CURL *easy = exchange->easy;
-    const struct hive_tls_files *files = request->unix_socket ? NULL : hive_tls_files();
+    assert(!exchange->signing);
+    exchange->is_safe = foreign->is_safe;
+    if (strncmp(url, "https:", 6) == 0) {
+        if (foreign->files.ca)
+            set_certificates(exchange, &foreign->files, true);
+        curl_easy_setopt(easy, CURLOPT_SSLCERT, foreign->files.certificate);
+        curl_easy_setopt(easy, CURLOPT_SSLKEY, foreign->files.key);
+        curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, exchange->tls_failure);
+        curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_2TLS);
+    } else if (foreign->is_grpc) { /* curl 7.88 fails at the second request on such a connection */
+        curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE);
+        curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+        curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+    }
+    if (foreign->is_grpc) {
+        exchange->grpc_status = -EPROTO;
+        add_header(exchange, "TE: ", "trailers");
+        curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, receive_grpc_header);
+        curl_easy_setopt(easy, CURLOPT_HEADERDATA, exchange);
+    }
+}
+
+static void set_options(struct exchange *exchange, const struct hive_http_request *request,
+                        const struct hive_tls_files *files)
+{
+    CURL *easy = exchange->easy;
     if (request->is_unverified) {
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
@@ -512,6 +556,13 @@ static void set_timer(struct hive_http_client *client);
 void hive_http_client_start(struct hive_http_client *client, const struct hive_http_request *request,
                             hive_http_done *done, void *context)
 {
+    hive_http_client_start_foreign(client, request, NULL, done, context);
+}
+
+void hive_http_client_start_foreign(struct hive_http_client *client, const struct hive_http_request *request,
+                                    const struct hive_foreign_request *foreign, hive_http_done *done,
+                                    void *context)
+{
     assert(request->timeout_ms > 0 || request->idle_timeout_ms > 0);
     struct exchange *exchange = client->spare;
     if (exchange)
@@ -543,12 +594,15 @@ void hive_http_client_start(struct hive_http_client *client, const struct hive_h
     client->active = exchange;
     client->pending++;
     struct hive_http_request sent = *request;
-    char *url = hive_tls_files() && !request->unix_socket && strncmp(request->url, "http://", 7) == 0
+    const struct hive_tls_files *files = request->unix_socket || foreign ? NULL : hive_tls_files();
+    char *url = files && strncmp(request->url, "http://", 7) == 0
                     ? hive_format("https://%s", request->url + 7)
                     : NULL;
     if (url)
         sent.url = url;
-    set_options(exchange, &sent);
+    set_options(exchange, &sent, files);
+    if (foreign)
+        set_foreign_options(exchange, sent.url, foreign);
     free(url);
     if (client->network.header)
         add_header(exchange, "", client->network.header);
@@ -662,6 +716,8 @@ static void call_back(struct hive_http_client *client, struct exchange *exchange
         long status = 0;
         curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
         response.status = (int)status;
+        response.error_number = exchange->grpc_status;
+        memcpy(response.failure, exchange->grpc_message, sizeof response.failure);
         copy_header(easy, "Content-Type", response.content_type, sizeof response.content_type);
         copy_header(easy, "Location", response.location, sizeof response.location);
         copy_header(easy, "ETag", response.etag, sizeof response.etag);

@@ -1,0 +1,68 @@
+/* The state of a session with etcd, which client.c, health.c and report.c share. */
+#ifndef SYSTEMS_ETCD_STATE_H
+#define SYSTEMS_ETCD_STATE_H
+
+#include <sys/queue.h>
+
+#include "systems/etcd/client.h"
+
+/* An address that was called. Times are monotonic. */
+struct etcd_endpoint {
+    struct etcd_endpoint *next;
+    char address[HIVE_ADDRESS_BYTES];
+    /* The last call got a reply from etcd, and by which way. */
+    bool answers, uses_grpc;
+
+    /* Of the member that has answered here; or 0. */
+    uint64_t id, cluster;
+    /* Its last answers; owned, or NULL. `raft` is "raft.status" of /debug/vars. */
+    cJSON *status, *raft, *members;
+    /* When to request these again. */
+    int64_t raft_due_ms, members_due_ms, metrics_due_ms;
+    /* From /metrics, at `measured_ms`; 0: unknown. `cpu_percent` is negative then. */
+    double started_s, cpu_s, cpu_percent, memory_bytes;
+    int64_t measured_ms;
+};
+
+/* The beginning of a call or a probe that is under way, which is one block of memory. */
+struct etcd_job {
+    LIST_ENTRY(etcd_job) link;
+    struct hive_session *session;
+    struct etcd_endpoint *endpoint;
+    int64_t timeout_ms;
+    void *context;
+    bool is_forgotten;
+    /* A call that waits for the login. */
+    bool is_waiting;
+};
+
+struct etcd_state {
+    /* Owned; in the order of their first use. */
+    struct etcd_endpoint *endpoints;
+    LIST_HEAD(, etcd_job) jobs;
+    /* The header line with the token; owned, or NULL. */
+    char *authorization;
+    unsigned logins;
+    bool is_logging_in;
+    /* Why etcd has rejected the password, which is then not sent again. */
+    struct hive_error rejection;
+};
+
+/* A zeroed block of `bytes` that begins with a job. The session owns it. */
+void *etcd_job_create(struct hive_session *session, size_t bytes, const char *address, int64_t timeout_ms,
+                      void *context);
+void etcd_job_destroy(struct etcd_job *job);
+
+/* Sends GET PATH to the job's endpoint. The context of `done` is the job. */
+void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done);
+
+/* What is known of the endpoint's member, as a document of /healthz. The caller owns it. */
+char *etcd_report(const struct hive_session *session, const struct etcd_endpoint *endpoint);
+
+/* An id in "raft.status", where they are hexadecimal. */
+static inline uint64_t etcd_raft_id(const cJSON *raft, const char *name)
+{
+    return strtoull(etcd_text(raft, name), NULL, 16);
+}
+
+#endif

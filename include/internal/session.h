@@ -1,0 +1,46 @@
+/* What a program keeps between its requests to one cluster. {.client = …} is a session without TLS or a
+ * user. Only for the thread of its client. */
+#ifndef INTERNAL_SESSION_H
+#define INTERNAL_SESSION_H
+
+#include "hive/http_client.h"
+#include "hive/limits.h"
+#include "hive/tls.h"
+
+/* How to get into a cluster that does not take Hive's token. Owns nothing. */
+struct hive_access {
+    bool uses_tls, is_unverified;
+    struct hive_tls_files files;
+    /* Both, or both NULL. */
+    const char *user, *password;
+    /* The addresses that the user has chosen. Others get a secret only over verified TLS. */
+    char (*named)[HIVE_ADDRESS_BYTES];
+    size_t named_count;
+};
+
+struct hive_session {
+    struct hive_http_client *client; /* not owned */
+    struct hive_access access;
+    /* Set by the system at the first request. */
+    void *state;
+    void (*forget)(struct hive_session *session, const void *context);
+    void (*finish)(struct hive_session *session);
+};
+
+/* Requests with this context continue, but do not call back. */
+static inline void hive_session_forget(struct hive_session *session, const void *context)
+{
+    if (session->state)
+        session->forget(session, context);
+    hive_http_client_forget(session->client, context);
+}
+
+/* Drops the system's pending requests. Call it before the client is destroyed, and not from a callback. */
+static inline void hive_session_finish(struct hive_session *session)
+{
+    if (session->state)
+        session->finish(session);
+    session->state = NULL;
+}
+
+#endif
