@@ -118,7 +118,6 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
         return STEP_RUN;
     if (chdir(launch->work) < 0)
         return STEP_CWD;
-    reset_signals();
     umask(launch->mask);
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur > DESCRIPTORS) {
         limit.rlim_cur = DESCRIPTORS;
@@ -130,6 +129,7 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
     setenv("PYTHONUNBUFFERED", "1", 0); /* else 'hive logs' has nothing for long, and a stop loses the rest */
     if (spec->user && become_user(launch) < 0)
         return STEP_USER;
+    reset_signals();                  /* setuid needs signal 33 if a library has started a thread */
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user resets it */
     if (spec->files && !write_files(launch))
         return STEP_FILES;
