@@ -2,7 +2,6 @@
  * the same way. Other output, such as a failed assertion, has neither time nor level. */
 #include "logs/message.h"
 
-#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 #include <wchar.h>
@@ -111,16 +110,12 @@ static void expand_tabs(struct hive_buffer *text)
     *text = expanded;
 }
 
-struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain)
+struct message *message_parse(const char *data, size_t bytes, bool is_plain)
 {
     struct hive_log_head head = {.level = -1};
     struct hive_buffer text = {0};
     if (bytes > 0 && data[bytes - 1] == '\r')
         bytes--;
-    if (bytes > MESSAGE_TEXT_BYTES) {
-        more += bytes - MESSAGE_TEXT_BYTES;
-        bytes = MESSAGE_TEXT_BYTES;
-    }
     if (!is_plain)
         head = hive_log_head_parse(data, bytes);
     if (!is_plain && is_output(data, bytes))
@@ -129,8 +124,6 @@ struct message *message_parse(const char *data, size_t bytes, uint64_t more, boo
         hive_buffer_append(&text, data + head.text_at, bytes - head.text_at);
     drop_control(&text);
     expand_tabs(&text);
-    if (more > 0)
-        hive_buffer_format(&text, " (+%" PRIu64 " bytes)", more);
     struct message *line = hive_malloc(sizeof *line + text.size + 1);
     *line = (struct message){.time_ms = head.time_ms, .level = head.level};
     memcpy(line->text, text.data ? text.data : "", text.size + 1);

@@ -6,8 +6,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define MESSAGE_TEXT_BYTES 4096 /* of a line that are kept; the others are only counted */
-
 struct message {
     /* Not owned. */
     struct message_file *file;
@@ -22,11 +20,13 @@ struct message {
     /* The serial of the filter that `is_match` is the result of. */
     unsigned filtered;
     bool is_match;
+    /* The rows that it takes if it is wrapped at `wrap_columns`, which is 0 until they are counted. */
+    int wrap_rows, wrap_columns;
     /* The line without time, level and control characters. */
     char text[];
 };
 
-/* Makes a message of a line without its end; `more` further bytes were dropped. The caller frees it. */
-struct message *message_parse(const char *data, size_t bytes, uint64_t more, bool is_plain);
+/* Makes a message of a line without its end. The caller frees it. */
+struct message *message_parse(const char *data, size_t bytes, bool is_plain);
 
 #endif

@@ -14,8 +14,9 @@
 #include "hive/limits.h"
 #include "hive/memory.h"
 
-#define REACH        8   /* reads back this many times max_bytes at most, if lines are very long */
-#define MESSAGE_COST 128 /* memory for a line without its text, with its place in all lists */
+#define REACH        8    /* reads back this many times max_bytes at most, if lines are very long */
+#define SHORT_BYTES  4096 /* of a line for which there is always room */
+#define MESSAGE_COST 128  /* memory for a line without its text, with its place in all lists */
 
 void message_file_init(struct message_file *file, const char *name, const char *path, int place,
                        size_t max_bytes)
@@ -80,11 +81,10 @@ static void set_order(struct message_file *file, size_t from)
 }
 
 /* `read_ms` is the time of a line that has none of its own. */
-static void append(struct message_file *file, const char *data, size_t bytes, uint64_t more, int64_t read_ms)
+static void append(struct message_file *file, const char *data, size_t bytes, int64_t read_ms)
 {
     make_room(file, 0, 1);
-    struct message *line = message_parse(data, bytes, more, file->is_plain);
-    file->has_long_line |= more > 0 || bytes > MESSAGE_TEXT_BYTES;
+    struct message *line = message_parse(data, bytes, file->is_plain);
     line->file = file;
     line->serial = file->next_serial++;
     line->time_ms = line->time_ms ? line->time_ms : read_ms;
@@ -121,14 +121,16 @@ static bool drop_oldest(struct message_file *file)
 
 static void append_partial(struct message_file *file)
 {
-    append(file, file->partial.data ? file->partial.data : "", file->partial.size, file->partial_more,
-           file->partial_ms);
+    append(file, file->partial.data ? file->partial.data : "", file->partial.size, file->partial_ms);
 }
 
-static void clear_partial(struct message_file *file)
+/* The most bytes of one message. Many files share the memory, so each may have little. */
+static size_t line_limit(const struct message_file *file)
 {
-    hive_buffer_clear(&file->partial);
-    file->partial_more = 0;
+    size_t share = file->max_bytes / 2;
+    return share < SHORT_BYTES               ? SHORT_BYTES
+           : share < MESSAGE_FILE_LINE_BYTES ? share
+                                             : MESSAGE_FILE_LINE_BYTES;
 }
 
 /* If the line gets too long, drops the earlier states of a progress bar, since only the last one is shown.
@@ -136,11 +138,11 @@ static void clear_partial(struct message_file *file)
 static size_t drop_states(struct message_file *file, const char *data, size_t bytes)
 {
     const struct hive_buffer *partial = &file->partial;
-    if (bytes == 0 || partial->size + bytes <= MESSAGE_TEXT_BYTES)
+    if (bytes == 0 || partial->size + bytes <= SHORT_BYTES)
         return 0;
     const char *last = memrchr(data, '\r', bytes - 1);
     if (last || (partial->size > 0 && partial->data[partial->size - 1] == '\r'))
-        clear_partial(file);
+        hive_buffer_clear(&file->partial);
     return last ? (size_t)(last - data) : 0;
 }
 
@@ -153,20 +155,19 @@ static void add_bytes(struct message_file *file, const char *data, size_t bytes)
         data += dropped;
         bytes -= dropped;
         size_t length = end ? (size_t)(end - data) : bytes;
-        size_t room = MESSAGE_TEXT_BYTES - file->partial.size, kept = length < room ? length : room;
-        if (end && file->partial.size == 0 && file->partial_more == 0) {
-            append(file, data, length, 0, file->now_ms);
-        } else {
-            hive_buffer_append(&file->partial, data, kept);
-            file->partial_more += length - kept;
-            if (length > 0)
-                file->partial_ms = file->now_ms;
-            if (end) {
-                append_partial(file);
-                clear_partial(file);
-            }
+        size_t room = line_limit(file) - file->partial.size;
+        bool is_full = length > room;
+        length = is_full ? room : length;
+        while (is_full && length > 0 && room - length < 3 && (data[length] & 0xc0) == 0x80)
+            length--; /* not within a character */
+        hive_buffer_append(&file->partial, data, length);
+        if (length > 0 || file->partial.size == 0)
+            file->partial_ms = file->now_ms;
+        if (end || is_full) {
+            append_partial(file);
+            hive_buffer_clear(&file->partial);
         }
-        length += end != NULL;
+        length += end && !is_full;
         data += length;
         bytes -= length;
     }
@@ -174,22 +175,38 @@ static void add_bytes(struct message_file *file, const char *data, size_t bytes)
 
 /* ---- the file ---- */
 
+/* Where the line with the byte at `offset` begins; or `offset`, if it is too long for one message. */
+static int64_t line_start(const struct message_file *file, int64_t offset)
+{
+    struct hive_buffer piece = {0};
+    int64_t start = offset > 0 ? offset : 0;
+    for (int64_t to = offset; to > 0 && offset - to <= (int64_t)line_limit(file); to -= SHORT_BYTES) {
+        int64_t from = to > SHORT_BYTES ? to - SHORT_BYTES : 0;
+        hive_buffer_clear(&piece);
+        size_t bytes = hive_log_reader_read(&file->reader, from, to, &piece);
+        const char *end = bytes ? memrchr(piece.data, '\n', bytes) : NULL;
+        if (end || from == 0) {
+            start = end ? from + (end + 1 - piece.data) : 0;
+            break;
+        }
+    }
+    hive_buffer_finish(&piece);
+    return start;
+}
+
 /* Reads the end of the file. */
 static void read_end(struct message_file *file, int64_t size)
 {
     struct hive_buffer piece = {0};
     int64_t wanted = (int64_t)(file->max_bytes / 2 < MESSAGE_FILE_CHUNK_BYTES ? file->max_bytes / 2
                                                                               : MESSAGE_FILE_CHUNK_BYTES);
-    int64_t start = size > wanted ? size - wanted : 0;
-    size_t bytes = hive_log_reader_read(&file->reader, start, size, &piece), skipped = 0;
-    const char *end = start > 0 && bytes > 0 ? memchr(piece.data, '\n', bytes) : NULL;
-    if (end)
-        skipped = (size_t)(end + 1 - piece.data);
-    clear_partial(file);
-    file->begin = start + (int64_t)skipped;
+    int64_t start = line_start(file, size - wanted);
+    size_t bytes = hive_log_reader_read(&file->reader, start, size, &piece);
+    hive_buffer_clear(&file->partial);
+    file->begin = start;
     file->end = start + (int64_t)bytes;
     if (bytes > 0)
-        add_bytes(file, piece.data + skipped, bytes - skipped);
+        add_bytes(file, piece.data, bytes);
     set_order(file, file->first);
     hive_buffer_finish(&piece);
 }
@@ -199,8 +216,8 @@ static void add_notice(struct message_file *file, const char *text)
 {
     if (file->partial.size > 0)
         append_partial(file);
-    clear_partial(file);
-    append(file, text, strlen(text), 0, file->now_ms);
+    hive_buffer_clear(&file->partial);
+    append(file, text, strlen(text), file->now_ms);
     file->begin = file->end = 0;
 }
 
@@ -290,7 +307,6 @@ bool message_file_is_cut(const struct message_file *file)
 static void put_before(struct message_file *file, struct message_file *earlier)
 {
     size_t count = earlier->last - earlier->first;
-    file->has_long_line |= earlier->has_long_line;
     make_room(file, count, 0);
     file->first -= count;
     for (size_t i = count; i-- > 0;) {
@@ -311,20 +327,19 @@ unsigned message_file_read_older(struct message_file *file)
     /* The amount doubles each time, so that the beginning is reached in few steps. */
     size_t room = file->max_bytes - file->bytes;
     size_t wanted = file->bytes < MESSAGE_FILE_CHUNK_BYTES ? MESSAGE_FILE_CHUNK_BYTES : file->bytes;
-    int64_t start = file->begin - (int64_t)(wanted < room ? wanted : room);
+    int64_t start = line_start(file, file->begin - (int64_t)(wanted < room ? wanted : room));
     struct hive_buffer piece = {0};
-    struct message_file earlier = {
-        .reader.fd = -1, .is_plain = file->is_plain, .reader.changed_ms = file->reader.changed_ms};
-    start = start > 0 ? start : 0;
+    struct message_file earlier = {.reader.fd = -1,
+                                   .is_plain = file->is_plain,
+                                   .max_bytes = file->max_bytes,
+                                   .reader.changed_ms = file->reader.changed_ms};
     size_t bytes = hive_log_reader_read(&file->reader, start, file->begin, &piece);
-    const char *end = start > 0 && bytes > 1 ? memchr(piece.data, '\n', bytes - 1) : NULL;
-    size_t skipped = end ? (size_t)(end + 1 - piece.data) : 0; /* otherwise, a part of a very long line */
     if (bytes > 0)
-        add_bytes(&earlier, piece.data + skipped, bytes - skipped);
+        add_bytes(&earlier, piece.data, bytes);
     if (earlier.partial.size > 0)
         append_partial(&earlier);
     put_before(file, &earlier);
-    file->begin = bytes > 0 ? start + (int64_t)skipped : 0; /* 0: the file was truncated meanwhile */
+    file->begin = bytes > 0 ? start : 0; /* 0: the file was truncated meanwhile */
     message_file_finish(&earlier);
     hive_buffer_finish(&piece);
     return MESSAGE_FILE_CHANGED;

@@ -12,6 +12,7 @@
 #include "logs/message.h"
 
 #define MESSAGE_FILE_CHUNK_BYTES (256 * 1024)
+#define MESSAGE_FILE_LINE_BYTES  (2 * 1024 * 1024) /* a longer line continues in the next message */
 #define MESSAGE_FILE_BURST_BYTES (4 * 1024 * 1024) /* if a file has grown by more, only its end is read */
 
 struct message_file {
@@ -30,14 +31,11 @@ struct message_file {
     size_t bytes, max_bytes;
     /* Old lines were dropped to stay within `max_bytes`. */
     bool has_dropped;
-    /* A line had more than MESSAGE_TEXT_BYTES. */
-    bool has_long_line;
     /* A line that was appended had a time. */
     bool has_times;
     int64_t next_serial, first_serial;
-    /* A line without its end yet, and how many bytes of it were dropped. */
+    /* A line without its end yet. */
     struct hive_buffer partial;
-    uint64_t partial_more;
     /* Unix time at which its last text was read; 0: it was there already. */
     int64_t partial_ms;
     /* The partial line is the last of `lines`. */

@@ -1,7 +1,11 @@
 /* Plain text, or POSIX extended regular expressions. */
 #include "logs/pattern.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+
+#define LONG_BYTES 4096
 
 /* Expressions are compiled while they are typed. So those that could take very long are refused: back
  * references, and repetition counts that multiply. Returns the reason, or NULL. */
@@ -28,7 +32,9 @@ void pattern_finish(struct pattern *pattern)
 {
     if (pattern->is_compiled)
         regfree(&pattern->compiled);
-    pattern->is_compiled = false;
+    if (pattern->has_anchored)
+        regfree(&pattern->anchored);
+    pattern->is_compiled = pattern->has_anchored = false;
 }
 
 void pattern_compile(struct pattern *pattern)
@@ -48,6 +54,17 @@ void pattern_compile(struct pattern *pattern)
         pattern->is_compiled = regcomp(&pattern->compiled, text, REG_EXTENDED | REG_ICASE) == 0;
         pattern->problem = pattern->is_compiled ? NULL : "not a complete expression";
     }
+    char anchored[PATTERN_BYTES + 8];
+    snprintf(anchored, sizeof anchored, "^.*(%s)", text);
+    pattern->has_anchored = pattern->is_compiled &&
+                            regcomp(&pattern->anchored, anchored, REG_EXTENDED | REG_ICASE | REG_NOSUB) == 0;
+}
+
+/* A dot matches only valid characters. */
+static bool is_ruled_out(const struct pattern *pattern, const char *text)
+{
+    return pattern->has_anchored && strnlen(text, LONG_BYTES) == LONG_BYTES &&
+           mbstowcs(NULL, text, 0) != (size_t)-1 && regexec(&pattern->anchored, text, 0, NULL, 0) != 0;
 }
 
 bool pattern_find(const struct pattern *pattern, const char *text, size_t from, size_t *start, size_t *end)
@@ -63,7 +80,8 @@ bool pattern_find(const struct pattern *pattern, const char *text, size_t from, 
         return true;
     }
     regmatch_t match;
-    if (regexec(&pattern->compiled, text + from, 1, &match, from > 0 ? REG_NOTBOL : 0))
+    if (is_ruled_out(pattern, text + from) ||
+        regexec(&pattern->compiled, text + from, 1, &match, from > 0 ? REG_NOTBOL : 0))
         return false;
     *start = from + (size_t)match.rm_so;
     *end = from + (size_t)match.rm_eo;

@@ -19,6 +19,9 @@ struct pattern {
     const char *problem;
     bool is_compiled;
     regex_t compiled;
+    /* The expression after "^.*", which rules out a long line in one pass instead of one for each byte. */
+    regex_t anchored;
+    bool has_anchored;
 };
 
 /* Call after each change of `source`. */

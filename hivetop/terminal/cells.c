@@ -85,6 +85,11 @@ static void pass_accents(const char **text, wchar_t accents[CELL_ACCENTS])
 /* Reads the next character that can be shown, and its width (1 or 2). False at the end. */
 static bool next_rune(const char **text, wchar_t *rune, int *width)
 {
+    if (**text >= ' ' && **text <= '~') {
+        *rune = (unsigned char)*(*text)++;
+        *width = 1;
+        return true;
+    }
     while (**text) {
         mbstate_t state = {0};
         size_t bytes = mbrtowc(rune, *text, MB_LEN_MAX, &state);

@@ -21,7 +21,6 @@
 #define SLICE_MS      8    /* of work per turn, so that keys are handled in between */
 #define SLICE_LINES   2000 /* filtered between two looks at the clock */
 #define SHIFT_COLUMNS 16
-#define SHIFT_MOST    MESSAGE_TEXT_BYTES
 
 /* Widths: of a node's name, also on a narrow screen; and of screens without milliseconds, and without
  * times. */
@@ -389,15 +388,23 @@ struct messages_layout messages_layout_make(const struct messages *messages, int
     return layout;
 }
 
-int messages_line_rows(const struct messages *messages, const struct message *line, int width)
+/* The row of the wrapped text that has the byte at `offset`, from 0; or the last row. */
+static int row_of(const char *text, size_t offset, int width)
 {
-    int rows = 1;
-    const char *text = line->text;
+    int row = 0;
+    for (size_t at = cells_fit(text, width); text[at] && at <= offset; at += cells_fit(text + at, width))
+        row++;
+    return row;
+}
+
+int messages_line_rows(const struct messages *messages, struct message *line, int width)
+{
     if (!messages->is_wrapped)
         return 1;
-    for (text += cells_fit(text, width); *text; text += cells_fit(text, width))
-        rows++;
-    return rows;
+    if (line->wrap_columns != width)
+        line->wrap_rows = row_of(line->text, SIZE_MAX, width) + 1;
+    line->wrap_columns = width;
+    return line->wrap_rows;
 }
 
 void messages_resize(struct messages *messages, int columns, int rows)
@@ -557,24 +564,23 @@ static void go_first(struct messages *messages)
     messages->is_at_top = messages->is_going_first = true;
 }
 
-/* Scrolls sideways until the first match in the line is visible. */
+/* Scrolls sideways until the match is visible. */
 static void shift_to_match(struct messages *messages, const struct message *line)
 {
-    size_t start = 0, end = 0;
+    size_t start = messages->found_start, end = messages->found_end;
     if (messages->is_wrapped)
         return;
-    if (!messages->find.is_inverted)
-        pattern_find(&messages->find, line->text, 0, &start, &end);
     int all = cells_width(line->text), width = messages_layout_make(messages, messages->columns).width;
     int first = all - cells_width(line->text + start), last = all - cells_width(line->text + end);
     if (first < messages->shift || last >= messages->shift + width)
         messages->shift = last < width ? 0 : first / SHIFT_COLUMNS * SHIFT_COLUMNS;
 }
 
-/* Scrolls the line to the middle of the screen, as far as possible. */
-static void go_to(struct messages *messages, const struct message *line)
+/* Scrolls the match in this line to the middle of the screen, as far as possible. */
+static void go_to(struct messages *messages, struct message *line)
 {
     size_t begin, end;
+    int width = messages_layout_make(messages, messages->columns).width;
     messages->found = place_of(line, 0);
     messages->has_found = true;
     messages->is_following = false;
@@ -582,8 +588,11 @@ static void go_to(struct messages *messages, const struct message *line)
     struct cursor cursor = {find_place(messages, &messages->found, begin, end), 0};
     if (cursor.index >= end)
         return;
-    go_down(messages, &cursor, end, messages_layout_make(messages, messages->columns).width,
-            messages->rows / 2);
+    if (messages->is_wrapped)
+        cursor.below =
+            messages_line_rows(messages, line, width) - 1 - row_of(line->text, messages->found_start, width);
+    shift_to_match(messages, line);
+    go_down(messages, &cursor, end, width, messages->rows / 2);
     messages->bottom = place_of(messages->list.shown[cursor.index], cursor.below);
     scroll_by(messages, 0);
 }
@@ -594,7 +603,27 @@ void messages_click(struct messages *messages, size_t index)
         return;
     scroll_by(messages, 0); /* stays there */
     messages->found = place_of(messages->list.shown[index], 0);
+    messages->found_start = messages->found_end = 0;
     messages->has_found = true;
+}
+
+/* Goes to the next match in the line of the last one that is not wholly on the screen. */
+static bool find_further(struct messages *messages, struct message *line)
+{
+    int width = messages_layout_make(messages, messages->columns).width;
+    size_t start, end = messages->found_end;
+    if (messages->find.is_inverted || end > strlen(line->text))
+        return false;
+    size_t visible = messages->is_wrapped ? end + cells_fit(line->text + end, width * (messages->rows / 2))
+                                          : cells_fit(line->text, messages->shift + width - 1);
+    do {
+        if (!pattern_find(&messages->find, line->text, end, &start, &end) || start == end)
+            return false;
+    } while (end <= visible);
+    messages->found_start = start;
+    messages->found_end = end;
+    go_to(messages, line);
+    return true;
 }
 
 static bool find_line(struct messages *messages, int direction, bool is_next)
@@ -607,6 +636,8 @@ static bool find_line(struct messages *messages, int direction, bool is_next)
     if (is_next && messages->has_found) {
         at = find_place(messages, &messages->found, begin, end);
         bool is_there = at < end && messages_is_found(messages, messages->list.shown[at]);
+        if (is_there && find_further(messages, messages->list.shown[at]))
+            return true;
         if (direction > 0 ? at == begin : at + (size_t)is_there >= end)
             return false;
         at = direction > 0 ? at - 1 : at + (size_t)is_there;
@@ -617,8 +648,9 @@ static bool find_line(struct messages *messages, int direction, bool is_next)
     for (;;) {
         struct message *line = messages->list.shown[at];
         if (pattern_matches(&messages->find, line->text)) {
+            messages->found_start = messages->found_end = 0;
+            pattern_find(&messages->find, line->text, 0, &messages->found_start, &messages->found_end);
             go_to(messages, line);
-            shift_to_match(messages, line);
             return true;
         }
         if (direction > 0 ? at == begin : at + 1 == end)
@@ -840,7 +872,8 @@ static bool move_key(struct messages *messages, int key)
         messages->shift -= messages->shift > 0 ? SHIFT_COLUMNS : 0;
         return true;
     case KEYS_RIGHT:
-        messages->shift += !messages->is_wrapped && messages->shift < SHIFT_MOST ? SHIFT_COLUMNS : 0;
+        messages->shift +=
+            !messages->is_wrapped && messages->shift < MESSAGE_FILE_LINE_BYTES ? SHIFT_COLUMNS : 0;
         return true;
     default:
         return false;

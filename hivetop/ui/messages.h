@@ -91,6 +91,8 @@ struct messages {
     /* The last match. */
     bool has_found;
     struct messages_place found;
+    /* Its bytes in the line. */
+    size_t found_start, found_end;
     /* The size of the lines on the screen, when it was drawn last. */
     int columns, rows;
 
@@ -136,7 +138,7 @@ struct messages_layout {
 struct messages_layout messages_layout_make(const struct messages *messages, int columns);
 
 /* The rows that the line takes. */
-int messages_line_rows(const struct messages *messages, const struct message *line, int width);
+int messages_line_rows(const struct messages *messages, struct message *line, int width);
 
 /* The line at the top of a screen of that size, and how many rows of it are above the screen. False: there
  * are no lines. */

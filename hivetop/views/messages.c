@@ -7,7 +7,8 @@
 #include "model/format.h"
 #include "views/view.h"
 
-#define MATCHES 16 /* highlighted matches per line */
+#define ROW_BYTES    4096
+#define AROUND_BYTES 512 /* before and behind a row, in which a highlighted match may begin and end */
 
 static enum style text_style(const struct message *line)
 {
@@ -43,32 +44,38 @@ static void draw_prefix(const struct view *view, const struct messages *messages
         cells_draw(cells, column, area.row, text_style(line), levels[line->level]);
 }
 
-/* Highlights matches in the part of the text that was drawn into `text`. */
-static void draw_found(const struct messages *messages, const struct message *line, const char *piece,
-                       const char *piece_end, struct cells *cells, struct area text)
+/* Highlights the bytes [start, end) of `piece`, which was drawn into `text`. They may reach beyond it. */
+static void paint_match(const char *piece, ptrdiff_t start, ptrdiff_t end, struct cells *cells,
+                        struct area text)
 {
-    size_t start, end = 0, first = (size_t)(piece - line->text), last = (size_t)(piece_end - line->text);
-    char part[MESSAGE_TEXT_BYTES + 64];
+    ptrdiff_t bytes = (ptrdiff_t)strlen(piece);
+    if (end <= 0 || start >= bytes)
+        return;
+    int all = cells_width(piece), first = start > 0 ? all - cells_width(piece + start) : 0;
+    int last = end < bytes ? all - cells_width(piece + end) : all;
+    cells_paint(cells, text.column + first, text.row, (last < text.columns ? last : text.columns) - first,
+                STYLE_FOUND);
+}
+
+/* Highlights matches in `piece`, the part of the line from the byte `first` on. Only its surroundings are
+ * searched, since a line can have megabytes. */
+static void draw_found(const struct messages *messages, const struct message *line, const char *piece,
+                       ptrdiff_t first, struct cells *cells, struct area text)
+{
+    char around[ROW_BYTES + 2 * AROUND_BYTES];
+    ptrdiff_t before = first < AROUND_BYTES ? first : AROUND_BYTES;
     if (!messages->find.source[0] || messages->find.is_inverted)
         return;
-    for (int i = 0; i < MATCHES && pattern_find(&messages->find, line->text, end, &start, &end); i++) {
-        if (end == start) { /* an expression that matches the empty string */
-            if (!line->text[end++])
-                return;
-            continue;
-        }
-        if (end <= first)
-            continue;
-        if (start >= last)
+    if (messages_is_found(messages, line))
+        paint_match(piece, (ptrdiff_t)messages->found_start - first, (ptrdiff_t)messages->found_end - first,
+                    cells, text);
+    snprintf(around, sizeof around, "%.*s", (int)before + (int)strlen(piece) + AROUND_BYTES,
+             line->text + first - before);
+    for (size_t start, end = before < first; pattern_find(&messages->find, around, end, &start, &end);) {
+        if (end > start)
+            paint_match(piece, (ptrdiff_t)start - before, (ptrdiff_t)end - before, cells, text);
+        else if (!around[end++]) /* an expression that matches the empty string */
             return;
-        size_t from = start > first ? start : first, to = end < last ? end : last;
-        snprintf(part, sizeof part, "%.*s", (int)(from - first), piece);
-        int column = cells_width(part);
-        snprintf(part, sizeof part, "%.*s", (int)(to - from), line->text + from);
-        int width = cells_width(part);
-        width = column + width > text.columns ? text.columns - column : width;
-        if (width > 0)
-            cells_paint(cells, text.column + column, text.row, width, STYLE_FOUND);
     }
 }
 
@@ -77,26 +84,27 @@ static int draw_line(const struct view *view, const struct messages *messages, c
                      int above, struct cells *cells, struct area area, const struct messages_layout *layout)
 {
     const char *text = line->text;
-    char piece[MESSAGE_TEXT_BYTES + 64];
+    char piece[ROW_BYTES];
     int row = 0;
     if (above == 0)
         draw_prefix(view, messages, line, cells, area, layout);
     for (; above > 0; above--)
         text += cells_fit(text, layout->width);
     if (!messages->is_wrapped && messages->shift > 0)
-        text += cells_width(text) > messages->shift ? cells_fit(text, messages->shift) : strlen(text);
+        text += cells_fit(text, messages->shift);
     do {
-        size_t bytes = messages->is_wrapped ? cells_fit(text, layout->width) : strlen(text);
+        /* With a character too many, the row gets the sign that it was cut. */
+        size_t bytes = cells_fit(text, layout->width + (messages->is_wrapped ? 0 : 2));
         struct area place = {area.column + layout->text, area.row + row, layout->width, 1};
         snprintf(piece, sizeof piece, "%.*s", (int)bytes, text);
         if (place.column < area.column + area.columns)
             cells_put(cells, place.column, place.row, layout->width, text_style(line), piece);
-        draw_found(messages, line, text, text + bytes, cells, place);
+        draw_found(messages, line, piece, text - line->text, cells, place);
         if (messages_is_found(messages, line))
             cells_mark(cells, area.column, place.row, area.columns);
         text += bytes;
         row++;
-    } while (*text && row < area.rows);
+    } while (messages->is_wrapped && *text && row < area.rows);
     return row;
 }
 
@@ -209,13 +217,9 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
             break;
         }
     }
-    bool is_cut = false, has_long_line = false;
-    for (size_t i = 0; i < messages->file_count; i++) {
+    bool is_cut = false;
+    for (size_t i = 0; i < messages->file_count; i++)
         is_cut |= message_file_is_cut(messages->files[i]);
-        has_long_line |= messages->files[i]->has_long_line;
-    }
-    if (has_long_line && !messages->is_tail)
-        format_append(text, bytes, " (lines cut at %d bytes)", MESSAGE_TEXT_BYTES);
     if (is_cut && !messages->is_tail)
         format_append(text, bytes, " (without the oldest lines)");
     if (messages->level > HIVE_LOG_DEBUG && !output)

@@ -376,7 +376,7 @@ FILE_TEST(the_memory_for_lines_is_limited)
 FILE_TEST(lines_can_have_any_length_and_bytes)
 {
     static char longest[3 * MESSAGE_FILE_CHUNK_BYTES];
-    char counted[64];
+    file.max_bytes = MESSAGES_BYTES;
     memset(longest, 'x', sizeof longest);
     append("q1", "short\n");
     append_bytes("q1", longest, sizeof longest);
@@ -386,18 +386,31 @@ FILE_TEST(lines_can_have_any_length_and_bytes)
         message_file_read_older(&file);
     assert_string_equal(line_at(0)->text, "short");
     assert_string_equal(last_line(), "next");
-    for (size_t i = 0; i < count(); i++)
-        assert_true(strlen(line_at(i)->text) < MESSAGE_TEXT_BYTES + 64);
+    assert_int_equal(count(), 3);
+    assert_int_equal(strlen(line_at(1)->text), sizeof longest + strlen(" end"));
     append_bytes("q1", longest, sizeof longest); /* the same in parts */
     message_file_read(&file);
     append_bytes("q1", longest, 1000);
     message_file_read(&file);
     append_bytes("q1", "\n\0\033[2J\t\xff\xfe\x80\n", 12);
     message_file_read(&file);
-    snprintf(counted, sizeof counted, "(+%zu bytes)", sizeof longest + 1000 - MESSAGE_TEXT_BYTES);
-    const char *cut = line_at(count() - 2)->text;
-    assert_string_equal(cut + strlen(cut) - strlen(counted), counted);
+    assert_int_equal(strlen(line_at(3)->text), sizeof longest + 1000);
     assert_memory_equal(last_line(), "?       \xff\xfe\x80", 12);
+}
+
+FILE_TEST(an_endless_line_continues_in_further_messages_within_the_memory)
+{
+    static char part[MESSAGE_FILE_LINE_BYTES / 2 + 1];
+    memset(part, 'x', sizeof part);
+    file.max_bytes = 4 * MESSAGE_FILE_LINE_BYTES;
+    for (int i = 0; i < 12; i++) {
+        append_bytes("q1", part, sizeof part);
+        message_file_read(&file);
+        assert_true(file.bytes <= file.max_bytes && file.partial.size <= MESSAGE_FILE_LINE_BYTES);
+    }
+    append("q1", " end\n");
+    message_file_read(&file);
+    assert_string_equal(last_line(), "xxxxxxxxxxxx end");
 }
 
 /* It was shown as it was after 4 kB, even once it had ended, and not at all while it changed at each look. */
@@ -708,15 +721,26 @@ SCREEN_TEST(combining_characters_are_shown_and_invisible_controls_are_not)
     cells_finish(&cells);
 }
 
-SCREEN_TEST(the_title_says_that_lines_are_cut)
+SCREEN_TEST(a_long_line_is_read_and_searched_to_its_end)
 {
-    char text[MESSAGE_TEXT_BYTES + 100] = "";
-    log_lines(1, 3);
-    hides(scene, "lines cut");
-    memset(text, 'x', sizeof text - 2);
-    text[sizeof text - 2] = '\n';
-    append("q1", text);
-    shows(scene, "(lines cut at 4096 bytes)");
+    static char filler[200010];
+    memset(filler, 'x', sizeof filler - 1);
+    const char *parts[] = {"begin", filler, "pin-one", filler, "pin-two", filler, "fin\n"};
+    for (size_t i = 0; i < LENGTH(parts); i++)
+        append("q1", parts[i]);
+    shows(scene, "beginxxx");
+    for (int is_wrapped = 0; is_wrapped < 2; is_wrapped++) {
+        type(scene, "/pin-\r");
+        shows(scene, "pin-one");
+        type(scene, "n");
+        shows(scene, "pin-two");
+        type(scene, is_wrapped ? "G" : "w");
+    }
+    shows(scene, "xfin");
+    type(scene, "/~x.*y\r");
+    shows(scene, "was not found");
+    type(scene, "/~pin-(o|u)\r");
+    shows(scene, "pin-one");
 }
 
 SCREEN_TEST(escape_clears_a_filter_that_leaves_nothing_before_the_search)
