@@ -5,6 +5,7 @@
 #include "api/answer.h"
 #include "api/node.h"
 #include "api/routes.h"
+#include "api/usage.h"
 #include "drone/drone.h"
 #include "faults/faults.h"
 #include "hive/clock.h"
@@ -281,6 +282,7 @@ void handle_healthz(struct hive_request *request, void *context)
                       hive_clock_monotonic_ms() + hive_clock_offset_ms());
         drone_health_json(node->drone, &json);
     }
+    node_usage_append(node, &json);
     if (faults_is_enabled(node->faults)) {
         hive_buffer_append_text(&json, ",\"faults\":");
         faults_append(node->faults, &json);

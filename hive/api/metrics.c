@@ -1,14 +1,12 @@
 /* GET /metrics: numbers of this node in the text format of Prometheus. Names end with the unit; counters,
  * which start at 0 with the process, end with _total. */
 #include <inttypes.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #include "api/node.h"
 #include "api/routes.h"
+#include "api/usage.h"
 #include "drone/drone.h"
 #include "hive/clock.h"
-#include "hive/file.h"
 #include "hive/version.h"
 #include "io/disk_thread.h"
 #include "queen/queen.h"
@@ -37,24 +35,11 @@ static void add_labelled(struct hive_buffer *text, const char *name, const char 
 
 /* ---- the process ---- */
 
-static double resident_bytes(void)
-{
-    struct hive_buffer content = {0};
-    long pages = 0;
-    if (hive_file_read("/proc/self/statm", 256, &content, NULL) == 0 && content.size)
-        sscanf(content.data, "%*d %ld", &pages);
-    hive_buffer_finish(&content);
-    return (double)pages * (double)sysconf(_SC_PAGESIZE);
-}
-
 static void add_process(struct hive_buffer *text, const struct node *node)
 {
-    struct rusage usage;
-    getrusage(RUSAGE_SELF, &usage);
-    add(text, "process_cpu_seconds_total", "counter", "Processor time.",
-        (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
-            (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6);
-    add(text, "process_resident_memory_bytes", "gauge", "Resident memory.", resident_bytes());
+    add(text, "process_cpu_seconds_total", "counter", "Processor time.", node_usage_cpu_s());
+    add(text, "process_resident_memory_bytes", "gauge", "Resident memory.",
+        (double)node_usage_memory_bytes());
     add(text, "process_start_time_seconds", "gauge", "Start of the process, as Unix time.",
         (double)(node->started_ms + hive_clock_offset_ms()) / 1000);
     begin(text, "hive_build_info", "gauge", "Always 1, with the version of the program.");
@@ -189,6 +174,20 @@ static void add_drone_warnings(struct hive_buffer *text, const struct node *node
         add_labelled(text, "hive_warning", "type", warnings[i].type, 1);
 }
 
+static void add_programs(struct hive_buffer *text, const struct node *node)
+{
+    const char *cpu = "hive_task_cpu_cores", *memory = "hive_task_memory_bytes";
+    struct hive_usage usage = {0};
+    drone_usage(node->drone, &usage);
+    begin(text, cpu, "gauge", "Cores that a program has kept busy in the last seconds.");
+    for (size_t i = 0; i < usage.program_count; i++)
+        add_labelled(text, cpu, "task", usage.programs[i].id, usage.programs[i].cpu_percent / 100);
+    begin(text, memory, "gauge", "Resident memory of a program with all its processes.");
+    for (size_t i = 0; i < usage.program_count; i++)
+        add_labelled(text, memory, "task", usage.programs[i].id, (double)usage.programs[i].memory_bytes);
+    hive_usage_finish(&usage);
+}
+
 void handle_metrics(struct hive_request *request, void *context)
 {
     const struct node *node = context;
@@ -208,6 +207,7 @@ void handle_metrics(struct hive_request *request, void *context)
         add(&text, "hive_drone_is_ready", "gauge", "1 if a queen knows this drone.",
             drone_is_ready(node->drone));
         add_drone_warnings(&text, node);
+        add_programs(&text, node);
     }
     hive_request_reply(request, 200, "text/plain; version=0.0.4", text.data, text.size);
     hive_buffer_finish(&text);

@@ -148,6 +148,8 @@ struct node {
     struct hive_http_client *client;
     /* NULL on a drone. */
     struct name_keeper *name_keeper;
+    /* See usage.h. NULL on a hollow drone. */
+    struct node_usage *usage;
     /* Runs everything of this node. */
     uv_loop_t *loop;
 };

@@ -20,7 +20,7 @@ static const char *const task_states[] = {"held",      "pending",   "assigned", 
 
 #define NODE                                                                                                 \
     "status NodeStatus, version text, mode NodeMode, id text, address text, pid int, started_at int, "       \
-    "uptime_ms int, now_ms int, faults? [Fault], "
+    "uptime_ms int, now_ms int, usage? Usage, faults? [Fault], "
 #define KEY  "key text, key_encoding? Encoding, "
 #define EXIT "exit_code? int|null, signal? int|null, "
 
@@ -49,6 +49,9 @@ const struct api_document api_documents[] = {
                                    "tasks [RunningTask]"},
     {"LogHealth", .fields = "first int, last int, commit int, applied int, snapshot int, last_term int, "
                             "group? text, digests [Digest]"},
+    {"Usage", .fields = "cpu_percent? number, memory_bytes? int, data_bytes? int, sync_us? int, "
+                        "programs? [ProgramUsage]"},
+    {"ProgramUsage", .fields = "id text, cpu_percent number, memory_bytes int"},
     {"Digest", .fields = "index int, term int, hash text"},
     {"PeerHealth",
      .fields = "address text, kind MemberKind, match? int, next? int, state? Progress, last_ack_ms? int"},
@@ -229,6 +232,7 @@ const struct api_meaning api_meanings[] = {
     {"conflict_term", "The term of the entry that differs; 0: there is none"},
     {"container", "A program in a container. Of a drone: whether it runs them"},
     {"container_problem", "Why it runs no containers; or empty"},
+    {"cpu_percent", "Use of the processor in the last seconds; 100 is one core"},
     {"cpus", "Processors that tasks can reserve"},
     {"cpus_used", "Processors that tasks have reserved. Only from the leader"},
     {"created", "The key did not exist before"},
@@ -240,6 +244,7 @@ const struct api_meaning api_meanings[] = {
     {"delay_ms", "How much later messages arrive"},
     {"deleted", "There was such a key"},
     {"detail", "One sentence for people"},
+    {"data_bytes", "The size of all keys and values, as --max-store-bytes counts it"},
     {"digest", "Identifies a table of published ports"},
     {"digests", "Hashes of the log, newest first"},
     {"done", "Tasks that have ended since this drone was started"},
@@ -316,6 +321,7 @@ const struct api_meaning api_meanings[] = {
     {"match", "The last entry that it is known to have"},
     {"match_index", "The last entry that it is known to have"},
     {"members", "The queens of the cluster"},
+    {"memory_bytes", "Resident memory"},
     {"memory_mb", "Memory that tasks can reserve"},
     {"memory_used_mb", "Memory that tasks have reserved. Only from the leader"},
     {"messages", "Oldest first"},
@@ -338,6 +344,7 @@ const struct api_meaning api_meanings[] = {
     {"peers", "The other queens"},
     {"pending", "Tasks that wait for a drone"},
     {"pid", "Of the process"},
+    {"programs", "What each running program uses, with all its processes"},
     {"published", "The digest of its table of published ports"},
     {"listeners", "The published ports"},
     {"backups", "HOST:PORT of programs whose drone is lost"},
@@ -393,7 +400,9 @@ const struct api_meaning api_meanings[] = {
     {"success", "The entries fit to the log, and are on disk"},
     {"ending", "The program has ended soon after its start, and its other processes are being stopped"},
     {"Transaction.success", "What is done if all comparisons hold"},
+    {"sync_us", "The mean time of the latest syncs of the log"},
     {"tasks", "The tasks"},
+    {"usage", "Measured use of resources. Unknown figures are left out"},
     {"task", "The id of a task"},
     {"term", "Of Raft: counts the elections"},
     {"text", "What the task prints, or its command line"},

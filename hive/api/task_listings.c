@@ -13,8 +13,10 @@
 #include "hive/memory.h"
 #include "internal/released_texts.h"
 #include "internal/task.h"
+#include "internal/usage.h"
 #include "scheduler/controller.h"
 #include "scheduler/policy.h"
+#include "scheduler/publisher.h"
 #include "scheduler/schedules.h"
 #include "supervisor/exec_spec.h"
 
@@ -139,9 +141,33 @@ static void fill_schedule(struct hive_task *document, const struct fsm *fsm, con
         document->detail = problem->message;
 }
 
+struct usage_sum {
+    struct controller *controller;
+    struct hive_usage usage;
+};
+
+static bool add_usage(const struct fsm_task *task, void *context)
+{
+    struct usage_sum *sum = context;
+    controller_add_usage(sum->controller, task, &sum->usage);
+    return true;
+}
+
+/* NULL: not known. */
+static cJSON *usage_of(const struct node *node, const struct fsm *fsm, const struct fsm_task *task)
+{
+    struct usage_sum sum = {.controller = node->controller};
+    if (task->state == FSM_TASK_SERVICE)
+        fsm_task_each_instance(fsm, task->number, add_usage, &sum);
+    else
+        add_usage(task, &sum);
+    return sum.usage.has_cpu ? hive_usage_json(&sum.usage) : NULL;
+}
+
 /* Appends the fields of a task, without braces. `document` has those that are not in the replicated state. */
-static void append_task(struct hive_buffer *json, const struct fsm *fsm, const struct fsm_task *task,
-                        const struct answer_clock *clock, struct hive_task document)
+static void append_task(struct hive_buffer *json, const struct node *node, const struct fsm *fsm,
+                        const struct fsm_task *task, const struct answer_clock *clock,
+                        struct hive_task document)
 {
     char id[HIVE_ID_BYTES], service_id[HIVE_ID_BYTES], *text = describe_work(task);
     cJSON *ports = *task->ports ? task_fields_ports(task->ports) : NULL;
@@ -175,7 +201,16 @@ static void append_task(struct hive_buffer *json, const struct fsm *fsm, const s
         document.is_run = true;
         document.scheduled_by = schedule_id;
     }
+    bool can_publish = !task->service && !fsm_task_is_finished(task->state);
+    cJSON *usage = usage_of(node, fsm, task),
+          *publish = can_publish ? publisher_read_ports(task->spec) : NULL;
+    document.usage = usage;
+    document.has_usage = usage != NULL;
+    document.publish = publish;
+    document.has_publish = publish != NULL;
     hive_task_append(json, &document);
+    cJSON_Delete(usage);
+    cJSON_Delete(publish);
     cJSON_Delete(ports);
     free(text);
 }
@@ -303,7 +338,7 @@ static bool add_task(const struct fsm_task *task, void *context)
         task->state == FSM_TASK_PENDING || task->state == FSM_TASK_ASSIGNED || lacks_instances(task);
     struct service_progress progress;
     bool must_explain = is_waiting && page->explained++ < EXPLAINED_TASKS;
-    append_task(&page->json, page->fsm, task, &page->clock,
+    append_task(&page->json, page->node, page->fsm, task, &page->clock,
                 observe(page->node, task, &page->clock, must_explain, &progress));
     hive_buffer_append_text(&page->json, "}");
     return true;
@@ -398,7 +433,7 @@ static void show_task(struct hive_request *request, const struct node *node, con
     hive_buffer_format(&json, "{\"now_ms\":%" PRId64, clock->now_ms);
     struct service_progress progress;
     struct hive_task document = observe(node, &task, clock, true, &progress);
-    append_task(&json, fsm, &task, clock, document);
+    append_task(&json, node, fsm, &task, clock, document);
     if (task.is_service)
         append_revisions(&json, &task, clock);
     /* Environment variables often contain secrets. */

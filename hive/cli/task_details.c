@@ -9,6 +9,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "internal/usage.h"
 
 static void print_line(const char *name, const char *text)
 {
@@ -131,6 +132,19 @@ static void print_ports(const cJSON *ports)
     }
 }
 
+static void print_usage(const struct hive_task *task)
+{
+    char text[HIVE_USAGE_TEXT_BYTES];
+    struct hive_usage usage;
+    if (!hive_usage_read(task->usage, &usage))
+        return;
+    hive_usage_format_cpu(usage.cpu_percent, text);
+    print_line("cpu", text);
+    hive_usage_format_bytes(usage.memory_bytes, text);
+    print_line("memory", text);
+    hive_usage_finish(&usage);
+}
+
 static void print_restart(const struct hive_task *task, int64_t now_ms)
 {
     char left[HIVE_AGE_BYTES], line[80];
@@ -178,6 +192,7 @@ static enum hive_exit print_task(const cJSON *json)
         print_progress(&task);
         print_schedule(&task, cli_now_ms(json));
         print_ports(task.ports);
+        print_usage(&task);
         if (*task.restart && needs_drone) {
             char result_text[64];
             format_exit(task.exit_code, task.signal, result_text);

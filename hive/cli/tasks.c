@@ -6,11 +6,12 @@
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/usage.h"
 #include "state/state_machine.h"
 
 struct tasks {
     struct cli cli;
-    bool all, wait;
+    bool all, wait, usage;
     int state; /* of the tasks to list: index into `states`; -1: any */
 };
 
@@ -31,6 +32,10 @@ const struct hive_option cli_tasks_options[] = {
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct tasks, all),
      .help = "release: all held tasks"},
+    {.name = "usage",
+     .type = HIVE_OPTION_FLAG,
+     .offset = offsetof(struct tasks, usage),
+     .help = "Add the columns CPU and MEM, which a terminal gets whenever programs run"},
     {.name = "wait",
      .letter = 'w',
      .type = HIVE_OPTION_FLAG,
@@ -45,6 +50,24 @@ static const struct cli_table_column columns[] = {
     {"DRONE", false}, {"NAME", false},  {"TEXT", false},
 };
 
+static const struct cli_table_column usage_columns[] = {
+    {"ID", false}, {"STATE", false}, {"ATTEMPT", true}, {"AGE", true},   {"CPU", true},
+    {"MEM", true}, {"DRONE", false}, {"NAME", false},   {"TEXT", false},
+};
+
+static void add_usage(struct cli_table *table, const struct hive_task *task)
+{
+    char cpu[HIVE_USAGE_TEXT_BYTES] = "-", memory[HIVE_USAGE_TEXT_BYTES] = "-";
+    struct hive_usage usage;
+    if (hive_usage_read(task->usage, &usage)) {
+        hive_usage_format_cpu(usage.cpu_percent, cpu);
+        hive_usage_format_bytes(usage.memory_bytes, memory);
+    }
+    cli_table_add(table, "%s", cpu);
+    cli_table_add(table, "%s", memory);
+    hive_usage_finish(&usage);
+}
+
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
     struct hive_task task;
@@ -53,16 +76,29 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%s", cli_task_state(&task));
     cli_table_add(table, "%d", task.attempt);
     cli_table_add_age(table, cli_table_age_ms(cli_now_ms(json), task.submitted_at_ms));
+    if (table->columns == usage_columns)
+        add_usage(table, &task);
     cli_table_add(table, "%s", cli_task_drone(&task));
     cli_table_add(table, "%s", cli_or_dash(task.name));
     cli_table_add(table, "%s", cli_or_dash(task.text));
     return result;
 }
 
+static enum hive_exit print_with_usage(const cJSON *json)
+{
+    return cli_print_rows("tasks", CLI_TABLE(usage_columns), json, hive_json_find(json, "tasks"), add_row);
+}
+
+/* Scripts rely on the columns, so only a person gets more without asking. */
 static enum hive_exit print_tasks(const cJSON *json)
 {
-    return cli_print_rows("tasks", CLI_TABLE(columns), json, cJSON_GetObjectItemCaseSensitive(json, "tasks"),
-                          add_row);
+    const cJSON *entry, *entries = hive_json_find(json, "tasks");
+    bool is_terminal = isatty(STDOUT_FILENO);
+    cJSON_ArrayForEach(entry, entries) {
+        if (is_terminal && hive_json_has(entry, "usage"))
+            return print_with_usage(json);
+    }
+    return cli_print_rows("tasks", CLI_TABLE(columns), json, entries, add_row);
 }
 
 static cJSON *get_tasks(const struct tasks *tasks, enum hive_exit *exit_status)
@@ -105,6 +141,8 @@ static enum hive_exit list_tasks(const struct tasks *tasks)
 {
     enum hive_exit exit_status;
     cJSON *json = get_tasks(tasks, &exit_status);
+    if (json && tasks->usage)
+        return cli_print(&tasks->cli, json, print_with_usage);
     return json ? cli_print(&tasks->cli, json, tasks->cli.quiet ? print_tasks : print_tasks_and_hint)
                 : exit_status;
 }
@@ -197,7 +235,7 @@ static enum hive_exit follow_tasks(struct tasks *tasks)
 {
     const struct cli *cli = &tasks->cli;
     enum hive_exit exit_status;
-    struct cli_table table = CLI_TABLE(columns);
+    struct cli_table table = tasks->usage ? CLI_TABLE(usage_columns) : CLI_TABLE(columns);
     struct pollfd reader = {.fd = STDOUT_FILENO};
     cJSON *before = NULL, *json;
     int drawn = 0, pause_ms = 0;

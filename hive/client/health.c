@@ -10,6 +10,7 @@
 #include "hive/memory.h"
 #include "internal/drone_features.h"
 #include "internal/reason.h"
+#include "internal/usage.h"
 
 const char *const hive_mode_names[] = {"QUEEN", "DRONE", NULL};
 const char *const hive_raft_state_names[] = {"FOLLOWER", "CANDIDATE", "LEADER", "LEARNER", NULL};
@@ -127,6 +128,11 @@ static const struct hive_json_field allowed_feature_fields[] = {
 
 static const struct hive_json_field feature_fields[] = {
     {"allow", HIVE_JSON_OBJECT, .bytes = sizeof(struct drone_features), .fields = allowed_feature_fields},
+    {0},
+};
+
+static const struct hive_json_field usage_fields[] = {
+    {"usage", HIVE_JSON_OBJECT, .fields = hive_usage_fields},
     {0},
 };
 
@@ -300,6 +306,7 @@ bool hive_health_has_field(const char *path)
 {
     return has_field(node_fields, path) || has_field(mode_fields[HIVE_MODE_QUEEN], path) ||
            has_field(mode_fields[HIVE_MODE_DRONE], path) || has_field(feature_fields, path) ||
+           has_field(usage_fields, path) ||
            strcmp(path, "allow.container_problem") == 0; /* clients do not read it */
 }
 

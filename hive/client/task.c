@@ -104,6 +104,10 @@ const struct hive_task_field hive_task_fields[] = {
 
     {"up",              IF(has_up, FLAG, is_up),
                         .meaning = "The leader has confirmed that it still runs 3 seconds after its start"},
+    {"usage",           IF(has_usage, OBJECT, usage), .schema = "Usage",
+                        .meaning = "What the program uses, or all instances together. Only from the leader"},
+    {"publish",         IF(has_publish, OBJECT, publish), .schema = "{text|int}",
+                        .meaning = "The address of each published port; not of instances"},
     {"waiting_for",     IF(has_waiting_for, STRING, waiting_for), .is_nullable = true,
                         .meaning = "Why it does not run yet; or null. A listing explains only the first few"},
     {0},

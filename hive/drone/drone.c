@@ -219,6 +219,12 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
     return count;
 }
 
+void drone_usage(struct drone *drone, struct hive_usage *usage)
+{
+    if (drone->exec)
+        exec_usage(drone->exec, usage);
+}
+
 void drone_health_json(struct drone *drone, struct hive_buffer *json)
 {
     bool can_begin = !drone->is_stopping && !task_runner_is_stalled(drone->task_runner);

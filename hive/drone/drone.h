@@ -19,6 +19,7 @@
 
 struct drone;
 struct faults;
+struct hive_usage;
 
 struct drone_config {
     /* HOST:PORT at which the queens reach the drone. */
@@ -81,6 +82,9 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
 
 /* Appends the drone's own fields of /healthz, each after a comma. */
 void drone_health_json(struct drone *drone, struct hive_buffer *json);
+
+/* See programs_usage. */
+void drone_usage(struct drone *drone, struct hive_usage *usage);
 
 /* Runs a task if the queen may order that: see task_runner_submit. */
 void drone_do_task(struct drone *drone, struct task_order *order, task_reply *reply, void *context);

@@ -223,6 +223,11 @@ bool exec_give_up_programs(struct exec *exec, int64_t refused_ms, int64_t lost_m
     return exec && programs_give_up(exec->programs, refused_ms, lost_ms);
 }
 
+void exec_usage(struct exec *exec, struct hive_usage *usage)
+{
+    programs_usage(exec->programs, usage);
+}
+
 bool exec_end_programs(struct exec *exec)
 {
     if (!exec || exec->keep)

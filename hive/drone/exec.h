@@ -13,6 +13,7 @@
 #include "hive/error.h"
 
 struct exec;
+struct hive_usage;
 
 struct exec_config {
     /* Of the drone: the tasks are in its folder "tasks". */
@@ -48,6 +49,9 @@ void exec_destroy(struct exec *exec);
 const struct driver *exec_driver(const struct exec *exec, const struct driver *driver);
 
 const struct data_store *exec_data(const struct exec *exec);
+
+/* See programs_usage. */
+void exec_usage(struct exec *exec, struct hive_usage *usage);
 
 /* See machine.h. */
 void exec_problems(const struct exec *exec, struct machine_problems *problems);

@@ -16,9 +16,11 @@
 #include <sys/pidfd.h>
 #include <sys/queue.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "drone/leftovers.h"
+#include "drone/measure.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/log.h"
@@ -33,6 +35,10 @@
 
 /* For what is left of a task whose supervisor was killed: a container engine can hang. */
 #define CLEAN_UP_MS 10000
+
+/* Many processes are measured less often, so that this takes about one part in so many of a core. */
+#define MEASURE_SHARE   500
+#define MEASURE_MOST_MS 30000
 
 /* A running program. */
 struct program {
@@ -59,6 +65,9 @@ struct program {
     int64_t clean_up_ms;
     /* The supervisor has ended, but there was no descriptor or memory to read its result. */
     bool is_unread;
+    /* Guarded by `lock`; and when the next one is due (monotonic). */
+    struct measurement measurement;
+    int64_t measure_ms;
 };
 
 struct programs {
@@ -170,6 +179,32 @@ static void look_for_ending(struct program *program)
         is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
 
+static int64_t thread_time_us(void)
+{
+    struct timespec time = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return (int64_t)time.tv_sec * 1000000 + time.tv_nsec / 1000;
+}
+
+/* `count` programs share the time for this. Those that end at once cost none. */
+static void measure_if_due(struct programs *programs, struct program *program, size_t count)
+{
+    int64_t now_ms = hive_clock_monotonic_ms();
+    if (now_ms < program->measure_ms || now_ms < program->began_ms + LOOK_MS)
+        return;
+    struct measurement measurement = program->measurement;
+    int64_t before_us = thread_time_us();
+    measure_program(&measurement, program->supervisor, program->directory);
+    int64_t pause_ms = (thread_time_us() - before_us) * (int64_t)count * MEASURE_SHARE / 1000;
+    pause_ms = pause_ms < HIVE_USAGE_MS ? HIVE_USAGE_MS : pause_ms;
+    if (measurement.cpu.has_reading && !measurement.cpu.has_rate)
+        pause_ms = HIVE_USAGE_MS / 4;
+    program->measure_ms = now_ms + (pause_ms < MEASURE_MOST_MS ? pause_ms : MEASURE_MOST_MS);
+    pthread_mutex_lock(&programs->lock);
+    program->measurement = measurement;
+    pthread_mutex_unlock(&programs->lock);
+}
+
 static void take_end(struct programs *programs, struct program *program)
 {
     struct task_status status;
@@ -242,7 +277,7 @@ static bool watch_once(struct programs *programs)
         if (program->is_starting || program->clean_up_ms || program->is_unread ||
             (program->look_ms && now_ms < program->young_until_ms))
             pause_ms = LOOK_MS;
-        else if (program->look_ms && pause_ms < 0)
+        else if (pause_ms < 0)
             pause_ms = OLD_LOOK_MS;
     }
     struct pollfd *events = hive_calloc(1 + 2 * count, sizeof *events), *event = events;
@@ -271,6 +306,8 @@ static bool watch_once(struct programs *programs)
             look_for_ending(program);
             if (has_ended || program->clean_up_ms || program->is_unread)
                 take_end(programs, program);
+            else
+                measure_if_due(programs, program, count);
         }
     }
     free(events);
@@ -411,6 +448,22 @@ bool programs_give_up(struct programs *programs, int64_t refused_ms, int64_t los
         }
     pthread_mutex_unlock(&programs->lock);
     return has_further;
+}
+
+void programs_usage(struct programs *programs, struct hive_usage *usage)
+{
+    struct program *program;
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_FOREACH(program, &programs->running, link) {
+        if (!program->measurement.cpu.has_rate)
+            continue;
+        usage->programs = hive_realloc(usage->programs, usage->program_count + 1, sizeof *usage->programs);
+        struct hive_program_usage *entry = &usage->programs[usage->program_count++];
+        memcpy(entry->id, program->id, sizeof entry->id);
+        entry->cpu_percent = program->measurement.cpu.rate;
+        entry->memory_bytes = program->measurement.memory_bytes;
+    }
+    pthread_mutex_unlock(&programs->lock);
 }
 
 bool programs_has_any(struct programs *programs)

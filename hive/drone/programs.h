@@ -10,6 +10,7 @@
 #include "drone/task_runner.h"
 #include "supervisor/task_directory.h"
 
+struct hive_usage;
 struct programs;
 
 /* Those that end are added to both. */
@@ -36,6 +37,9 @@ void programs_signal(struct programs *programs, const char *id, uint32_t attempt
 /* The queens have refused the drone for `refused_ms`: stops the programs that may not run for so long, by
  * their terms or else by `lost_ms`. Returns true if there were further ones. */
 bool programs_give_up(struct programs *programs, int64_t refused_ms, int64_t lost_ms);
+
+/* Adds the latest figures of the programs that have been measured. */
+void programs_usage(struct programs *programs, struct hive_usage *usage);
 
 bool programs_has_any(struct programs *programs);
 

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/usage.h"
 #include "drone/drone.h"
 #include "faults/faults.h"
 #include "hive/address.h"
@@ -319,6 +320,7 @@ void node_stop(struct node *node)
      * until then the server accepts them. Later requests are answered with "stopping". */
     if (node->config->identity)
         identity_stop(node->config->identity);
+    node_usage_stop(node);
     name_keeper_stop(node->name_keeper);
     controller_stop(node->controller);
     if (node->queen)
@@ -388,6 +390,8 @@ int node_start(struct node *node, const struct node_config *config, uv_loop_t *l
         code = node->others ? hollow_drones_start(node, error) : drone_start(node->drone, error);
     if (!code && config->identity)
         code = identity_start(config->identity, node, error);
+    if (!code && !config->hollow)
+        node_usage_start(node);
     if (code)
         node_stop(node);
     else

@@ -578,6 +578,9 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         warn_of_lost_order(drone, &health, now_ms);
         drone_health_seen(&controller->drone_health, drone, health.running, &offer, now_ms);
         take_warnings(drone, &health);
+        hive_usage_finish(&drone->usage);
+        if (health.running)
+            hive_usage_of_health(&response->body, &drone->usage);
         delete_data(controller, drone);
         publisher_seen(controller->publisher, drone, features.published);
         run_by(controller, publisher_due_ms(controller->publisher));
@@ -1257,6 +1260,19 @@ const char *controller_explain_pending(struct controller *controller, const stru
 bool controller_is_up(struct controller *controller, uint64_t task)
 {
     return scheduler_is_up(&controller->scheduler, task);
+}
+
+void controller_add_usage(struct controller *controller, const struct fsm_task *task, struct hive_usage *sum)
+{
+    char id[HIVE_ID_BYTES];
+    if (!controller->is_leading || !fsm_task_is_on_drone(task))
+        return;
+    fsm_task_id(task->number, id);
+    const struct live_drone *drone = drone_health_find(&controller->drone_health, task->drone);
+    const struct hive_program_usage *program =
+        drone && !drone->is_suspect ? hive_usage_find(&drone->usage, id) : NULL;
+    if (program)
+        hive_usage_add(sum, program);
 }
 
 bool controller_service_progress(struct controller *controller, const struct fsm_task *service,

@@ -13,6 +13,7 @@
 #include "scheduler/progress.h"
 
 struct controller;
+struct hive_usage;
 
 struct controller_config {
     uv_loop_t *loop;
@@ -79,6 +80,9 @@ const char *controller_explain_pending(struct controller *controller, const stru
 
 /* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */
 bool controller_is_up(struct controller *controller, uint64_t task);
+
+/* Adds what the program uses, by the last heartbeat of its drone. A follower adds nothing. */
+void controller_add_usage(struct controller *controller, const struct fsm_task *task, struct hive_usage *sum);
 
 /* Both return false on a follower. */
 bool controller_service_progress(struct controller *controller, const struct fsm_task *service,

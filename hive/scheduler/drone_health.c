@@ -166,6 +166,7 @@ static void free_drone(struct live_drone *drone)
     free(drone->address);
     free(drone->name);
     free(drone->warnings);
+    hive_usage_finish(&drone->usage);
     free(drone->table.draining);
     free(drone);
 }
@@ -243,6 +244,7 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         leave_list(health, drone);
         free(drone->warnings); /* of an earlier term */
         drone->warnings = NULL;
+        hive_usage_finish(&drone->usage);
         drone->was_seen = drone->is_deleting = drone->is_leaving = drone->has_renewed = false;
         drone->is_suspect = drone->is_awaited = true;
         health->awaited++;

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "internal/usage.h"
 #include "state/services.h"
 
 /* What a program needs of its drone, and what a drone offers. */
@@ -71,6 +72,7 @@ struct live_drone {
     struct resources offer;
     int running;
     char *warnings;
+    struct hive_usage usage; /* owned */
     struct drone_table table;
     /* Monotonic; at first the time of its registration, or when this queen became leader. */
     int64_t last_seen_ms;

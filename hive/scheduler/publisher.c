@@ -92,8 +92,7 @@ void publisher_destroy(struct publisher *publisher)
 
 /* ---- tasks ---- */
 
-/* As in struct entry; NULL if there is none. */
-static cJSON *read_publish(struct fsm_bytes spec)
+cJSON *publisher_read_ports(struct fsm_bytes spec)
 {
     static const char key[] = "\"publish\"";
     if (!spec.size || !memmem(spec.data, spec.size, key, sizeof key - 1))
@@ -129,7 +128,7 @@ void publisher_take(struct publisher *publisher, uint64_t number, const struct f
     }
     if (entry)
         drop(publisher, entry);
-    cJSON *publish = is_active ? read_publish(task->spec) : NULL;
+    cJSON *publish = is_active ? publisher_read_ports(task->spec) : NULL;
     if (!publish)
         return;
     entry = hive_malloc(sizeof *entry);
@@ -177,7 +176,7 @@ static bool has_text(const cJSON *texts, const char *wanted)
 int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct fsm_bytes spec, uint64_t owner,
                     struct hive_error *error)
 {
-    cJSON *publish = read_publish(spec);
+    cJSON *publish = publisher_read_ports(spec);
     struct fsm_task task;
     char id[HIVE_ID_BYTES];
     int result = 0;

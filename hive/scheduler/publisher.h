@@ -18,6 +18,9 @@ void publisher_destroy(struct publisher *publisher);
 /* Forgets all tasks and answers: a new term begins. */
 void publisher_clear(struct publisher *publisher);
 
+/* The addresses that a specification publishes, by name; NULL: none. The caller deletes them. */
+cJSON *publisher_read_ports(struct fsm_bytes spec);
+
 /* The task `number` is new or has changed; NULL: it does not exist any more. */
 void publisher_take(struct publisher *publisher, uint64_t number, const struct fsm_task *task);
 

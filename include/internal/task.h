@@ -48,6 +48,9 @@ struct hive_task {
 
     bool has_up, is_up;
 
+    bool has_usage, has_publish;
+    const cJSON *usage, *publish;
+
     bool has_waiting_for;
     const char *waiting_for;
 };
