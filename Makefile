@@ -62,7 +62,8 @@ show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ alone.
 COMMON_SOURCES   := $(wildcard $(foreach m,base options security client httpd history relay,hive/$(m)/*.c))
 EMBED_SOURCES    := hive/node/embedded.c
-CORE_SOURCES     := $(filter-out $(COMMON_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
+SYSTEMS_SOURCES  := $(wildcard hive/systems/*.c hive/systems/*/*.c)
+CORE_SOURCES     := $(filter-out $(COMMON_SOURCES) $(SYSTEMS_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
 LAUNCHER_SOURCES := $(wildcard launcher/*.c launcher/*/*.c)
 UNIT_SOURCES     := $(wildcard tests/unit/*/*.c)
@@ -75,6 +76,7 @@ objects = $(patsubst %.c,$(OBJ)/%.o,$(1))
 
 COMMON    := $(BUILD)/lib/common.a
 COREHIVE  := $(BUILD)/lib/core.a
+SYSTEMS   := $(BUILD)/lib/systems.a
 TESTLIB   := $(BUILD)/lib/testlib.a
 TOPLIB    := $(BUILD)/lib/hivetop.a
 LAUNCHLIB := $(BUILD)/lib/launcher.a
@@ -131,11 +133,12 @@ $(OBJ)/%.o: %.c Makefile
 
 $(COMMON): $(call objects,$(COMMON_SOURCES))
 $(COREHIVE): $(call objects,$(CORE_SOURCES))
+$(SYSTEMS): $(call objects,$(SYSTEMS_SOURCES))
 $(TESTLIB): $(call objects,$(TESTLIB_SOURCES))
 $(TOPLIB): $(call objects,$(filter-out %/main.c,$(HIVETOP_SOURCES)))
 $(LAUNCHLIB): $(call objects,$(filter-out %/main.c,$(LAUNCHER_SOURCES)))
 $(SIMLIB): $(call objects,tests/sim/random.c tests/sim/sim_disk.c)
-$(COMMON) $(COREHIVE) $(TESTLIB) $(TOPLIB) $(LAUNCHLIB) $(SIMLIB):
+$(COMMON) $(COREHIVE) $(SYSTEMS) $(TESTLIB) $(TOPLIB) $(LAUNCHLIB) $(SIMLIB):
 	@mkdir -p $(@D)
 	@rm -f $@
 	$(call show,AR,$@)$(AR) rcs $@ $^
@@ -174,11 +177,11 @@ $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv' \
 	  'Requires.private: $(filter-out libuv yaml-0.1,$(PACKAGES))' > $@
 
-$(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(COMMON)
+$(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(SCREEN_LIBS) $(LIBS)
 
-$(BIN)/launcher: $(call objects,$(LAUNCHER_SOURCES)) $(COMMON)
+$(BIN)/launcher: $(call objects,$(LAUNCHER_SOURCES)) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
@@ -191,18 +194,18 @@ SIM_WRAPPED := hive_clock_monotonic_ms hive_clock_boot_ms hive_clock_offset_ms h
                replica_snapshot_failed snapshots_have_room
 
 # Programs are tested apart: each may call its files and functions as it likes.
-$(BUILD)/unit/hivetop/%: $(OBJ)/tests/unit/hivetop/%.o $(TESTLIB) $(TOPLIB) $(COMMON)
+$(BUILD)/unit/hivetop/%: $(OBJ)/tests/unit/hivetop/%.o $(TESTLIB) $(TOPLIB) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(SCREEN_LIBS) $(LIBS)
 
-$(BUILD)/unit/launcher/%: $(OBJ)/tests/unit/launcher/%.o $(TESTLIB) $(LAUNCHLIB) $(COMMON)
+$(BUILD)/unit/launcher/%: $(OBJ)/tests/unit/launcher/%.o $(TESTLIB) $(LAUNCHLIB) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)
 
 $(BUILD)/unit/io/peers_test: LINKER = -Wl,--wrap=uv_getaddrinfo
 $(BUILD)/unit/replica/snapshot_test: LINKER = -Wl,--wrap=raft_entry_at
 $(BUILD)/unit/replica/replica_test: LINKER = -Wl,--wrap=fsm_entries_bytes
-$(BUILD)/unit/%: $(OBJ)/tests/unit/%.o $(TESTLIB) $(COREHIVE) $(SIMLIB) $(COMMON)
+$(BUILD)/unit/%: $(OBJ)/tests/unit/%.o $(TESTLIB) $(COREHIVE) $(SIMLIB) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)
 
@@ -232,7 +235,7 @@ $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(COMMON)
 
 # libFuzzer has their main function. Other builds only link them, so that they stay in step with the code.
 $(BUILD)/fuzzers/%: LINKER = $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,-Xlinker --defsym=main=LLVMFuzzerTestOneInput)
-$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(COREHIVE) $(COMMON)
+$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(COREHIVE) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 

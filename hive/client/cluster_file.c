@@ -22,6 +22,7 @@
 
 const char *const hive_role_names[] = {"queen", "drone", NULL};
 const char *const hive_node_state_names[] = {"starting", "running", "paused", "stopped", "dead", NULL};
+static const char *const system_names[] = {"hive", "etcd", NULL};
 
 #define CLUSTER(member) HIVE_JSON_AT(struct hive_cluster_file, member)
 #define NODE(member)    HIVE_JSON_AT(struct hive_cluster_file_node, member)
@@ -41,6 +42,7 @@ static const struct hive_json_field node_fields[] = {
     {"changed_at_ms",        HIVE_JSON_NUMBER, NODE(changed_at_ms)},
     {"changed_monotonic_ms", HIVE_JSON_NUMBER, NODE(changed_monotonic_ms)},
     {"wiping",               HIVE_JSON_FLAG,   NODE(is_wiping)},
+    {"peer_port",            HIVE_JSON_INT,    NODE(peer_port), .max = UINT16_MAX - 1},
     {"data_directory",       HIVE_JSON_STRING, NODE(data_directory)},
     {"log_path",             HIVE_JSON_STRING, NODE(log_path)},
     {"program",              HIVE_JSON_STRING, NODE(program)},
@@ -56,6 +58,7 @@ static const struct hive_json_field process_fields[] = {
 
 static const struct hive_json_field cluster_fields[] = {
     {"name",          HIVE_JSON_TEXT,   CLUSTER(name), .is_required = true},
+    {"system",        HIVE_JSON_CHOICE, CLUSTER(system), .names = system_names},
     {"keep",          HIVE_JSON_FLAG,   CLUSTER(keep)},
     {"created_at_ms", HIVE_JSON_NUMBER, CLUSTER(created_at_ms)},
     {"founded",       HIVE_JSON_FLAG,   CLUSTER(founded)},

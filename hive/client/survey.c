@@ -24,7 +24,7 @@ static void take_answer(struct hive_http_response *response, void *context)
             snprintf(node->failure, sizeof node->failure, "%.159s", problem.detail);
         else
             snprintf(node->failure, sizeof node->failure, "not a Hive node (HTTP %d)", response->status);
-    } else if (node->pid && node->health.pid != node->pid) {
+    } else if (node->pid && node->health.pid && node->health.pid != node->pid) {
         snprintf(node->failure, sizeof node->failure, "another process has answered");
         hive_health_finish(&node->health);
         node->health = (struct hive_health){0};
@@ -50,6 +50,13 @@ struct survey_node *survey_add(struct survey *survey, const char *address)
     survey->nodes = hive_realloc(survey->nodes, survey->count + 1, sizeof *survey->nodes);
     survey->nodes[survey->count++] = node;
 
+    if (survey->get_health) {
+        if (!survey->session)
+            survey->session = hive_calloc(1, sizeof *survey->session);
+        survey->session->client = survey->client;
+        survey->get_health(survey->session, address, survey->timeout_ms, take_answer, node);
+        return node;
+    }
     char *url = hive_format("http://%s/healthz%s", address, survey->with_drones ? "" : "?drones=0");
     const struct hive_http_request request = {
         .method = "GET", .url = url, .timeout_ms = survey->timeout_ms, .response_bytes = HIVE_HEALTH_BYTES};
@@ -115,6 +122,9 @@ void survey_finish(struct survey *survey)
             hive_http_client_forget(survey->client, survey->nodes[i]);
         release(survey->nodes[i]);
     }
+    if (survey->session)
+        hive_session_finish(survey->session);
+    free(survey->session);
     if (survey->owns_client)
         hive_http_client_destroy(survey->client);
     free(survey->nodes);

@@ -46,6 +46,8 @@ struct hive_cluster_file_node {
     int64_t changed_at_ms, changed_monotonic_ms;
     /* Its data are to be removed before it runs again; stays set until they are gone. */
     bool is_wiping;
+    /* If the other nodes do not use `address`: their port; else 0. It takes the place of padding. */
+    int peer_port;
     /* Absolute paths in the cluster's directory; owned. */
     char *data_directory, *log_path;
     /* Owned. NULL: `hive` beside the launcher. */
@@ -81,6 +83,8 @@ struct hive_cluster_file {
     size_t event_count;
     /* The launcher records them: older ones do not. */
     bool has_events;
+    /* 0: the nodes are Hive's; else see `launcher --system`. It takes the place of padding. */
+    int system;
 };
 
 void hive_cluster_file_finish(struct hive_cluster_file *cluster_file);

@@ -27,6 +27,10 @@ struct hive_session {
     void (*finish)(struct hive_session *session);
 };
 
+/* Requests the health of a node. The response has the form of Hive's GET /healthz. */
+typedef void hive_health_getter(struct hive_session *session, const char *address, int64_t timeout_ms,
+                                hive_http_done *done, void *context);
+
 /* Requests with this context continue, but do not call back. */
 static inline void hive_session_forget(struct hive_session *session, const void *context)
 {

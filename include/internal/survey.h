@@ -9,6 +9,7 @@
 
 #include "hive/api.h"
 #include "hive/http_client.h"
+#include "internal/session.h"
 
 struct survey_node {
     char address[HIVE_ADDRESS_BYTES];
@@ -22,14 +23,17 @@ struct survey_node {
     char failure[160];         /* if it did not */
 };
 
-/* Set the first three members, and zero the rest. */
+/* Set the first four members, and zero the rest. */
 struct survey {
     int64_t timeout_ms;
     /* The answers include the list of drones. */
     bool with_drones;
     /* Must outlive the survey. NULL: it makes one of its own. */
     struct hive_http_client *client;
+    /* NULL: GET /healthz. */
+    hive_health_getter *get_health;
 
+    struct hive_session *session; /* owned; for `get_health` */
     bool owns_client;
     struct survey_node **nodes; /* owned; in the order in which they were added */
     size_t count;

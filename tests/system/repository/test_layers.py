@@ -27,6 +27,7 @@ BELOW = {
     "state": BASE,
     "store": BASE | {"raft"},
     "replica": BASE | {"raft", "state"},
+    "systems": COMMON,
     "faults": COMMON,
     "io": COMMON | CORE | {"faults", "replica"},
     "supervisor": COMMON | {"state"},
@@ -39,7 +40,7 @@ BELOW = {
     "cli": COMMON | CORE | {"queen", "datagram", "drone", "api"},
     "main": COMMON | {"supervisor", "node", "cli"},
 }
-# The folders of the other programs. Each may also include COMMON; the files beside the folders may include all.
+# The folders of the other programs. Each may also include COMMON and systems; the files beside the folders may include all.
 FOLDERS_BELOW = {
     "hivetop": {
         "terminal": set(),
@@ -66,13 +67,14 @@ FOLDERS_BELOW = {
     },
 }
 for _program, _folders in FOLDERS_BELOW.items():
-    BELOW[_program] = COMMON | {f"{_program}/{folder}" for folder in _folders}
+    BELOW[_program] = COMMON | {"systems"} | {f"{_program}/{folder}" for folder in _folders}
     for _folder, _below in _folders.items():
-        BELOW[f"{_program}/{_folder}"] = COMMON | {f"{_program}/{folder}" for folder in _below}
+        BELOW[f"{_program}/{_folder}"] = COMMON | {"systems"} | {f"{_program}/{folder}" for folder in _below}
 # Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
     "node": {"queen.h"},
-    "client": {"api.h", "drone_features.h", "health_changes.h"},
+    "systems": {"system.h"},
+    "client": {"api.h", "drone_features.h", "health_changes.h", "session.h", "foreign_http.h"},
 }
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.
