@@ -58,7 +58,7 @@ static const struct hive_json_field process_fields[] = {
 
 static const struct hive_json_field cluster_fields[] = {
     {"name",          HIVE_JSON_TEXT,   CLUSTER(name), .is_required = true},
-    {"system",        HIVE_JSON_CHOICE, CLUSTER(system), .names = system_names},
+    {"system",        HIVE_JSON_CHOICE, CLUSTER(system_index), .names = system_names},
     {"keep",          HIVE_JSON_FLAG,   CLUSTER(keep)},
     {"created_at_ms", HIVE_JSON_NUMBER, CLUSTER(created_at_ms)},
     {"founded",       HIVE_JSON_FLAG,   CLUSTER(founded)},

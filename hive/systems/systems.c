@@ -9,14 +9,14 @@ const struct hive_system *const hive_systems[] = {&system_hive, &system_etcd, NU
 
 const struct hive_system *hive_system_find(const char *name)
 {
-    const struct hive_system *const *system = hive_systems;
-    while (*system && strcmp((*system)->name, name) != 0)
-        system++;
-    return *system;
+    const struct hive_system *const *sys = hive_systems;
+    while (*sys && strcmp((*sys)->name, name) != 0)
+        sys++;
+    return *sys;
 }
 
 const struct hive_system *hive_system_of(const struct hive_cluster_file *cluster)
 {
-    assert((size_t)cluster->system + 1 < sizeof hive_systems / sizeof *hive_systems);
-    return hive_systems[cluster->system];
+    assert((size_t)cluster->system_index + 1 < sizeof hive_systems / sizeof *hive_systems);
+    return hive_systems[cluster->system_index];
 }

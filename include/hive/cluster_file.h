@@ -84,7 +84,7 @@ struct hive_cluster_file {
     /* The launcher records them: older ones do not. */
     bool has_events;
     /* 0: the nodes are Hive's; else see `launcher --system`. It takes the place of padding. */
-    int system;
+    int system_index;
 };
 
 void hive_cluster_file_finish(struct hive_cluster_file *cluster_file);
