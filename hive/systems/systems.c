@@ -2,6 +2,7 @@
 #include "systems/systems.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 /* In the order of their names in client/cluster_file.c. */
@@ -19,4 +20,23 @@ const struct hive_system *hive_system_of(const struct hive_cluster_file *cluster
 {
     assert((size_t)cluster->system_index + 1 < sizeof hive_systems / sizeof *hive_systems);
     return hive_systems[cluster->system_index];
+}
+
+char *hive_system_reword(const struct hive_system *sys, const char *text)
+{
+    struct hive_buffer copy = {0};
+    for (const char *word; (word = strstr(text, system_hive.member));
+         text = word + strlen(system_hive.member))
+        hive_buffer_format(&copy, "%.*s%s", (int)(word - text), text, sys->member);
+    hive_buffer_append_text(&copy, text);
+    return hive_buffer_take(&copy);
+}
+
+void hive_change_address(struct hive_change *change, const struct hive_cluster_file_node *node,
+                         const char *at)
+{
+    snprintf(change->at, sizeof change->at, "%s", at);
+    memcpy(change->address, node->address, sizeof change->address);
+    memcpy(change->name, node->name, sizeof change->name);
+    change->peer_port = node->peer_port;
 }

@@ -21,7 +21,35 @@ struct hive_launch {
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;
     const char *log_level; /* or NULL */
+    /* If the node joins a running cluster: the result of HIVE_CHANGE_ADMIT. Else NULL. */
+    const char *admission;
 };
+
+enum hive_change_kind {
+    HIVE_CHANGE_ADMIT, /* as a learner without data, in place of the member that it was */
+    HIVE_CHANGE_PROMOTE,
+    HIVE_CHANGE_REMOVE,   /* succeeds if there is no such member */
+    HIVE_CHANGE_TRANSFER, /* of the leadership; `at` must be the leader */
+};
+
+/* One attempt to change the members. It must stay in place until `done` or hive_session_forget. */
+struct hive_change {
+    enum hive_change_kind kind;
+    /* The member that gets the request. */
+    char at[HIVE_ADDRESS_BYTES];
+    /* The member that it is about. For a transfer, the address is enough. */
+    char address[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES];
+    int peer_port;
+    int64_t timeout_ms;
+    /* `status` is as of hive_call. `text` is the reason of a failure, or the result. */
+    void (*done)(void *context, enum hive_exit status, const char *text);
+    void *context;
+    struct hive_session *session; /* set by the system */
+};
+
+/* Fills in both members. */
+void hive_change_address(struct hive_change *change, const struct hive_cluster_file_node *node,
+                         const char *at);
 
 struct hive_system {
     /* For --system, "hive"; and in sentences, "Hive". */
@@ -40,11 +68,23 @@ struct hive_system {
 
     /* ---- the launcher ---- */
 
+    /* NULL: the members are fixed, unless it `is_native`. */
+    void (*change)(struct hive_session *session, struct hive_change *change);
+    /* Appends the environment of clients: NAME=VALUE, or NAME to unset it. Commas separate `addresses`. */
+    void (*variables)(const char *addresses, struct words *variables);
+    /* Members do not inherit this NAME=VALUE. */
+    bool (*withholds)(const char *variable);
+    /* What to install if there is no program of the system's name. */
+    const char *package;
+    /* Of the first member; 0: as Hive. */
+    uint16_t port;
+    /* After its start, a member answers nothing until it reaches a majority. */
+    bool starts_silent;
     /* Appends the command line of a member, unless it `is_native`. The user's arguments follow. */
     void (*command)(const struct hive_launch *launch, struct words *command);
     /* A member inherits its listening socket, as from systemd. */
     bool takes_listener;
-    /* Members connect to `peer_port` of the cluster file, and listen for each other on the next port. */
+    /* Members connect to `peer_port` of the cluster file. With `can_fault`, they listen on the next port. */
     bool has_peer_ports;
 };
 
@@ -56,5 +96,8 @@ const struct hive_system *hive_system_find(const char *name);
 
 /* The system that the cluster runs. */
 const struct hive_system *hive_system_of(const struct hive_cluster_file *cluster);
+
+/* A copy of a text of ours, with the system's word in place of "queen". The caller owns it. */
+char *hive_system_reword(const struct hive_system *sys, const char *text);
 
 #endif

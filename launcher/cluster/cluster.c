@@ -447,12 +447,17 @@ static int write_token(const struct hive_cluster_file *cluster_file, struct hive
     return result;
 }
 
+bool cluster_has_data(const struct hive_cluster_file_node *node)
+{
+    return !is_empty(node->data_directory);
+}
+
 /* The user has emptied the data directories of all queens, to start afresh. */
 static bool has_no_data(const struct hive_cluster_file *cluster_file)
 {
     for (size_t i = 0; i < cluster_file->node_count; i++)
         if (cluster_file->nodes[i].role == HIVE_ROLE_QUEEN &&
-            (cluster_file->nodes[i].host || !is_empty(cluster_file->nodes[i].data_directory)))
+            (cluster_file->nodes[i].host || cluster_has_data(&cluster_file->nodes[i])))
             return false;
     return true;
 }
@@ -462,6 +467,9 @@ static int fill_directory(struct cluster *cluster, const struct cluster_options 
                           struct hive_error *error)
 {
     struct hive_cluster_file *cluster_file = &cluster->cluster_file;
+    for (int i = 0; hive_systems[i] && !cluster->is_resumed; i++)
+        if (hive_systems[i] == options->sys)
+            cluster_file->system_index = i;
     int result = (cluster->is_resumed ? layout_resume : layout_make)(cluster_file, &cluster->ports,
                                                                      &options->layout, error);
     if (result)

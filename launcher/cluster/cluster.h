@@ -11,6 +11,7 @@
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/options.h"
+#include "internal/system.h"
 #include "process/report.h"
 
 struct cluster {
@@ -29,6 +30,8 @@ struct cluster {
 struct cluster_options {
     /* NULL: the next free name; the cluster is then removed when it ends. */
     const char *name;
+    /* Of a new cluster; NULL: the default. */
+    const struct hive_system *sys;
     /* Nodes are started with --enable-faults. */
     bool can_fault;
     /* Its data comes from a backup, so it must be new. */
@@ -65,6 +68,9 @@ int cluster_remove_fragments(size_t *removed, struct hive_error *error);
  * caller frees. Otherwise NULL. */
 char *cluster_linked_data(const struct hive_cluster_file *cluster_file,
                           const struct hive_cluster_file_node *node);
+
+/* Its data directory on this machine is not empty. */
+bool cluster_has_data(const struct hive_cluster_file_node *node);
 
 /* ---- names of clusters ---- */
 

@@ -13,12 +13,14 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "internal/system.h"
 #include "process/children.h"
 
 #define QUEENS_DEFAULT     5
 #define DRONES_DEFAULT     3
 #define QUEEN_PORT_DEFAULT 8080
 #define DRONE_PORT_DEFAULT 5001
+#define PEER_PORTS         2
 /* Below the kernel's range for outgoing connections. */
 #define PRIVATE_PORT_FIRST 30000
 #define PRIVATE_PORTS      2000
@@ -29,6 +31,43 @@ uint16_t layout_port(const struct hive_cluster_file_node *node)
     return hive_address_parse(node->address, &address, NULL) == 0 ? address.port : 0;
 }
 
+void layout_release(struct ports *ports, const struct hive_cluster_file_node *node)
+{
+    ports_release(ports, layout_port(node));
+    for (int i = 0; node->peer_port && i < PEER_PORTS; i++)
+        ports_release(ports, (uint16_t)(node->peer_port + i));
+}
+
+void layout_lend(const struct hive_cluster_file *cluster_file, const struct ports *ports,
+                 const struct hive_cluster_file_node *node, bool is_lent)
+{
+    ports_lend(ports, layout_port(node), is_lent);
+    if (node->peer_port)
+        ports_lend(ports, (uint16_t)(node->peer_port + cluster_file->can_fault), is_lent);
+}
+
+const char *layout_role_word(const struct hive_cluster_file *cluster_file, enum hive_role role)
+{
+    return role == HIVE_ROLE_QUEEN ? hive_system_of(cluster_file)->member : hive_role_names[role];
+}
+
+/* Each node gets the first free pair after its own port. */
+static int choose_peer_ports(const struct hive_cluster_file *cluster_file, struct ports *ports,
+                             struct hive_cluster_file_node *nodes, size_t count, struct hive_error *error)
+{
+    for (size_t i = 0; i < count && hive_system_of(cluster_file)->has_peer_ports; i++) {
+        uint16_t pair[PEER_PORTS], first = layout_port(&nodes[i]);
+        int result;
+        do
+            result = ports_choose(ports, 0, first, PEER_PORTS, "--port-queens", pair, error);
+        while (result == -EADDRINUSE && first++ < UINT16_MAX);
+        if (result)
+            return result;
+        nodes[i].peer_port = pair[0];
+    }
+    return 0;
+}
+
 /* `host`: NULL for this machine. */
 static void make_node(const struct hive_cluster_file *cluster_file, enum hive_role role, size_t number,
                       const struct host *host, uint16_t port, struct hive_cluster_file_node *node)
@@ -37,7 +76,8 @@ static void make_node(const struct hive_cluster_file *cluster_file, enum hive_ro
     *node = (struct hive_cluster_file_node){.role = role, .state = HIVE_NODE_STOPPED};
     node->changed_at_ms = hive_clock_unix_ms();
     node->changed_monotonic_ms = hive_clock_monotonic_ms();
-    snprintf(node->name, sizeof node->name, "%c%zu", role == HIVE_ROLE_QUEEN ? 'q' : 'd', number);
+    snprintf(node->name, sizeof node->name, "%c%zu",
+             role == HIVE_ROLE_QUEEN ? hive_system_of(cluster_file)->letter : 'd', number);
     snprintf(address.host, sizeof address.host, "%s", host ? host->ip : "127.0.0.1");
     hive_address_format(&address, node->address);
     node->host = host ? hive_strdup(host->destination) : NULL;
@@ -58,10 +98,12 @@ static int make_here(struct hive_cluster_file *cluster_file, struct ports *ports
 {
     size_t queens = options->queens < 0 ? QUEENS_DEFAULT : (size_t)options->queens;
     size_t drones = options->drones < 0 ? DRONES_DEFAULT : (size_t)options->drones;
+    uint16_t usual =
+        hive_system_of(cluster_file)->port ? hive_system_of(cluster_file)->port : QUEEN_PORT_DEFAULT;
     uint16_t random = (uint16_t)(PRIVATE_PORT_FIRST + hive_random_below(PRIVATE_PORTS));
     uint16_t *chosen = hive_calloc(queens + drones, sizeof *chosen);
-    int result = ports_choose(ports, options->is_private ? random : QUEEN_PORT_DEFAULT, options->queen_port,
-                              queens, "--port-queens", chosen, error);
+    int result = ports_choose(ports, options->is_private ? random : usual, options->queen_port, queens,
+                              "--port-queens", chosen, error);
     if (!result)
         result = ports_choose(ports, options->is_private ? random : DRONE_PORT_DEFAULT, options->drone_port,
                               drones, "--port-drones", chosen + queens, error);
@@ -69,6 +111,7 @@ static int make_here(struct hive_cluster_file *cluster_file, struct ports *ports
         cluster_file->nodes = hive_calloc(queens + drones, sizeof *cluster_file->nodes);
         add_nodes(cluster_file, HIVE_ROLE_QUEEN, chosen, queens);
         add_nodes(cluster_file, HIVE_ROLE_DRONE, chosen + queens, drones);
+        result = choose_peer_ports(cluster_file, ports, cluster_file->nodes, queens, error);
     }
     free(chosen);
     return result;
@@ -200,7 +243,7 @@ int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *port
     free(all.nodes);
     free(hosts.items);
     free(chosen);
-    return result;
+    return result ? result : choose_peer_ports(cluster_file, ports, nodes, count, error);
 }
 
 static int check(const struct hive_cluster_file *cluster_file, struct ports *ports,
@@ -210,6 +253,13 @@ static int check(const struct hive_cluster_file *cluster_file, struct ports *por
              drone_port = first_port_of(cluster_file, HIVE_ROLE_DRONE);
     size_t queens = layout_count(cluster_file, HIVE_ROLE_QUEEN),
            drones = layout_count(cluster_file, HIVE_ROLE_DRONE);
+    if (!hive_system_of(cluster_file)->is_native &&
+        ((options->queens >= 0 && (size_t)options->queens != queens) ||
+         (options->queen_port && options->queen_port != queen_port)))
+        return hive_error_set(error, -EINVAL,
+                              "cluster %s has %zu %ss, from port %u: start it without --queens and "
+                              "--port-queens, or choose another --name",
+                              cluster_file->name, queens, hive_system_of(cluster_file)->member, queen_port);
     if ((options->queens >= 0 && (size_t)options->queens != queens) ||
         (options->drones >= 0 && (size_t)options->drones != drones))
         return hive_error_set(error, -EINVAL,
@@ -234,6 +284,10 @@ static int check(const struct hive_cluster_file *cluster_file, struct ports *por
             return hive_error_prefix(error, result, "%s of cluster %s", cluster_file->nodes[i].name,
                                      cluster_file->name);
         result = cluster_file->nodes[i].host ? 0 : ports_reserve(ports, address.port);
+        for (int n = 0; !result && cluster_file->nodes[i].peer_port && n < PEER_PORTS; n++) {
+            address.port = (uint16_t)(cluster_file->nodes[i].peer_port + n);
+            result = ports_reserve(ports, address.port);
+        }
         if (result)
             return hive_error_set(
                 error, result, "cannot listen on port %u of %s in cluster %s: %s%s", address.port,
@@ -256,9 +310,9 @@ static int set_programs(struct hive_cluster_file *cluster_file, const struct hiv
         snprintf(name, sizeof name, "%.*s", (int)(equals - text), text);
         struct hive_cluster_file_node *node = hive_cluster_file_node(cluster_file, name);
         if (!node)
-            return hive_error_set(error, -EINVAL,
-                                  "--bin %s: there is no node '%s'; the names are q1, d1 and so on", text,
-                                  name);
+            return hive_error_set(
+                error, -EINVAL, "--bin %s: there is no node '%s'; the names are %c1%s and so on", text, name,
+                hive_system_of(cluster_file)->letter, hive_system_of(cluster_file)->is_native ? ", d1" : "");
         int result = spawn_check(equals + 1, "--bin", error);
         if (result)
             return result;

@@ -39,6 +39,14 @@ int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *port
 /* The port that the node listens on. */
 uint16_t layout_port(const struct hive_cluster_file_node *node);
 
+/* ports_release for all ports of the node, and ports_lend for those on which it listens. */
+void layout_release(struct ports *ports, const struct hive_cluster_file_node *node);
+void layout_lend(const struct hive_cluster_file *cluster_file, const struct ports *ports,
+                 const struct hive_cluster_file_node *node, bool is_lent);
+
+/* The role in the words of the cluster's system. */
+const char *layout_role_word(const struct hive_cluster_file *cluster_file, enum hive_role role);
+
 /* The node's state for people: "killed" if it was stopped by force. */
 const char *node_state_word(const struct hive_cluster_file_node *node);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "hive/api.h"
+#include "internal/system.h"
 
 #define STATUS_TIMEOUT_MS 1000
 
@@ -23,7 +24,9 @@ void cluster_status_get_health(struct hive_http_client *client, const char *addr
 struct survey cluster_status_start(const struct hive_cluster_file *cluster_file,
                                    struct hive_http_client *client)
 {
-    struct survey status = {.timeout_ms = STATUS_TIMEOUT_MS, .client = client};
+    struct survey status = {.timeout_ms = STATUS_TIMEOUT_MS,
+                            .client = client,
+                            .get_health = hive_system_of(cluster_file)->health};
     for (size_t i = 0; i < cluster_file->node_count; i++) {
         const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
         bool is_up = node->state == HIVE_NODE_RUNNING || node->state == HIVE_NODE_STARTING;

@@ -7,6 +7,7 @@
 #include "control/cluster_status.h"
 #include "control/targets.h"
 #include "daemon/experiments.h"
+#include "daemon/joining.h"
 #include "daemon/operation.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
@@ -27,7 +28,7 @@ static void undo_add(struct operation *operation, struct hive_cluster_file_node 
         if (!added[n].data_directory)
             continue;
         hive_file_remove_tree(added[n].data_directory, NULL);
-        ports_release(&operation->nodes->cluster->ports, layout_port(&added[n]));
+        layout_release(&operation->nodes->cluster->ports, &added[n]);
     }
     for (size_t n = 0; n < operation->name_count; n++)
         if (nodes_find(operation->nodes, operation->names[n], &i))
@@ -72,13 +73,13 @@ void advance_add(struct operation *operation, int64_t now_ms)
     if (have + count > limit) {
         answer_problem(operation, 409, "group-full",
                        "cluster %s has %zu %ss; the limit is %zu, so %zu more are too many",
-                       cluster_file->name, have, hive_role_names[request->role], limit, count);
+                       cluster_file->name, have, layout_role_word(cluster_file, request->role), limit, count);
     } else if (is_queen && !cluster_file->founded && now_ms < operation->begun_ms + FORMED_TIMEOUT_MS) {
         operation->due_ms = now_ms + RETRY_MS;
     } else if (is_queen && !cluster_file->founded) {
         answer_problem(operation, 503, "no-leader",
                        "the queens of %s have not formed a cluster yet, so no queen can join: "
-                       "'hive status' shows the reason",
+                       "hivetop shows the reason",
                        cluster_file->name);
     } else if (add_nodes(operation, &error)) {
         answer_problem(operation, 500, "internal", "%s", error.message);
@@ -187,6 +188,30 @@ static void send_removal(struct operation *operation, const char *leader, const 
     hive_target_finish(&target);
 }
 
+static void take_change(void *context, enum hive_exit status, const char *text)
+{
+    struct operation *operation = context;
+    operation->removal_state = status == HIVE_EXIT_OK ? REMOVAL_DONE : REMOVAL_FAILED;
+    operation->removal_status = status == HIVE_EXIT_UNKNOWN ? 504 : status == HIVE_EXIT_FAILED ? 409 : 503;
+    snprintf(operation->removal_failure, sizeof operation->removal_failure, "%s", text);
+}
+
+static void send_change(struct operation *operation, const char *leader, size_t i)
+{
+    struct nodes *nodes = operation->nodes;
+    if (nodes->items[i]->plan.actual == RUN_DOWN) /* it may be waiting for its admission */
+        nodes->items[i]->plan.wanted = RUN_DOWN;
+    joining_finish(nodes->items[i]);
+    operation->change = (struct hive_change){.kind = HIVE_CHANGE_REMOVE,
+                                             .timeout_ms = REMOVE_TIMEOUT_MS,
+                                             .done = take_change,
+                                             .context = operation};
+    hive_change_address(&operation->change, &nodes->cluster_file->nodes[i], leader);
+    nodes->sys->change(&nodes->session, &operation->change);
+    operation->removal_state = REMOVAL_PENDING;
+    operation->phase = PHASE_REMOVING;
+}
+
 /* Starts again with the status of the queens: there may be another leader. */
 static void retry_removal(struct operation *operation, int64_t now_ms)
 {
@@ -200,12 +225,17 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     const struct survey_node *leader = survey_leader(&operation->status);
     bool is_forced = operation->request->is_forced, is_late = now_ms >= operation->begun_ms + FORCE_AFTER_MS;
     if (leader && !(is_forced && is_late)) {
-        send_removal(operation, leader->address, node->address, now_ms);
+        if (operation->nodes->sys->change)
+            send_change(operation, leader->address, i);
+        else
+            send_removal(operation, leader->address, node->address, now_ms);
     } else if (!is_late) {
         retry_removal(operation, now_ms);
     } else if (is_forced) {
-        operation->note =
-            "the cluster has not confirmed it: 'hive members' shows whether this queen is still a member";
+        operation->note = !operation->nodes->sys->is_native
+                              ? "the cluster has not confirmed it, so it may still count as a member"
+                              : "the cluster has not confirmed it: 'hive members' shows whether this queen "
+                                "is still a member";
         end_process(operation, i);
     } else {
         answer_problem(operation, 503, "no-leader",
@@ -294,10 +324,10 @@ static bool has_joined(struct operation *operation, const char *name, struct hiv
     if (is_started && node->readiness == READINESS_JOINED)
         return true;
     hive_buffer_format(waiting, "%s%s (%s)", waiting->size ? ", " : "", name,
-                       !is_started                            ? "is being started"
-                       : *node->reason                        ? node->reason
-                       : node->readiness == READINESS_ANSWERS ? "no queen knows it"
-                                                              : "is not ready yet");
+                       !is_started && !(file_node->is_wiping && *node->reason) ? "is being started"
+                       : *node->reason                                         ? node->reason
+                       : node->readiness == READINESS_ANSWERS                  ? "no queen knows it"
+                                                                               : "is not ready yet");
     return false;
 }
 

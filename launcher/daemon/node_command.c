@@ -120,6 +120,25 @@ char **node_command_make(const struct hive_cluster_file *cluster_file,
     return command.items;
 }
 
+char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
+                                 const struct hive_cluster_file_node *node,
+                                 const struct node_command_options *options, const char *admission)
+{
+    struct words command = {0};
+    const struct hive_launch launch = {
+        .cluster = cluster_file,
+        .node = node,
+        .program = node->program ? node->program : options->hive,
+        .election_timeout = options->election_timeout,
+        .heartbeat_ms = options->heartbeat_ms,
+        .log_level = options->log_level,
+        .admission = admission,
+    };
+    hive_system_of(cluster_file)->command(&launch, &command);
+    add_texts(&command, &options->queen_arguments);
+    return command.items;
+}
+
 /* The variable's name also occurs in the texts from number `first` on. */
 static bool is_set(const struct hive_strings *texts, size_t first, const char *variable)
 {
@@ -146,7 +165,8 @@ char **node_command_environment(char *const *inherited, const char *directory,
 {
     struct words environment = {.items = hive_calloc(1, sizeof *environment.items)};
     for (; *inherited; inherited++)
-        if (!is_withheld(*inherited) && !is_set(&options->environment, 0, *inherited))
+        if (!is_withheld(*inherited) && !(options->withholds && options->withholds(*inherited)) &&
+            !is_set(&options->environment, 0, *inherited))
             words_copy(&environment, *inherited);
     if (directory && !is_set(&options->environment, 0, "HIVE_TASK_CLUSTER="))
         words_add(&environment, hive_format("HIVE_TASK_CLUSTER=%s", directory));

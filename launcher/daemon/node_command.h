@@ -8,12 +8,15 @@
 
 #include "hive/cluster_file.h"
 #include "hive/options.h"
+#include "internal/system.h"
 
 /* Options for all nodes. */
 struct node_command_options {
     /* The program, for nodes that have none of their own; and whether the user chose it. */
     const char *hive;
     bool is_foreign;
+    /* Of the system; or NULL. */
+    bool (*withholds)(const char *variable);
     /* The first queen restores this file at its first start; or NULL. */
     const char *backup;
     /* Zeroed: the node's defaults. */
@@ -47,6 +50,11 @@ char *node_command_key_path(const struct hive_cluster_file_node *node);
 char **node_command_make(const struct hive_cluster_file *cluster_file,
                          const struct hive_cluster_file_node *node,
                          const struct node_command_options *options);
+
+/* The same for another system than Hive. See struct hive_launch for `admission`. */
+char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
+                                 const struct hive_cluster_file_node *node,
+                                 const struct node_command_options *options, const char *admission);
 
 /* `inherited`, in the format of environ, with the variables of the options; release with
  * words_free. Nodes on other hosts inherit nothing from here. `directory` is that of the cluster, for

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "control/cluster_status.h"
+#include "daemon/joining.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -98,7 +99,7 @@ static int create_client(struct nodes *nodes, struct hive_error *error)
         close(spare[--count]);
     if (is_short)
         return hive_error_set(error, -EMFILE, "cannot poll the nodes: %s", strerror(EMFILE));
-    nodes->client = hive_http_client_create();
+    nodes->session.client = nodes->client = hive_http_client_create();
     return 0;
 }
 
@@ -109,6 +110,7 @@ int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_c
     *nodes = (struct nodes){
         .cluster = cluster,
         .cluster_file = cluster_file,
+        .sys = hive_system_of(cluster_file),
         .command = command,
         .report = report,
         .items = hive_calloc(cluster_file->node_count, sizeof *nodes->items),
@@ -128,6 +130,9 @@ int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_c
 
 void nodes_close(struct nodes *nodes)
 {
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        free(nodes->items[i]->joining.admission);
+    hive_session_finish(&nodes->session);
     hive_http_client_destroy(nodes->client);
     hosts_close(nodes->hosts);
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
@@ -173,7 +178,8 @@ void nodes_remove(struct nodes *nodes, size_t at)
         if (links_heal(&nodes->links, file->nodes[i].name, removed.name))
             nodes_change_links(nodes, file->nodes[i].name);
     links_heal(&nodes->links, removed.name, NULL);
-    hive_http_client_forget(nodes->client, nodes->items[at]);
+    joining_finish(nodes->items[at]);
+    hive_session_forget(&nodes->session, nodes->items[at]);
     hive_http_client_forget(nodes->client, &nodes->items[at]->faults);
     free(nodes->items[at]);
     file->node_count--;
@@ -183,7 +189,7 @@ void nodes_remove(struct nodes *nodes, size_t at)
     if (hive_file_remove_tree(removed.data_directory, &error))
         report_event(nodes->report, REPORT_BAD, removed.name, "%s", error.message);
     unlink(removed.log_path);
-    ports_release(&nodes->cluster->ports, layout_port(&removed));
+    layout_release(&nodes->cluster->ports, &removed);
     report_event(nodes->report, REPORT_PLAIN, removed.name, "is no longer part of the cluster");
     hive_cluster_file_node_finish(&removed);
 }
@@ -255,7 +261,7 @@ void nodes_change_links(struct nodes *nodes, const char *name)
 static void start_polling(struct node *node)
 {
     if (node->is_polling) /* the answer would be one of the previous process */
-        hive_http_client_forget(node->nodes->client, node);
+        hive_session_forget(&node->nodes->session, node);
     node->is_polling = false;
     node->readiness = READINESS_STARTED;
     node->reason[0] = '\0';
@@ -283,6 +289,7 @@ static void take_health(struct node *node, const struct hive_health *health, int
     if (health->tasks.held > nodes->held_tasks)
         nodes->held_tasks = health->tasks.held;
     memcpy(node->reason, health->reason, sizeof node->reason);
+    node->joining.is_learner = strcmp(health->standing, "learner") == 0;
     if (readiness > node->readiness) {
         node->readiness = readiness;
         node->reached_ms = now_ms;
@@ -302,7 +309,7 @@ static int read_health(const struct hive_http_response *response, const struct h
     }
     if (hive_health_parse(response->body.data, response->body.size, health, error))
         return -EINVAL;
-    if (!node->host && health->pid != node->process.pid)
+    if (!node->host && health->pid && health->pid != node->process.pid)
         return hive_error_set(error, -EINVAL,
                               "/healthz: the answer is from process %d, not %d; a script has to 'exec' hive",
                               (int)health->pid, (int)node->process.pid);
@@ -344,7 +351,10 @@ static int64_t poll_node(struct node *node, const char *address, int64_t now_ms)
     if (now_ms < node->poll_at_ms)
         return node->poll_at_ms;
     node->is_polling = true;
-    cluster_status_get_health(node->nodes->client, address, NULL, POLL_TIMEOUT_MS, take_answer, node);
+    if (node->nodes->sys->health)
+        node->nodes->sys->health(&node->nodes->session, address, POLL_TIMEOUT_MS, take_answer, node);
+    else
+        cluster_status_get_health(node->nodes->client, address, NULL, POLL_TIMEOUT_MS, take_answer, node);
     return INT64_MAX;
 }
 
@@ -358,6 +368,7 @@ int64_t nodes_poll(struct nodes *nodes, int64_t now_ms)
         if (node->plan.actual == RUN_RUNNING)
             faults_ms = fault_sync_poll(&node->faults, nodes->client, &nodes->links, nodes->cluster_file,
                                         file_node, nodes->token, now_ms);
+        joining_promote(nodes, i, now_ms);
         int64_t node_ms = health_ms < faults_ms ? health_ms : faults_ms;
         due_ms = node_ms < due_ms ? node_ms : due_ms;
     }
@@ -380,7 +391,7 @@ void nodes_update(struct nodes *nodes)
         if (node->readiness >= READINESS_ANSWERS && nodes->cluster_file->nodes[i].state == HIVE_NODE_STARTING)
             set_state(nodes, i, HIVE_NODE_RUNNING);
         if (node->readiness >= READINESS_ANSWERS && nodes->cluster_file->nodes[i].is_wiping) {
-            nodes->cluster_file->nodes[i].is_wiping = false; /* another host has removed the data, then */
+            nodes->cluster_file->nodes[i].is_wiping = false; /* on another host, or after an admission */
             nodes->is_changed = true;
         }
         if (node->readiness >= READINESS_READY && nodes->is_ready && !node->is_announced) {
@@ -418,7 +429,7 @@ static int prepare(struct nodes *nodes, size_t i, int *listener, struct hive_err
     int result = 0;
     if (node->is_wiping)
         result = hive_file_empty_directory(node->data_directory, error);
-    if (!result && !node->host)
+    if (!result && !node->host && !nodes->items[i]->joining.admission)
         node->is_wiping = false;
     if (!result)
         result = hive_file_make_directories(node->data_directory, 0700, error);
@@ -426,8 +437,9 @@ static int prepare(struct nodes *nodes, size_t i, int *listener, struct hive_err
         result = write_drone_key(nodes, node, error);
     if (result || node->host)
         return result;
-    if (!node_command_is_own(node, nodes->command)) {
-        ports_lend(ports, layout_port(node), true);
+    if (!nodes->sys->takes_listener ||
+        (nodes->sys->is_native && !node_command_is_own(node, nodes->command))) {
+        layout_lend(nodes->cluster_file, ports, node, true);
         return 0;
     }
     *listener = ports_listen(ports, layout_port(node), error);
@@ -454,7 +466,9 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
 {
     struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
     struct node *node = nodes->items[i];
-    char **argv = node_command_make(nodes->cluster_file, file_node, nodes->command);
+    char **argv = nodes->sys->is_native ? node_command_make(nodes->cluster_file, file_node, nodes->command)
+                                        : node_command_make_foreign(nodes->cluster_file, file_node,
+                                                                    nodes->command, node->joining.admission);
     const char *directory = file_node->host ? NULL : nodes->cluster_file->directory;
     char **environment = node_command_environment(environ, directory, nodes->command);
     struct spawn spawn = {
@@ -477,9 +491,10 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
         close(spawn.listener); /* only the node has it, so connections are refused as soon as the node dies */
     words_free(argv);
     words_free(environment);
+    joining_finish(node);
     node->start_failure = result ? failure : (struct hive_error){0};
     if (result) {
-        ports_lend(&nodes->cluster->ports, layout_port(file_node), false);
+        layout_lend(nodes->cluster_file, &nodes->cluster->ports, file_node, false);
         plan_record_end(&node->plan);
         set_state(nodes, i, HIVE_NODE_DEAD);
         report_event(nodes->report, REPORT_BAD, file_node->name, "%s", failure.message);
@@ -533,6 +548,8 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
         /* A leader would wait for a successor, for a whole election timeout. */
         plan->is_forced |= nodes->cluster->is_disposable && rules.is_ending && !rules.has_drones;
         enum plan_action action = plan_next(plan, &rules, &due_ms);
+        if (action == PLAN_START && !joining_may_start(nodes, i, now_ms, &due_ms))
+            continue;
         plan_record(plan, action, now_ms);
         switch (action) {
         case PLAN_NOTHING:
@@ -626,10 +643,11 @@ static void take_end(struct nodes *nodes, size_t i, int status)
     struct node *node = nodes->items[i];
     char how[64];
     int pid = (int)file_node->process.pid;
+    node->plan.is_restart |= joining_retries(nodes, i);
     bool was_killed = node->plan.was_killed, was_wanted = plan_record_end(&node->plan);
     bool was_starting = file_node->state == HIVE_NODE_STARTING;
     describe_status(status, how, sizeof how);
-    ports_lend(&nodes->cluster->ports, layout_port(file_node), false);
+    layout_lend(nodes->cluster_file, &nodes->cluster->ports, file_node, false);
     file_node->process = (struct hive_process){0};
     file_node->exit_status = status;
     node->readiness = READINESS_OFF;

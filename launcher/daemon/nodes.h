@@ -75,6 +75,16 @@ enum readiness {
 
 struct nodes;
 
+/* See joining.h. */
+struct joining {
+    struct hive_change change;
+    bool is_pending, is_learner;
+    char *admission; /* owned; for the next start, or NULL */
+    size_t turn;
+    int failures;
+    int64_t again_ms; /* monotonic */
+};
+
 struct node {
     struct nodes *nodes;
     struct plan plan;
@@ -100,6 +110,7 @@ struct node {
     bool is_polling;
 
     struct fault_sync faults;
+    struct joining joining;
 };
 
 /* Set by nodes_open; the event loop and the operations read and change the rest. */
@@ -109,7 +120,9 @@ struct nodes {
     const struct node_command_options *command;
     struct report *report;
     struct hive_http_client *client;
-    struct hosts *hosts; /* or NULL */
+    const struct hive_system *sys;
+    struct hive_session session; /* with `client` */
+    struct hosts *hosts;         /* or NULL */
     char token[HIVE_TOKEN_BYTES];
     /* Owned. As many as the cluster file has, in the same order. An index is valid until nodes are added or
      * removed; what lasts longer keeps the name. */

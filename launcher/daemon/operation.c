@@ -38,7 +38,9 @@ void answer_problem(struct operation *operation, unsigned status, const char *ty
     char text[1024];
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
+    char *worded = hive_system_reword(operation->nodes->sys, format);
+    vsnprintf(text, sizeof text, worded, arguments);
+    free(worded);
     va_end(arguments);
     hive_request_reply_problem(operation->call->http, status, type, "%s", text);
     operation->phase = PHASE_ANSWERED;
@@ -46,7 +48,8 @@ void answer_problem(struct operation *operation, unsigned status, const char *ty
 
 void answer_stopping(struct operation *operation)
 {
-    if (operation->phase > PHASE_QUERYING || operation->removal) /* 503 means that nothing was changed */
+    /* 503 means that nothing was changed. */
+    if (operation->phase > PHASE_QUERYING || operation->removal || operation->change.done)
         answer_problem(operation, 504, "unknown-outcome",
                        "the cluster is stopping: this was begun, but may not be complete");
     else

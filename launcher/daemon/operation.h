@@ -43,6 +43,8 @@ struct operation {
     size_t name_count;
     /* Owned. The request that the leader removes the member; or NULL. */
     struct hive_pending_call *removal;
+    /* The same for a system with `change`. */
+    struct hive_change change;
     enum { REMOVAL_PENDING, REMOVAL_DONE, REMOVAL_FAILED } removal_state;
     /* If it failed: the status for the answer, and the reason. */
     unsigned removal_status;
@@ -58,6 +60,8 @@ struct operation {
 
 void answer_json(struct operation *operation, struct hive_buffer *json);
 void answer_ok(struct operation *operation, int64_t now_ms);
+
+/* "queen" in the format becomes the word of the cluster's system. */
 void answer_problem(struct operation *operation, unsigned status, const char *type, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 void answer_stopping(struct operation *operation);

@@ -121,6 +121,20 @@ static bool is_abandoned(const struct operation *operation)
     return operation->phase <= PHASE_QUERYING && sender.pid && !hive_process_is_alive(sender);
 }
 
+/* Why the system cannot do this; or NULL. */
+static const char *find_obstacle(const struct hive_system *sys, const struct control_request *request)
+{
+    if (sys->is_native)
+        return NULL;
+    if (request->verb == CONTROL_SLOW)
+        return "its timers cannot be changed while it runs";
+    if (request->verb == CONTROL_ADD && request->role == HIVE_ROLE_DRONE)
+        return "it has no drones";
+    if ((request->verb == CONTROL_ADD || request->verb == CONTROL_REMOVE) && !sys->change)
+        return "its members are fixed";
+    return NULL;
+}
+
 static void advance(struct operation *operation, int64_t now_ms)
 {
     struct nodes *nodes = operation->nodes;
@@ -130,7 +144,11 @@ static void advance(struct operation *operation, int64_t now_ms)
     if (operation->phase >= PHASE_WAITING || is_querying || is_early)
         return;
     operation->due_ms = INT64_MAX;
-    if (!handlers[operation->request->verb].advance) {
+    const char *obstacle = find_obstacle(nodes->sys, operation->request);
+    if (obstacle) {
+        answer_problem(operation, 409, "conflict", "this does not work with %s: %s", nodes->sys->title,
+                       obstacle);
+    } else if (!handlers[operation->request->verb].advance) {
         operation->phase = PHASE_DONE;
     } else if (is_abandoned(operation)) {
         answer_problem(operation, 409, "conflict", "the program that has sent this request has ended");
@@ -182,6 +200,7 @@ void operations_advance(struct operations *operations)
 static void destroy(struct operation *operation)
 {
     hive_call_finish(operation->removal);
+    hive_session_forget(&operation->nodes->session, &operation->change);
     survey_finish(&operation->status);
     free(operation->names);
     free(operation->removed_json);

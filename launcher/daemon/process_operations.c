@@ -25,6 +25,16 @@ void advance_node(struct operation *operation, int64_t now_ms)
     operation->phase = PHASE_WAITING;
 }
 
+/* A node that was just started can be expected to answer. */
+static bool can_answer(const struct nodes *nodes)
+{
+    size_t running = 0;
+    for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
+        running += nodes->items[i]->plan.actual == RUN_RUNNING;
+    return !nodes->sys->starts_silent ||
+           (running > nodes->cluster_file->node_count / 2 && !nodes->links.count);
+}
+
 void answer_node_operation(struct operation *operation, int64_t now_ms)
 {
     size_t i;
@@ -43,7 +53,7 @@ void answer_node_operation(struct operation *operation, int64_t now_ms)
             answer_replaced(operation, file_node->name);
     } else if (plan_is_settled(&node->plan)) {
         bool is_silent = verb == CONTROL_RESTART && node->readiness == READINESS_STARTED;
-        if (!is_silent || is_late)
+        if (!is_silent || is_late || !can_answer(operation->nodes))
             answer_node_now(operation, i);
     } else if (is_late) {
         answer_problem(operation, 504, "unknown-outcome", "%s has not responded: see 'launcher status'",

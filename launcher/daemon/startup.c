@@ -105,9 +105,12 @@ static void report_ready(struct startup *startup, int64_t took_ms)
         drones +=
             nodes->items[i]->plan.role == HIVE_ROLE_DRONE && nodes->items[i]->readiness >= READINESS_READY;
     }
-    report_event(nodes->report, REPORT_GOOD, "cluster", "ready in %lld ms: leader %s, term %llu, %zu drone%s",
+    char workers[40] = "";
+    if (nodes->sys->is_native)
+        snprintf(workers, sizeof workers, ", %zu drone%s", drones, drones == 1 ? "" : "s");
+    report_event(nodes->report, REPORT_GOOD, "cluster", "ready in %lld ms: leader %s, term %llu%s",
                  (long long)took_ms, hive_cluster_file_name_of(nodes->cluster_file, nodes->leader),
-                 (unsigned long long)nodes->term, drones, drones == 1 ? "" : "s");
+                 (unsigned long long)nodes->term, workers);
     if (startup->config->slow > 1)
         nodes_slow_down(nodes, startup->config->slow, false);
     if (startup->config->detach)
@@ -146,7 +149,9 @@ int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_erro
               "see docs/majority-lost.md";
     }
     if (why) {
-        hive_error_set(error, -EIO, "%s", why);
+        char *worded = hive_system_reword(nodes->sys, why);
+        hive_error_set(error, -EIO, "%s", worded);
+        free(worded);
         startup->has_failed = true;
     } else if (!nodes->is_ready && startup->config->detach) {
         startup->has_failed = check_answers(startup, now_ms, error) != 0;

@@ -27,6 +27,7 @@ static const struct kept {
     {.name = "heartbeat"},
     {.name = "log-level"},
     {.name = "hive", .is_path = true},
+    {.name = "etcd", .is_path = true},
     {.name = "bin", .has_key = true, .is_path = true},
     {.name = "env", .has_key = true},
     {.name = "queen-args"},

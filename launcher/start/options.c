@@ -9,9 +9,11 @@
 #include "internal/control.h"
 #include "internal/words.h"
 #include "start/kept_options.h"
+#include "start/system_options.h"
 
 #define AT(field) .offset = offsetof(struct start, field)
 #define NODES     "Nodes"
+#define SYSTEMS   "Other systems"
 #define HOSTS     "Other hosts"
 
 const struct hive_option start_options[] = {
@@ -71,6 +73,12 @@ const struct hive_option start_options[] = {
     {"no-faults", 0, HIVE_OPTION_FLAG, AT(has_no_faults), .group = NODES,
      .help = "Start the nodes without --enable-faults: their links then cannot be cut. Needed for old "
              "versions that lack that option"},
+    {"system", 0, HIVE_OPTION_STRING, AT(system_name), .argument = "NAME", .completion = "hive|etcd",
+     .group = SYSTEMS,
+     .help = "What to run: hive (the default) or etcd. The options for queens then apply to etcd's members, "
+             "with etcd's own timeouts and ports from 2379"},
+    {"etcd", 0, HIVE_OPTION_STRING, AT(etcd), .argument = "PATH", .completion = "file", .group = SYSTEMS,
+     .help = "Run this etcd program, version 3.4 or later; default: the one on PATH"},
     {"hosts", 0, HIVE_OPTION_LIST, AT(hosts), .argument = "HOST", .completion = "file", .group = HOSTS,
      .help =
          "Run the nodes on these hosts, separated by commas, which ssh must reach without a question; or a "
@@ -93,13 +101,14 @@ static int split_all(const struct hive_strings *texts, struct hive_strings *word
 int start_prepare(struct start *start, struct hive_error *error)
 {
     struct node_command_options *node = &start->node;
-    if (kept_options_load(start, error))
+    if (kept_options_load(start, error) || system_options_choose(start, error))
         return -EINVAL;
     *node = (struct node_command_options){
         .election_timeout = start->election_timeout,
         .heartbeat_ms = start->heartbeat_ms,
         .log_level = hive_log_level_names[start->log_level == NOT_GIVEN ? HIVE_LOG_INFO : start->log_level],
         .environment = start->environment,
+        .withholds = start->sys->withholds,
         .backup = start->backup,
         .is_insecure = start->is_insecure,
     };

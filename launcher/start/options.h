@@ -7,6 +7,7 @@
 
 #include "daemon/node_command.h"
 #include "hive/options.h"
+#include "internal/system.h"
 #include "internal/words.h"
 
 #define NOT_GIVEN (-1)
@@ -21,7 +22,7 @@ struct start {
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;
     int log_level;
-    const char *hive;
+    const char *system_name, *hive, *etcd;
     struct hive_strings programs, environment, queen_arguments, drone_arguments, hosts;
     const char *ssh;
     bool is_insecure;
@@ -39,6 +40,7 @@ struct start {
     int argc;
 
     /* Set by start_prepare. */
+    const struct hive_system *sys;
     struct words kept; /* the command line of the kept options, into which the members above can point */
     struct node_command_options node;
 };

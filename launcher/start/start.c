@@ -21,6 +21,7 @@
 #include "start/application.h"
 #include "start/kept_options.h"
 #include "start/options.h"
+#include "start/system_options.h"
 
 static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE *out, bool has_view,
                           const char *own_name)
@@ -30,7 +31,7 @@ static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE 
             cluster_file->directory);
     for (size_t i = 0; i < cluster_file->node_count; i++)
         fprintf(out, "  %-4s %-5s  %s://%s\n", cluster_file->nodes[i].name,
-                hive_role_names[cluster_file->nodes[i].role],
+                layout_role_word(cluster_file, cluster_file->nodes[i].role),
                 cluster_file->nodes[i].host && !is_insecure ? "https" : "http",
                 cluster_file->nodes[i].address);
     const char *slash = strrchr(own_name, '/');
@@ -75,7 +76,7 @@ static void allow_time(const struct hive_cluster_file *cluster_file, struct node
                        struct report *report)
 {
     size_t queens = layout_count(cluster_file, HIVE_ROLE_QUEEN);
-    if (node_command_allow_time(command, queens))
+    if (hive_system_of(cluster_file)->is_native && node_command_allow_time(command, queens))
         report_event(report, REPORT_PLAIN, "cluster",
                      "%zu queens: election timeout %lld-%lld ms, heartbeat %lld ms", queens,
                      (long long)command->election_timeout.min_ms, (long long)command->election_timeout.max_ms,
@@ -89,9 +90,10 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     const struct cluster_options options = {
         .name = start->name,
         .is_restored = start->backup != NULL,
-        .can_fault = !start->has_no_faults,
+        .sys = start->sys,
+        .can_fault = !start->has_no_faults && !start->sys->has_peer_ports,
         .layout = {.queens = start->queens,
-                   .drones = start->drones,
+                   .drones = start->sys->is_native ? start->drones : 0,
                    .queen_port = (uint16_t)start->queen_port,
                    .drone_port = (uint16_t)start->drone_port,
                    .is_private = start->use != NULL,
@@ -207,12 +209,12 @@ int start_cluster(struct start *start, const char *own_name)
         return checked;
     struct node_command_options *node = &start->node;
     struct hive_error error = {0};
-    char *hive = start->hive ? hive_strdup(start->hive) : spawn_path_beside("hive");
+    char *program;
+    int result = system_options_find_program(start, &program, &error);
     char *hivetop = spawn_path_beside("hivetop");
-    node->hive = hive;
-    node->is_foreign = start->hive != NULL;
+    node->hive = program;
+    node->is_foreign = start->hive || !start->sys->is_native;
     struct host_list hosts = {0};
-    int result = spawn_check(hive, "--hive", &error);
     if (!result && start->backup)
         result = check_backup(start->backup, &error);
     if (!result && start->hosts.count)
@@ -228,7 +230,7 @@ int start_cluster(struct start *start, const char *own_name)
                      ? run_detached(start, &hosts, node, hivetop, own_name)
                      : run_cluster(start, &hosts, node, own_name, NULL);
     host_list_finish(&hosts);
-    free(hive);
+    free(program);
     free(hivetop);
     return status;
 }

@@ -1,4 +1,6 @@
 /* etcd's row of the table of systems. */
+#include "systems/etcd/client.h"
+#include "systems/etcd/launch.h"
 #include "systems/systems.h"
 
 const struct hive_system system_etcd = {
@@ -6,5 +8,13 @@ const struct hive_system system_etcd = {
     .title = "etcd",
     .member = "member",
     .letter = 'e',
+    .health = etcd_health,
+    .change = etcd_change,
+    .variables = etcd_variables,
+    .withholds = etcd_withholds,
+    .package = "etcd-server (Debian, Ubuntu) or etcd (others)",
+    .port = 2379,
+    .starts_silent = true,
+    .command = etcd_command,
     .has_peer_ports = true,
 };

@@ -1,0 +1,118 @@
+/* Each system has an option of its own name, whose value is the program to run. */
+#include "start/system_options.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+#include "process/children.h"
+
+static const char *given_program(const struct start *start, const struct hive_system *sys)
+{
+    for (const struct hive_option *option = start_options; option->name; option++)
+        if (strcmp(option->name, sys->name) == 0)
+            return *(const char *const *)((const char *)start + option->offset);
+    return NULL;
+}
+
+static int choose_by_options(struct start *start, struct hive_error *error)
+{
+    struct hive_buffer names = {0};
+    int result = 0;
+    start->sys = start->system_name ? hive_system_find(start->system_name) : NULL;
+    bool is_unknown = start->system_name && !start->sys;
+    for (const struct hive_system *const *sys = hive_systems; *sys; sys++) {
+        hive_buffer_format(&names, "%s%s", !names.size ? "" : sys[1] ? ", " : " or ", (*sys)->name);
+        if (!given_program(start, *sys))
+            continue;
+        if (start->sys && start->sys != *sys)
+            result = hive_error_set(error, -EINVAL, "--%s does not apply to %s: a cluster runs one system",
+                                    (*sys)->name, start->sys->title);
+        start->sys = *sys;
+    }
+    if (is_unknown)
+        result =
+            hive_error_set(error, -EINVAL, "--system must be %s, not '%s'", names.data, start->system_name);
+    hive_buffer_finish(&names);
+    return result;
+}
+
+static int choose_by_cluster(struct start *start, struct hive_error *error)
+{
+    struct hive_cluster_file file;
+    if (!start->name || hive_cluster_file_load(start->name, &file, NULL))
+        return 0; /* it is new, or cluster_open reports the reason */
+    const struct hive_system *kept = hive_system_of(&file);
+    hive_cluster_file_finish(&file);
+    if (start->sys && start->sys != kept)
+        return hive_error_set(error, -EINVAL, "cluster %s runs %s, not %s: choose another --name",
+                              start->name, kept->title, start->sys->title);
+    start->sys = kept;
+    return 0;
+}
+
+static int check_foreign(const struct start *start, struct hive_error *error)
+{
+    const struct {
+        bool is_given;
+        const char *name, *reason;
+    } options[] = {
+        {start->drones > 0, "drones", "it has no drones"},
+        {start->drone_port > 0, "port-drones", "it has no drones"},
+        {start->drone_arguments.count > 0, "drone-args", "it has no drones"},
+        {start->application != NULL, "apply", "it runs no applications"},
+        {start->backup != NULL, "restore", "the launcher restores only Hive's backups"},
+        {start->slow > 1, "slow", "its timers cannot be changed while it runs"},
+        {start->hosts.count > 0, "hosts", "the launcher runs it only on this machine"},
+        {start->ssh != NULL, "ssh", "the launcher runs it only on this machine"},
+        {start->is_insecure, "insecure", "the launcher runs it only on this machine"},
+    };
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (options[i].is_given)
+            return hive_error_set(error, -EINVAL, "--%s does not apply to %s: %s", options[i].name,
+                                  start->sys->title, options[i].reason);
+    return 0;
+}
+
+int system_options_choose(struct start *start, struct hive_error *error)
+{
+    if (choose_by_options(start, error) || choose_by_cluster(start, error))
+        return -EINVAL;
+    if (!start->sys)
+        start->sys = hive_systems[0];
+    return start->sys->is_native ? 0 : check_foreign(start, error);
+}
+
+/* The caller owns the path; NULL: it is not on $PATH. */
+static char *search(const char *name)
+{
+    for (const char *at = getenv("PATH"); at && *at; at += strspn(at, ":")) {
+        struct stat status;
+        size_t bytes = strcspn(at, ":");
+        char *path = hive_format("%.*s/%s", (int)bytes, at, name);
+        if (bytes && stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, X_OK) == 0)
+            return path;
+        free(path);
+        at += bytes;
+    }
+    return NULL;
+}
+
+int system_options_find_program(const struct start *start, char **program, struct hive_error *error)
+{
+    const struct hive_system *sys = start->sys;
+    const char *given = given_program(start, sys);
+    *program = given ? hive_strdup(given) : sys->is_native ? spawn_path_beside(sys->name) : search(sys->name);
+    if (sys->is_native)
+        return spawn_check(*program, "--hive", error);
+    if (!*program)
+        return hive_error_set(error, -ENOENT,
+                              "%s is not on PATH: install the package %s, or name the program with --%s PATH",
+                              sys->name, sys->package, sys->name);
+    if (access(*program, X_OK))
+        return hive_error_set(error, -errno, "--%s: cannot run %s: %s", sys->name, *program, strerror(errno));
+    return 0;
+}
