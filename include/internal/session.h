@@ -8,7 +8,7 @@
 #include "hive/tls.h"
 
 /* How to get into a cluster that does not take Hive's token. Owns nothing. */
-struct hive_access {
+struct hive_credentials {
     bool uses_tls, is_unverified;
     struct hive_tls_files files;
     /* Both, or both NULL. */
@@ -20,7 +20,7 @@ struct hive_access {
 
 struct hive_session {
     struct hive_http_client *client; /* not owned */
-    struct hive_access access;
+    struct hive_credentials access;
     /* Set by the system at the first request. */
     void *state;
     void (*forget)(struct hive_session *session, const void *context);

@@ -98,7 +98,7 @@ void etcd_job_destroy(struct etcd_job *job)
 static void start(struct etcd_job *job, struct hive_http_request request, struct hive_foreign_request foreign,
                   hive_http_done *done)
 {
-    const struct hive_access *access = &job->session->access;
+    const struct hive_credentials *access = &job->session->access;
     char *url =
         hive_format("http%s://%s%s", access->uses_tls ? "s" : "", job->endpoint->address, request.url);
     request.url = url;
@@ -116,7 +116,7 @@ void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done)
 }
 
 /* Without verified TLS, anybody on the way may have added an address to the list of members. */
-static bool is_trusted(const struct hive_access *access, const struct etcd_endpoint *endpoint)
+static bool is_trusted(const struct hive_credentials *access, const struct etcd_endpoint *endpoint)
 {
     for (size_t i = 0; i < access->named_count; i++)
         if (strcmp(access->named[i], endpoint->address) == 0)
