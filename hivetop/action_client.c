@@ -191,7 +191,7 @@ static void ask_queens(struct action_request *request, const struct node *leader
     for (size_t i = 0; i < model->queen_count; i++)
         if (model->nodes[i] != leader)
             memcpy(addresses[target.count++], model->nodes[i]->address, sizeof *addresses);
-    const struct hive_call call = {.method = "POST",
+    const struct hive_call call = {.method = request->action.kind == ACTION_UNDRAIN ? "DELETE" : "POST",
                                    .path = path,
                                    .content_type = "application/json",
                                    .body = body->data,
@@ -205,7 +205,8 @@ static void ask_queens(struct action_request *request, const struct node *leader
 
 void action_client_act(struct action_client *client, const struct action *action)
 {
-    bool is_for_queens = action->kind == ACTION_TRANSFER || action_is_on_task(action);
+    bool is_for_queens =
+        action->kind == ACTION_TRANSFER || action_is_on_task(action) || action_is_drain(action);
     const struct node *leader = is_for_queens ? find_leader(client) : NULL;
     struct action_request *request = is_for_queens && !leader ? NULL : new_request(client);
     if (!request)
@@ -215,6 +216,10 @@ void action_client_act(struct action_client *client, const struct action *action
     if (leader) {
         struct hive_buffer path = {0}, body = {0};
         action_path(action, &path);
+        if (action->kind == ACTION_SCALE)
+            hive_buffer_format(&body, "{\"replicas\":%d}", action->replicas);
+        else if (action->kind == ACTION_ROLL_BACK)
+            hive_buffer_append_text(&body, "{}");
         ask_queens(request, leader, path.data, &body);
         hive_buffer_finish(&path);
         hive_buffer_finish(&body);

@@ -9,10 +9,10 @@
 #include "hive/error.h"
 #include "hive/process.h"
 
-const char *const action_names[] = {"none",      "kill",      "pause",        "resume",    "restart",
-                                    "stop",      "cut",       "heal",         "transfer",  "add-queen",
-                                    "add-drone", "stop-task", "restart-task", "partition", "slow-down",
-                                    "speed-up",  NULL};
+const char *const action_names[] = {
+    "none",      "kill",     "pause",     "resume",    "restart",   "stop",         "cut",
+    "heal",      "transfer", "add-queen", "add-drone", "stop-task", "restart-task", "partition",
+    "slow-down", "speed-up", "scale",     "roll-back", "drain",     "undrain",      NULL};
 
 const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_NONE] = {"", "", "", ""},
@@ -38,11 +38,23 @@ const struct action_words action_words[ACTION_COUNT] = {
                           "separating", "separated"},
     [ACTION_SLOW_DOWN] = {"Slow down", "elections take seconds", "slowing down", "slowed down"},
     [ACTION_SPEED_UP] = {"Speed up", "elections take milliseconds", "speeding up", "at normal speed again"},
+    [ACTION_SCALE] = {"Scale", "instances are started or stopped", "scaling", "scaled"},
+    [ACTION_ROLL_BACK] = {"Roll back", "its instances return to the previous revision, one after the other",
+                          "rolling back", "told to roll back"},
+    [ACTION_DRAIN] = {"Drain", "its services move to other drones, and it gets no new tasks", "draining",
+                      "told to drain"},
+    [ACTION_UNDRAIN] = {"Stop draining", "it gets tasks again", "ending the drain of", "put back to work"},
 };
 
 bool action_is_on_task(const struct action *action)
 {
-    return action->kind == ACTION_STOP_TASK || action->kind == ACTION_RESTART_TASK;
+    return action->kind == ACTION_STOP_TASK || action->kind == ACTION_RESTART_TASK ||
+           action->kind == ACTION_SCALE || action->kind == ACTION_ROLL_BACK;
+}
+
+bool action_is_drain(const struct action *action)
+{
+    return action->kind == ACTION_DRAIN || action->kind == ACTION_UNDRAIN;
 }
 
 bool action_is_on_process(const struct action *action)
@@ -109,10 +121,17 @@ void action_path(const struct action *action, struct hive_buffer *path)
         hive_buffer_append_text(path, "/members/");
         hive_path_append(path, action->member);
         hive_buffer_append_text(path, "/transfer");
+    } else if (action_is_drain(action)) {
+        hive_buffer_append_text(path, "/drones/");
+        hive_path_append(path, action->member);
+        hive_buffer_append_text(path, "/drain");
     } else {
+        static const char *const verbs[ACTION_COUNT] = {[ACTION_STOP_TASK] = "stop",
+                                                        [ACTION_RESTART_TASK] = "restart",
+                                                        [ACTION_SCALE] = "scale",
+                                                        [ACTION_ROLL_BACK] = "rollback"};
         assert(action_is_on_task(action));
-        hive_buffer_format(path, "/tasks/%s/%s", action->node,
-                           action->kind == ACTION_STOP_TASK ? "stop" : "restart");
+        hive_buffer_format(path, "/tasks/%s/%s", action->node, verbs[action->kind]);
     }
 }
 
@@ -123,6 +142,8 @@ void action_question(const struct action *action, char *text, size_t bytes)
     action_object(action, object, sizeof object);
     if (action_is_on_process(action))
         snprintf(text, bytes, "%s %s (pid %ld)?", verb, object, (long)action->process.pid);
+    else if (action->kind == ACTION_SCALE)
+        snprintf(text, bytes, "%s %s from %d to %d?", verb, object, action->old_replicas, action->replicas);
     else
         snprintf(text, bytes, "%s %s?", verb, object);
 }

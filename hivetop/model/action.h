@@ -25,6 +25,10 @@ enum action_kind {
     ACTION_PARTITION, /* `node` has the names of one side, separated by commas */
     ACTION_SLOW_DOWN, /* slow motion for the queens, and back to normal speed */
     ACTION_SPEED_UP,
+    ACTION_SCALE, /* of a service, named like a task */
+    ACTION_ROLL_BACK,
+    ACTION_DRAIN,
+    ACTION_UNDRAIN,
     ACTION_COUNT
 };
 
@@ -36,8 +40,10 @@ struct action {
     char node[HIVE_NAME_BYTES];
     /* The other end of a link. */
     char other[HIVE_NAME_BYTES];
-    /* For a transfer: the id of the queen. */
-    char member[HIVE_NAME_BYTES];
+    /* For a transfer: the id of the queen. For a drain: the address of the drone. */
+    char member[HIVE_ADDRESS_BYTES];
+    /* The instances that a service has, and those that it is scaled to. */
+    int old_replicas, replicas;
     /* pid 0: the node was not running. */
     struct hive_process process;
     /* The task is a service, with instances, or a schedule. */
@@ -63,6 +69,7 @@ extern const char *const action_names[];
 bool action_is_on_process(const struct action *action);
 
 bool action_is_on_task(const struct action *action);
+bool action_is_drain(const struct action *action);
 
 /* The object of the action: "q1", "the link q1 - q2", "a queen". */
 void action_object(const struct action *action, char *text, size_t bytes);
@@ -74,7 +81,7 @@ void action_failure(const struct action *action, bool is_unknown, const char *re
 /* The request of an action for the launcher. It names the process, so that the launcher checks it. */
 struct control_request action_control(const struct action *action);
 
-/* Appends the path to POST to for an action of the queens: a transfer, or one on a task. */
+/* Appends the path for an action of the queens: a transfer, a drain, or one on a task. */
 void action_path(const struct action *action, struct hive_buffer *path);
 
 /* The question of the dialog: "Kill q3 (pid 4711)?" */

@@ -23,6 +23,7 @@
 static void node_destroy(struct node *node)
 {
     hive_health_finish(&node->health);
+    usage_finish(&node->usage);
     free(node);
 }
 
@@ -462,6 +463,32 @@ static void report_lost_drones(struct model *model, const struct hive_health *be
                    "the leader gave up %s, which had %lld task%s", who, tasks, tasks == 1 ? "" : "s");
 }
 
+/* Also from two answers of a leader. */
+static void report_drains(struct model *model, const struct hive_health *before,
+                          const struct hive_health *now)
+{
+    if (before->raft_state != HIVE_RAFT_LEADER || now->raft_state != HIVE_RAFT_LEADER)
+        return;
+    for (size_t i = 0; i < now->drone_count; i++) {
+        const struct hive_drone_health *drone = &now->drones[i];
+        bool is_in_place = i < before->drone_count && compare_drones(&before->drones[i], drone) == 0;
+        const struct hive_drone_health *old =
+            is_in_place ? &before->drones[i] : find_drone(before, drone->address);
+        if (!old || (!old->is_draining && !drone->is_draining))
+            continue;
+        const char *what = NULL;
+        if (!drone->is_draining)
+            what = "takes tasks again";
+        else if (!drone->running && (old->running || !old->is_draining))
+            what = "is drained: it has no tasks";
+        else if (!old->is_draining)
+            what = "is being drained";
+        if (what)
+            events_add(&model->events, model->unix_ms, EVENT_INFO, EVENT_OTHER, NULL, "%s %s",
+                       model_name(model, drone->address), what);
+    }
+}
+
 /* A queen does not know that it was paused, but its launcher does. */
 static void take_earlier_pauses(struct model *model, const struct node *node)
 {
@@ -504,6 +531,7 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
     take_clock(model, node, health, round_trip_us);
     model_report_transitions(model, node, health);
     report_lost_drones(model, &node->health, health);
+    report_drains(model, &node->health, health);
     bool has_new_nodes = !node->has_health || !has_same_nodes(&node->health, health),
          begins_to_lead =
              health->raft_state == HIVE_RAFT_LEADER && node->health.raft_state != HIVE_RAFT_LEADER;
@@ -541,6 +569,17 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
         arrange_after_first_answer(model, node, role_before);
     if (has_new_nodes || begins_to_lead)
         take_named_nodes(model, node, begins_to_lead);
+}
+
+void model_take_usage(struct model *model, struct node *node, struct hive_usage *usage)
+{
+    model_report(model, &(struct update){.kind = UPDATE_USAGE, .node = node, .usage = usage});
+    usage_take(&node->usage, usage, model->now_ms);
+}
+
+double node_usage(const struct node *node, enum usage_figure figure)
+{
+    return node->condition == CONDITION_UP ? usage_at(&node->usage.history, figure, 0) : -1;
 }
 
 void model_take_failure(struct model *model, struct node *node, int error_number, const char *failure)

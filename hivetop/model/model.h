@@ -15,6 +15,7 @@
 #include "model/checks.h"
 #include "model/events.h"
 #include "model/timeline.h"
+#include "model/usage.h"
 
 /* Failed polls in a row until a node counts as silent: a single one may be a hiccup. */
 #define MODEL_SILENT_AFTER    2
@@ -63,6 +64,8 @@ struct node {
     int64_t usual_trip_us;
     /* How far the node's wall clock is ahead of ours; 0 if the difference is too small to measure. */
     int64_t clock_ms;
+
+    struct usage usage;
 
     /* Polls in a row without an answer, and the reason of the last one. */
     int failures;
@@ -113,6 +116,7 @@ enum update_kind {
     UPDATE_EVENT,          /* level, text */
     UPDATE_NOTE,           /* unix_ms, text */
     UPDATE_STORY,          /* node, events */
+    UPDATE_USAGE,          /* node, usage */
     UPDATE_KINDS
 };
 
@@ -120,6 +124,7 @@ struct update {
     enum update_kind kind;
     const struct node *node;
     const struct hive_health *health;
+    const struct hive_usage *usage;
     int64_t round_trip_us;
     int error_number;
     bool flag;
@@ -216,6 +221,9 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
                        int64_t round_trip_us);
 void model_take_failure(struct model *model, struct node *node, int error_number, const char *failure);
 
+/* Takes the memory of `usage`. */
+void model_take_usage(struct model *model, struct node *node, struct hive_usage *usage);
+
 void model_take_launcher(struct model *model, bool is_running);
 
 /* The node's process was stopped (SIGSTOP) or continued. */
@@ -243,6 +251,9 @@ int64_t model_age_ms(const struct model *model, const struct node *node, int64_t
 
 /* Commits per second over the last seconds; negative if unknown or old. */
 double model_rate(const struct model *model);
+
+/* What it uses now, with its programs; negative: not known. */
+double node_usage(const struct node *node, enum usage_figure figure);
 
 /* True if the launcher reports that its process has ended. */
 bool node_has_ended(const struct node *node);

@@ -450,6 +450,8 @@ static cJSON *node_json(const struct model *model, const struct node *node)
         cJSON_AddBoolToObject(json, "ready", health->ready);
         cJSON_AddStringToObject(json, "version", health->version);
     }
+    if (node->usage.history.count)
+        cJSON_AddItemToObject(json, "usage", hive_usage_json(&node->usage.last));
     return json;
 }
 

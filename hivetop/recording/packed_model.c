@@ -120,7 +120,12 @@ static void put_node(struct hive_buffer *out, const struct node *node)
     struct hive_health *health = &copy.health;
     for (const struct hive_health_list *list = hive_health_lists; list->bytes; list++)
         *items_of(health, list) = NULL;
+    copy.usage.last.programs = NULL;
+    copy.usage.programs = NULL;
     put_bytes(out, &copy, sizeof copy);
+    const struct usage *usage = &node->usage;
+    put_list(out, usage->last.programs, usage->last.program_count, sizeof *usage->last.programs);
+    put_list(out, usage->programs, usage->last.program_count, sizeof *usage->programs);
     memcpy(health, &node->health, sizeof *health);
     for (const struct hive_health_list *list = hive_health_lists; list->bytes; list++)
         put_list(out, *items_of(health, list), *count_of(health, list), list->bytes);
@@ -131,6 +136,9 @@ static struct node *get_node(struct input *in)
     struct node *node = hive_calloc(1, sizeof *node);
     struct hive_health *health = &node->health;
     get_bytes(in, node, sizeof *node);
+    struct usage *usage = &node->usage;
+    usage->last.programs = get_list(in, 0, sizeof *usage->last.programs, &usage->last.program_count);
+    usage->programs = get_list(in, 0, sizeof *usage->programs, &usage->last.program_count);
     for (const struct hive_health_list *list = hive_health_lists; list->bytes; list++)
         *items_of(health, list) = get_list(in, 0, list->bytes, count_of(health, list));
     return node;

@@ -68,6 +68,11 @@ static const struct hive_json_field health_fields[] = {
     {0},
 };
 
+static const struct hive_json_field usage_fields[] = {
+    {"node", HIVE_JSON_TEXT, LINE(node), .is_required = true},
+    {0},
+};
+
 static const struct hive_json_field stopped_fields[] = {
     {"node",    HIVE_JSON_TEXT, LINE(node), .is_required = true},
     {"stopped", HIVE_JSON_FLAG, LINE(flag)},
@@ -244,6 +249,19 @@ static int apply_transition(struct recording_reader *reader, const struct line *
     return 0;
 }
 
+static int apply_usage(struct recording_reader *reader, const struct line *line, const cJSON *json,
+                       struct hive_error *error)
+{
+    struct hive_usage usage;
+    struct node *node = node_of(&reader->model, line, error);
+    if (!node)
+        return -EINVAL;
+    if (!hive_usage_read(hive_json_find(json, "usage"), &usage))
+        return hive_error_set(error, -EINVAL, "\"usage\" must be as in /healthz");
+    model_take_usage(&reader->model, node, &usage);
+    return 0;
+}
+
 static int apply_stopped(struct recording_reader *reader, const struct line *line, const cJSON *json,
                          struct hive_error *error)
 {
@@ -390,6 +408,7 @@ static const struct line_type {
     [UPDATE_EVENT]          = {"event",      event_fields,        apply_event},
     [UPDATE_NOTE]           = {"note",       note_fields,         apply_note},
     [UPDATE_STORY]          = {"story",      story_fields,        apply_story},
+    [UPDATE_USAGE]          = {"usage",      usage_fields,        apply_usage},
     /* Written between the updates. */
     [LINE_RESET]            = {"reset",      no_fields,           apply_reset},
     [LINE_CLOCK]            = {"clock",      clock_fields,        apply_clock},
@@ -455,6 +474,8 @@ void recording_write(struct recording_writer *writer, const struct model *model,
     memcpy(&line.events, &update->events, sizeof line.events);
     line.event_count = update->event_count;
     begin_line(writer, model, (int)update->kind, &line);
+    if (update->usage)
+        hive_usage_append(&writer->lines, update->usage);
     if (update->health) {
         hive_buffer_append_text(&writer->lines, ",\"health\":");
         hive_health_changes(last_health(update->node), update->health, &writer->lines);
@@ -659,6 +680,9 @@ static void write_answer(struct recording_writer *writer, const struct model *mo
                                          .node = &unknown,
                                          .health = &node->health,
                                          .round_trip_us = node->round_trip_us});
+    if (node->usage.history.count)
+        recording_write(writer, model,
+                        &(struct update){.kind = UPDATE_USAGE, .node = node, .usage = &node->usage.last});
     for (int i = 0; i < node->failures && i < MODEL_SILENT_AFTER; i++)
         recording_write(writer, model,
                         &(struct update){.kind = UPDATE_FAILURE,

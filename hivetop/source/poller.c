@@ -63,6 +63,14 @@ static void take_failure(struct poller *poller, struct node *node, int error_num
         model_take_stopped(poller->model, node, hive_process_is_stopped(node->process));
 }
 
+static void take_usage(struct model *model, struct node *node, const struct hive_buffer *health)
+{
+    struct hive_usage usage;
+    if (usage_is_due(&node->usage, model->now_ms) &&
+        (hive_usage_of_health(health, &usage) || node->usage.last.has_memory))
+        model_take_usage(model, node, &usage);
+}
+
 static void take_answer(struct poller *poller, struct node *node, struct hive_http_response *response)
 {
     struct hive_health health = {0};
@@ -77,6 +85,7 @@ static void take_answer(struct poller *poller, struct node *node, struct hive_ht
             take_failure(poller, node, -EPROTO, "a new process answers at this address");
             return;
         }
+        take_usage(poller->model, node, &response->body);
         model_take_health(poller->model, node, &health, response->round_trip_us);
         return;
     }

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "internal/parse.h"
 #include "model/action.h"
 #include "model/model.h"
 #include "model/summary.h"
@@ -123,6 +124,57 @@ void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind
         snprintf(ui->action.node, sizeof ui->action.node, "%s", task->id);
         task_label(task, ui->action.other);
         tasks_keep_selected(ui->tasks);
+        open_dialog(ui, model);
+    }
+}
+
+void dialog_open_service(struct ui *ui, const struct model *model, enum action_kind kind)
+{
+    const struct task *task = tasks_find_selected(ui->tasks);
+    if (task && task->service)
+        task = task_list_find(&ui->tasks->list, task->service);
+    if (!task || task->state != TASK_SERVICE) {
+        ui_set_status(ui, model, EVENT_WARNING, "%s: select a service that runs", action_words[kind].verb);
+        return;
+    }
+    ui->action = (struct action){.kind = kind, .old_replicas = task->replicas};
+    snprintf(ui->action.node, sizeof ui->action.node, "%s", task->id);
+    task_label(task, ui->action.other);
+    tasks_keep_selected(ui->tasks);
+    open_dialog(ui, model);
+    if (kind == ACTION_SCALE) {
+        ui->mode = UI_INPUT;
+        ui->purpose = UI_SCALE;
+    }
+}
+
+void dialog_take_replicas(struct ui *ui, const struct model *model)
+{
+    int64_t replicas;
+    if (hive_parse_int(ui->input, 0, HIVE_REPLICAS, &replicas)) {
+        ui_set_status(ui, model, EVENT_WARNING, "\"%.20s\" is not a number from 0 to %d; nothing was scaled",
+                      ui->input, HIVE_REPLICAS);
+        return;
+    }
+    ui->action.replicas = (int)replicas;
+    open_dialog(ui, model);
+}
+
+void dialog_open_drain(struct ui *ui, const struct model *model)
+{
+    struct summary summary;
+    summary_of(model, &summary);
+    const struct node *node = ui_selected(ui, model, NULL);
+    const struct hive_drone_health *drone = node ? summary_drone(&summary, node->address) : NULL;
+    if (!node || node->role != HIVE_ROLE_DRONE) {
+        ui_set_status(ui, model, EVENT_WARNING, "only a drone can be drained; select one");
+    } else if (!drone) {
+        ui_set_status(ui, model, EVENT_WARNING, "%s is not registered with a leader", node->name);
+    } else {
+        ui_select(ui, node);
+        ui->action = (struct action){.kind = drone->is_draining ? ACTION_UNDRAIN : ACTION_DRAIN};
+        snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
+        memcpy(ui->action.member, node->address, sizeof ui->action.member);
         open_dialog(ui, model);
     }
 }

@@ -18,6 +18,14 @@ unsigned dialog_open(struct ui *ui, const struct model *model, const struct node
 /* Opens it for the selected task: ACTION_STOP_TASK or ACTION_RESTART_TASK. */
 void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind kind);
 
+/* The same for the selected service, or that of the selected instance: ACTION_ROLL_BACK or ACTION_SCALE. The
+ * latter first asks for a number, which dialog_take_replicas takes. */
+void dialog_open_service(struct ui *ui, const struct model *model, enum action_kind kind);
+void dialog_take_replicas(struct ui *ui, const struct model *model);
+
+/* The same to drain the selected drone, or to end that. */
+void dialog_open_drain(struct ui *ui, const struct model *model);
+
 /* What dialog_open_link does: ACTION_CUT, ACTION_HEAL or, if it has nothing to do, ACTION_NONE. */
 enum action_kind dialog_link_action(const struct ui *ui, const struct model *model);
 

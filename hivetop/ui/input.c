@@ -22,10 +22,13 @@ static unsigned text_key(struct ui *ui, const struct model *model, int key)
         unsigned reaction;
         const char *canceled;
     } uses[UI_PURPOSES] = {[UI_TASK] = {REACTION_SUBMIT, "nothing was submitted"},
+                           [UI_SCALE] = {REACTION_NONE, "nothing was scaled"},
                            [UI_NOTE] = {REACTION_NOTE, "no note was written"},
                            [UI_SAVE] = {REACTION_SAVE, "nothing was saved"}};
     if (key == KEYS_ENTER) {
         ui->mode = UI_TABLES;
+        if (ui->purpose == UI_SCALE && ui->input[0])
+            dialog_take_replicas(ui, model);
         return ui->input[0] ? uses[ui->purpose].reaction : REACTION_NONE;
     }
     if (key == KEYS_ESCAPE) {

@@ -321,6 +321,19 @@ static unsigned ask_task(struct ui *ui, const struct model *model, int kind)
     return REACTION_NONE;
 }
 
+static unsigned ask_service(struct ui *ui, const struct model *model, int kind)
+{
+    dialog_open_service(ui, model, (enum action_kind)kind);
+    return REACTION_NONE;
+}
+
+static unsigned ask_drain(struct ui *ui, const struct model *model, int argument)
+{
+    (void)argument;
+    dialog_open_drain(ui, model);
+    return REACTION_NONE;
+}
+
 static unsigned open_output(struct ui *ui, const struct model *model, int argument)
 {
     (void)argument;
@@ -436,6 +449,7 @@ const struct key keys_table[] = {
     {{'X'},         "X",     "Cut",       "cut the link between two marked nodes, or heal", CHANGE, ask_link, 0},
     {{'|'},         "|",     "Partition", "separate the marked nodes from all others", CHANGE, ask_partition, 0},
     {{'L'},         "L",     "Lead",      "make the selected queen the leader", CHANGE, ask, ACTION_TRANSFER},
+    {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, ask_drain, 0},
     {{'A'},         "A",     "Add",       "add a queen or a drone", CHANGE, open_menu, MENU_ADD},
     {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, toggle_slow, 0},
 
@@ -504,6 +518,9 @@ const struct key keys_table[] = {
     {{'T'},        "T",      "Stop",    "stop the task, with all its processes", STEER, ask_task, ACTION_STOP_TASK},
     {{'R'},        "R",      "Restart", "begin the task again, also one that has ended", STEER, ask_task,
                              ACTION_RESTART_TASK},
+    {{'#'},        "#",      "Scale",   "change the number of instances of the service", STEER, ask_service, ACTION_SCALE},
+    {{'U'},        "U",      "Roll back", "return the service to its previous revision", STEER, ask_service,
+                             ACTION_ROLL_BACK},
     {{'f'},        "f",      "State",   "all, waiting, running, failed, done; or 1 to 5", TASKS},
     {{'/'},        "/",      "Find",    "find a task by any text in its line", TASKS},
     {{'n'},        "n N",    "Next",    "next match, previous match", TASKS},
@@ -570,6 +587,7 @@ static const char *const legend[] = {
     "                +  marked, for X and |; others as above",
     "~       the last known value of a node that is not up",
     "BEHIND  log entries that the queen has not acknowledged",
+    "CPU     100% is one core; a drone includes its programs",
     "LOAD    tasks, reserved CPUs or memory: the fullest",
 };
 

@@ -14,8 +14,10 @@
 #include "ui/program_output.h"
 #include "ui/tasks.h"
 
-const char *const ui_prompts[UI_PURPOSES] = {
-    [UI_TASK] = "text task: ", [UI_NOTE] = "note: ", [UI_SAVE] = "save the last hour as: "};
+const char *const ui_prompts[UI_PURPOSES] = {[UI_TASK] = "text task: ",
+                                             [UI_SCALE] = "number of instances: ",
+                                             [UI_NOTE] = "note: ",
+                                             [UI_SAVE] = "save the last hour as: "};
 
 void ui_init(struct ui *ui, int64_t interval_ms)
 {
@@ -59,16 +61,18 @@ void ui_scroll(struct scroll *scroll, uint64_t selected, int at, int count, int 
 
 /* ---- rows ---- */
 
-const char *const sort_names[] = {"name", "state",     "term", "last", "commit", "applied", "lag",
-                                  "rtt",  "heartbeat", "load", "done", "failed", NULL};
+const char *const sort_names[] = {"name", "state",  "term",      "last", "commit", "applied",
+                                  "lag",  "rtt",    "heartbeat", "load", "done",   "failed",
+                                  "cpu",  "memory", "data",      "sync", NULL};
 
 /* The columns that a panel can be sorted by, as they are on the screen; ends with SORT_COUNT. */
 static const enum sort_column *sort_columns(enum ui_panel panel)
 {
-    static const enum sort_column queens[] = {SORT_NAME,    SORT_STATE, SORT_TERM, SORT_LAST, SORT_COMMIT,
-                                              SORT_APPLIED, SORT_LAG,   SORT_RTT,  SORT_COUNT};
-    static const enum sort_column drones[] = {SORT_NAME,   SORT_STATE,     SORT_LOAD, SORT_DONE,
-                                              SORT_FAILED, SORT_HEARTBEAT, SORT_RTT,  SORT_COUNT};
+    static const enum sort_column queens[] = {SORT_NAME,    SORT_STATE, SORT_TERM, SORT_LAST,   SORT_COMMIT,
+                                              SORT_APPLIED, SORT_LAG,   SORT_CPU,  SORT_MEMORY, SORT_DATA,
+                                              SORT_SYNC,    SORT_RTT,   SORT_COUNT};
+    static const enum sort_column drones[] = {SORT_NAME, SORT_STATE,  SORT_LOAD,      SORT_CPU, SORT_MEMORY,
+                                              SORT_DONE, SORT_FAILED, SORT_HEARTBEAT, SORT_RTT, SORT_COUNT};
     return panel == UI_PANEL_QUEENS ? queens : drones;
 }
 
@@ -116,6 +120,13 @@ static int64_t number_of(const struct summary *summary, const struct node *node,
         return (int64_t)health->log_applied;
     case SORT_LOAD:
         return (int64_t)(summary_load(summary, node) * 1000);
+    case SORT_CPU:
+    case SORT_MEMORY:
+    case SORT_DATA:
+    case SORT_SYNC: {
+        double value = node_usage(node, (enum usage_figure)(sort - SORT_CPU));
+        return value < 0 || value >= (double)INT64_MAX ? INT64_MAX : (int64_t)(value + 0.5);
+    }
     case SORT_DONE:
         return health->done;
     case SORT_FAILED:

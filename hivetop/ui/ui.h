@@ -36,7 +36,7 @@ enum ui_screen { UI_SCREEN_MAIN, UI_SCREEN_MESSAGES, UI_SCREEN_TASKS };
 enum ui_panel { UI_PANEL_QUEENS, UI_PANEL_DRONES, UI_PANEL_EVENTS, UI_PANELS };
 
 /* What the text that is typed with UI_INPUT is for. */
-enum ui_purpose { UI_TASK, UI_NOTE, UI_SAVE, UI_PURPOSES };
+enum ui_purpose { UI_TASK, UI_NOTE, UI_SAVE, UI_SCALE, UI_PURPOSES };
 extern const char *const ui_prompts[UI_PURPOSES];
 
 /* What the main screen shows instead of its panels. */
@@ -69,6 +69,10 @@ enum sort_column {
     SORT_LOAD,
     SORT_DONE,
     SORT_FAILED,
+    SORT_CPU, /* in the order of enum usage_figure */
+    SORT_MEMORY,
+    SORT_DATA,
+    SORT_SYNC,
     SORT_COUNT
 };
 extern const char *const sort_names[]; /* "name", "state", ... as in the configuration file */

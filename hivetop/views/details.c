@@ -5,6 +5,7 @@
 #include "hive/clock.h"
 
 #include "model/format.h"
+#include "views/usage.h"
 #include "views/view.h"
 
 #define LABEL_COLUMNS 9
@@ -67,6 +68,12 @@ static void draw_process(struct page *page, const struct view *view, const struc
                    health->can_fault ? ", links can be cut" : "");
     if (health->id[0])
         draw_field(page, "id", STYLE_NORMAL, "%s", health->id);
+}
+
+static void draw_usage(struct page *page, const struct node *node)
+{
+    page->row = view_usage(page->cells, page->area, page->row, LABEL_COLUMNS,
+                           page->is_old ? STYLE_DIM : STYLE_NORMAL, &node->usage.history);
 }
 
 static void draw_consensus(struct page *page, const struct view *view, const struct node *node)
@@ -209,8 +216,14 @@ static void draw_running(struct page *page, const struct view *view, const struc
     int left = LABEL_COLUMNS + 2, row = page->row++;
     if (page->is_old) /* another drone may run it by now */
         age[0] = '\0';
-    snprintf(text, sizeof text, "%s%s%s%s%s%s%s", name, age[0] ? " for " : "", age, task ? ", " : "",
-             task ? id : "", task ? ": " : "", task ? task->text : "");
+    text[0] = '\0';
+    for (enum usage_figure figure = 0; node->usage.last.program_count && figure <= USAGE_MEMORY; figure++) {
+        char value[HIVE_USAGE_TEXT_BYTES];
+        usage_format(figure, usage_at(usage_of_program(&node->usage, id), figure, 0), value);
+        format_append(text, sizeof text, "%4s ", value);
+    }
+    format_append(text, sizeof text, "%s%s%s%s%s%s%s", name, age[0] ? " for " : "", age, task ? ", " : "",
+                  task ? id : "", task ? ": " : "", task ? task->text : "");
     if (row < 0 || row >= page->area.rows || left >= page->area.columns)
         return;
     cells_put(page->cells, page->area.column + 1, page->area.row + row, LABEL_COLUMNS, STYLE_DIM, label);
@@ -235,6 +248,7 @@ static void draw_drone(struct page *page, const struct view *view, const struct 
     draw_field(page, "queen", STYLE_NORMAL, "%s", queen[0] ? queen : "not registered");
     draw_field(page, "tasks", STYLE_NORMAL, "%d of %d running, %" PRId64 " ended, %" PRId64 " of them failed",
                health->running, health->capacity, health->done, health->failed);
+    draw_usage(page, node);
     if (health->cpus) /* it runs programs */
         draw_field(page, "reserved", STYLE_NORMAL, "%g of %d cpus, %" PRId64 " of %" PRId64 " MB",
                    drone ? drone->cpus_used : 0, health->cpus, drone ? drone->memory_used_mb : 0,
@@ -253,6 +267,7 @@ static void draw_node(struct page *page, const struct view *view, const struct n
     } else if (node->has_health) {
         draw_consensus(page, view, node);
         draw_faults(page, view, &node->health);
+        draw_usage(page, node);
         draw_peers(page, view, node);
         draw_transitions(page, node);
     }

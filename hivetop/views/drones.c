@@ -1,6 +1,7 @@
 /* The drones: what they do, and how the leader sees them. */
 #include "model/format.h"
 #include "model/tasks.h"
+#include "views/usage.h"
 #include "views/view.h"
 
 #define NAME_WIDTH 14
@@ -97,11 +98,13 @@ static const struct column columns[] = {
     {"",          2, 2,    0, false, SORT_NAME,      view_fill_name},
     {"",          10, 10,  0, false, SORT_STATE,     fill_state},
     {"LOAD",      4, 8,    3, false, SORT_LOAD,      fill_load},
+    {"CPU",       5, 5,    6, true,  SORT_CPU,       view_fill_cpu},
+    {"MEM",       4, 4,    7, true,  SORT_MEMORY,    view_fill_memory},
     {"RUNS",      20, 200, 2, false, SORT_COUNT,     fill_tasks},
     {"ENDED",     5, 8,    5, true,  SORT_DONE,      fill_done},
     {"FAILED",    6, 8,    4, true,  SORT_FAILED,    fill_failed},
-    {"HEARTBEAT", 9, 9,    6, true,  SORT_HEARTBEAT, fill_heartbeat},
-    {"RTT",       5, 6,    7, true,  SORT_RTT,       view_fill_round_trip},
+    {"HEARTBEAT", 9, 9,    8, true,  SORT_HEARTBEAT, fill_heartbeat},
+    {"RTT",       5, 6,    9, true,  SORT_RTT,       view_fill_round_trip},
     {0},
 };
 /* clang-format on */
@@ -118,6 +121,7 @@ void view_drones(const struct view *view, struct cells *cells, struct area area)
     memcpy(own, columns, sizeof columns);
     own[NAME].max = view_name_width(&view->rows[UI_PANEL_DRONES], own[NAME].min, area.columns);
     own[NAME].min = own[NAME].max < NAME_WIDTH ? own[NAME].max : NAME_WIDTH;
+    view_choose_columns(view, UI_PANEL_DRONES, own);
     table_fit(own, area.columns - 1, places);
     snprintf(title, sizeof title, "DRONES %d/%d", view->summary.drones_up, view->summary.drones);
     view_table(view, cells, area, UI_PANEL_DRONES, title, own, places);

@@ -1,5 +1,6 @@
 /* The queens: role, log and timeline of each in one row. */
 #include "model/format.h"
+#include "views/usage.h"
 #include "views/view.h"
 
 #define NAME_WIDTH 14 /* "127.0.0.1:8080"; longer names get what is left of the width */
@@ -49,17 +50,21 @@ static const struct column columns[] = {
     {"TERM",    5, 5,   2, true,  SORT_TERM,    fill_term},
     {"LAST",    6, 6,   5, true,  SORT_LAST,    fill_last},
     {"COMMIT",  6, 6,   4, true,  SORT_COMMIT,  fill_commit},
-    {"APPLIED", 7, 7,   6, true,  SORT_APPLIED, fill_applied},
+    {"APPLIED", 7, 7,   8, true,  SORT_APPLIED, fill_applied},
     {"BEHIND",  6, 6,   3, true,  SORT_LAG,     fill_behind},
-    {"RTT",     5, 6,   8, true,  SORT_RTT,     view_fill_round_trip},
-    {"NOTE",    14, 14, 7, false, SORT_COUNT,   view_fill_note},
+    {"CPU",     4, 4,   6, true,  SORT_CPU,     view_fill_cpu},
+    {"MEM",     4, 4,   7, true,  SORT_MEMORY,  view_fill_memory},
+    {"DATA",    5, 5,  12, true,  SORT_DATA,    view_fill_data},
+    {"SYNC",    5, 5,  11, true,  SORT_SYNC,    view_fill_sync},
+    {"RTT",     5, 6,  10, true,  SORT_RTT,     view_fill_round_trip},
+    {"NOTE",    14, 14, 9, false, SORT_COUNT,   view_fill_note},
     {"",        0, 0,   0, false, SORT_COUNT,   NULL}, /* the timeline */
     {0},
 };
 /* clang-format on */
 
 /* The indexes of these columns. */
-enum { NAME = 1, LAST = 4, APPLIED = 6, NOTE = 9, TIMELINE = 10 };
+enum { NAME = 1, LAST = 4, APPLIED = 6, NOTE = 13, TIMELINE = 14 };
 
 void view_queens(const struct view *view, struct cells *cells, struct area area)
 {
@@ -77,6 +82,7 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
+    view_choose_columns(view, UI_PANEL_QUEENS, own);
     table_fit(own, area.columns - 1, places);
     snprintf(title, sizeof title, "QUEENS %d/%d", view->summary.queens_up, view->summary.queens);
     view_table(view, cells, area, UI_PANEL_QUEENS, title, own, places);

@@ -293,7 +293,7 @@ void table_fit(const struct column *columns, int width, struct place places[TABL
     int count = 0, needed = -1;
     for (; columns[count].title; count++) {
         places[count].width = columns[count].min;
-        needed += columns[count].min + 1;
+        needed += columns[count].min ? columns[count].min + 1 : 0;
     }
     while (needed > width) {
         int last = -1;

@@ -10,7 +10,7 @@ from terminal import run_hivetop
 def lane(text, name):
     """The queen's roles in the last seconds."""
     lines = text.splitlines()
-    start = next((line.index("APPLIED BEHIND ") + 15 for line in lines if "APPLIED BEHIND " in line), 0)
+    start = next((line.index("CPU  MEM ") + 9 for line in lines if "CPU  MEM " in line), 0)
     return next((line[start:] for line in lines if re.match(rf"[ >]..{name} ", line)), "")
 
 
@@ -29,7 +29,7 @@ def test_an_election_shows_as_it_happened(start_local, open_terminal):
     terminal.await_text(rf"^= QUEENS .*(t{term})?\|t{new_term}")
     election = lane(terminal.text(), new).rindex("C")  # it may have been a candidate before
     heading = next(line for line in terminal.lines() if line.startswith("= QUEENS"))
-    bar = heading.index(f"|t{new_term}") - heading.index("APPLIED BEHIND ") - 15
+    bar = heading.index(f"|t{new_term}") - heading.index("CPU  MEM ") - 9
     assert -1 <= bar - election <= 1, terminal.text()  # the timeline may have moved between two polls
     terminal.press("q")
     terminal.await_prompt()

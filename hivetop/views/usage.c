@@ -1,0 +1,95 @@
+/* Rows of nodes have whole percents, so that nothing moves while the cluster is idle. */
+#include "views/usage.h"
+
+#define VALUE_COLUMNS 7
+#define PEAK_COLUMNS  12
+
+static void fill(const struct node *node, enum usage_figure figure, struct field *field)
+{
+    double value = node_usage(node, figure);
+    if (figure == USAGE_CPU && value >= 0)
+        snprintf(field->text, sizeof field->text, "%lld%%", (long long)(value + 0.5));
+    else
+        usage_format(figure, value, field->text);
+    field->style = value < 0 ? STYLE_DIM : STYLE_NORMAL;
+}
+
+#define FILL(name, figure)                                                                                   \
+    void name(const struct view *view, const struct node *node, int width, struct field *field)              \
+    {                                                                                                        \
+        (void)view, (void)width;                                                                             \
+        fill(node, figure, field);                                                                           \
+    }
+
+FILL(view_fill_cpu, USAGE_CPU)
+FILL(view_fill_memory, USAGE_MEMORY)
+FILL(view_fill_data, USAGE_DATA)
+FILL(view_fill_sync, USAGE_SYNC)
+
+/* A rate is known a moment later than its companion, which must not move the columns. */
+static bool is_reported(const struct rows *rows, enum sort_column sort)
+{
+    for (int i = 0; i < rows->count; i++) {
+        const struct hive_usage *usage = &rows->nodes[i]->usage.last;
+        if (sort <= SORT_MEMORY ? usage->has_cpu || usage->has_memory : usage->has_data || usage->has_sync)
+            return true;
+    }
+    return false;
+}
+
+void view_choose_columns(const struct view *view, enum ui_panel panel, struct column *columns)
+{
+    for (struct column *column = columns; column->title; column++) {
+        if (column->sort >= SORT_CPU && column->sort <= SORT_SYNC &&
+            !is_reported(&view->rows[panel], column->sort))
+            column->min = column->max = 0;
+        else if (column->sort == view->ui->sort && column->rank)
+            column->rank = 1;
+    }
+}
+
+static void draw_graph(struct cells *cells, struct area line, const struct usage_history *history,
+                       enum usage_figure figure)
+{
+    /* Noise must not fill the graph. */
+    static const double least_tops[USAGE_FIGURES] = {[USAGE_CPU] = 10, 1, 1, [USAGE_SYNC] = 5000};
+    int count = line.columns - PEAK_COLUMNS < USAGE_SAMPLES ? line.columns - PEAK_COLUMNS : USAGE_SAMPLES;
+    char value[HIVE_USAGE_TEXT_BYTES], text[2 * HIVE_USAGE_TEXT_BYTES];
+    double peak = 0;
+    if (count < 1)
+        return;
+    for (int age = 0; age < count; age++)
+        peak = usage_at(history, figure, age) > peak ? usage_at(history, figure, age) : peak;
+    double top = peak > least_tops[figure] ? peak : least_tops[figure];
+    for (int age = 0; age < count; age++) {
+        double sample = usage_at(history, figure, age);
+        /* Without the highest blocks, the graphs of two lines do not touch. */
+        const wchar_t *levels = cells->unicode ? L"\u2581\u2582\u2583\u2584\u2585\u2586" : L"_.-=*#";
+        if (sample >= 0)
+            cells_draw(cells, line.column + count - 1 - age, line.row, STYLE_BAR,
+                       levels[(int)(5 * sample / top + 0.5)]);
+        else if (cells->unicode)
+            cells_draw(cells, line.column + count - 1 - age, line.row, STYLE_RULE, L'\u00b7');
+    }
+    usage_format(figure, peak, value);
+    snprintf(text, sizeof text, "peak %s", value);
+    cells_put(cells, line.column + count + 1, line.row, PEAK_COLUMNS - 1, STYLE_DIM, text);
+}
+
+int view_usage(struct cells *cells, struct area area, int row, int label_columns, enum style style,
+               const struct usage_history *history)
+{
+    static const char *const labels[USAGE_FIGURES] = {"cpu", "memory", "data", "sync"};
+    int left = label_columns + 2 + VALUE_COLUMNS;
+    for (enum usage_figure figure = 0; figure < USAGE_FIGURES; figure++) {
+        char text[HIVE_USAGE_TEXT_BYTES];
+        if (usage_at(history, figure, 0) < 0)
+            continue;
+        usage_format(figure, usage_at(history, figure, 0), text);
+        if (row >= 0 && row < area.rows)
+            draw_graph(cells, (struct area){area.column + left, area.row + row, area.columns - left, 1},
+                       history, figure);
+        row = view_paragraph(cells, area, row, labels[figure], label_columns, style, text);
+    }
+    return row;
+}
