@@ -1,0 +1,69 @@
+/* The links in a replica's directory do not help with paths that lead upwards, so those become absolute. */
+#include "replicas/command.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+
+static char *absolute(const char *origin, const char *path)
+{
+    return *path == '/' ? hive_strdup(path) : hive_format("%s/%s", origin, path);
+}
+
+/* 0 if the file can be executed, or an errno. */
+static int check_file(const char *directory, const char *name)
+{
+    struct stat facts;
+    char *path = absolute(directory, name);
+    int code = stat(path, &facts) < 0 || access(path, X_OK) < 0 ? errno : S_ISDIR(facts.st_mode) ? EISDIR : 0;
+    free(path);
+    return code;
+}
+
+static bool is_in_path(const char *name)
+{
+    char *list = hive_strdup(getenv("PATH") ? getenv("PATH") : "/usr/bin:/bin"), *rest = list;
+    bool is_found = false;
+    while (rest && !is_found)
+        is_found = check_file(strsep(&rest, ":"), name) == 0;
+    free(list);
+    return is_found;
+}
+
+static int add_program(const char *name, const char *origin, struct words *words, struct hive_error *error)
+{
+    bool is_searched = !strchr(name, '/') && is_in_path(name);
+    int code = is_searched ? 0 : check_file(origin, name);
+    if (code == EACCES)
+        return hive_error_set(error, -code,
+                              "%s is not executable: run 'chmod +x' on it, or name its interpreter, as in "
+                              "'python3 raft.py'",
+                              name);
+    if (code)
+        return hive_error_set(error, -code, "cannot run %s: %s", name, strerror(code));
+    words_add(words, is_searched ? hive_strdup(name) : absolute(origin, name));
+    return 0;
+}
+
+int replica_command_parse(const char *line, const char *origin, struct words *words, struct hive_error *error)
+{
+    struct hive_strings typed = {0};
+    if (check_file(origin, line) == 0) /* its path may have spaces */
+        return add_program(line, origin, words, error);
+    int result = words_split(line, &typed, error);
+    if (!result && typed.count == 0)
+        result = hive_error_set(error, -EINVAL, "the command of the replica is empty");
+    for (size_t i = 0; !result && i < typed.count; i++) {
+        const char *word = typed.items[i];
+        if (i == 0)
+            result = add_program(word, origin, words, error);
+        else
+            words_add(words, strncmp(word, "../", 3) == 0 ? absolute(origin, word) : hive_strdup(word));
+    }
+    hive_strings_finish(&typed);
+    return result;
+}

@@ -1,0 +1,12 @@
+/* The command line of a user's program. */
+#ifndef REPLICAS_COMMAND_H
+#define REPLICAS_COMMAND_H
+
+#include "internal/words.h"
+
+/* Appends the words of `line`, which was typed in the directory `origin`, so that they can be run by
+ * program_start. 0, or a negative errno and advice if the program cannot be run. */
+int replica_command_parse(const char *line, const char *origin, struct words *words,
+                          struct hive_error *error);
+
+#endif
