@@ -7,6 +7,7 @@
 #include "hive/process.h"
 #include "hosts/remote.h"
 #include "lessons/lesson.h"
+#include "replicas/node.h"
 #include "run/run.h"
 #include "start/options.h"
 #include "start/start.h"
@@ -319,6 +320,7 @@ int main(int argc, char **argv)
     hive_process_begin();
     if (remote_main(argc, argv, &status))
         return status;
+    replica_node_main(argc, argv);
     run_options_init();
     hive_options_accept_help(argc, argv);
     if (argc < 2 || argv[1][0] == '-')

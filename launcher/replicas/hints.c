@@ -35,7 +35,7 @@ static enum hive_message_kind kind_of(const struct packet *packet, const struct 
 {
     const cJSON *verdict = find_field(packet, PATTERNS("*granted", "success*", "accept*", "ok"));
     const char *type = clue->type;
-    if (matches(type, PATTERNS("get", "put", "read", "write", "cas", "read_ok", "write_ok", "cas_ok")))
+    if (clue->is_request || matches(type, PATTERNS("read_ok", "write_ok", "cas_ok")))
         return HIVE_MESSAGE_OTHER; /* on behalf of a client */
     if (matches(type, PATTERNS("no*vote", "*no", "*nack", "*reject*", "*fail*", "*den[iy]*", "error")))
         return HIVE_MESSAGE_NO;
@@ -57,6 +57,8 @@ struct clue clue_of(const struct packet *packet, int from)
     struct clue clue = {.leader = packet->reply.leader};
     snprintf(clue.type, sizeof clue.type, "%s", packet->type);
     clue.is_election = matches(clue.type, PATTERNS("*vote*", "*elect*", "rv*"));
+    clue.is_request =
+        matches(clue.type, PATTERNS("get", "put", "read", "write", "cas", "*forward*", "*proxy*"));
     clue.kind = kind_of(packet, &clue, from);
     const cJSON *term = find_field(packet, PATTERNS("term", "term*num*", "cur*term"));
     bool is_pre_vote =

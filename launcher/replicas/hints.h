@@ -12,7 +12,7 @@
 struct clue {
     enum hive_message_kind kind;
     char type[CLUE_TYPE_BYTES];
-    bool is_election;
+    bool is_election, is_request;
     /* Of the sender; 0: unknown. */
     uint64_t term;
     /* The one that it names, or REPLICA_NONE. */

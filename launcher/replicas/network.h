@@ -21,10 +21,6 @@ struct network_link {
     /* Each message takes `delay_ms` ± `jitter_ms`, so that it can overtake others. */
     int64_t delay_ms, jitter_ms;
     double loss_percent;
-    /* With this probability, a message arrives `copies` more times, each up to `copy_delay_ms` later. */
-    double copy_percent;
-    int copies;
-    int64_t copy_delay_ms;
 };
 
 struct network_config {
@@ -44,8 +40,8 @@ struct network_config {
     void *context;
     /* Every reply to a client, also a repeated one. */
     void (*replied)(void *context, int from, const struct replica_reply *reply);
-    /* A message was passed to a replica. `sent_us`: when it was read from the sender; monotonic. */
-    void (*delivered)(void *context, int from, int to, int64_t sent_us);
+    /* Every message to a replica, before the faults of its link. `is_request`: it passes on a client's. */
+    void (*sent)(void *context, int from, int to, const char *data, size_t bytes, bool is_request);
     /* A program has ended, but not by network_kill. `status` is that of waitpid. */
     void (*exited)(void *context, int replica, int status);
     /* Takes what is for a replica that was never started here, or for its client: see network_take. */
@@ -91,6 +87,9 @@ void network_set_link(struct network *network, int from, int to, const struct ne
 
 /* Sends one message. False if it was not sent, for example because the replica is not ready. */
 bool network_request(struct network *network, int replica, const struct replica_request *request);
+
+/* Delivers a copy of a message now, whatever the link is like, and even if `from` has ended. */
+void network_inject(struct network *network, int from, int to, const char *data, size_t bytes);
 
 /* Takes what `forward` got in the process of `from`. */
 void network_take(struct network *network, int from, int to, const char *data, size_t bytes);

@@ -17,7 +17,6 @@
 /* A message on its way to a replica. */
 struct transit {
     int from, to;
-    int64_t sent_us;
     struct clue clue;
     const char *data;
     size_t bytes;
@@ -106,8 +105,6 @@ static void deliver(struct network *network, const struct transit *transit)
     if (clue_is_append(&transit->clue) && (to->hints.leader == transit->from || to->hints.leader < 0))
         to->heartbeat_ms = hive_clock_unix_ms();
     observe_role(to);
-    if (network->config.delivered)
-        network->config.delivered(network->config.context, transit->from, transit->to, transit->sent_us);
 }
 
 static void free_delivery(uv_handle_t *timer)
@@ -187,28 +184,27 @@ static void send_to_peer(struct copy *copy, const struct transit *transit, const
     const struct network_link *link = &copy->links[transit->to];
     bool is_lost = link->is_cut || happens(network, link->loss_percent);
     int64_t delay_ms = link->delay_ms - link->jitter_ms + draw(network, 2 * link->jitter_ms);
-    int times = 1 + (happens(network, link->copy_percent) ? link->copies : 0);
     char fate[64] = "";
     if (is_lost)
         snprintf(fate, sizeof fate, "(%s) ", link->is_cut ? "cut" : "lost");
-    else if (times > 1)
-        snprintf(fate, sizeof fate, "(%d times) ", times);
     else if (delay_ms > 0)
         snprintf(fate, sizeof fate, "(%" PRId64 " ms) ", delay_ms);
     observe_sent(copy, transit->to, &transit->clue);
     if (may_log(copy))
         log_packet(copy, level_of(&transit->clue, is_lost), copy->name, network->copies[transit->to].name,
                    fate, packet);
-    for (int i = 0; i < times && !is_lost && !link->is_cut; i++)
-        deliver_after(network, transit, delay_ms + (i ? draw(network, link->copy_delay_ms) : 0));
+    if (network->config.sent)
+        network->config.sent(network->config.context, transit->from, transit->to, transit->data,
+                             transit->bytes, transit->clue.is_request);
+    if (!is_lost && !link->is_cut) /* the callback may have cut it */
+        deliver_after(network, transit, delay_ms);
 }
 
 /* ---- what replicas and clients send ---- */
 
 static void send_to_peers(struct copy *copy, const struct packet *packet, const char *data, size_t bytes)
 {
-    struct transit transit = {copy->number, 0,    hive_clock_monotonic_us(), clue_of(packet, copy->number),
-                              data,         bytes};
+    struct transit transit = {copy->number, 0, clue_of(packet, copy->number), data, bytes};
     hints_sent(&copy->hints, &transit.clue);
     for (; transit.to < copy->network->config.count; transit.to++)
         if (packet->kind == PACKET_BROADCAST ? transit.to != copy->number : transit.to == packet->to)
@@ -245,10 +241,21 @@ void network_take(struct network *network, int from, int to, const char *data, s
     struct packet packet;
     bool is_valid = !packet_parse(config->protocol, config->count, data, bytes, &packet, NULL);
     if (is_valid && packet.kind != PACKET_REPLY)
-        deliver(network,
-                &(struct transit){from, to, hive_clock_monotonic_us(), clue_of(&packet, from), data, bytes});
+        deliver(network, &(struct transit){from, to, clue_of(&packet, from), data, bytes});
     else if (is_valid && config->replied)
         config->replied(config->context, from, &packet.reply);
+    packet_finish(&packet);
+}
+
+void network_inject(struct network *network, int from, int to, const char *data, size_t bytes)
+{
+    struct copy *copy = &network->copies[from];
+    struct packet packet;
+    if (!packet_parse(network->config.protocol, network->config.count, data, bytes, &packet, NULL)) {
+        if (may_log(copy))
+            log_packet(copy, HIVE_LOG_WARNING, copy->name, network->copies[to].name, "(copy) ", &packet);
+        deliver(network, &(struct transit){from, to, clue_of(&packet, from), data, bytes});
+    }
     packet_finish(&packet);
 }
 

@@ -1,0 +1,32 @@
+/* The HTTP API of a replica's node: /healthz, /motion, /faults, and GET and PUT of /kv/KEY. */
+#ifndef REPLICAS_ROUTES_H
+#define REPLICAS_ROUTES_H
+
+#include "hive/process.h"
+#include "hive/server.h"
+#include "replicas/network.h"
+
+#define REPLICA_CALLS 1024
+
+/* The context of the routes. */
+struct replica_api {
+    struct network *network;
+    const struct network_config *config;
+    int self;
+    struct hive_process process;
+    /* Requests that wait for the replica, by their ids. */
+    struct replica_call {
+        struct hive_request *request;
+        int64_t id, deadline_ms;
+    } calls[REPLICA_CALLS];
+    int64_t call_count;
+};
+
+extern const struct hive_route replica_routes[];
+
+void replica_api_take_reply(struct replica_api *api, const struct replica_reply *reply);
+
+/* Answers the requests that have waited for too long. */
+void replica_api_expire(struct replica_api *api);
+
+#endif
