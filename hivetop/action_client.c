@@ -28,6 +28,8 @@ struct action_request {
     struct action action;
     /* To the queens; NULL: the request is for the launcher. */
     struct hive_pending_call *call;
+    /* Or to the members of another system. */
+    struct hive_change change;
 };
 
 void action_client_init(struct action_client *client, struct hive_http_client *http,
@@ -174,7 +176,26 @@ static void take_queen_answer(enum hive_exit exit_status, struct hive_answer *an
     finish_request(context, &result);
 }
 
+static void take_change(void *context, enum hive_exit status, const char *text)
+{
+    struct hive_error error;
+    hive_error_set(&error, 0, "%s", text);
+    take_queen_answer(status, &(struct hive_answer){0}, &error, context);
+}
+
 /* ---- requests ---- */
+
+static void transfer(struct action_request *request, const struct node *leader)
+{
+    struct hive_change *change = &request->change;
+    *change = (struct hive_change){.kind = HIVE_CHANGE_TRANSFER,
+                                   .timeout_ms = TRANSFER_TIMEOUT_MS,
+                                   .done = take_change,
+                                   .context = request};
+    memcpy(change->at, leader->address, sizeof change->at);
+    memcpy(change->id, request->action.member, sizeof change->id);
+    model_system(request->client->model)->change(&request->client->poller->session, change);
+}
 
 /* Starts with the leader. The others are only needed if it has changed: without a leader, the user learns
  * that at once. */
@@ -189,7 +210,7 @@ static void ask_queens(struct action_request *request, const struct node *leader
     memcpy(target.token, client->source->token, sizeof target.token);
     memcpy(addresses[0], leader->address, sizeof *addresses);
     for (size_t i = 0; i < model->queen_count; i++)
-        if (model->nodes[i] != leader)
+        if (model->nodes[i] != leader && model->nodes[i]->has_health)
             memcpy(addresses[target.count++], model->nodes[i]->address, sizeof *addresses);
     const struct hive_call call = {.method = request->action.kind == ACTION_UNDRAIN ? "DELETE" : "POST",
                                    .path = path,
@@ -213,7 +234,9 @@ void action_client_act(struct action_client *client, const struct action *action
         return;
     request->action = *action;
     model_take_action(client->model, action);
-    if (leader) {
+    if (leader && action->kind == ACTION_TRANSFER && model_system(client->model)->change) {
+        transfer(request, leader);
+    } else if (leader) {
         struct hive_buffer path = {0}, body = {0};
         action_path(action, &path);
         if (action->kind == ACTION_SCALE)

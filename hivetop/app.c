@@ -47,9 +47,19 @@ static void init_screens(struct app *app)
     app->ui.tasks = &app->tasks;
 }
 
+/* Somebody else's cluster of another system is only watched, unless the user allows more. */
+static void set_rights(struct app *app, const struct hive_system *sys)
+{
+    app->ui.needs_permission =
+        !app->is_readonly && !app->allows_changes && !app->source.cluster[0] && !sys->is_native;
+    app->ui.is_readonly = app->is_readonly || app->ui.needs_permission;
+}
+
 static void record_update(void *context, const struct model *model, const struct update *update)
 {
     struct app *app = context;
+    if (update->kind == UPDATE_SYSTEM)
+        set_rights(app, hive_system_find(update->text));
     if (app->playback.history.count)
         history_take(&app->playback.history, model, update);
     if (app->recorder)
@@ -74,6 +84,7 @@ static void stop_polling(struct app *app)
 {
     action_client_finish(&app->action_client);
     output_finish(&app->output);
+    hive_session_finish(&app->poller.session);
     hive_http_client_destroy(app->client);
     raft_log_finish(&app->raft_log);
     messages_finish(&app->messages);
@@ -94,12 +105,13 @@ static int open_one_of_several(struct app *app, const struct app_options *option
     if (!has_screen || source_clusters(names, MENU_CLUSTERS) == 0)
         return -EEXIST;
     app->offers_clusters = true;
-    return source_open(&app->source, &options->connect, names[0], &app->model, error);
+    return source_open(&app->source, &options->connect, names[0], &options->access, &app->model, error);
 }
 
 static int open_source(struct app *app, const struct app_options *options, struct hive_error *error)
 {
-    int result = source_open(&app->source, &options->connect, options->cluster, &app->model, error);
+    int result =
+        source_open(&app->source, &options->connect, options->cluster, &options->access, &app->model, error);
     if (result == -EEXIST)
         result = open_one_of_several(app, options, error);
     if (!result && options->record) {
@@ -124,7 +136,8 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
         return result;
     hive_process_raise_descriptor_limit(); /* a connection to each node */
     ui_init(&app->ui, interval_ms);
-    app->ui.is_readonly = options->is_readonly || options->replay;
+    app->is_readonly = app->ui.is_readonly = options->is_readonly || options->replay;
+    app->allows_changes = options->allows_changes;
     playback_init(&app->playback, &app->model, replay);
     start_polling(app, interval_ms);
     listen_to_model(app);
@@ -169,7 +182,9 @@ void app_switch(struct app *app, const char *cluster)
     struct source source;
     struct model model = {.now_ms = app->model.now_ms, .unix_ms = app->model.unix_ms};
     struct hive_error error = {0};
-    if (source_open(&source, &(struct hive_strings){0}, cluster, &model, &error)) {
+    if (source_open(&source, &(struct hive_strings){0}, cluster, &(struct access_options){0}, &model,
+                    &error)) {
+        source_finish(&source);
         ui_set_status(&app->ui, &app->model, EVENT_BAD, "%s", error.message);
         return;
     }
@@ -179,6 +194,7 @@ void app_switch(struct app *app, const char *cluster)
     app->model = model;
     start_polling(app, interval_ms);
     ui_forget(&app->ui);
+    set_rights(app, model_system(&app->model));
     if (app->recorder)
         recorder_restart(app->recorder, &app->model);
     playback_start(&app->playback, &app->ui);

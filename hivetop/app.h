@@ -38,6 +38,8 @@ struct app {
     struct config config;
     /* Several clusters run, and the user has named none. */
     bool offers_clusters;
+    /* With --readonly and --allow-changes. */
+    bool is_readonly, allows_changes;
 };
 
 /* The command line. */
@@ -52,7 +54,8 @@ struct app_options {
     /* To wait for a leader, on standard output. */
     int64_t timeout_ms;
     bool is_once, is_json;
-    bool is_readonly;
+    bool is_readonly, allows_changes;
+    struct access_options access;
     bool has_no_mouse;
     /* Files; NULL: none. */
     const char *record, *replay;

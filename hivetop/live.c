@@ -67,7 +67,7 @@ static void drop_early_keys(struct live *live)
 }
 
 /* Sends the last frame. A question counts as shown once the terminal has taken a frame with it. */
-static void send(struct live *live)
+static void send_frame(struct live *live)
 {
     live->is_blocked = !screen_send();
     if (!live->is_blocked && !live->is_urgent) /* no key was pressed since the frame was drawn */
@@ -104,7 +104,7 @@ static int show_when_due(struct live *live)
     int64_t now_ms = app->model.now_ms;
     if (app->poller.has_news && live->news_since_ms == 0)
         live->news_since_ms = now_ms;
-    send(live);
+    send_frame(live);
     if (live->is_blocked || (!live->is_urgent && live->news_since_ms == 0))
         return -1;
     int64_t left_ms = live->news_since_ms + GATHER_MS - now_ms;
@@ -113,7 +113,7 @@ static int show_when_due(struct live *live)
     live->is_urgent = app->poller.has_news = false;
     live->news_since_ms = 0;
     show(live);
-    send(live);
+    send_frame(live);
     return -1;
 }
 

@@ -121,6 +121,49 @@ static const struct hive_option options[] = {
      .help = "With --once and --json, wait at most TIME for a leader (default 5s)",
      .min = 0,
      .max = 3600000},
+    {.name = "allow-changes",
+     .type = HIVE_OPTION_FLAG,
+     .offset = OPTION(allows_changes),
+     .help = "Enable the keys that change a cluster that is not the launcher's",
+     .group = "For etcd"},
+    {.name = "cacert",
+     .type = HIVE_OPTION_STRING,
+     .offset = OPTION(access.cacert),
+     .argument = "FILE",
+     .help = "Use TLS, and verify the members with this certificate authority",
+     .group = "For etcd",
+     .completion = "file"},
+    {.name = "cert",
+     .type = HIVE_OPTION_STRING,
+     .offset = OPTION(access.cert),
+     .argument = "FILE",
+     .help = "Show this client certificate",
+     .group = "For etcd",
+     .completion = "file"},
+    {.name = "key",
+     .type = HIVE_OPTION_STRING,
+     .offset = OPTION(access.key),
+     .argument = "FILE",
+     .help = "The key of the client certificate",
+     .group = "For etcd",
+     .completion = "file"},
+    {.name = "insecure-skip-tls-verify",
+     .type = HIVE_OPTION_FLAG,
+     .offset = OPTION(access.skips_verification),
+     .help = "Use TLS, and accept any certificate",
+     .group = "For etcd"},
+    {.name = "user",
+     .type = HIVE_OPTION_STRING,
+     .offset = OPTION(access.user),
+     .argument = "NAME[:PASSWORD]",
+     .help = "Log in as this user if that is required; without a password, hivetop asks for it",
+     .group = "For etcd"},
+    {.name = "password",
+     .type = HIVE_OPTION_STRING,
+     .offset = OPTION(access.password),
+     .argument = "PASSWORD",
+     .help = "The password of the user",
+     .group = "For etcd"},
     {0},
 };
 
@@ -152,6 +195,7 @@ static struct hive_command command = {
     .completion = "address",
     .examples = "hivetop\n    Watch the cluster of this machine.\n"
                 "hivetop 10.0.0.7:8080\n    Watch a cluster on other machines, as with --connect.\n"
+                "hivetop 127.0.0.1:2379\n    Watch etcd.\n"
                 "hivetop --once\n    Print one frame, for a script or an email.\n"
                 "hivetop --record lesson.jsonl\n    Watch, and record it.\n"
                 "hivetop --replay lesson.jsonl --speed 4\n    Play the recording, four times as fast.\n"
@@ -159,8 +203,11 @@ static struct hive_command command = {
                 "hivetop --json -n 10 -d 1\n    Print ten JSON objects, one per second.\n",
     .see_also = "hive(1), launcher(1)",
     .offer = hive_cluster_file_offer,
-    .environment = HIVE_CLUSTER_ENVIRONMENT "XDG_CONFIG_HOME\n    Where the configuration is; default: "
-                                            "~/.config\n",
+    .environment = HIVE_CLUSTER_ENVIRONMENT
+    "XDG_CONFIG_HOME\n    Where the configuration is; default: "
+    "~/.config\n"
+    "ETCDCTL_ENDPOINTS\n    The members of etcd to watch, if no other cluster is found\n"
+    "ETCDCTL_CACERT, ETCDCTL_USER, ...\n    Defaults of the options for etcd, as in etcdctl\n",
     .files = "$XDG_CONFIG_HOME/hive/hivetop.conf\n    Theme, interval and sort order, unless --config is "
              "given\n" HIVE_CLUSTER_FILES,
 };
@@ -211,6 +258,8 @@ static int check(struct app_options *given, struct hive_error *error)
                               "--ends-cluster cannot be combined with --once, --json, --connect or --replay");
     if (given->config && given->has_no_config)
         return hive_error_set(error, -EINVAL, "--config and --no-config cannot be combined");
+    if (given->is_readonly && given->allows_changes)
+        return hive_error_set(error, -EINVAL, "--readonly and --allow-changes cannot be combined");
     if (check_export(given, error))
         return -EINVAL;
     if (!given->speed)

@@ -337,8 +337,9 @@ bool hive_health_is_pre_vote(const struct hive_health *health, size_t at)
 bool hive_health_is_pre_voting(const struct hive_health *health)
 {
     size_t count = health->transition_count;
-    return health->raft_state == HIVE_RAFT_CANDIDATE && count > 0 &&
-           hive_health_is_pre_vote(health, count - 1);
+    return health->raft_state == HIVE_RAFT_CANDIDATE &&
+           (count > 0 ? hive_health_is_pre_vote(health, count - 1)
+                      : health->reason_code == HIVE_REASON_ELECTION_TIMEOUT);
 }
 
 const char *hive_health_role(const struct hive_health *health)

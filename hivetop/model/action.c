@@ -71,10 +71,7 @@ void action_object(const struct action *action, char *text, size_t bytes)
     else if (action->kind == ACTION_CUT || action->kind == ACTION_HEAL)
         snprintf(text, bytes, "the link %s - %s", action->node, action->other);
     else if (action->kind == ACTION_ADD_QUEEN || action->kind == ACTION_ADD_DRONE)
-        snprintf(text, bytes, "%s",
-                 action->node[0]                    ? action->node
-                 : action->kind == ACTION_ADD_QUEEN ? "a queen"
-                                                    : "a drone");
+        snprintf(text, bytes, "%s", action->node[0] ? action->node : "a node");
     else if (action_is_on_task(action) && action->other[0] && strcmp(action->other, action->node) != 0)
         snprintf(text, bytes, "%s (%s)", action->node, action->other);
     else

@@ -97,8 +97,7 @@ static int member_of(struct checks *checks, const char *id)
 /* Without a start time, the pid could belong to another process. */
 static bool is_same_process(const struct checks_member *before, const struct hive_health *now)
 {
-    return before->pid != 0 && before->started_at != 0 && before->pid == now->pid &&
-           before->started_at == now->started_at;
+    return before->started_at != 0 && before->pid == now->pid && before->started_at == now->started_at;
 }
 
 /* A crash leaves only what was on disk: the durable term (an unfinished write of a newer one bound nobody)
@@ -119,7 +118,7 @@ static void check_monotony(struct checks *checks, int64_t unix_ms, const struct 
         find(checks, unix_ms, CHECKS_COMMIT_BACK, before, before, now->log_commit,
              "%s went back from commit %" PRIu64 " to commit %" PRIu64 "%s", before->name, commit,
              now->log_commit, since);
-    if (now->log_applied < applied)
+    if (now->log_applied < applied && (now->log_applied || !checks->lacks_hashes))
         find(checks, unix_ms, CHECKS_APPLIED_BACK, before, before, now->log_applied,
              "%s went back from applied %" PRIu64 " to applied %" PRIu64 "%s", before->name, applied,
              now->log_applied, since);
@@ -128,7 +127,7 @@ static void check_monotony(struct checks *checks, int64_t unix_ms, const struct 
 static void check_applied(struct checks *checks, int64_t unix_ms, const struct checks_member *member,
                           const struct hive_health *now)
 {
-    if (now->log_applied > now->log_commit)
+    if (now->log_applied > now->log_commit && (now->log_commit || !checks->lacks_hashes))
         find(checks, unix_ms, CHECKS_APPLIED_TOO_MUCH, member, member, now->log_applied,
              "%s has applied %" PRIu64 ", which is beyond its commit index %" PRIu64, member->name,
              now->log_applied, now->log_commit);
@@ -277,7 +276,7 @@ bool checks_is_broken(const struct checks *checks)
 
 bool checks_holds(const struct checks *checks)
 {
-    return checks->compared > 0 && !checks_is_broken(checks);
+    return (checks->lacks_hashes ? checks->leaders : checks->compared) > 0 && !checks_is_broken(checks);
 }
 
 void checks_line(const struct checks *checks, char *text, size_t bytes)
@@ -286,8 +285,9 @@ void checks_line(const struct checks *checks, char *text, size_t bytes)
     char time[FORMAT_BYTES], more[40] = "";
     if (!checks_is_broken(checks)) {
         if (checks_holds(checks))
-            snprintf(text, bytes, "safety checks passed (%" PRIu64 ")", checks->compared);
-        else if (checks->has_missed_hashes && !checks->has_seen_hashes)
+            snprintf(text, bytes, "safety checks passed (%" PRIu64 ")",
+                     checks->lacks_hashes ? checks->answers : checks->compared);
+        else if (checks->has_missed_hashes && !checks->has_seen_hashes && !checks->lacks_hashes)
             snprintf(text, bytes, "logs not compared: no valid token");
         else
             snprintf(text, bytes, "no safety checks yet");

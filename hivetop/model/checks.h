@@ -80,6 +80,8 @@ struct checks {
     uint64_t answers;
     /* An answer had hashes; an answer had applied entries but no hashes, which need the token. */
     bool has_seen_hashes, has_missed_hashes;
+    /* The system has none, so the other checks are all that can pass. */
+    bool lacks_hashes;
     /* Hashes that a further queen reported as well, and that were equal. */
     uint64_t compared;
     /* Terms with a leader. */

@@ -97,11 +97,15 @@ void node_reason(const struct node *node, char *text, size_t bytes)
 static void report_up(struct model *model, const struct node *node, enum condition before)
 {
     struct events *events = &model->events;
-    bool is_another = node->up_process != 0 && node->up_process != hive_health_process(&node->health);
+    int64_t process = hive_health_process(&node->health),
+            pid = node->health.pid ? node->health.pid : node->process.pid;
+    bool is_another = node->up_process != 0 && process != 0 && node->up_process != process;
+    char suffix[32] = "";
+    if (pid > 0)
+        snprintf(suffix, sizeof suffix, " (pid %lld)", (long long)pid);
     if (is_another || before == CONDITION_DOWN || before == CONDITION_STARTING)
         events_add(events, node->since_ms, EVENT_GOOD, is_another ? EVENT_OTHER : EVENT_BACK, node->name,
-                   "%s %s (pid %lld)", node->name, node->up_process != 0 ? "is up again" : "is up",
-                   (long long)node->health.pid);
+                   "%s %s%s", node->name, node->up_process != 0 ? "is up again" : "is up", suffix);
     else if (before == CONDITION_SILENT || (before == CONDITION_PAUSED && node->action != ACTION_RESUME))
         events_add(events, node->since_ms, EVENT_GOOD, EVENT_BACK, node->name, "%s answers again",
                    node->name);

@@ -112,7 +112,7 @@ static bool is_about_tasks(const struct hive_warning *warning)
 static void append_warnings(const struct hive_health *health, char *text, size_t bytes)
 {
     for (size_t i = 0; i < health->warning_count; i++) {
-        if (!is_about_tasks(&health->warnings[i]))
+        if (!is_about_tasks(&health->warnings[i]) && !summary_is_alarm(&health->warnings[i]))
             format_append(text, bytes, "%s%s (%s)", text[0] ? "; " : "", health->warnings[i].type,
                           health->warnings[i].detail);
     }
@@ -145,6 +145,9 @@ static void explain_queen(const struct model *model, const struct summary *summa
         format_append(text, bytes, "%s%s", text[0] ? " " : "", reason);
     else if (!text[0] && !health->ready && !is_electing(health))
         format_append(text, bytes, "not ready");
+    else if (!text[0] && !model_system(model)->is_native && summary->leader && node != summary->leader &&
+             summary_is_elsewhere(model, summary->leader, node))
+        format_append(text, bytes, "does not follow %s", summary->leader->name);
     if (is_of_another_cluster(summary, health))
         format_append(text, bytes, "%sbelongs to another cluster than %s", text[0] ? "; " : "",
                       summary->leader->name);
@@ -214,6 +217,11 @@ bool diagnosis_is_unwell(const struct model *model, const struct summary *summar
 
 /* ---- the causes ---- */
 
+static const char *word_for(const struct model *model, enum hive_role role)
+{
+    return role == HIVE_ROLE_QUEEN ? model_system(model)->member : hive_role_names[role];
+}
+
 static void separate_causes(struct diagnosis *diagnosis)
 {
     size_t used = strlen(diagnosis->text);
@@ -249,7 +257,7 @@ static bool have_one_reason(const struct node *const *nodes, int count)
 {
     for (int i = 0; i < count; i++) {
         int error = nodes[i]->error_number;
-        bool has_reason = error == MODEL_ENDED || error == -EPROTO || error == -EIO;
+        bool has_reason = error == MODEL_ENDED || error == -EPROTO || error == -EIO || error == -EPERM;
         if (!has_reason || strcmp(nodes[i]->failure, nodes[0]->failure) != 0)
             return false;
     }
@@ -278,7 +286,7 @@ static void append_state(const struct model *model, enum hive_role role, enum co
     char *text = diagnosis->text;
     begin_cause(diagnosis, first[0], states[condition].remedy);
     if (count > NAMES)
-        format_append(text, sizeof diagnosis->text, "%d %ss", count, hive_role_names[role]);
+        format_append(text, sizeof diagnosis->text, "%d %ss", count, word_for(model, role));
     append_names(first, count <= NAMES ? count : 0, diagnosis);
     format_append(text, sizeof diagnosis->text, " %s",
                   count > 1 ? states[condition].more : states[condition].one);
@@ -408,7 +416,7 @@ static void append_unwell(const struct model *model, const struct summary *summa
         memset(diagnosis->ends_cause + kept, 0, sizeof diagnosis->ends_cause - kept);
         separate_causes(diagnosis);
         format_append(diagnosis->text, sizeof diagnosis->text, "%d %ss have problems", count,
-                      hive_role_names[role]);
+                      word_for(model, role));
     }
 }
 
@@ -429,6 +437,20 @@ static void append_tasks(const struct summary *summary, struct diagnosis *diagno
         format_append(diagnosis->text, sizeof diagnosis->text,
                       "tasks from a backup wait for 'hive tasks release --all'");
     }
+}
+
+static bool append_alarms(const struct summary *summary, struct diagnosis *diagnosis)
+{
+    bool has_alarm = false;
+    for (size_t i = 0; summary->leader && i < summary->leader->health.warning_count; i++) {
+        const struct hive_warning *warning = &summary->leader->health.warnings[i];
+        if (!summary_is_alarm(warning))
+            continue;
+        has_alarm = true;
+        separate_causes(diagnosis);
+        format_append(diagnosis->text, sizeof diagnosis->text, "%s", warning->detail);
+    }
+    return has_alarm;
 }
 
 static void append_states(const struct model *model, enum hive_role role, struct diagnosis *diagnosis)
@@ -501,8 +523,6 @@ static int64_t election_ms(const struct model *model)
 /* One queen can be without a leader for long, while the others elect one after another. */
 static const char *describe_elections(const struct model *model)
 {
-    if (!has_failed_elections(model))
-        return "the queens are electing one";
     return timeline_has_win(&model->timeline, model->unix_ms - election_ms(model), model->unix_ms)
                ? "leaders do not last"
                : "no election succeeds";
@@ -563,12 +583,13 @@ static bool is_leader_unseen(const struct model *model)
 }
 
 /* The state if writes are possible. */
-static void judge_working(const struct summary *summary, bool has_cause, struct diagnosis *diagnosis)
+static void judge_working(const struct summary *summary, const char *member, bool has_cause,
+                          struct diagnosis *diagnosis)
 {
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long waiting = tasks->pending + tasks->assigned;
-    const char *queens = summary->spare == 1 ? "queen" : "queens";
-    const char *all = summary->drones > 0 ? "queens and drones" : "queens";
+    const char *plural = summary->spare == 1 ? "" : "s";
+    const char *others = summary->drones > 0 ? " and drones" : "";
     /* Lost drones are soon no longer listed, and a key-value store needs none. */
     bool lacks_drones = summary->drones_up == 0 && (summary->drones > 0 || waiting > 0);
     if (lacks_drones && waiting < 2)
@@ -579,26 +600,28 @@ static void judge_working(const struct summary *summary, bool has_cause, struct 
     else if (summary->spare == 0 && summary->queens_up < summary->queens)
         set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure stops all writes");
     else if (summary->queens_up < summary->queens)
-        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "writes work, and %d more %s may fail", summary->spare,
-            queens);
+        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "writes work, and %d more %s%s may fail", summary->spare,
+            member, plural);
     else if (summary->drones_up < summary->drones)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "%d of %d drones are up", summary->drones_up,
             summary->drones);
     else if (has_cause)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "writes work, but not all is well");
     else if (summary->spare > 0)
-        set(diagnosis, SEVERITY_WELL, "WELL", "all %s are up, and %d %s may fail", all, summary->spare,
-            queens);
+        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up, and %d %s%s may fail", member, others,
+            summary->spare, member, plural);
     else
-        set(diagnosis, SEVERITY_WELL, "WELL", "all %s are up, but no queen may fail", all);
+        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up, but no %s may fail", member, others, member);
 }
 
 void diagnosis_make(const struct model *model, const struct summary *summary, struct diagnosis *diagnosis)
 {
+    const char *member = model_system(model)->member;
     struct diagnosis causes = {0};
     *diagnosis = (struct diagnosis){0};
     if (summary->leader)
         snprintf(diagnosis->leader, sizeof diagnosis->leader, "%s", summary->leader->name);
+    bool has_alarm = append_alarms(summary, &causes);
     append_causes(model, summary, &causes);
     if (checks_is_broken(&model->checks)) {
         char line[CHECKS_TEXT_BYTES + 64];
@@ -617,13 +640,13 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         return;
     }
     if (!summary->leader && is_any_queen(model, CONDITION_NEW)) {
-        set(diagnosis, SEVERITY_UNKNOWN, "", "contacting %zu queen%s", model->queen_count,
+        set(diagnosis, SEVERITY_UNKNOWN, "", "contacting %zu %s%s", model->queen_count, member,
             model->queen_count == 1 ? "" : "s");
         return;
     }
     if (!summary->leader && is_leader_unseen(model)) {
         set(diagnosis, SEVERITY_WARNING, "LEADER UNSEEN",
-            "other queens follow it, but it does not answer this machine");
+            "other %ss follow it, but it does not answer this machine", member);
         return;
     }
     if (is_unformed(model))
@@ -631,18 +654,22 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     else if (is_unstable(model, summary) && quorum_exists(model, summary->needed))
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "leaders do not last");
     else if (summary->spare < 0 && !summary->is_divided)
-        set(diagnosis, SEVERITY_BAD, "NO WRITES", "%d of %d queens %s, but %d %s needed", summary->queens_up,
-            summary->queens, describe_counted(model, summary), summary->needed,
+        set(diagnosis, SEVERITY_BAD, "NO WRITES", "%d of %d %ss %s, but %d %s needed", summary->queens_up,
+            summary->queens, member, describe_counted(model, summary), summary->needed,
             summary->needed == 1 ? "is" : "are");
     else if (!summary->leader && (summary->spare < 0 || !quorum_exists(model, summary->needed)))
-        set(diagnosis, SEVERITY_BAD, "NO WRITES", "no queen can reach a majority");
+        set(diagnosis, SEVERITY_BAD, "NO WRITES", "no %s can reach a majority", member);
+    else if (!summary->leader && !has_failed_elections(model))
+        set(diagnosis, SEVERITY_BAD, "NO LEADER", "the %ss are electing one", member);
     else if (!summary->leader)
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "%s", describe_elections(model));
+    else if (has_alarm)
+        set(diagnosis, SEVERITY_BAD, "NO WRITES", "they are refused");
     else if (model->cluster[0] && !model->has_launcher)
         set(diagnosis, SEVERITY_WARNING, "LAUNCHER GONE",
             "nodes can no longer be killed, paused or restarted from here");
     else
-        judge_working(summary, causes.text[0], diagnosis);
+        judge_working(summary, member, causes.text[0], diagnosis);
     diagnosis->causes_at = causes.text[0] ? strlen(diagnosis->text) + 2 : 0;
     format_append(diagnosis->text, sizeof diagnosis->text, "%s", causes.text);
     memcpy(diagnosis->ends_cause, causes.ends_cause, sizeof diagnosis->ends_cause);

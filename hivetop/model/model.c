@@ -74,6 +74,23 @@ void model_report(const struct model *model, const struct update *update)
         model->listener(model->listener_context, model, update);
 }
 
+const struct hive_system *model_system(const struct model *model)
+{
+    return model->sys ? model->sys : hive_systems[0];
+}
+
+void model_take_system(struct model *model, const struct hive_system *sys)
+{
+    if (model->sys != sys)
+        model_report(model, &(struct update){.kind = UPDATE_SYSTEM, .text = sys->name});
+    model->sys = sys;
+}
+
+bool model_is_known(const struct model *model, uint64_t figure)
+{
+    return figure > 0 || model_system(model)->is_native;
+}
+
 /* ---- nodes ---- */
 
 static int compare_nodes(const void *a, const void *b)
@@ -108,7 +125,7 @@ static size_t shared_host_bytes(const struct model *model)
 static void set_name(struct node *node, size_t host_bytes)
 {
     bool has_id = node->has_health && node->role == HIVE_ROLE_DRONE;
-    if (node->is_supervised)
+    if (node->is_supervised || node->is_named)
         return;
     if (has_id && hive_drone_label(node->health.id, node->address) != node->address)
         snprintf(node->name, sizeof node->name, "%s", node->health.id);
@@ -192,6 +209,16 @@ void model_add(struct model *model, enum hive_role role, const char *address)
     model_report(model, &(struct update){.kind = UPDATE_NODE, .role = role, .text = address});
     if (add(model, role, address))
         arrange(model);
+}
+
+void model_take_name(struct model *model, struct node *node, const char *name)
+{
+    if (node->is_supervised || !hive_is_name(name) || model_node_named(model, name))
+        return;
+    model_report(model, &(struct update){.kind = UPDATE_NAME, .node = node, .text = name});
+    snprintf(node->name, sizeof node->name, "%s", name);
+    node->is_named = true;
+    arrange(model);
 }
 
 static void remove_at(struct model *model, size_t at)
@@ -396,6 +423,7 @@ static bool normalize_address(struct model *model, struct node *node, const stru
 static void check(struct model *model, const struct node *node)
 {
     size_t known = model->checks.finding_count;
+    model->checks.lacks_hashes = !model_system(model)->is_native;
     checks_take(&model->checks, model->unix_ms, node->name, &node->health);
     for (size_t i = known; i < model->checks.finding_count; i++)
         events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL, "SAFETY VIOLATION: %s",
@@ -530,6 +558,8 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
     enum hive_role role_before = node->role;
     take_clock(model, node, health, round_trip_us);
     model_report_transitions(model, node, health);
+    if (!model_system(model)->is_native)
+        model_observe(model, node, health);
     report_lost_drones(model, &node->health, health);
     report_drains(model, &node->health, health);
     bool has_new_nodes = !node->has_health || !has_same_nodes(&node->health, health),

@@ -11,6 +11,7 @@
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/events.h"
+#include "internal/system.h"
 #include "model/action.h"
 #include "model/checks.h"
 #include "model/events.h"
@@ -36,10 +37,12 @@ enum condition {
 extern const char *const condition_names[]; /* "new", "starting", "up", "silent", "paused", "down" */
 
 struct node {
-    /* From the cluster state file ("q1"), else the drone's own name, else the address or its port. */
+    /* From the cluster state file ("q1"), else the node's own name, else the address or its port. */
     char name[HIVE_ADDRESS_BYTES];
     enum hive_role role;
     char address[HIVE_ADDRESS_BYTES];
+    /* The name is from model_take_name. */
+    bool is_named;
 
     /* From the launcher, if there is one. */
     bool is_supervised;
@@ -64,6 +67,8 @@ struct node {
     int64_t usual_trip_us;
     /* How far the node's wall clock is ahead of ours; 0 if the difference is too small to measure. */
     int64_t clock_ms;
+    /* If it reports no changes of its role: when it was seen to become leader (monotonic); or 0. */
+    int64_t elected_ms;
 
     struct usage usage;
 
@@ -117,6 +122,8 @@ enum update_kind {
     UPDATE_NOTE,           /* unix_ms, text */
     UPDATE_STORY,          /* node, events */
     UPDATE_USAGE,          /* node, usage */
+    UPDATE_SYSTEM,         /* text: its name */
+    UPDATE_NAME,           /* node, text */
     UPDATE_KINDS
 };
 
@@ -145,6 +152,8 @@ typedef void update_listener(void *context, const struct model *model, const str
 #define MODEL_REMOVED 16
 
 struct model {
+    /* NULL: not known yet. See model_system. */
+    const struct hive_system *sys;
     /* Empty if the nodes were given by address. */
     char cluster[HIVE_NAME_BYTES];
     bool has_launcher;
@@ -195,6 +204,16 @@ struct model {
 };
 
 void model_finish(struct model *model);
+
+/* The system of the cluster; until it is known, the default. */
+const struct hive_system *model_system(const struct model *model);
+void model_take_system(struct model *model, const struct hive_system *sys);
+
+/* A term or an index of a node is known: other systems than Hive leave out what they do not report. */
+bool model_is_known(const struct model *model, uint64_t figure);
+
+/* The name that the cluster has for the node. Ignored if the launcher names it, or another node has that name. */
+void model_take_name(struct model *model, struct node *node, const char *name);
 
 /* Sets the time of the updates that follow. */
 void model_set_time(struct model *model, int64_t monotonic_ms, int64_t unix_ms);

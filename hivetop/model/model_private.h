@@ -30,6 +30,11 @@ void model_explain_end(struct model *model, struct node *node);
  * next answer, the node counts as one that missed a poll. */
 void model_expire_answer(struct node *node);
 
+/* ---- observed.c ---- */
+
+/* Adds events for what has changed since the node's last answer. */
+void model_observe(struct model *model, struct node *node, const struct hive_health *health);
+
 /* ---- story.c ---- */
 
 /* That no candidate won an election, or that the events of the winner are lost, is known only from the events

@@ -66,13 +66,21 @@ static int64_t led_since_ms(const struct hive_health *leader)
                : 0;
 }
 
-/* The queen has answered when it could know the leader, and has another one, or looks for one. */
-static bool is_elsewhere(const struct model *model, const struct node *leader, const struct node *node)
+bool summary_is_alarm(const struct hive_warning *warning)
+{
+    return strcmp(warning->type, "alarm") == 0;
+}
+
+bool summary_is_elsewhere(const struct model *model, const struct node *leader, const struct node *node)
 {
     const struct hive_health *health = &node->health;
     int64_t led_ms = model_age_ms(model, leader, led_since_ms(&leader->health));
     bool has_other = (health->leader[0] && strcmp(health->leader, leader->address) != 0) ||
                      health->raft_state == HIVE_RAFT_CANDIDATE;
+    if (!model_system(model)->is_native && !leader->health.transition_count) {
+        led_ms = model->now_ms - leader->elected_ms;
+        has_other |= !health->ready;
+    }
     return has_other &&
            led_ms - (model->now_ms - node->answered_ms) > SETTLE_MS + SETTLE_SLOW_MS * model->slow;
 }
@@ -97,7 +105,8 @@ static bool is_in_contact(const struct model *model, const struct summary *summa
         return true;
     if (refuses_entries(node))
         return false;
-    if (quorum_is_cut(leader, node) || is_elsewhere(model, leader, node)) /* before the leader detects it */
+    if (quorum_is_cut(leader, node) ||
+        summary_is_elsewhere(model, leader, node)) /* before the leader detects it */
         return false;
     if (!peer || !peer->has_progress)
         return true;
@@ -121,6 +130,15 @@ static bool is_up_elsewhere(const struct summary *summary, const struct node *no
     bool is_mute = node->failures > 0 && !node->has_health && !node->is_supervised;
     const struct hive_drone_health *drone = is_mute ? summary_drone(summary, node->address) : NULL;
     return drone && drone->state == HIVE_DRONE_HEALTHY;
+}
+
+/* The same for a member, whose leader may be behind a tunnel. */
+static bool is_led_elsewhere(const struct model *model, const struct summary *summary,
+                             const struct node *node)
+{
+    const struct hive_peer_health *peer = summary_peer(summary, node->address);
+    return !model_system(model)->is_native && !node->has_health && !node->is_supervised && peer &&
+           strcmp(peer->state, "replicate") == 0;
 }
 
 /* The queens were added before. */
@@ -207,6 +225,7 @@ void summary_of(const struct model *model, struct summary *summary)
         summary->queens += is_voter;
         summary->queens_up +=
             is_voter && is_up(model->nodes[i]) && is_in_contact(model, summary, model->nodes[i]);
+        summary->queens_up += is_voter && is_led_elsewhere(model, summary, model->nodes[i]);
         is_up_any |= is_up(model->nodes[i]);
     }
     if (summary->leader) {
@@ -275,7 +294,12 @@ int64_t summary_lag(const struct summary *summary, const struct node *node, bool
     if (!node->has_health)
         return -1;
     *is_stale = true;
-    return node->health.log_last < last ? (int64_t)(last - node->health.log_last) : 0;
+    uint64_t own = node->health.log_last;
+    if (!last || (!own && node->health.log_commit)) { /* the system reports only commit indexes, if any */
+        last = summary->leader->health.log_commit;
+        own = node->health.log_commit;
+    }
+    return own < last ? (int64_t)(last - own) : 0;
 }
 
 #define TRANSIT_MS 1000
@@ -290,7 +314,7 @@ int64_t summary_behind(const struct model *model, const struct summary *summary,
     int64_t answered_ms = model->unix_ms - (model->now_ms - summary->leader->answered_ms);
     double earlier = timeline_commit(&model->timeline, answered_ms - TRANSIT_MS);
     uint64_t due = earlier >= 0 ? (uint64_t)earlier : summary->leader->health.log_commit;
-    return peer->match >= due ? 0 : lag;
+    return (peer->has_progress ? peer->match : node->health.log_commit) >= due ? 0 : lag;
 }
 
 /* ---- one node ---- */
@@ -300,6 +324,8 @@ const char *summary_role(const struct node *node)
     static const char *const names[] = {"follower", "CANDIDATE", "LEADER", "learner"};
     if (node->health.raft_state == HIVE_RAFT_LEARNER && strcmp(node->health.standing, "removed") == 0)
         return "removed";
+    if (strcmp(node->health.standing, "unknown") == 0)
+        return "";
     return hive_health_is_pre_voting(&node->health) ? "pre-vote" : names[node->health.raft_state];
 }
 
@@ -432,6 +458,12 @@ static void add_number(cJSON *object, const char *name, double number)
     cJSON_AddNumberToObject(object, name, number);
 }
 
+static void add_figure(const struct model *model, cJSON *object, const char *name, uint64_t figure)
+{
+    if (model_is_known(model, figure))
+        add_number(object, name, (double)figure);
+}
+
 static cJSON *node_json(const struct model *model, const struct node *node)
 {
     cJSON *json = cJSON_CreateObject();
@@ -442,7 +474,7 @@ static cJSON *node_json(const struct model *model, const struct node *node)
     cJSON_AddStringToObject(json, "address", node->address);
     cJSON_AddStringToObject(json, "state", condition_names[node->condition]);
     cJSON_AddStringToObject(json, "note", reason);
-    add_number(json, "pid", (double)(node->process.pid > 0 ? node->process.pid : health->pid));
+    add_figure(model, json, "pid", (uint64_t)(node->process.pid > 0 ? node->process.pid : health->pid));
     cJSON_AddBoolToObject(json, "answered", node->has_health);
     if (node->has_health) {
         add_number(json, "age_ms", (double)(model->now_ms - node->answered_ms));
@@ -463,14 +495,15 @@ static cJSON *queen_json(const struct model *model, const struct summary *summar
         return json;
     bool is_stale;
     int64_t lag = summary_lag(summary, node, &is_stale);
-    cJSON_AddStringToObject(json, "raft_state", hive_raft_state_names[health->raft_state]);
-    add_number(json, "term", (double)health->term);
+    if (summary_role(node)[0])
+        cJSON_AddStringToObject(json, "raft_state", hive_raft_state_names[health->raft_state]);
+    add_figure(model, json, "term", health->term);
     add_text_or_null(json, "leader", health->leader);
     add_text_or_null(json, "voted_for", health->voted_for);
-    add_number(json, "last", (double)health->log_last);
-    add_number(json, "commit", (double)health->log_commit);
-    add_number(json, "applied", (double)health->log_applied);
-    if (lag >= 0)
+    add_figure(model, json, "last", health->log_last);
+    add_figure(model, json, "commit", health->log_commit);
+    add_figure(model, json, "applied", health->log_applied);
+    if (lag >= 0 && model_is_known(model, health->log_last + health->log_commit))
         add_number(json, "lag", (double)lag);
     else
         cJSON_AddNullToObject(json, "lag");
@@ -533,8 +566,15 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     add_number(quorum, "spare", summary.spare);
     add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
     add_text_or_null(json, "leader_name", summary.leader ? summary.leader->name : NULL);
-    add_number(json, "term", (double)summary.term);
-    add_number(json, "commit", (double)summary.commit);
+    add_figure(model, json, "term", summary.term);
+    add_figure(model, json, "commit", summary.commit);
+    cJSON_AddStringToObject(json, "system", model_system(model)->name);
+    cJSON *alarms = cJSON_AddArrayToObject(json, "alarms");
+    for (size_t i = 0; summary.leader && i < summary.leader->health.warning_count; i++) {
+        const struct hive_warning *warning = &summary.leader->health.warnings[i];
+        if (summary_is_alarm(warning))
+            cJSON_AddItemToArray(alarms, cJSON_CreateString(warning->detail));
+    }
     add_consensus(json, &model->checks);
     cJSON *queens = cJSON_AddArrayToObject(json, "queens");
     cJSON *drones = cJSON_AddArrayToObject(json, "drones");

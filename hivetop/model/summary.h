@@ -40,11 +40,17 @@ struct summary {
 
 void summary_of(const struct model *model, struct summary *summary);
 
+/* The queen has answered when it could know the leader, and has another one, or looks for one. */
+bool summary_is_elsewhere(const struct model *model, const struct node *leader, const struct node *node);
+
+/* A warning that all nodes report, and that stops all writes. */
+bool summary_is_alarm(const struct hive_warning *warning);
+
 /* Slow motion delays all links between queens, which is no fault. */
 bool summary_is_delayed(const struct model *model, const struct hive_fault *fault);
 
 /* The role of a queen in its last answer: "follower", "pre-vote", "CANDIDATE", "LEADER", "learner" or
- * "removed". */
+ * "removed". Empty: unknown. */
 const char *summary_role(const struct node *node);
 
 /* The state of the node in a word, as its row shows it: "LEADER", "busy", "DOWN". */

@@ -122,8 +122,11 @@ static enum timeline_state state_of(enum hive_raft_state state)
 static void take_roles(struct timeline_row *row, const struct hive_health *health, int64_t clock_ms,
                        int64_t unix_ms)
 {
-    if (health->transition_count == 0) { /* as in traces of the simulator */
-        spans_add(&row->roles, unix_ms, state_of(health->raft_state), health->term);
+    if (health->transition_count == 0) { /* as of the simulator and of other systems */
+        enum timeline_state state =
+            hive_health_is_pre_voting(health) ? TIMELINE_PRE_VOTE : state_of(health->raft_state);
+        spans_add(&row->roles, unix_ms, strcmp(health->standing, "unknown") != 0 ? state : TIMELINE_UNKNOWN,
+                  health->term);
         return;
     }
     const struct hive_transition *newest = &health->transitions[health->transition_count - 1];
@@ -150,7 +153,10 @@ static void take_presence(struct timeline_row *row, const struct hive_health *he
 {
     struct spans *presence = &row->presence;
     const struct span *last = presence->count ? &presence->items[presence->count - 1] : NULL;
-    if (row->process == hive_health_process(health) && last) {
+    int64_t process = hive_health_process(health);
+    bool is_unknown = !health->pid && (!process || !row->process); /* so no restart can be seen */
+    if ((row->process == process || is_unknown) && last) {
+        row->process = process ? process : row->process;
         const struct span *role = spans_at(&row->roles, last->from_ms);
         if (last->state == TIMELINE_SILENT && !(role && role->state == TIMELINE_LEADER))
             spans_cut(presence, last->from_ms);

@@ -319,6 +319,32 @@ static int apply_event(struct recording_reader *reader, const struct line *line,
     return 0;
 }
 
+static int take_system(struct model *model, const char *name, struct hive_error *error)
+{
+    const struct hive_system *sys = hive_system_find(name);
+    if (!sys)
+        return hive_error_set(error, -EINVAL, "this hivetop does not know the system \"%.40s\"", name);
+    model_take_system(model, sys);
+    return 0;
+}
+
+static int apply_system(struct recording_reader *reader, const struct line *line, const cJSON *json,
+                        struct hive_error *error)
+{
+    (void)json;
+    return take_system(&reader->model, line->text ? line->text : "", error);
+}
+
+static int apply_name(struct recording_reader *reader, const struct line *line, const cJSON *json,
+                      struct hive_error *error)
+{
+    (void)json;
+    struct node *node = node_of(&reader->model, line, error);
+    if (node && line->text)
+        model_take_name(&reader->model, node, line->text);
+    return node ? 0 : -EINVAL;
+}
+
 static int apply_note(struct recording_reader *reader, const struct line *line, const cJSON *json,
                       struct hive_error *error)
 {
@@ -369,7 +395,8 @@ static int apply_reset(struct recording_reader *reader, const struct line *line,
                        struct hive_error *error)
 {
     (void)line, (void)json, (void)error;
-    struct model empty = {.now_ms = reader->model.now_ms, .unix_ms = reader->model.unix_ms};
+    struct model empty = {
+        .sys = reader->model.sys, .now_ms = reader->model.now_ms, .unix_ms = reader->model.unix_ms};
     model_finish(&reader->model);
     reader->model = empty;
     return 0;
@@ -408,6 +435,8 @@ static const struct line_type {
     [UPDATE_EVENT]          = {"event",      event_fields,        apply_event},
     [UPDATE_NOTE]           = {"note",       note_fields,         apply_note},
     [UPDATE_STORY]          = {"story",      story_fields,        apply_story},
+    [UPDATE_SYSTEM]         = {"system",     event_fields,        apply_system},
+    [UPDATE_NAME]           = {"name",       event_fields,        apply_name},
     [UPDATE_USAGE]          = {"usage",      usage_fields,        apply_usage},
     /* Written between the updates. */
     [LINE_RESET]            = {"reset",      no_fields,           apply_reset},
@@ -498,7 +527,7 @@ int recording_read_header(struct recording_reader *reader, const char *line, siz
                           struct hive_error *error)
 {
     cJSON *json = hive_json_parse_object(line, bytes, NULL);
-    const char *type = "", *format = "";
+    const char *type = "", *format = "", *sys;
     int64_t version = 0, start_unix_ms = midnight_ms();
     bool has_every_answer = false;
     hive_json_string(json, "type", &type, NULL);
@@ -518,6 +547,8 @@ int recording_read_header(struct recording_reader *reader, const char *line, siz
         reader->is_trace = !has_every_answer;
         reader->unix_offset_ms = start_unix_ms - reader->start_ms;
         recording_set_time(reader, reader->start_ms);
+        if (hive_json_string(json, "system", &sys, NULL) == 0)
+            result = take_system(&reader->model, sys, error);
     }
     cJSON_Delete(json);
     return result;
@@ -639,6 +670,8 @@ static void write_nodes(struct recording_writer *writer, const struct model *mod
                                      .nodes = hive_calloc(model->node_count, sizeof *file.nodes)};
     begin_line(writer, model, LINE_RESET, &(struct line){0});
     end_line(writer);
+    if (model->sys)
+        recording_write(writer, model, &(struct update){.kind = UPDATE_SYSTEM, .text = model->sys->name});
     snprintf(file.name, sizeof file.name, "%s", model->cluster);
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
@@ -664,6 +697,9 @@ static void write_nodes(struct recording_writer *writer, const struct model *mod
         if (!node->is_supervised)
             recording_write(writer, model,
                             &(struct update){.kind = UPDATE_NODE, .role = node->role, .text = node->address});
+        if (node->is_named)
+            recording_write(writer, model,
+                            &(struct update){.kind = UPDATE_NAME, .node = node, .text = node->name});
     }
     free(file.events);
     free(file.nodes);

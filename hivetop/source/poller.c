@@ -34,6 +34,11 @@ struct poll {
     struct poll *next;
     char address[HIVE_ADDRESS_BYTES];
     enum poll_kind kind;
+    /* The system that the node is taken for. Until that of the cluster is known, all are tried in turn. */
+    const struct hive_system *sys;
+    /* Why it is not a node of those that were tried. */
+    int error_number;
+    char failure[HIVE_ERROR_BYTES + 64];
     /* The node's index, unless nodes were added or removed. */
     size_t place;
     int64_t started_ms, timeout_ms;
@@ -44,6 +49,7 @@ void poller_init(struct poller *poller, struct hive_http_client *client, struct 
                  struct model *model, int64_t interval_ms)
 {
     *poller = (struct poller){.client = client, .source = source, .model = model, .interval_ms = interval_ms};
+    poller->session = (struct hive_session){.client = client, .access = source->access.given};
 }
 
 void poller_finish(struct poller *poller)
@@ -71,14 +77,26 @@ static void take_usage(struct model *model, struct node *node, const struct hive
         model_take_usage(model, node, &usage);
 }
 
+/* Why the response is no health; `error` is from parsing it. */
+static void explain(const struct hive_http_response *response, const struct hive_error *error, char *text,
+                    size_t bytes)
+{
+    struct hive_problem problem;
+    if (hive_problem_read(response, &problem) || !response->status) /* such as a node that requires TLS */
+        snprintf(text, bytes, "%s", problem.detail);
+    else if (response->status == 200)
+        snprintf(text, bytes, "not a Hive node: %s", error->message);
+    else
+        snprintf(text, bytes, "not a Hive node: HTTP status %d", response->status);
+}
+
 static void take_answer(struct poller *poller, struct node *node, struct hive_http_response *response)
 {
     struct hive_health health = {0};
     struct hive_error error = {0};
-    struct hive_problem problem;
     const char *body = response->body.data ? response->body.data : "";
     if (hive_health_parse(body, response->body.size, &health, &error) == 0) {
-        if (node->is_supervised && !node->is_remote && health.pid != node->process.pid) {
+        if (node->is_supervised && !node->is_remote && health.pid && health.pid != node->process.pid) {
             /* Another process has the port, or the node was restarted and the cluster state file is not
              * updated yet. */
             hive_health_finish(&health);
@@ -90,12 +108,7 @@ static void take_answer(struct poller *poller, struct node *node, struct hive_ht
         return;
     }
     char failure[HIVE_ERROR_BYTES + 64];
-    if (hive_problem_read(response, &problem)) /* such as a node that requires TLS */
-        snprintf(failure, sizeof failure, "%s", problem.detail);
-    else if (response->status == 200)
-        snprintf(failure, sizeof failure, "not a Hive node: %s", error.message);
-    else
-        snprintf(failure, sizeof failure, "not a Hive node: HTTP status %d", response->status);
+    explain(response, &error, failure, sizeof failure);
     take_failure(poller, node, -EPROTO, failure);
 }
 
@@ -143,6 +156,73 @@ static struct node *node_of(const struct model *model, const struct poll *poll)
 static void poll_node(struct poller *poller, struct node *node, size_t place, int64_t now_ms,
                       enum poll_kind kind);
 
+static void send_poll(struct poll *poll, struct node *node);
+
+/* The next system that can be recognized by its answers, or NULL. */
+static const struct hive_system *system_after(const struct hive_system *tried)
+{
+    const struct hive_system *const *sys = hive_systems;
+    while (*sys++ != tried)
+        continue;
+    while (*sys && !(*sys)->health)
+        sys++;
+    return *sys;
+}
+
+/* The first valid answer decides the system of the cluster. False: this is none. */
+static bool recognize(struct poll *poll, struct node *node, const struct hive_http_response *response)
+{
+    struct hive_health health;
+    struct hive_error error;
+    int code = response->status ? -EPROTO : response->error_number;
+    if (hive_health_parse(response->body.data ? response->body.data : "", response->body.size, &health,
+                          &error) == 0) {
+        hive_health_finish(&health);
+        model_take_system(poll->poller->model, poll->sys);
+        return true;
+    }
+    if (!poll->error_number || code == -EPERM || poll->poller->session.access.uses_tls) {
+        poll->error_number = code;
+        explain(response, &error, poll->failure, sizeof poll->failure);
+    }
+    bool is_listening = code == -EPROTO || code == -EIO || code == -ECONNRESET;
+    poll->sys = is_listening ? system_after(poll->sys) : NULL;
+    if (poll->sys)
+        send_poll(poll, node);
+    else
+        take_failure(poll->poller, node, poll->error_number, poll->failure);
+    return false;
+}
+
+static void take_name(struct model *model, const cJSON *json)
+{
+    const char *address = "", *name = "";
+    hive_json_string(json, "address", &address, NULL);
+    hive_json_string(json, "name", &name, NULL);
+    struct node *node = model_node(model, address);
+    if (node)
+        model_take_name(model, node, name);
+}
+
+/* The node's own name comes first, for its events. Its peers may be new. */
+static void take_named_answer(struct poller *poller, struct node *node, struct hive_http_response *response)
+{
+    cJSON *json = cJSON_ParseWithLength(response->body.data, response->body.size);
+    const cJSON *peer;
+    take_name(poller->model, json);
+    take_answer(poller, node, response);
+    cJSON_ArrayForEach(peer, cJSON_GetObjectItem(json, "peers"))
+        take_name(poller->model, peer);
+    cJSON_Delete(json);
+}
+
+/* Nothing is signed for an address until it is known to be Hive's. */
+static bool may_sign(const struct poller *poller, const struct node *node)
+{
+    return poller->source->token[0] && node->role == HIVE_ROLE_QUEEN &&
+           !model_system(poller->model)->health && (node->has_health || node->is_supervised);
+}
+
 static void finish(struct hive_http_response *response, void *context)
 {
     struct poll *poll = context;
@@ -169,10 +249,18 @@ static void finish(struct hive_http_response *response, void *context)
     }
     bool is_own_fault =
         response->error_number == -ETIMEDOUT && now_ms > poll->started_ms + poll->timeout_ms + LATE_MS;
-    if (response->status)
-        take_answer(poller, node, response);
-    else if (!is_own_fault && node->error_number != MODEL_ENDED)
+    if (is_own_fault || (!poller->model->sys && !recognize(poll, node, response)))
+        return;
+    bool could_sign = may_sign(poller, node), is_mistaken = poll->sys != poller->model->sys;
+    if (is_mistaken) /* another node was recognized meanwhile */
+        poll_node(poller, node, poll->place, now_ms, POLL_HEALTH);
+    else if (response->status)
+        (poll->sys->health ? take_named_answer : take_answer)(poller, node, response);
+    else if (node->error_number != MODEL_ENDED)
         take_failure(poller, node, response->error_number, response->failure);
+    node = is_mistaken ? NULL : node_of(poller->model, poll);
+    if (node && !could_sign && may_sign(poller, node))
+        poll_node(poller, node, poll->place, now_ms, POLL_SIGNED_HEALTH);
 }
 
 static struct poll *unused_poll(struct poller *poller)
@@ -224,11 +312,26 @@ static void poll_node(struct poller *poller, struct node *node, size_t place, in
     poll->place = place;
     poll->timeout_ms = poller_timeout_ms(node, poller->interval_ms);
     poll->started_ms = now_ms;
-    poll->is_under_way = true;
+    poll->error_number = 0;
+    poll->sys = model_system(poller->model);
+    if (!poller->model->sys && poller->source->access.is_foreign)
+        poll->sys = system_after(poll->sys);
     memcpy(poll->address, node->address, sizeof poll->address);
+    send_poll(poll, node);
+}
+
+static void send_poll(struct poll *poll, struct node *node)
+{
+    struct poller *poller = poll->poller;
+    enum poll_kind kind = poll->kind;
+    poll->is_under_way = true;
     node->is_due = false;
     node->is_polled = true;
     poller->under_way++;
+    if (poll->sys->health) {
+        poll->sys->health(&poller->session, node->address, poll->timeout_ms, finish, poll);
+        return;
+    }
 
     char url[HIVE_ADDRESS_BYTES + 64];
     snprintf(url, sizeof url, "http://%s/healthz%s", node->address, query_for(poller, node));
@@ -286,7 +389,7 @@ static void begin_round(struct poller *poller, int64_t now_ms)
 static void fetch_events(struct poller *poller, int64_t now_ms)
 {
     const struct model *model = poller->model;
-    for (size_t i = 0; i < model->queen_count; i++) {
+    for (size_t i = 0; model_system(model)->is_native && i < model->queen_count; i++) {
         struct node *node = model->nodes[i];
         if (node->is_polled || node->is_due || node->events_round == poller->rounds || !has_events(node))
             continue;
@@ -307,7 +410,7 @@ void poller_turn(struct poller *poller, int64_t now_ms)
     size_t at = poller->first_due < model->node_count ? poller->first_due : 0;
     /* Queens never wait for drones that a firewall hides. */
     for (; at < model->node_count && (at < model->queen_count || poller->under_way < most); at++) {
-        bool is_signed = model->nodes[at]->role == HIVE_ROLE_QUEEN && poller->source->token[0];
+        bool is_signed = may_sign(poller, model->nodes[at]);
         if (model->nodes[at]->is_due)
             poll_node(poller, model->nodes[at], at, now_ms, is_signed ? POLL_SIGNED_HEALTH : POLL_HEALTH);
     }

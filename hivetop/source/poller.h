@@ -24,6 +24,8 @@ struct poller {
     struct hive_http_client *client;
     struct source *source;
     struct model *model;
+    /* For all requests through the table of systems. */
+    struct hive_session session;
     /* Owned; as many as there were requests at the same time. */
     struct poll *polls;
     int64_t interval_ms;
@@ -47,7 +49,7 @@ struct poller {
 void poller_init(struct poller *poller, struct hive_http_client *client, struct source *source,
                  struct model *model, int64_t interval_ms);
 
-/* Call after the HTTP client was destroyed. */
+/* Call after the session was finished and the HTTP client destroyed. */
 void poller_finish(struct poller *poller);
 
 /* Starts a round if it is time, and polls the nodes that are due. */

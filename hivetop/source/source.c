@@ -12,6 +12,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "internal/log_reader.h"
+#include "internal/parse.h"
 
 static void forget_logs(struct source *source)
 {
@@ -102,6 +103,7 @@ static void take_token(struct source *source, const struct hive_cluster_file *cl
 
 static void take(struct source *source, struct hive_cluster_file *cluster_file, struct model *model)
 {
+    model_take_system(model, hive_system_of(cluster_file));
     take_token(source, cluster_file);
     for (size_t i = 0; i < cluster_file->event_count; i++)
         cluster_file->events[i].time_us += hive_clock_offset_ms() * 1000;
@@ -137,10 +139,9 @@ out:
     return result;
 }
 
-int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,
-                struct model *model, struct hive_error *error)
+static int open_hive(struct source *source, const struct hive_strings *connect, const char *cluster,
+                     struct model *model, struct hive_error *error)
 {
-    *source = (struct source){0};
     const char *environment = getenv("HIVE_CONNECT");
     if (connect->count == 0 && (cluster || !environment || !environment[0])) {
         int result = open_cluster_file(source, cluster, model, error);
@@ -159,8 +160,56 @@ int source_open(struct source *source, const struct hive_strings *connect, const
     return 0;
 }
 
+/* The addresses that the client of another system would use. */
+static int read_endpoints(struct access *access, const struct access_options *options,
+                          struct hive_error *error)
+{
+    struct hive_strings urls = {0};
+    const char *list = access_variable("ENDPOINTS");
+    for (char *url; (url = hive_parse_item(&list)); free(url))
+        hive_strings_append(&urls, url, strlen(url));
+    access->is_foreign = true;
+    int result = access_read(access, options, &urls, error);
+    hive_strings_finish(&urls);
+    return result;
+}
+
+static int open_addresses(struct source *source, const struct hive_strings *connect, const char *cluster,
+                          const struct access_options *options, struct model *model, struct hive_error *error)
+{
+    struct access *access = &source->access;
+    int result = access_read(access, options, connect, error);
+    if (result || access->is_foreign)
+        return result;
+    result = open_hive(source, connect, cluster, model, error);
+    /* "https://" without an authority of Hive, but with the variables of another system. */
+    access->is_foreign =
+        result && !cluster && access->given.uses_tls &&
+        (access->given.files.ca || access->given.files.certificate || access->given.is_unverified);
+    return access->is_foreign ? 0 : result;
+}
+
+int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,
+                const struct access_options *options, struct model *model, struct hive_error *error)
+{
+    *source = (struct source){0};
+    struct access *access = &source->access;
+    int result = connect->count ? open_addresses(source, connect, cluster, options, model, error)
+                                : open_hive(source, connect, cluster, model, error);
+    if (!connect->count && result == -ENOENT && !cluster && access_variable("ENDPOINTS"))
+        result = read_endpoints(access, options, error);
+    else if (!connect->count && !result && model_system(model)->health)
+        result = access_read(access, options, connect, error);
+    for (size_t i = 0; !result && access->is_foreign && i < access->given.named_count; i++)
+        model_add(model, HIVE_ROLE_QUEEN, access->given.named[i]);
+    for (size_t i = 0; source->cluster[0] && i < model->queen_count; i++)
+        access_trust(access, model->nodes[i]->address);
+    return result;
+}
+
 void source_finish(struct source *source)
 {
+    access_finish(&source->access);
     free(source->cluster_file_path);
     free(source->control_socket);
     free(source->highlight_path);

@@ -7,6 +7,7 @@
 #include "hive/error.h"
 #include "hive/options.h"
 #include "model/model.h"
+#include "source/access.h"
 
 struct source {
     /* Empty if the nodes were given by address. */
@@ -20,6 +21,7 @@ struct source {
     struct hive_process launcher;
     /* Empty: none. */
     char token[HIVE_TOKEN_BYTES];
+    struct access access;
     /* Another cluster has the name now: its token differs. */
     bool is_replaced;
     struct source_log {
@@ -32,9 +34,9 @@ struct source {
 };
 
 /* Finds the cluster and adds its nodes to the model. `connect` may be empty, and `cluster` NULL. -ENOENT
- * or another error, with a message that says what to do. */
+ * or another error, with a message that says what to do. Call source_finish in both cases. */
 int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,
-                struct model *model, struct hive_error *error);
+                const struct access_options *options, struct model *model, struct hive_error *error);
 void source_finish(struct source *source);
 
 /* The names of the clusters that run on this machine, up to `capacity`. Returns their number. */

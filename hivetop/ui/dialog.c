@@ -48,11 +48,13 @@ static void open_transfer(struct ui *ui, const struct model *model, const struct
     struct summary summary;
     summary_of(model, &summary);
     if (!node || node->role != HIVE_ROLE_QUEEN || node->condition != CONDITION_UP || !node->health.id[0]) {
-        ui_set_status(ui, model, EVENT_WARNING, "only a running queen can become leader; select one");
+        ui_set_status(ui, model, EVENT_WARNING, "only a running %s can become leader; select one",
+                      model_system(model)->member);
     } else if (!summary.leader) {
         ui_set_status(ui, model, EVENT_WARNING, "there is no leader that could hand over");
     } else if (node == summary.leader) {
-        ui_set_status(ui, model, EVENT_WARNING, "%s is already the leader; select another queen", node->name);
+        ui_set_status(ui, model, EVENT_WARNING, "%s is already the leader; select another %s", node->name,
+                      model_system(model)->member);
     } else {
         ui->action = (struct action){.kind = ACTION_TRANSFER};
         snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);

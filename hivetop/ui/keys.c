@@ -128,7 +128,7 @@ static unsigned filter(struct ui *ui, const struct model *model, int argument)
 {
     (void)argument;
     if (ui->picture) {
-        ui_set_status(ui, model, EVENT_INFO, "this picture always has all queens");
+        ui_set_status(ui, model, EVENT_INFO, "this picture always has all %ss", model_system(model)->member);
         return REACTION_NONE;
     }
     ui->is_filtered = !ui->is_filtered;
@@ -209,6 +209,11 @@ static void append_queen(struct hive_buffer *text, const struct hive_health *hea
                        hive_health_role(health), (unsigned long long)health->term,
                        health->leader[0] ? health->leader : "-",
                        health->voted_for[0] ? health->voted_for : "-");
+    if (!health->pid) { /* of another system, which reports less */
+        hive_buffer_format(text, "log: commit %llu, applied %llu\n", (unsigned long long)health->log_commit,
+                           (unsigned long long)health->log_applied);
+        return;
+    }
     hive_buffer_format(text, "log: first %llu, last %llu, commit %llu, applied %llu\n",
                        (unsigned long long)health->log_first, (unsigned long long)health->log_last,
                        (unsigned long long)health->log_commit, (unsigned long long)health->log_applied);
@@ -448,9 +453,9 @@ const struct key keys_table[] = {
     {{F(9)},        "F9",    "Signal",    "choose a signal for the node", CHANGE, open_menu, MENU_SIGNALS},
     {{'X'},         "X",     "Cut",       "cut the link between two marked nodes, or heal", CHANGE, ask_link, 0},
     {{'|'},         "|",     "Partition", "separate the marked nodes from all others", CHANGE, ask_partition, 0},
-    {{'L'},         "L",     "Lead",      "make the selected queen the leader", CHANGE, ask, ACTION_TRANSFER},
+    {{'L'},         "L",     "Lead",      "make the selected node the leader", CHANGE, ask, ACTION_TRANSFER},
     {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, ask_drain, 0},
-    {{'A'},         "A",     "Add",       "add a queen or a drone", CHANGE, open_menu, MENU_ADD},
+    {{'A'},         "A",     "Add",       "add a node to the cluster", CHANGE, open_menu, MENU_ADD},
     {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, toggle_slow, 0},
 
     {{'p'},         "p",     "Problem",   "select the next node that is not well", LOOK, go_to_problem, 0},
@@ -459,7 +464,7 @@ const struct key keys_table[] = {
     {{'l'},         "l",     "Messages",  "messages of the nodes, from their logs", LOOK_ALL, SCREEN(MESSAGES)},
     {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS)},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
-    {{'v'},         "v",     "Votes",     "queens, timers and messages in motion (on/off)", LOOK, toggle_picture,
+    {{'v'},         "v",     "Votes",     "voters, timers and messages in motion (on/off)", LOOK, toggle_picture,
                              UI_PICTURE_MESSAGES},
     {{'r'},         "r",     "Raft log",  "the last entries of all logs (on/off)", LOOK, toggle_picture, UI_PICTURE_LOG},
     {{'c'},         "c",     "Checks",    "results of the safety checks", LOOK, open_evidence, 0},
@@ -550,9 +555,32 @@ const struct key *keys_find(enum ui_screen screen, int code)
     return found;
 }
 
+bool keys_is_offered(const struct hive_system *sys, const struct key *key)
+{
+    if (!sys || sys->is_native)
+        return true;
+    if (screen_of(key) != UI_SCREEN_MAIN)
+        return screen_of(key) != UI_SCREEN_TASKS;
+    switch (key->codes[0]) {
+    case 'S':
+    case 'D':
+    case 'W':
+    case 't':
+    case 'r':
+        return false;
+    case 'L':
+    case 'A':
+        return sys->change != NULL;
+    case 'v':
+        return sys->has_motion;
+    default:
+        return true;
+    }
+}
+
 bool keys_is_valid(const struct ui *ui, const struct key *key)
 {
-    return key->act && (key->is_everywhere || ui->screen == screen_of(key));
+    return key->act && keys_is_offered(ui->sys, key) && (key->is_everywhere || ui->screen == screen_of(key));
 }
 
 unsigned keys_press(struct ui *ui, const struct model *model, int code)
@@ -563,10 +591,15 @@ unsigned keys_press(struct ui *ui, const struct model *model, int code)
         key = keys_find(UI_SCREEN_TASKS, code); /* for the hint: the user means this task */
     if (!key)
         ui_set_status(ui, model, EVENT_INFO, "this key has no meaning here; ? lists the keys");
+    else if (!keys_is_offered(model->sys, key))
+        ui_set_status(ui, model, EVENT_INFO, "%s: not available for %s", key->word, model->sys->title);
     else if (!keys_is_valid(ui, key))
         ui_set_status(ui, model, EVENT_INFO, "%s: only %s", key->word,
                       screen_of(key) == UI_SCREEN_TASKS ? "in the tasks; t opens them"
                                                         : "on the main screen; Esc goes back");
+    else if (key->changes && ui->needs_permission)
+        ui_set_status(ui, model, EVENT_WARNING, "%s: changes are off; start hivetop with --allow-changes",
+                      key->word);
     else if (key->changes && ui->is_readonly)
         ui_set_status(ui, model, EVENT_WARNING, "%s: %s", key->word,
                       ui->replay[0] ? "a recording cannot be changed" : "this dashboard is read-only");
@@ -586,7 +619,7 @@ static const char *const legend[] = {
     "Beside a name:  *  leader      !  not well    .  starting",
     "                +  marked, for X and |; others as above",
     "~       the last known value of a node that is not up",
-    "BEHIND  log entries that the queen has not acknowledged",
+    "BEHIND  log entries that the node has not acknowledged",
     "CPU     100% is one core; a drone includes its programs",
     "LOAD    tasks, reserved CPUs or memory: the fullest",
 };
@@ -632,7 +665,7 @@ static int add_group(const struct ui *ui, struct help_line *lines, enum key_grou
     lines[count++] = (struct help_line){.text = group_names[group], .is_heading = true};
     for (const struct key *key = keys_table; key->name; key++) {
         const char *in_replay = keys_replay_help(ui, key);
-        if (key->group == group && is_in_help(ui, key))
+        if (key->group == group && keys_is_offered(ui->sys, key) && is_in_help(ui, key))
             lines[count++] = (struct help_line){.key = key, .text = in_replay ? in_replay : key->help};
     }
     if (count == 1)
@@ -643,11 +676,12 @@ static int add_group(const struct ui *ui, struct help_line *lines, enum key_grou
     return count;
 }
 
-static int add_legend(struct help_line *lines)
+static int add_legend(const struct ui *ui, struct help_line *lines)
 {
+    bool lacks_drones = ui->sys && !ui->sys->is_native; /* the last line is about them */
     int count = 0;
     lines[count++] = (struct help_line){.text = "Signs", .is_heading = true};
-    for (size_t i = 0; i < sizeof legend / sizeof *legend; i++)
+    for (size_t i = 0; i < sizeof legend / sizeof *legend - lacks_drones; i++)
         lines[count++] = (struct help_line){.text = legend[i]};
     lines[count++] = (struct help_line){.text = ""};
     return count;
@@ -667,7 +701,7 @@ int keys_help(const struct ui *ui, struct help_line lines[KEYS_HELP_LINES])
                                                             : KEYS_CHANGE;
     int count = add_group(ui, lines, first), kept = 0;
     if (ui->screen == UI_SCREEN_MAIN)
-        count += add_legend(lines + count);
+        count += add_legend(ui, lines + count);
     for (int group = 0; group < KEYS_GROUPS; group++)
         count += (enum key_group)group == first ? 0 : add_group(ui, lines + count, (enum key_group)group);
     for (int i = 0; ui->help_find[0] && i < count; i++) {

@@ -46,6 +46,9 @@ extern const struct key keys_table[];
 /* The entry of this key for that screen, else for another one; or NULL. */
 const struct key *keys_find(enum ui_screen screen, int code);
 
+/* The system has what the key needs. NULL: the default. */
+bool keys_is_offered(const struct hive_system *sys, const struct key *key);
+
 /* The key works on the screen that is open. */
 bool keys_is_valid(const struct ui *ui, const struct key *key);
 

@@ -123,6 +123,11 @@ size_t menu_lines(const struct ui *ui, const struct model *model, struct menu_li
     case MENU_SIGNALS:
         return fixed_lines(signals, sizeof signals / sizeof *signals, lines);
     case MENU_ADD:
+        if (!model_system(model)->is_native) {
+            lines[0] = additions[1];
+            snprintf(lines[0].text, sizeof lines[0].text, "a %s", model_system(model)->member);
+            return 1;
+        }
         return fixed_lines(additions, sizeof additions / sizeof *additions, lines);
     case MENU_CLUSTERS_LIST:
         for (size_t i = 0; i < ui->menu.cluster_count; i++) {
@@ -149,7 +154,8 @@ static unsigned choose_action(struct ui *ui, const struct model *model, enum act
 {
     if (ui->menu.kind == MENU_ADD) {
         ui->action = (struct action){.kind = kind};
-        ui_set_status(ui, model, EVENT_INFO, "adding %s", kind == ACTION_ADD_QUEEN ? "a queen" : "a drone");
+        ui_set_status(ui, model, EVENT_INFO, "adding a %s",
+                      kind == ACTION_ADD_QUEEN ? model_system(model)->member : "drone");
         return REACTION_ACT;
     }
     const struct node *node = model_node_named(model, ui->menu.node);

@@ -96,7 +96,7 @@ int raft_log_turn(struct raft_log *log, const struct ui *ui)
 {
     int64_t now_ms = log->model->now_ms;
     bool is_motion = ui->picture == UI_PICTURE_MESSAGES;
-    if (!ui->picture || (is_motion && ui->shown_ms))
+    if (!ui->picture || model_system(log->model)->health || (is_motion && ui->shown_ms))
         return -1;
     if (is_motion && now_ms >= log->drawn_ms + MOTION_FRAME_MS) {
         log->drawn_ms = now_ms;

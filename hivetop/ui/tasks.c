@@ -299,7 +299,7 @@ int tasks_turn(struct tasks *tasks, const struct ui *ui)
     bool is_open = tasks->is_unfinished ? ui->screen == UI_SCREEN_MAIN
                    : tasks->is_tail     ? tasks->is_shown && ui->screen == UI_SCREEN_MAIN
                                         : ui->screen == UI_SCREEN_TASKS;
-    tasks->is_wanted = is_open && !ui->shown_ms && tasks->client;
+    tasks->is_wanted = is_open && !ui->shown_ms && tasks->client && model_system(tasks->model)->is_native;
     tasks->pause_ms = tasks->is_tail && ui->interval_ms < TAIL_PAUSE_MS ? TAIL_PAUSE_MS : ui->interval_ms;
     if (!tasks->is_wanted)
         return -1;

@@ -251,6 +251,10 @@ struct ui {
     const char *no_actions;
     /* With --readonly and for recordings. */
     bool is_readonly;
+    /* It is read-only for lack of --allow-changes. */
+    bool needs_permission;
+    /* Of the model that was drawn last; NULL: the default. */
+    const struct hive_system *sys;
     /* Drawn for standard output: without selection and keys. */
     bool is_print_out;
 

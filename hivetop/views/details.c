@@ -62,7 +62,12 @@ static void draw_process(struct page *page, const struct view *view, const struc
     page->is_old = is_old;
     const struct hive_health *health = &node->health;
     format_age(health->uptime_ms, up);
-    if (health->pid > 0) /* traces of the simulator have no processes */
+    const struct hive_system *sys = model_system(view->model);
+    if (!sys->is_native && node->process.pid > 0)
+        draw_field(page, "process", STYLE_NORMAL, "%ld", (long)node->process.pid);
+    if (sys->health && health->version[0])
+        draw_field(page, "version", STYLE_NORMAL, "%s %s", sys->title, health->version);
+    if (sys->is_native && health->pid > 0) /* traces of the simulator have no processes */
         draw_field(page, "process", STYLE_NORMAL, "%" PRId64 ", hive %s, up for %s%s", health->pid,
                    health->version[0] ? health->version : "?", up,
                    health->can_fault ? ", links can be cut" : "");
@@ -111,6 +116,29 @@ static void draw_consensus(struct page *page, const struct view *view, const str
     if (tasks->held)
         draw_field(page, "held", STYLE_WARNING,
                    "%" PRId64 " tasks from a backup; 'hive tasks release --all' starts them", tasks->held);
+}
+
+/* The same for another system, as far as it is reported. */
+static void draw_reported(struct page *page, const struct view *view, const struct node *node)
+{
+    const struct hive_health *health = &node->health;
+    const char *names[] = {"last", "commit", "applied"};
+    const uint64_t indexes[] = {health->log_last, health->log_commit, health->log_applied};
+    char log[128] = "";
+    if (summary_role(node)[0])
+        draw_field(page, "role", STYLE_NORMAL, "%s", summary_role(node));
+    if (health->term)
+        draw_field(page, "term", STYLE_NORMAL, "%" PRIu64 "%s%s", health->term,
+                   health->voted_for[0] ? ", voted for " : "", model_name(view->model, health->voted_for));
+    draw_field(page, "leader", STYLE_NORMAL, "%s",
+               health->leader[0] ? model_name(view->model, health->leader) : "unknown");
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (indexes[i])
+            format_append(log, sizeof log, "%s%s %" PRIu64, log[0] ? ", " : "", names[i], indexes[i]);
+    if (log[0])
+        draw_field(page, "log", STYLE_NORMAL, "%s", log);
+    for (size_t i = 0; i < health->warning_count; i++)
+        draw_field(page, i ? "" : "warnings", STYLE_WARNING, "%s", health->warnings[i].detail);
 }
 
 static bool is_same_fault(const struct hive_fault *one, const struct hive_fault *other)
@@ -181,9 +209,10 @@ static void draw_peers(struct page *page, const struct view *view, const struct 
         if (peer->match > 0)
             snprintf(last, sizeof last, "%" PRIu64, peer->match);
         format_ago(view, node, peer->last_ack_ms, ack);
-        draw_field(page, is_first ? "peers" : "", STYLE_NORMAL, "%s %s, %s, last %s, ack %s",
+        bool has_ack = model_is_known(view->model, (uint64_t)peer->last_ack_ms);
+        draw_field(page, is_first ? "peers" : "", STYLE_NORMAL, "%s %s, %s, last %s%s%s",
                    model_name(view->model, peer->address), peer->kind[0] ? peer->kind : "peer",
-                   view_progress(peer), last, ack);
+                   view_progress(peer), last, has_ack ? ", ack " : "", has_ack ? ack : "");
         is_first = false;
     }
     if (is_first)
@@ -265,7 +294,7 @@ static void draw_node(struct page *page, const struct view *view, const struct n
     if (node->role == HIVE_ROLE_DRONE) {
         draw_drone(page, view, node);
     } else if (node->has_health) {
-        draw_consensus(page, view, node);
+        (model_system(view->model)->is_native ? draw_consensus : draw_reported)(page, view, node);
         draw_faults(page, view, &node->health);
         draw_usage(page, node);
         draw_peers(page, view, node);

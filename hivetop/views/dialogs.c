@@ -16,12 +16,12 @@ static void warn(const struct view *view, char *text, size_t bytes)
     const struct summary *summary = &view->summary;
     text[0] = '\0';
     if (quorum_is_lost_by(view->model, action) && !action_is_on_process(action))
-        snprintf(text, bytes, "No majority will be left: no queen reaches %d of %d", summary->needed,
-                 summary->queens);
+        snprintf(text, bytes, "No majority will be left: no %s reaches %d of %d",
+                 model_system(view->model)->member, summary->needed, summary->queens);
     else if (quorum_is_lost_by(view->model, action))
-        snprintf(text, bytes, "No majority %s: only %d of %d queens",
+        snprintf(text, bytes, "No majority %s: only %d of %d %ss",
                  action->kind == ACTION_RESTART ? "until it is back" : "will be left", summary->queens_up - 1,
-                 summary->queens);
+                 summary->queens, model_system(view->model)->member);
     else if (node && node == summary->leader && action_is_on_process(action) && action->kind != ACTION_RESUME)
         snprintf(text, bytes, "It is the leader: the others will elect a new one");
 }

@@ -181,18 +181,24 @@ void view_evidence(const struct view *view, struct cells *cells, struct area are
     int row = view_paragraph(cells, page, 0, "", 0, view->is_broken ? STYLE_BAD : STYLE_NORMAL,
                              view->is_broken ? "SAFETY VIOLATION" : text);
     row = draw_findings(cells, page, row, checks);
-    snprintf(text, sizeof text,
-             "Answers of queens: %" PRIu64 ", leaders: %" PRIu64
-             ", log hashes that two queens have in common: %" PRIu64,
-             checks->answers, checks->leaders, checks->compared);
+    snprintf(text, sizeof text, "Answers of %ss: %" PRIu64 ", leaders: %" PRIu64,
+             model_system(view->model)->member, checks->answers, checks->leaders);
+    if (!checks->lacks_hashes)
+        format_append(text, sizeof text, ", log hashes that two queens have in common: %" PRIu64,
+                      checks->compared);
     row = view_paragraph(cells, page, row + 1, "", 0, STYLE_NORMAL, text);
     static const char *const checked[] = {
-        "at most one leader in each term", "committed logs are equal: same index, same hash",
+        "at most one leader in each term",
+        "committed logs are equal: same index, same hash",
         "terms never decrease, not even after a restart",
         "commit and applied index decrease only in a restart, and never below the snapshot",
-        "only committed entries are applied"};
+        "only committed entries are applied",
+        NULL};
+    static const char *const without_hashes[] = {"at most one leader in each term",
+                                                 "term, commit and applied index decrease only in a restart",
+                                                 "only committed entries are applied", NULL};
     row++;
-    for (size_t i = 0; i < sizeof checked / sizeof *checked; i++)
-        row = view_paragraph(cells, page, row, "-", 1, STYLE_NORMAL, checked[i]);
+    for (const char *const *rule = checks->lacks_hashes ? without_hashes : checked; *rule; rule++)
+        row = view_paragraph(cells, page, row, "-", 1, STYLE_NORMAL, *rule);
     cells_put(cells, area.column, area.row + area.rows - 1, area.columns, STYLE_DIM, "any key goes back");
 }

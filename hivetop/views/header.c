@@ -91,7 +91,7 @@ static void write_time(const struct view *view, struct part *part)
 static void write_tasks(const struct view *view, struct part *part)
 {
     const struct summary *summary = &view->summary;
-    if (!summary->leader)
+    if (!summary->leader || !model_system(view->model)->is_native)
         return;
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long running = tasks->running, waiting = tasks->pending + tasks->assigned;
@@ -101,20 +101,25 @@ static void write_tasks(const struct view *view, struct part *part)
 void view_header(const struct view *view, struct cells *cells, struct area area)
 {
     const struct summary *summary = &view->summary;
+    const struct hive_system *sys = model_system(view->model);
     double rate = model_rate(view->model);
     const char *old = summary->is_old ? "~" : "";
     unsigned long long term = summary->term, commit = summary->commit;
     struct part parts[PARTS] = {{.rank = 3, .style = STYLE_TITLE}, {.rank = 0, .style = STYLE_TITLE},
                                 {.rank = 0, .style = STYLE_TITLE}, {.rank = 2, .style = STYLE_TITLE},
                                 {.rank = 4, .style = STYLE_TITLE}, {.rank = 1, .style = STYLE_TITLE}};
-    const char *name = view->model->cluster[0] ? view->model->cluster : "hivetop";
+    const char *name = view->model->cluster[0] ? view->model->cluster
+                       : sys->is_native        ? "hivetop"
+                                               : sys->title;
     WRITE(parts[0], " %s", name);
     if (view->model->slow) { /* it explains why everything takes long, so it stays on narrow screens */
         WRITE(parts[0], " %.12s SLOW x%d", name, view->model->slow);
         parts[0].rank = 1;
     }
-    WRITE(parts[1], "queens %d/%d", summary->queens_up, summary->queens);
-    if (summary->leader)
+    WRITE(parts[1], "%ss %d/%d", sys->member, summary->queens_up, summary->queens);
+    if (summary->leader && !model_is_known(view->model, term))
+        WRITE(parts[2], "leader %s", summary->leader->name);
+    else if (summary->leader)
         WRITE(parts[2], "leader %s, term %llu", summary->leader->name, term);
     else if (term > 0)
         WRITE(parts[2], "no leader, term %s%llu", old, term);
@@ -123,6 +128,8 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
     WRITE(parts[3], "commit %s%llu", old, commit);
     if (summary->leader && rate >= 0)
         WRITE(parts[3], "commit %llu +%.0f/s", commit, rate);
+    if (!model_is_known(view->model, commit))
+        parts[3].text[0] = '\0';
     write_tasks(view, &parts[4]);
     write_time(view, &parts[5]);
     draw_parts(cells, area, parts);
@@ -146,7 +153,8 @@ void view_line(const struct view *view, struct cells *cells, struct area area)
     WRITE(parts[1], "%d/%d", summary->queens_up, summary->queens);
     if (summary->leader)
         WRITE(parts[2], "*%s", summary->leader->name);
-    WRITE(parts[3], "%st%llu", old, (unsigned long long)summary->term);
+    if (model_is_known(view->model, summary->term))
+        WRITE(parts[3], "%st%llu", old, (unsigned long long)summary->term);
     draw_parts(cells, area, parts);
 }
 
@@ -383,11 +391,13 @@ static int draw_key(const char *names, const char *word, int code, struct cells 
 }
 
 /* Draws as many keys as there is room for. */
-static int draw_keys(const struct shown_key *keys, struct cells *cells, struct area area)
+static int draw_keys(const struct ui *ui, const struct shown_key *keys, struct cells *cells, struct area area)
 {
     int used = 0;
     for (; keys->code; keys++) {
         const struct key *key = keys_find(UI_SCREEN_MAIN, keys->code);
+        if (!keys_is_offered(ui->sys, key))
+            continue;
         char first[16];
         snprintf(first, sizeof first, "%.*s", (int)strcspn(key->name, " "), key->name);
         int now = draw_key(keys->name ? keys->name : first, keys->word ? keys->word : key->word, keys->code,
@@ -404,27 +414,27 @@ static void draw_main_keys(const struct ui *ui, struct cells *cells, struct area
 {
     bool is_past = ui->shown_ms || ui->is_frozen;
     if (ui->has_all_events) {
-        draw_keys(in_the_events, cells, area);
+        draw_keys(ui, in_the_events, cells, area);
         return;
     }
     if (ui->replay[0] || is_past || ui->is_readonly) {
-        draw_keys(ui->replay[0] ? in_a_recording : is_past ? in_the_past : looking, cells, area);
+        draw_keys(ui, ui->replay[0] ? in_a_recording : is_past ? in_the_past : looking, cells, area);
         return;
     }
     const struct shown_key *changes = ui->no_actions ? changing_remotely : changing;
     struct area right = {area.column, area.row, area.columns * 7 / 16, 1}, left = right;
-    right.columns = draw_keys(changes, NULL, right);
+    right.columns = draw_keys(ui, changes, NULL, right);
     right.column = area.column + area.columns - right.columns;
     left.columns = area.columns - right.columns - GAP;
-    draw_keys(ui->picture ? in_a_picture : looking, cells, left);
-    draw_keys(changes, cells, right);
+    draw_keys(ui, ui->picture ? in_a_picture : looking, cells, left);
+    draw_keys(ui, changes, cells, right);
 }
 
 void view_screen_keys(const struct view *view, enum key_group group, const char *left_out,
                       struct cells *cells, struct area area)
 {
-    int used =
-        draw_keys((struct shown_key[]){{'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {0}}, cells, area);
+    int used = draw_keys(view->ui, (struct shown_key[]){{'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {0}},
+                         cells, area);
     for (const struct key *key = keys_table; key->name; key++) {
         char first[16];
         snprintf(first, sizeof first, "%.*s", (int)strcspn(key->name, " "), key->name);

@@ -73,7 +73,7 @@ static void make_details(struct area body, const struct panels_content *content,
 {
     bool is_drone = content->drones_first;
     int list = 1 + (is_drone ? content->drones : content->queens);
-    int others = 1 + (is_drone ? content->queens : content->drones);
+    int others = !content->lacks_drones + (is_drone ? content->queens : content->drones);
     int needed = is_drone ? DRONE_DETAILS_ROWS : DETAILS_ROWS;
     struct share shares[] = {
         {is_drone ? &panels->drones : &panels->queens, list, 0},
@@ -88,7 +88,7 @@ static void make_body(struct area body, const struct panels_content *content, bo
                       struct panels *panels)
 {
     int gap = body.rows >= AIRY_ROWS - 3, part = is_full ? body.rows / 4 : 0;
-    int queens = 1 + content->queens, drones = 1 + content->drones;
+    int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
     bool has_commits = is_wide && is_full;
     if (has_commits)
         drones = larger(drones, COMMITS_ROWS);
@@ -112,6 +112,11 @@ static void make_body(struct area body, const struct panels_content *content, bo
         panels->commits.columns = COMMITS_COLUMNS;
         panels->commits.column = body.column + body.columns - COMMITS_COLUMNS;
         panels->drones.columns = body.columns - COMMITS_COLUMNS - 2;
+        if (content->lacks_drones) {
+            panels->commits =
+                (struct area){body.column, panels->drones.row, body.columns, panels->drones.rows};
+            panels->drones.rows = 0;
+        }
     }
     if (is_wide && content->has_details)
         panels->events.columns = body.columns / 2;
@@ -211,16 +216,19 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
     if (selected) /* stays selected when other nodes come first */
         memcpy(ui->selected, selected->address, sizeof ui->selected);
     ui_unmark_removed(ui, model);
+    ui->sys = model_system(model);
     ui->is_wide = columns >= UI_WIDE_COLUMNS;
     struct panels_content content = {
         .queens = (int)model->queen_count,
         .drones = (int)(model->node_count - model->queen_count),
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
+        .lacks_drones = !ui->sys->is_native,
         .has_footer = !ui->is_print_out,
         .has_details = ui_shows_details(ui) && !ui->is_print_out,
         .has_all_events = ui->has_all_events,
         .has_messages = ui->tail && ui->tail->is_wanted && ui->tail->file_count > 0,
-        .has_tasks = ui->newest && ui->newest->is_shown && !ui->is_print_out && !ui->replay[0],
+        .has_tasks =
+            ui->sys->is_native && ui->newest && ui->newest->is_shown && !ui->is_print_out && !ui->replay[0],
     };
     panels_make(columns, rows, &content, panels);
     ui->help_rows = larger(rows - 3, 1);

@@ -32,6 +32,8 @@ struct panels {
  * they are. */
 struct panels_content {
     int queens, drones;
+    /* The system has none, so there is no such panel. */
+    bool lacks_drones;
     /* A drone is selected: if there is not enough room, drones come before queens. */
     bool drones_first;
     bool has_footer;

@@ -1,4 +1,6 @@
 /* The queens: role, log and timeline of each in one row. */
+#include <ctype.h>
+
 #include "model/format.h"
 #include "views/usage.h"
 #include "views/view.h"
@@ -7,26 +9,26 @@
 
 static void fill_term(const struct view *view, const struct node *node, int width, struct field *field)
 {
-    (void)view;
-    view_fill_number(node, node->health.term, width, field);
+    if (model_is_known(view->model, node->health.term))
+        view_fill_number(node, node->health.term, width, field);
 }
 
 static void fill_last(const struct view *view, const struct node *node, int width, struct field *field)
 {
-    (void)view;
-    view_fill_number(node, node->health.log_last, width, field);
+    if (model_is_known(view->model, node->health.log_last))
+        view_fill_number(node, node->health.log_last, width, field);
 }
 
 static void fill_commit(const struct view *view, const struct node *node, int width, struct field *field)
 {
-    (void)view;
-    view_fill_number(node, node->health.log_commit, width, field);
+    if (model_is_known(view->model, node->health.log_commit))
+        view_fill_number(node, node->health.log_commit, width, field);
 }
 
 static void fill_applied(const struct view *view, const struct node *node, int width, struct field *field)
 {
-    (void)view;
-    view_fill_number(node, node->health.log_applied, width, field);
+    if (model_is_known(view->model, node->health.log_applied))
+        view_fill_number(node, node->health.log_applied, width, field);
 }
 
 /* Empty for a queen that keeps up, so that the others can be seen. */
@@ -64,7 +66,7 @@ static const struct column columns[] = {
 /* clang-format on */
 
 /* The indexes of these columns. */
-enum { NAME = 1, LAST = 4, APPLIED = 6, NOTE = 13, TIMELINE = 14 };
+enum { NAME = 1, LAST = 4, APPLIED = 6, DATA = 10, NOTE = 13, TIMELINE = 14 };
 
 void view_queens(const struct view *view, struct cells *cells, struct area area)
 {
@@ -82,9 +84,17 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
+    if (model_system(view->model)->health) { /* only the leader reports its last index */
+        own[LAST].rank = own[DATA].rank;
+        own[APPLIED].rank = own[DATA].rank = columns[LAST].rank;
+        own[TIMELINE].min = area.columns / 5;
+    }
     view_choose_columns(view, UI_PANEL_QUEENS, own);
     table_fit(own, area.columns - 1, places);
-    snprintf(title, sizeof title, "QUEENS %d/%d", view->summary.queens_up, view->summary.queens);
+    snprintf(title, sizeof title, "%ss %d/%d", model_system(view->model)->member, view->summary.queens_up,
+             view->summary.queens);
+    for (char *letter = title; *letter; letter++)
+        *letter = (char)toupper((unsigned char)*letter);
     view_table(view, cells, area, UI_PANEL_QUEENS, title, own, places);
 
     const struct place *place = &places[TIMELINE];

@@ -40,6 +40,8 @@ struct hive_change {
     /* The member that it is about. For a transfer, the address is enough. */
     char address[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES];
     int peer_port;
+    /* Or its id, as in its health: the address may be that of a tunnel. */
+    char id[HIVE_NAME_BYTES];
     int64_t timeout_ms;
     /* `status` is as of hive_call. `text` is the reason of a failure, or the result. */
     void (*done)(void *context, enum hive_exit status, const char *text);
@@ -65,6 +67,10 @@ struct hive_system {
 
     /* NULL: the node itself answers GET /healthz. */
     hive_health_getter *health;
+    /* Its nodes answer GET /motion, although it is not native. */
+    bool has_motion;
+    /* Of the variables with addresses, certificates and user that its own client takes. */
+    const char *variable_prefix;
 
     /* ---- the launcher ---- */
 

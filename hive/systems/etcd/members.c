@@ -77,13 +77,13 @@ static void take_list(const struct etcd_reply *reply, void *context)
 {
     struct hive_change *change = context;
     const cJSON *member;
-    uint64_t id = 0;
+    uint64_t id = strtoull(change->id, NULL, 16);
     if (reply->code) {
         change->done(change->context, HIVE_EXIT_UNAVAILABLE, reply->message);
         return;
     }
     cJSON_ArrayForEach(member, cJSON_GetObjectItem(reply->json, "members")) {
-        if (is_meant(change, member))
+        if (!id && is_meant(change, member))
             id = etcd_number(member, "ID");
     }
     bool removes = change->kind == HIVE_CHANGE_REMOVE || change->kind == HIVE_CHANGE_ADMIT;

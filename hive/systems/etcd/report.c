@@ -151,6 +151,7 @@ static void add_peers(const struct report *report)
         cJSON *peer = cJSON_CreateObject();
         cJSON_AddItemToArray(peers, peer);
         add_address(report, peer, "address", id);
+        cJSON_AddStringToObject(peer, "name", etcd_text(member, "name"));
         cJSON_AddStringToObject(peer, "kind", etcd_number(member, "isLearner") ? "learner" : "voter");
         if (progress)
             cJSON_AddNumberToObject(peer, "match", (double)etcd_number(progress, "match"));
@@ -211,6 +212,8 @@ char *etcd_report(const struct hive_session *session, const struct etcd_endpoint
     cJSON_AddStringToObject(report.json, "version", text);
     cJSON_AddStringToObject(report.json, "mode", "QUEEN");
     add_address(&report, report.json, "address", endpoint->id);
+    cJSON_AddStringToObject(report.json, "name",
+                            etcd_text(find_member(report.members, endpoint->id), "name"));
     add_role(&report);
     add_log(&report);
     add_peers(&report);

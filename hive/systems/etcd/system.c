@@ -9,6 +9,7 @@ const struct hive_system system_etcd = {
     .member = "member",
     .letter = 'e',
     .health = etcd_health,
+    .variable_prefix = "ETCDCTL_",
     .change = etcd_change,
     .variables = etcd_variables,
     .withholds = etcd_withholds,

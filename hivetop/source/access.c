@@ -1,0 +1,111 @@
+/* The variables may be set while the user watches Hive. So they cause no error and no question, unless it is
+ * clear that the cluster is of another system. */
+#include "source/access.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+#include "internal/parse.h"
+#include "internal/system.h"
+
+const char *access_variable(const char *name)
+{
+    for (size_t i = 0; hive_systems[i]; i++) {
+        char whole[64];
+        if (!hive_systems[i]->variable_prefix)
+            continue;
+        snprintf(whole, sizeof whole, "%s%s", hive_systems[i]->variable_prefix, name);
+        const char *value = getenv(whole);
+        if (value && value[0])
+            return value;
+    }
+    return NULL;
+}
+
+static const char *choose(const char *option, const char *variable)
+{
+    return option ? option : access_variable(variable);
+}
+
+void access_trust(struct access *access, const char *address)
+{
+    struct hive_credentials *given = &access->given;
+    given->named = hive_realloc(given->named, given->named_count + 1, sizeof *given->named);
+    snprintf(given->named[given->named_count++], sizeof *given->named, "%s", address);
+}
+
+/* The scheme decides on TLS; without one, any setting of TLS turns it on. */
+static int read_urls(struct access *access, const struct hive_strings *urls, struct hive_error *error)
+{
+    struct hive_credentials *given = &access->given;
+    bool has_setting = given->files.ca || given->files.certificate || given->is_unverified;
+    for (size_t i = 0; i < urls->count; i++) {
+        struct hive_address address;
+        char text[HIVE_ADDRESS_BYTES];
+        if (hive_parse_address(urls->items[i], &address, error))
+            return hive_error_prefix(error, -EINVAL, "--connect");
+        hive_address_format(&address, text);
+        access_trust(access, text);
+        given->uses_tls |=
+            strcasestr(urls->items[i], "https://") || (has_setting && !strcasestr(urls->items[i], "http://"));
+    }
+    return 0;
+}
+
+static int check_files(const struct hive_tls_files *files, struct hive_error *error)
+{
+    const char *paths[] = {files->ca, files->certificate, files->key};
+    if (!files->certificate != !files->key)
+        return hive_error_set(error, -EINVAL, "--cert and --key must be given together");
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        if (paths[i] && access(paths[i], R_OK))
+            return hive_error_set(error, -EINVAL, "cannot read %s: %s", paths[i], strerror(errno));
+    return 0;
+}
+
+static int read_user(struct access *access, const struct access_options *options, struct hive_error *error)
+{
+    const char *password = choose(options->password, "PASSWORD");
+    char *rest = access->user = hive_strdup(choose(options->user, "USER"));
+    if (!rest)
+        return options->password ? hive_error_set(error, -EINVAL, "--password needs --user") : 0;
+    if (!password) {
+        strsep(&rest, ":");
+        password = rest;
+    }
+    if (!password && access->is_foreign && isatty(STDIN_FILENO))
+        password = getpass("Password: ");
+    if (!password && access->is_foreign)
+        return hive_error_set(error, -EINVAL, "the user %s needs a password: add --password", access->user);
+    access->given.password = access->password = hive_strdup(password);
+    access->given.user = password ? access->user : NULL;
+    return 0;
+}
+
+int access_read(struct access *access, const struct access_options *options, const struct hive_strings *urls,
+                struct hive_error *error)
+{
+    struct hive_credentials *given = &access->given;
+    const char *skips = access_variable("INSECURE_SKIP_TLS_VERIFY");
+    if (skips)
+        hive_parse_bool(skips, &given->is_unverified);
+    given->is_unverified |= options->skips_verification;
+    given->files = (struct hive_tls_files){.ca = choose(options->cacert, "CACERT"),
+                                           .certificate = choose(options->cert, "CERT"),
+                                           .key = choose(options->key, "KEY")};
+    access->is_foreign |=
+        options->cacert || options->cert || options->key || options->user || options->skips_verification;
+    int result = read_urls(access, urls, error);
+    if (!result && access->is_foreign)
+        result = check_files(&given->files, error);
+    return result ? result : read_user(access, options, error);
+}
+
+void access_finish(struct access *access)
+{
+    free(access->given.named);
+    free(access->user);
+    free(access->password);
+    *access = (struct access){0};
+}
