@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -417,9 +418,12 @@ static bool is_same_directory(const char *path, const struct stat *before)
 static const int signals[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1};
 enum { SIGNALS = sizeof signals / sizeof *signals };
 
+#define TRIM_MS     5000
+#define TRIM_MAX_MS 20000
+
 struct watcher {
     uv_signal_t signals[SIGNALS];
-    uv_timer_t check;
+    uv_timer_t check, trim;
     const struct node_config *config;
     enum hive_hangup hangup;
     /* Without it, the node is of no use: a queen loses what it writes, and a drone fails all programs. */
@@ -453,6 +457,16 @@ static void check_directory(uv_timer_t *timer)
     uv_stop(timer->loop);
 }
 
+/* free() returns only the end of the heap to the system. A fragmented heap takes longer to trim, so the pause
+ * grows with that time. */
+static void trim_memory(uv_timer_t *timer)
+{
+    int64_t start_ms = hive_clock_monotonic_ms();
+    malloc_trim(0);
+    int64_t pause_ms = TRIM_MS + 100 * (hive_clock_monotonic_ms() - start_ms);
+    uv_timer_start(timer, trim_memory, (uint64_t)(pause_ms < TRIM_MAX_MS ? pause_ms : TRIM_MAX_MS), 0);
+}
+
 static void start_watching(struct watcher *watcher, uv_loop_t *loop, const struct node_config *config)
 {
     *watcher = (struct watcher){
@@ -474,6 +488,8 @@ static void start_watching(struct watcher *watcher, uv_loop_t *loop, const struc
     pthread_sigmask(SIG_UNBLOCK, &blocked, NULL); /* the parent process may have blocked them */
     uv_timer_init(loop, &watcher->check);
     watcher->check.data = watcher;
+    uv_timer_init(loop, &watcher->trim);
+    uv_timer_start(&watcher->trim, trim_memory, TRIM_MS, 0);
 }
 
 /* Serves until a signal ends the node, or its data are removed. */
@@ -514,6 +530,7 @@ static void close_loop(struct watcher *watcher, uv_loop_t *loop)
 {
     for (size_t i = 0; i < SIGNALS; i++)
         uv_close((uv_handle_t *)&watcher->signals[i], NULL);
+    uv_close((uv_handle_t *)&watcher->trim, NULL);
     uv_close((uv_handle_t *)&watcher->check, NULL);
     free(watcher->path);
     while (uv_loop_close(loop) == UV_EBUSY)

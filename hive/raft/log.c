@@ -7,6 +7,8 @@
 
 #include "hive/memory.h"
 
+#define KEPT_CAPACITY 16384 /* smaller arrays are not worth shrinking */
+
 void raft_log_init(struct raft_log *log, raft_index index, raft_term term)
 {
     *log = (struct raft_log){.first = index + 1, .boundary_term = term, .durable = index};
@@ -15,7 +17,8 @@ void raft_log_init(struct raft_log *log, raft_index index, raft_term term)
 void raft_log_finish(struct raft_log *log)
 {
     for (size_t i = log->swept; i < log->head + log->count; i++)
-        free((void *)log->entries[i].data);
+        blocks_free(log->entries[i].data);
+    blocks_finish(&log->data);
     free(log->entries);
     free(log->writes);
 }
@@ -62,20 +65,38 @@ bool raft_log_matches(const struct raft_log *log, raft_index index, raft_term te
     return raft_log_term(log, index, &own) && own == term;
 }
 
+static void move_to_front(struct raft_log *log)
+{
+    raft_log_sweep(log, SIZE_MAX);
+    memmove(log->entries, log->entries + log->head, log->count * sizeof *log->entries);
+    memmove(log->writes, log->writes + log->head, log->count * sizeof *log->writes);
+    log->head = log->swept = 0;
+}
+
+static void resize(struct raft_log *log, size_t capacity)
+{
+    assert(log->head + log->count <= capacity);
+    log->capacity = capacity;
+    log->entries = hive_realloc(log->entries, capacity, sizeof *log->entries);
+    log->writes = hive_realloc(log->writes, capacity, sizeof *log->writes);
+}
+
 static void reserve_one(struct raft_log *log)
 {
     if (log->head + log->count < log->capacity)
         return;
-    if (log->head > log->count) { /* more were compacted than are left to move */
-        raft_log_sweep(log, SIZE_MAX);
-        memmove(log->entries, log->entries + log->head, log->count * sizeof *log->entries);
-        memmove(log->writes, log->writes + log->head, log->count * sizeof *log->writes);
-        log->head = log->swept = 0;
+    if (log->head > log->count) /* more were compacted than are left to move */
+        move_to_front(log);
+    else
+        resize(log, log->capacity ? log->capacity * 2 : 64);
+}
+
+void raft_log_shrink(struct raft_log *log)
+{
+    if (log->capacity <= KEPT_CAPACITY || log->count > log->capacity / 8 || log->swept < log->head)
         return;
-    }
-    log->capacity = log->capacity ? log->capacity * 2 : 64;
-    log->entries = hive_realloc(log->entries, log->capacity, sizeof *log->entries);
-    log->writes = hive_realloc(log->writes, log->capacity, sizeof *log->writes);
+    move_to_front(log);
+    resize(log, log->capacity / 4);
 }
 
 void raft_log_append(struct raft_log *log, raft_term term, enum raft_entry_type type, const void *data,
@@ -87,7 +108,7 @@ void raft_log_append(struct raft_log *log, raft_term term, enum raft_entry_type 
         .index = log->first + log->count,
         .term = term,
         .type = type,
-        .data = bytes ? hive_memdup(data, bytes) : NULL,
+        .data = bytes ? memcpy(blocks_allocate(&log->data, bytes), data, bytes) : NULL,
         .bytes = bytes,
     };
     log->writes[place] = write;
@@ -100,7 +121,7 @@ void raft_log_truncate(struct raft_log *log, raft_index from)
 {
     assert(from >= log->first);
     while (raft_log_last(log) >= from)
-        free((void *)log->entries[log->head + --log->count].data);
+        blocks_free(log->entries[log->head + --log->count].data);
     if (log->durable >= from)
         log->durable = from - 1;
 }
@@ -138,7 +159,7 @@ void raft_log_install(struct raft_log *log, raft_index index, raft_term term, ra
 void raft_log_sweep(struct raft_log *log, size_t max)
 {
     for (; log->swept < log->head && max > 0; max--)
-        free((void *)log->entries[log->swept++].data);
+        blocks_free(log->entries[log->swept++].data);
 }
 
 uint64_t raft_log_write_of(const struct raft_log *log, raft_index index)

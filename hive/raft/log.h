@@ -2,11 +2,13 @@
 #ifndef RAFT_LOG_H
 #define RAFT_LOG_H
 
+#include "internal/blocks.h"
 #include "raft/raft.h"
 
 struct raft_log {
     /* The entry with index first + i is entries[head + i]. Owns their data. */
     struct raft_entry *entries;
+    struct blocks data;
     /* The disk write of each entry; 0: it was there at the start. */
     uint64_t *writes;
     size_t count, capacity;
@@ -57,6 +59,8 @@ void raft_log_install(struct raft_log *log, raft_index index, raft_term term, ra
 
 /* Frees up to `max` compacted entries. Called in every step, so that dropping a long log causes no pause. */
 void raft_log_sweep(struct raft_log *log, size_t max);
+/* Shrinks the arrays if most of them is unused. This moves the entries. */
+void raft_log_shrink(struct raft_log *log);
 
 /* The disk write of `index`; 0 if it was there at the start. */
 uint64_t raft_log_write_of(const struct raft_log *log, raft_index index);

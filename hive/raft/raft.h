@@ -274,6 +274,8 @@ enum raft_event_type {
     RAFT_EVENT_REMOVED,
     /* Use these timeouts from now on. Any are safe; but with config.read_lease, they must not change. */
     RAFT_EVENT_TIMING,
+    /* Like RAFT_EVENT_SNAPSHOT, for the newest snapshot: `compact.snapshot` is not used. */
+    RAFT_EVENT_COMPACT,
 };
 
 /* See struct raft_config. */

@@ -26,6 +26,12 @@ void raft_snapshot_on_taken(struct raft *raft, const struct raft_snapshot *snaps
     if (snapshot->index <= raft->snapshot.index || snapshot->index > raft->commit)
         return; /* a newer one has come from the leader */
     raft->snapshot = *snapshot;
+    raft_snapshot_compact(raft, keep_from);
+}
+
+void raft_snapshot_compact(struct raft *raft, raft_index keep_from)
+{
+    const struct raft_snapshot *snapshot = &raft->snapshot;
     raft_log_compact(&raft->log, keep_from <= snapshot->index ? keep_from : snapshot->index + 1);
     raft_configurations_compact(&raft->configurations, raft->log.first - 1);
 }

@@ -18,7 +18,7 @@
 #include "raft/transfer.h"
 
 /* Compacted entries that one step frees. */
-enum { SWEEP_ENTRIES = 1000 };
+enum { SWEEP_ENTRIES = 4000 };
 
 /* ---- one step ---- */
 
@@ -137,6 +137,9 @@ static void on_event(struct raft *raft, const struct raft_event *event)
     case RAFT_EVENT_SNAPSHOT:
         raft_snapshot_on_taken(raft, event->compact.snapshot, event->compact.keep_from);
         break;
+    case RAFT_EVENT_COMPACT:
+        raft_snapshot_compact(raft, event->compact.keep_from);
+        break;
     case RAFT_EVENT_LEADER_GONE:
         raft_election_leader_gone(raft, event->peer);
         break;
@@ -253,6 +256,7 @@ void raft_step(struct raft *raft, const struct raft_event *event, struct raft_up
 {
     raft_term term = raft->term;
     raft_index commit = raft->commit;
+    raft_log_shrink(&raft->log); /* not later, since the update points to entries */
     begin(raft, event, update);
     on_event(raft, event);
     on_time(raft); /* after the message, which may have arrived in time although it is processed late */

@@ -171,6 +171,12 @@ static void messages_stop(struct replica *replica)
 /* Size of an entry in the log, without its command. */
 #define ENTRY_BYTES 32
 
+/* At this interval, a queen releases log that is no longer needed. It is quiet if the log has grown by less
+ * than QUIET_BYTES meanwhile, and then keeps little more than QUIET_LOG_BYTES. */
+#define RELEASE_MS      10000
+#define QUIET_BYTES     (256L * 1024)
+#define QUIET_LOG_BYTES (4L * 1024 * 1024)
+
 #define PART_BYTES (HIVE_CATCH_UP_BYTES / REPLICA_PARTS)
 
 static void snapshot_count(struct replica *replica, const struct raft_entry *entry)
@@ -223,7 +229,7 @@ static bool is_log_full(const struct replica *replica)
     return is_shortened && replica->snapshot.bytes - replica->snapshot.durable_bytes > HIVE_LOG_BYTES;
 }
 
-static void snapshot_if_due(struct replica *replica)
+static void snapshot_if_due(struct replica *replica, bool is_quiet)
 {
     uint64_t entries = replica->snapshot.entries - replica->snapshot.durable_entries;
     uint64_t bytes = replica->snapshot.bytes - replica->snapshot.durable_bytes;
@@ -251,7 +257,9 @@ static void snapshot_if_due(struct replica *replica)
     /* A failure is reported until a snapshot succeeds. */
     bool is_urgent =
         replica->snapshot.retry_ms > 0 || (replica->is_disk_full && makes_room) || (is_low && is_halved);
-    if (!is_urgent && ((!is_long && !is_large && !is_old) || (bytes < least && !is_halved)))
+    bool is_worthwhile = is_quiet && fits && replica->config.snapshot_bytes > 0 &&
+                         (is_halved || (bytes >= QUIET_LOG_BYTES && bytes >= least / 4));
+    if (!is_urgent && !is_worthwhile && ((!is_long && !is_large && !is_old) || (bytes < least && !is_halved)))
         return;
     if (can_begin(replica) && replica->now_ms >= replica->snapshot.retry_ms)
         begin(replica);
@@ -289,16 +297,18 @@ bool replica_snapshot_more(struct replica *replica, int64_t now_ms, size_t bytes
     return has_more;
 }
 
-/* The last entry that all followers have, except those that do not reply. */
-static raft_index lowest_match(const struct replica *replica)
+/* The last entry that all followers have, except those that have not replied for `grace_ms` longer than an
+ * election timeout. */
+static raft_index lowest_match(const struct replica *replica, int64_t grace_ms)
 {
     struct raft_peer_status peers[HIVE_QUEENS];
     bool is_leader = raft_role(replica->raft) == RAFT_LEADER;
     size_t count = is_leader ? raft_peers(replica->raft, peers, HIVE_QUEENS) : 0;
-    int64_t since_ms = replica->now_ms - replica->config.raft.election_timeout_max_ms;
+    int64_t since_ms = replica->now_ms - replica->config.raft.election_timeout_max_ms - grace_ms;
     raft_index lowest = raft_last_index(replica->raft);
     for (size_t i = 0; i < count; i++)
-        if (!peers[i].is_silent && peers[i].last_ack_ms > since_ms && peers[i].match < lowest)
+        if ((grace_ms > 0 || !peers[i].is_silent) && peers[i].last_ack_ms > since_ms &&
+            peers[i].match < lowest)
             lowest = peers[i].match;
     return lowest;
 }
@@ -306,13 +316,14 @@ static raft_index lowest_match(const struct replica *replica)
 /* Returns the first log entry to keep behind a snapshot at `index`, for followers that are a little behind.
  * More stays for one that is catching up, or getting an older snapshot: otherwise it would need the next
  * snapshot as soon as it has this one, and with many writes it would never catch up. */
-static raft_index first_to_keep(const struct replica *replica, raft_index index)
+static raft_index first_to_keep(const struct replica *replica, raft_index index, uint64_t trailing_bytes,
+                                int64_t grace_ms)
 {
     const struct raft_entry *entry;
-    raft_index first = index + 1, missing = lowest_match(replica) + 1;
+    raft_index first = index + 1, missing = lowest_match(replica, grace_ms) + 1;
     for (uint64_t bytes = 0; index + 1 - first < replica->config.trailing_entries; first--) {
         entry = raft_entry_at(replica->raft, first - 1);
-        if (!entry || (bytes += entry->bytes + ENTRY_BYTES) > HIVE_TRAILING_BYTES)
+        if (!entry || (bytes += entry->bytes + ENTRY_BYTES) > trailing_bytes)
             break;
     }
     if (missing <= replica->snapshot.dispensable)
@@ -337,10 +348,27 @@ void replica_snapshot_durable(struct replica *replica, int64_t now_ms)
     replica->snapshot.durable_ms = now_ms;
     struct raft_event event = {.type = RAFT_EVENT_SNAPSHOT};
     event.compact.snapshot = snapshot;
-    event.compact.keep_from = first_to_keep(replica, snapshot->index);
+    event.compact.keep_from = first_to_keep(replica, snapshot->index, HIVE_TRAILING_BYTES, 0);
     struct raft_update update;
     replica_step(replica, &event, NULL, &update);
-    snapshot_if_due(replica);
+    snapshot_if_due(replica, false);
+}
+
+/* The next snapshot may be far away, so it cannot be left to that to free the log. */
+static void release_log(struct replica *replica)
+{
+    if (replica->now_ms - replica->snapshot.released_ms < RELEASE_MS ||
+        replica->snapshot.state != REPLICA_NO_SNAPSHOT)
+        return;
+    bool is_quiet = replica->snapshot.bytes - replica->snapshot.released_bytes < QUIET_BYTES;
+    replica->snapshot.released_ms = replica->now_ms;
+    replica->snapshot.released_bytes = replica->snapshot.bytes;
+    struct raft_event event = {.type = RAFT_EVENT_COMPACT};
+    event.compact.keep_from = first_to_keep(replica, replica->snapshot.durable_index,
+                                            is_quiet ? QUIET_LOG_BYTES : HIVE_TRAILING_BYTES, RELEASE_MS);
+    if (event.compact.keep_from > raft_first_index(replica->raft))
+        replica_step(replica, &event, NULL, &(struct raft_update){0});
+    snapshot_if_due(replica, is_quiet);
 }
 
 void replica_snapshot_failed(struct replica *replica, int64_t now_ms)
@@ -1173,7 +1201,7 @@ static void after_step(struct replica *replica)
         return;
     }
     transfer_finish(replica);
-    snapshot_if_due(replica);
+    snapshot_if_due(replica, false);
 }
 
 static void handle_event(struct replica *replica, int64_t now_ms, struct raft_event *event)
@@ -1215,6 +1243,7 @@ void replica_tick(struct replica *replica, int64_t now_ms)
     messages_expire(replica);
     clients_expire(replica);
     transfer_expire(replica);
+    release_log(replica);
     after_step(replica);
 }
 
@@ -1364,7 +1393,7 @@ struct replica *replica_create(const struct replica_config *config, const struct
     replica->now_ms = now_ms;
     replica->dropped_before = 1;
     replica->free_bytes = -1;
-    replica->snapshot.durable_ms = now_ms;
+    replica->snapshot.durable_ms = replica->snapshot.released_ms = now_ms;
     TAILQ_INIT(&replica->reads);
     TAILQ_INIT(&replica->deferred);
     if (recovered && recovered->snapshot) {

@@ -74,13 +74,14 @@ for _program, _folders in FOLDERS_BELOW.items():
 PUBLIC = {
     "node": {"queen.h"},
     "systems": {"system.h"},
+    "httpd": {"server_places.h"},
     "client": {"api.h", "drone_features.h", "health_changes.h", "session.h", "foreign_http.h"},
 }
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.
 PURE_MODULES = ("raft", "state", "replica", "history")
 PURE_PUBLIC_HEADERS = {"buffer.h", "bytes.h", "error.h", "limits.h", "memory.h", "splitmix.h", "history.h", "linearizable.h",
-                       "reason.h"}
+                       "blocks.h", "lock_keys.h", "reason.h"}
 PURE_SYSTEM_HEADERS = {
     "assert.h", "errno.h", "inttypes.h", "limits.h", "stdarg.h", "stdbool.h", "stddef.h", "stdint.h", "stdio.h",
     "stdlib.h", "string.h",

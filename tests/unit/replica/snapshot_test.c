@@ -119,6 +119,50 @@ static raft_index put_until_snapshot(struct test_replica *test, raft_id silent)
     return replica_snapshot_index(test->replica);
 }
 
+static void the_log_kept_for_a_follower_is_released_without_another_snapshot(void **state)
+{
+    (void)state;
+    for (raft_id silent = 0; silent <= 3; silent += 3) { /* it catches up, or stays down */
+        struct test_replica test = {0};
+        struct replica_config config = test_config(&test);
+        config.snapshot_entries = 20;
+        test_create(&test, &config, NULL, NULL);
+        test_lead(&test, 3);
+        raft_index index = put_until_snapshot(&test, 3);
+        pass_without(&test, 3, 10000);
+        assert_true(raft_first_index(replica_raft(test.replica)) < index);
+        pass_without(&test, silent, 11000);
+        assert_int_equal(raft_first_index(replica_raft(test.replica)), index + 1);
+        assert_int_equal(test.begins, 1);
+        test_destroy(&test);
+    }
+}
+
+static void a_quiet_replica_replaces_a_large_log_by_a_snapshot(void **state)
+{
+    (void)state;
+    struct test_replica test = {0};
+    struct replica_config config = test_config(&test);
+    config.snapshot_bytes = 64 * HIVE_VALUE_BYTES;
+    config.trailing_entries = HIVE_TRAILING_ENTRIES;
+    test_create(&test, &config, NULL, NULL);
+    test_lead(&test, 1);
+    for (int i = 0; i < 10; i++) {
+        put_one(&test, 1, HIVE_VALUE_BYTES);
+        pass_without(&test, 0, 5000);
+    }
+    assert_int_equal(test.begins, 0);
+    pass_without(&test, 0, 20000);
+    assert_int_equal(test.begins, 1);
+    dump_all(&test);
+    replica_snapshot_durable(test.replica, test.now_ms);
+    put_one(&test, 1, 10);
+    pass_without(&test, 0, 60000);
+    assert_int_equal(raft_first_index(replica_raft(test.replica)), replica_applied(test.replica) - 3);
+    assert_int_equal(test.begins, 1);
+    test_destroy(&test);
+}
+
 /* Otherwise it would need the next one as soon as it has this one, again and again. */
 static void the_log_stays_while_a_follower_gets_a_snapshot(void **state)
 {
@@ -821,6 +865,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_snapshot_is_taken_after_a_number_of_entries_and_shortens_the_log),
         cmocka_unit_test(the_log_kept_before_a_snapshot_is_limited_in_bytes),
+        cmocka_unit_test(the_log_kept_for_a_follower_is_released_without_another_snapshot),
+        cmocka_unit_test(a_quiet_replica_replaces_a_large_log_by_a_snapshot),
         cmocka_unit_test(the_log_stays_while_a_follower_gets_a_snapshot),
         cmocka_unit_test(the_log_kept_for_a_follower_is_limited_and_its_entries_are_not_read),
         cmocka_unit_test(a_full_store_accepts_only_writes_that_do_not_enlarge_it),
