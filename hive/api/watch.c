@@ -4,6 +4,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/param.h>
+#include <sys/resource.h>
 
 #include "api/answer.h"
 #include "api/catch_up.h"
@@ -12,6 +14,8 @@
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "hive/tls.h"
+#include "internal/server_places.h"
 #include "queen/watch.h"
 
 /* A keep-alive is sent after this many milliseconds without an event. */
@@ -30,6 +34,9 @@
 /* The most that this can become: each of a page and a transaction has a value more, or many small ones, and
  * JSON needs up to six bytes for one. */
 #define FILLED_BYTES ((size_t)2 * 6 * (HIVE_BODY_BYTES + WATCH_PAGE_BYTES))
+
+/* With few descriptors, this many watchers share the connections of all clients. */
+#define SHARING_WATCHERS 512
 
 struct watch {
     struct queen *queen;
@@ -194,18 +201,36 @@ static bool read_start(struct hive_request *request, const char **text, uint64_t
     return false;
 }
 
-/* Clients without the cluster's token get half of the places, so that others can still watch. */
-static bool answer_if_too_many_watchers(struct hive_request *request, const struct watch_hub *hub)
+/* The watchers for which descriptors are left if all other connections are in use, and this queen leads. */
+static int spare_places(struct queen *queen)
+{
+    struct rlimit limit;
+    rlim_t each = strcmp(hive_tls_scheme(), "https") == 0 ? 3 : 1;
+    rlim_t needed = HIVE_DESCRIPTORS_PLENTY + fsm_drone_count(queen_state(queen));
+    if (getrlimit(RLIMIT_NOFILE, &limit) || limit.rlim_cur < needed)
+        return 0;
+    return (int)MIN((limit.rlim_cur - needed) / each, HIVE_WATCHERS);
+}
+
+/* Answers 503 and returns false if there is none. Clients without the cluster's token get half of the places,
+ * so that others can still watch. */
+static bool take_place(struct hive_request *request, struct queen *queen)
 {
     bool has_token = hive_request_has_token(request);
-    int most = has_token ? HIVE_WATCHERS : HIVE_WATCHERS / 2;
-    if (watch_hub_count(hub) < (unsigned)most)
-        return false;
+    int spare = spare_places(queen), most = MAX(spare, SHARING_WATCHERS) / (has_token ? 1 : 2);
+    if (watch_hub_count(queen_watch_hub(queen)) < (unsigned)most) {
+        if (spare >= SHARING_WATCHERS)
+            request_exempt(request);
+        return true;
+    }
     hive_request_set_header(request, "Retry-After", "1");
     hive_request_reply_problem(request, 503, "busy",
                                "this queen already has %d watchers%s: use another queen, or try again later",
-                               most, has_token ? "" : ", the limit for clients without the cluster's token");
-    return true;
+                               most,
+                               !has_token             ? ", the limit for clients without the cluster's token"
+                               : most < HIVE_WATCHERS ? ", as many as its limit of open files allows"
+                                                      : "");
+    return false;
 }
 
 /* Without an id or a listing, the watch starts after `index`. */
@@ -215,7 +240,7 @@ static void begin(struct hive_request *request, uint64_t index)
     const char *start, *prefix = hive_request_query(request, "prefix");
     bool is_list = false;
     if (!read_start(request, &start, &index) || !answer_flag(request, "list", &is_list) ||
-        answer_if_too_many_watchers(request, queen_watch_hub(node->queen)))
+        !take_place(request, node->queen))
         return;
     struct watch *watch = hive_calloc(1, sizeof *watch);
     watch->queen = node->queen;

@@ -39,6 +39,8 @@ static const int timeouts[CONNECTION_PHASES] = {
 /* A connection that has no answer after this time is suspended. To suspend and resume it takes three system
  * calls, which is a fifth of a leader's time for a small write. */
 #define HELD_MS 50
+/* One write can wake thousands of streams. Sending to all of them in one turn would delay heartbeats. */
+#define WOKEN_AT_ONCE 512
 
 void connections_init(struct connections *connections, int limit, int64_t progress_timeout_ms)
 {
@@ -84,7 +86,8 @@ void connection_destroy(struct connection *connection)
         request_destroy(server, connection->handle, &request, MHD_REQUEST_TERMINATED_WITH_ERROR);
     leave_phase(connection);
     /* Until the rest of the answer was sent, it needs descriptors that `limit` no longer counts. */
-    hive_tls_release(connection->tls, server->tls_count <= (unsigned)server->connections.limit);
+    hive_tls_release(connection->tls,
+                     server->tls_count <= (unsigned)(server->connections.limit + server->connections.exempt));
     request_free(connection->spare);
     free(connection);
 }
@@ -159,12 +162,21 @@ void connection_resume(struct connection *connection)
     server_run_soon(connection->server);
 }
 
+void connection_wake(struct connection *connection)
+{
+    struct connections *connections = &connection->server->connections;
+    if (!connection->is_suspended || !connection->request->is_sending || connections->woken++ < WOKEN_AT_ONCE)
+        connection_resume(connection);
+    else
+        connections->next_due_ms = connection->due_ms = 0;
+}
+
 int connections_count(const struct connections *connections)
 {
     int count = 0;
     for (int phase = 0; phase < CONNECTION_CLOSING; phase++)
         count += connections->counts[phase];
-    return count;
+    return count - connections->exempt;
 }
 
 /* The connection that has been in this phase for longest, unless a request may be arriving. */
@@ -182,7 +194,8 @@ static struct connection *find_unread_health_check(struct connections *connectio
     TAILQ_FOREACH(each, &connections->phases[CONNECTION_SENDING], link) {
         if (now_ms - each->since_ms < GRACE_MS)
             return NULL;
-        if (each->request && !each->request->is_client && !request_is_trusted(each->request))
+        if (each->request && !each->request->is_client && !each->request->is_exempt &&
+            !request_is_trusted(each->request))
             return each;
     }
     return NULL;
@@ -311,7 +324,7 @@ void connections_check(struct connections *connections, int64_t now_ms)
     for (struct connection *each = TAILQ_FIRST(&connections->phases[CONNECTION_WAITING]); each; each = next) {
         next = TAILQ_NEXT(each, link);
         if (each->due_ms <= now_ms)
-            connection_resume(each);
+            connection_wake(each);
         else if (each->due_ms < connections->next_due_ms)
             connections->next_due_ms = each->due_ms;
     }

@@ -87,6 +87,10 @@ struct connections {
     int counts[CONNECTION_PHASES];
     /* Maximum number of connections, without those that are closing. */
     int limit;
+    /* Those that do not count either: see request_exempt. */
+    int exempt;
+    /* Those that connection_wake has resumed since libmicrohttpd last ran. */
+    int woken;
     /* Current requests of clients, and their maximum. The remaining connections are for
      * other nodes and health checks. */
     struct budget clients;
@@ -117,8 +121,10 @@ bool connection_is_held(struct connection *connection);
 void connection_suspend(struct connection *connection, int64_t due_ms, bool is_watched);
 /* Does nothing if the connection is neither suspended nor held. */
 void connection_resume(struct connection *connection);
+/* The same, but in a later turn if this one has many already. */
+void connection_wake(struct connection *connection);
 
-/* Number of connections, without those that are closing. */
+/* Number of connections, without those that are closing or exempt. */
 int connections_count(const struct connections *connections);
 
 /* The connection to close if there is no room for another one: one without a request, or one whose client

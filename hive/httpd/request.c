@@ -25,6 +25,7 @@
 #include "httpd/request_head.h"
 #include "httpd/router.h"
 #include "httpd/server.h"
+#include "internal/server_places.h"
 
 /* For bodies up to this size, all memory is allocated at the beginning. */
 #define BODY_AT_ONCE_BYTES (64 * 1024)
@@ -138,6 +139,7 @@ static void finish(struct hive_request *request)
     drop_body(request);
     if (request->is_client)
         budget_change(&server->connections.clients, (size_t)-1, request->is_anonymous);
+    server->connections.exempt -= request->is_exempt;
     request_hold(request, 0);
     server->unsent -= request->is_admitted;
     server->answers[request->status / 100 < HIVE_STATUS_CLASSES ? request->status / 100 : 0]++;
@@ -285,6 +287,17 @@ static bool take_place(struct hive_request *request)
     budget_change(&connections->clients, 1, is_anonymous);
     request->is_client = true;
     return true;
+}
+
+void request_exempt(struct hive_request *request)
+{
+    struct connections *connections = &request->server->connections;
+    if (!request->is_client)
+        return;
+    budget_change(&connections->clients, (size_t)-1, request->is_anonymous);
+    connections->exempt++;
+    request->is_client = false;
+    request->is_exempt = true;
 }
 
 /* Rejects requests of clients that would use up what other nodes and health checks need. */

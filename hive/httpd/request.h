@@ -46,6 +46,8 @@ struct hive_request {
     bool is_old;
     /* Counted as a request of a client. */
     bool is_client;
+    /* See request_exempt. */
+    bool is_exempt;
     /* Without a token, although the cluster has one: see struct budget. */
     bool is_anonymous;
 

@@ -24,6 +24,8 @@
 #define BLOCK_BYTES (64 * 1024)
 /* Block size of the others. It is only used for clients of HTTP/1.0. */
 #define SMALL_BLOCK_BYTES 128
+/* Streams are polled in this many groups per interval: finding those that are due visits all of them. */
+#define POLL_GROUPS 10
 
 void hive_request_set_header(struct hive_request *request, const char *name, const char *value)
 {
@@ -194,6 +196,8 @@ static ssize_t read_stream(void *context, uint64_t position, char *data, size_t 
         return count;
     if (count == HIVE_STREAM_WAIT) {
         int64_t again_ms = source->poll_ms > 0 ? server_now_ms(server) + source->poll_ms : INT64_MAX;
+        if (source->poll_ms >= POLL_GROUPS)
+            again_ms += source->poll_ms / POLL_GROUPS - again_ms % (source->poll_ms / POLL_GROUPS);
         connection_suspend(connection, again_ms, is_open_ended);
         if (stream->is_woken)
             connection_resume(connection);
@@ -223,7 +227,7 @@ static void wake_stream(void *context)
     struct hive_stream *stream = context;
     stream->is_woken = true;
     if (stream->request->is_sending) /* otherwise the connection is suspended for another reason */
-        connection_resume(stream->request->connection);
+        connection_wake(stream->request->connection);
 }
 
 void hive_stream_wake(struct hive_stream *stream)

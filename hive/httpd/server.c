@@ -327,6 +327,7 @@ static void run_daemon(uv_idle_t *run_soon)
     server->spent_ns = server->anonymous_ns = 0;
     server->turn_bytes = server->anonymous_bytes = 0;
     server->was_called = false;
+    server->connections.woken = 0;
     MHD_run(server->daemon);
     /* It always wants to run again at once while a connection is held. That would keep a processor busy, so
      * then it runs again only if it has made progress. */

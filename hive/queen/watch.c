@@ -1,37 +1,60 @@
 /* The newest events, in a ring buffer, and the watchers that wait for the next one. A watcher is woken once,
- * and not again until it has read everything. A watcher without matching events is also woken now and then,
- * so that its position does not fall out of the ring. */
+ * and not again until it has read everything. Sleeping watchers are sorted by prefix, so an event costs
+ * nothing for those that do not match, and they skip it when they read again. */
 #include "queen/watch.h"
 
 #include <assert.h>
+#include <bsd/sys/tree.h>
 #include <errno.h>
 
 #include "hive/memory.h"
+#include "internal/blocks.h"
+#include "state/bytes.h"
 
 /* Maximum number of events that one read examines. */
 #define READ_EVENTS 1024
-/* A sleeping watcher is woken when this fraction of the ring was filled with events that do not match. */
-#define WAKE_FRACTION 4
 
-/* An event and its data. */
 struct stored_event {
-    struct watch_event event;
+    uint64_t index;
+    /* Owned, or NULL: the keys of further deletions with this index. Each is a struct suffix and its bytes,
+     * so that the deletion of millions of keys fits into the ring. */
+    struct hive_buffer *deletions;
+    uint32_t value_bytes;
+    uint16_t key_bytes;
+    uint8_t type;
+    bool created;
     char bytes[]; /* the key, then the value */
 };
 
+struct suffix {
+    uint16_t shared_bytes; /* with the key of the stored event */
+    uint16_t bytes;
+};
+
+RB_HEAD(sleepers, watcher);
+
 struct watcher {
-    struct watcher *next, **link;
+    RB_ENTRY(watcher) link;
+    /* The tree in which it sleeps; NULL: it is awake. */
+    struct sleepers *tree;
+    uint64_t number;
     void (*wake)(void *context);
     void *context;
-    /* It has read everything, or waits for `until`. */
-    bool is_asleep;
     /* The index that it waits for, because it is ahead of this queen; 0: none. */
     uint64_t until;
-    /* Number and size of the events since it was put to sleep. */
-    size_t slept_events;
-    size_t slept_bytes;
-    struct hive_buffer prefix;
+    /* No event after the first index and up to the second one matches. */
+    uint64_t slept_from, slept_to;
+    struct fsm_bytes prefix; /* owned */
 };
+
+static int watcher_compare(const struct watcher *a, const struct watcher *b)
+{
+    int order = (a->until > b->until) - (a->until < b->until);
+    order = order ? order : fsm_bytes_compare(b->prefix, a->prefix); /* falling: see wake_matching */
+    return order ? order : (a->number > b->number) - (a->number < b->number);
+}
+
+RB_GENERATE_INTERNAL(sleepers, watcher, link, watcher_compare, __attribute__((unused)) static)
 
 struct watch_hub {
     /* HIVE_WATCH_EVENTS slots; the oldest event is at `first`. */
@@ -43,25 +66,52 @@ struct watch_hub {
     uint64_t dropped_index;
     /* The last applied index. */
     uint64_t index;
-    struct watcher *watchers;
+    struct blocks memory;
+    /* Those that have read everything, and those that wait for an index. */
+    struct sleepers current, ahead;
     unsigned watcher_count;
+    uint64_t last_number;
 };
 
-static size_t bytes_of(const struct watch_event *event)
+static size_t bytes_of(const struct stored_event *stored)
 {
-    return sizeof(struct stored_event) + event->key.size + event->value.size;
+    return sizeof *stored + stored->key_bytes + stored->value_bytes +
+           (stored->deletions ? stored->deletions->size : 0);
 }
 
-static struct stored_event *store(const struct watch_event *event)
+static struct stored_event *store(struct watch_hub *hub, const struct watch_event *event)
 {
-    struct stored_event *stored = hive_malloc(bytes_of(event));
-    stored->event = *event;
-    stored->event.key.data = stored->bytes;
-    stored->event.value.data = stored->bytes + event->key.size;
+    struct stored_event *stored =
+        blocks_allocate(&hub->memory, sizeof *stored + event->key.size + event->value.size);
+    *stored = (struct stored_event){.index = event->index,
+                                    .value_bytes = (uint32_t)event->value.size,
+                                    .key_bytes = (uint16_t)event->key.size,
+                                    .type = (uint8_t)event->type,
+                                    .created = event->created};
     memcpy(stored->bytes, event->key.data, event->key.size);
     if (event->value.size)
         memcpy(stored->bytes + event->key.size, event->value.data, event->value.size);
+    hub->bytes += bytes_of(stored);
     return stored;
+}
+
+static size_t shared_bytes(struct fsm_bytes a, struct fsm_bytes b)
+{
+    size_t bytes = 0;
+    while (bytes < a.size && bytes < b.size && a.data[bytes] == b.data[bytes])
+        bytes++;
+    return bytes;
+}
+
+static void add_deletion(struct watch_hub *hub, struct stored_event *stored, struct fsm_bytes key)
+{
+    size_t shared = shared_bytes(key, (struct fsm_bytes){stored->bytes, stored->key_bytes});
+    struct suffix suffix = {(uint16_t)shared, (uint16_t)(key.size - shared)};
+    if (!stored->deletions)
+        stored->deletions = hive_calloc(1, sizeof *stored->deletions);
+    hive_buffer_append(stored->deletions, &suffix, sizeof suffix);
+    hive_buffer_append(stored->deletions, key.data + shared, suffix.bytes);
+    hub->bytes += sizeof suffix + suffix.bytes;
 }
 
 static struct stored_event **slot(const struct watch_hub *hub, size_t at)
@@ -80,27 +130,41 @@ struct watch_hub *watch_hub_create(uint64_t index)
 static void drop_oldest(struct watch_hub *hub)
 {
     struct stored_event *oldest = *slot(hub, 0);
-    hub->dropped_index = oldest->event.index;
-    hub->bytes -= bytes_of(&oldest->event);
+    hub->dropped_index = oldest->index;
+    hub->bytes -= bytes_of(oldest);
     hub->first = (hub->first + 1) % HIVE_WATCH_EVENTS;
     hub->count--;
-    free(oldest);
+    if (oldest->deletions)
+        hive_buffer_finish(oldest->deletions);
+    free(oldest->deletions);
+    blocks_free(oldest);
 }
 
 void watch_hub_destroy(struct watch_hub *hub)
 {
     if (!hub)
         return;
-    assert(!hub->watchers);
+    assert(hub->watcher_count == 0);
     while (hub->count)
         drop_oldest(hub);
+    blocks_finish(&hub->memory);
     free(hub->ring);
     free(hub);
 }
 
-static void wake_watcher(struct watcher *watcher)
+/* No event up to `index` has matched during the sleep. */
+static void end_sleep(struct watcher *watcher, uint64_t index)
 {
-    watcher->is_asleep = false;
+    if (!watcher->tree)
+        return;
+    RB_REMOVE(sleepers, watcher->tree, watcher);
+    watcher->tree = NULL;
+    watcher->slept_to = watcher->until ? 0 : index;
+}
+
+static void wake_watcher(struct watcher *watcher, uint64_t index)
+{
+    end_sleep(watcher, index);
     watcher->wake(watcher->context);
 }
 
@@ -110,52 +174,51 @@ static bool matches(const struct watcher *watcher, const struct watch_event *eve
            (!watcher->prefix.size || !memcmp(event->key.data, watcher->prefix.data, watcher->prefix.size));
 }
 
-/* Wakes the watchers that match the event, and those that have not read for long. */
+/* Each search finds the greatest prefix that is not greater than the key. Any other that matches is a prefix
+ * of both, so the search continues with what they share. */
 static void wake_matching(struct watch_hub *hub, const struct watch_event *event)
 {
-    for (struct watcher *watcher = hub->watchers; watcher; watcher = watcher->next) {
-        if (!watcher->is_asleep)
-            continue;
-        watcher->slept_events++;
-        watcher->slept_bytes += bytes_of(event);
-        bool is_due = watcher->slept_events >= HIVE_WATCH_EVENTS / WAKE_FRACTION ||
-                      watcher->slept_bytes >= HIVE_WATCH_BYTES / WAKE_FRACTION;
-        if (watcher->until ? watcher->until <= event->index : is_due || matches(watcher, event))
-            wake_watcher(watcher);
+    struct watcher wanted = {.prefix = event->key}, *found;
+    while ((found = RB_NFIND(sleepers, &hub->current, &wanted))) {
+        wanted.prefix.size = shared_bytes(wanted.prefix, found->prefix);
+        if (wanted.prefix.size == found->prefix.size)
+            wake_watcher(found, event->index - 1);
     }
 }
 
 void watch_hub_publish(struct watch_hub *hub, const struct watch_event *event)
 {
-    struct stored_event *stored = store(event);
-    assert(event->index >= hub->index);
-    size_t bytes = bytes_of(event);
-    while (hub->count == HIVE_WATCH_EVENTS || (hub->count && hub->bytes + bytes > HIVE_WATCH_BYTES))
+    assert(event->index >= hub->index && event->key.size <= HIVE_KEY_BYTES);
+    struct stored_event *newest = hub->count ? *slot(hub, hub->count - 1) : NULL;
+    if (newest && newest->index == event->index && newest->type == WATCH_DELETE &&
+        event->type == WATCH_DELETE) {
+        add_deletion(hub, newest, event->key);
+    } else {
+        if (hub->count == HIVE_WATCH_EVENTS)
+            drop_oldest(hub);
+        *slot(hub, hub->count++) = store(hub, event);
+    }
+    while (hub->count > 1 && hub->bytes > HIVE_WATCH_BYTES)
         drop_oldest(hub);
-    *slot(hub, hub->count++) = stored;
-    hub->bytes += bytes;
-    hub->index = event->index;
+    watch_hub_advance(hub, event->index);
     wake_matching(hub, event);
 }
 
 void watch_hub_advance(struct watch_hub *hub, uint64_t index)
 {
-    if (index > hub->index) {
+    if (index > hub->index)
         hub->index = index;
-        for (struct watcher *watcher = hub->watchers; watcher; watcher = watcher->next)
-            if (watcher->is_asleep && watcher->until && watcher->until <= index)
-                wake_watcher(watcher);
-    }
+    for (struct watcher *first; (first = RB_MIN(sleepers, &hub->ahead)) && first->until <= index;)
+        wake_watcher(first, 0);
 }
 
 void watch_hub_reset(struct watch_hub *hub, uint64_t index)
 {
     while (hub->count)
         drop_oldest(hub);
+    for (struct watcher *any; (any = RB_ROOT(&hub->current)) || (any = RB_ROOT(&hub->ahead));)
+        wake_watcher(any, hub->index);
     hub->dropped_index = hub->index = index;
-    for (struct watcher *watcher = hub->watchers; watcher; watcher = watcher->next)
-        if (watcher->is_asleep)
-            wake_watcher(watcher);
 }
 
 uint64_t watch_hub_index(struct watch_hub *hub)
@@ -171,23 +234,17 @@ struct watcher *watch_hub_join(struct watch_hub *hub, struct fsm_bytes prefix, v
     struct watcher *watcher = hive_calloc(1, sizeof *watcher);
     watcher->wake = wake;
     watcher->context = context;
-    hive_buffer_append(&watcher->prefix, prefix.data, prefix.size);
-    watcher->next = hub->watchers;
-    watcher->link = &hub->watchers;
-    if (watcher->next)
-        watcher->next->link = &watcher->next;
-    hub->watchers = watcher;
+    watcher->number = ++hub->last_number;
+    fsm_bytes_replace(&watcher->prefix, prefix);
     hub->watcher_count++;
     return watcher;
 }
 
 void watch_hub_leave(struct watch_hub *hub, struct watcher *watcher)
 {
-    *watcher->link = watcher->next;
-    if (watcher->next)
-        watcher->next->link = watcher->link;
+    end_sleep(watcher, 0);
     hub->watcher_count--;
-    hive_buffer_finish(&watcher->prefix);
+    free((void *)watcher->prefix.data);
     free(watcher);
 }
 
@@ -202,7 +259,7 @@ static size_t find(const struct watch_hub *hub, uint64_t after)
     size_t low = 0, high = hub->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
-        if ((*slot(hub, middle))->event.index > after)
+        if ((*slot(hub, middle))->index > after)
             high = middle;
         else
             low = middle + 1;
@@ -210,20 +267,54 @@ static size_t find(const struct watch_hub *hub, uint64_t after)
     return low;
 }
 
-static void sleep_until(struct watcher *watcher, uint64_t until)
+static void sleep_until(struct watch_hub *hub, struct watcher *watcher, uint64_t until)
 {
-    watcher->is_asleep = true;
+    watcher->tree = until ? &hub->ahead : &hub->current;
     watcher->until = until;
-    watcher->slept_events = watcher->slept_bytes = 0;
+    watcher->slept_from = hub->index;
+    RB_INSERT(sleepers, watcher->tree, watcher);
 }
 
-/* True if the watcher gets another event of the same transaction after the one at `at`. */
-static bool has_more(const struct watch_hub *hub, const struct watcher *watcher, size_t at)
+/* The place of an event: a slot, and perhaps an offset in its deletions. */
+struct position {
+    size_t slot, offset;
+    bool is_deletion;
+};
+
+/* Returns the event at this position, and moves to the next one. The event may point to `key`. */
+static struct watch_event take(const struct watch_hub *hub, struct position *at, char key[HIVE_KEY_BYTES])
 {
-    uint64_t index = (*slot(hub, at))->event.index;
-    for (at++; at < hub->count && (*slot(hub, at))->event.index == index; at++)
-        if (matches(watcher, &(*slot(hub, at))->event))
+    const struct stored_event *stored = *slot(hub, at->slot);
+    struct watch_event event = {.type = stored->type,
+                                .index = stored->index,
+                                .key = {stored->bytes, stored->key_bytes},
+                                .value = {stored->bytes + stored->key_bytes, stored->value_bytes},
+                                .created = stored->created};
+    if (at->is_deletion) {
+        const char *data = stored->deletions->data + at->offset;
+        struct suffix suffix;
+        memcpy(&suffix, data, sizeof suffix);
+        memcpy(key, stored->bytes, suffix.shared_bytes);
+        memcpy(key + suffix.shared_bytes, data + sizeof suffix, suffix.bytes);
+        event.key = (struct fsm_bytes){key, (size_t)suffix.shared_bytes + suffix.bytes};
+        at->offset += sizeof suffix + suffix.bytes;
+    }
+    at->is_deletion = stored->deletions && at->offset < stored->deletions->size;
+    if (!at->is_deletion)
+        *at = (struct position){.slot = at->slot + 1};
+    return event;
+}
+
+/* True if the watcher gets an event with this index from `at` on. */
+static bool has_more(const struct watch_hub *hub, const struct watcher *watcher, struct position at,
+                     uint64_t index)
+{
+    char key[HIVE_KEY_BYTES];
+    while (at.slot < hub->count && (*slot(hub, at.slot))->index == index) {
+        struct watch_event event = take(hub, &at, key);
+        if (matches(watcher, &event))
             return true;
+    }
     return false;
 }
 
@@ -231,25 +322,26 @@ int watch_hub_read(struct watch_hub *hub, struct watcher *watcher, uint64_t afte
                    bool (*visit)(const struct watch_event *event, void *context), void *context,
                    uint64_t *seen)
 {
-    watcher->is_asleep = false;
-    *seen = after;
-    if (after < hub->dropped_index) {
+    end_sleep(watcher, hub->index);
+    *seen = after >= watcher->slept_from && after < watcher->slept_to ? watcher->slept_to : after;
+    if (*seen < hub->dropped_index) {
         *seen = hub->dropped_index;
         return -ESTALE;
     }
     if (after > hub->index) {
-        sleep_until(watcher, after);
+        sleep_until(hub, watcher, after);
         return -EAGAIN;
     }
-    size_t first = find(hub, after), at = first;
+    struct position at = {.slot = find(hub, *seen)};
+    char key[HIVE_KEY_BYTES];
     uint64_t visited = 0;
-    for (; at < hub->count; at++) {
-        struct watch_event event = (*slot(hub, at))->event;
-        if (at >= first + READ_EVENTS && event.index > *seen)
-            break; /* between two transactions */
+    for (size_t examined = 0; at.slot < hub->count; examined++) {
+        struct watch_event event = take(hub, &at, key);
+        if (examined >= READ_EVENTS && event.index > *seen)
+            return 0; /* between two commands */
         if (matches(watcher, &event)) {
             event.is_continued = event.index == visited;
-            event.has_more = has_more(hub, watcher, at);
+            event.has_more = has_more(hub, watcher, at, event.index);
             if (!visit(&event, context)) {
                 *seen = event.index - 1;
                 return 0;
@@ -258,9 +350,8 @@ int watch_hub_read(struct watch_hub *hub, struct watcher *watcher, uint64_t afte
         }
         *seen = event.index;
     }
-    if (at == hub->count)
-        *seen = hub->index; /* only entries without events follow the last event */
+    *seen = hub->index; /* only entries without events follow the last event */
     if (*seen == after)
-        sleep_until(watcher, 0);
+        sleep_until(hub, watcher, 0);
     return 0;
 }

@@ -1,6 +1,7 @@
 /* Publishes changes of keys to watchers. Keeps the last HIVE_WATCH_EVENTS events, or fewer if they exceed
- * HIVE_WATCH_BYTES. The number of an event is its log index. It is the same on every queen, so a watcher
- * can continue on another one. All events of a transaction have the same number, and are read together.
+ * HIVE_WATCH_BYTES; consecutive deletions of one command count as one. The number of an event is its log
+ * index. It is the same on every queen, so a watcher can continue on another one. All events of a command
+ * have the same number, and are read together.
  *
  * All functions run on the thread of the loop. */
 #ifndef QUEEN_WATCH_H

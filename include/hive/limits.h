@@ -82,8 +82,8 @@
 #define HIVE_TXN_STEPS        128
 #define HIVE_TXN_RESULT_BYTES (HIVE_VALUE_BYTES + 4096)
 #define HIVE_STORE_BYTES      (1024L * 1024 * 1024) /* of all keys and values; default of --max-store-bytes */
-/* A key and its value count as at least this size. Even an empty one takes 250 bytes of memory, so without a
- * minimum, many short keys could take fifty times the limit. */
+/* A key and its value count as at least this size. Even an empty one takes 100 bytes of memory, so without a
+ * minimum, many short keys could take twenty times the limit. */
 #define HIVE_KEY_LEAST_BYTES  128
 #define HIVE_TASK_TEXT_BYTES  (64 * 1024) /* the text of a task, or its specification in JSON */
 #define HIVE_TASK_KIND_BYTES  16
@@ -142,7 +142,7 @@
  * maximum number of watchers. */
 #define HIVE_WATCH_EVENTS 65536
 #define HIVE_WATCH_BYTES  (64 * 1024 * 1024)
-#define HIVE_WATCHERS     512
+#define HIVE_WATCHERS     10000
 
 /* Drones. */
 #define HIVE_DRONE_CAPACITY 1024 /* maximum number of tasks at once that a drone may offer */

@@ -194,7 +194,7 @@ def test_drones_have_nothing_to_watch(shared):
 
 
 def test_a_queen_accepts_a_limited_number_of_watchers(start_cluster):
-    cluster = start_cluster(queens=1)
+    cluster = start_cluster(queens=1, descriptors=4096)
     queen = cluster.await_leader()
     watches = [Watch(queen) for _ in range(512)]
     with pytest.raises(Refused) as refused:

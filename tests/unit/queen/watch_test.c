@@ -314,7 +314,7 @@ static void a_watcher_that_is_ahead_is_woken_when_its_index_is_reached(void **st
     watch_hub_leave(hub, watcher);
 }
 
-/* Without events of its own, it is woken now and then, so that its position is never dropped. */
+/* Without events of its own, it is never woken, and yet its position is never dropped. */
 static void a_watcher_without_events_keeps_its_position(void **state)
 {
     char *large = hive_calloc(1, HIVE_VALUE_BYTES);
@@ -322,22 +322,79 @@ static void a_watcher_without_events_keeps_its_position(void **state)
     (void)state;
     memset(large, 'v', HIVE_VALUE_BYTES - 1);
     for (int round = 0; round < 2; round++) {
-        int wakes, before = 0;
+        int wakes;
         struct watcher *watcher = watch("mine", &wakes);
         uint64_t position = index;
         expect_read(watcher, position, 0, "", index);
         for (int i = 0; i < (round ? 200 : 3 * HIVE_WATCH_EVENTS); i++) {
             put(++index, "other", round ? large : "");
-            if (wakes > before) {
-                before = wakes;
-                expect_read(watcher, position, 0, "", index);
-                position = index;
-            }
         }
-        assert_in_range(wakes, 4, 20);
+        assert_int_equal(wakes, 0);
+        char text[32];
+        put(++index, "mine", "");
+        snprintf(text, sizeof text, "%lu=mine ", (unsigned long)index);
+        expect_read(watcher, position, 0, text, index);
         watch_hub_leave(hub, watcher);
     }
     free(large);
+}
+
+/* The word of this number among "", "a", "b", "aa" … */
+static char *word_of(unsigned number, char word[8])
+{
+    char *at = word;
+    for (number++; number > 1; number /= 2)
+        *at++ = (char)('a' + number % 2);
+    *at = '\0';
+    return word;
+}
+
+static void an_event_wakes_exactly_the_watchers_whose_prefix_it_has(void **state)
+{
+    enum { WATCHERS = 20 };
+    unsigned seed = 1;
+    (void)state;
+    for (uint64_t index = 0; index < 500; index++) {
+        struct watcher *watchers[WATCHERS];
+        int wakes[WATCHERS];
+        char prefixes[WATCHERS][8], key[8];
+        for (int i = 0; i < WATCHERS; i++) {
+            watchers[i] = watch(word_of((unsigned)rand_r(&seed) % 31, prefixes[i]), &wakes[i]);
+            expect_read(watchers[i], index, 0, "", index);
+        }
+        put(index + 1, word_of(1 + (unsigned)rand_r(&seed) % 62, key), "");
+        for (int i = 0; i < WATCHERS; i++) {
+            assert_int_equal(wakes[i], strncmp(key, prefixes[i], strlen(prefixes[i])) == 0);
+            watch_hub_leave(hub, watchers[i]);
+        }
+    }
+}
+
+static bool check_deletion(const struct watch_event *event, void *context)
+{
+    int number = (*(int *)context)++;
+    char key[32];
+    assert_int_equal(event->key.size, snprintf(key, sizeof key, "old/%d", number));
+    assert_memory_equal(event->key.data, key, event->key.size);
+    assert_int_equal(event->has_more, number % 2048 != 2047);
+    return true;
+}
+
+static void the_deletions_of_a_command_take_one_place(void **state)
+{
+    int wakes, count = 0;
+    char key[32];
+    struct watcher *watcher = watch("old/", &wakes);
+    (void)state;
+    for (unsigned i = 0; i < 2 * HIVE_WATCH_EVENTS; i++) {
+        snprintf(key, sizeof key, "old/%u", i);
+        watch_hub_publish(
+            hub, &(struct watch_event){.type = WATCH_DELETE, .index = 1 + i / 2048, .key = bytes(key)});
+    }
+    for (uint64_t seen = 0; seen < watch_hub_index(hub);)
+        assert_int_equal(watch_hub_read(hub, watcher, seen, check_deletion, &count, &seen), 0);
+    assert_int_equal(count, 2 * HIVE_WATCH_EVENTS);
+    watch_hub_leave(hub, watcher);
 }
 
 /* A watcher that reads only after it was woken, and sometimes does not take an event. */
@@ -425,6 +482,8 @@ int main(void)
         TEST(a_watcher_is_woken_once_and_only_for_its_prefix),
         TEST(a_watcher_that_is_ahead_is_woken_when_its_index_is_reached),
         TEST(a_watcher_without_events_keeps_its_position),
+        TEST(an_event_wakes_exactly_the_watchers_whose_prefix_it_has),
+        TEST(the_deletions_of_a_command_take_one_place),
         TEST(slow_watchers_get_all_events),
         TEST(the_number_of_watchers_is_limited),
     };
