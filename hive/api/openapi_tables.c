@@ -149,6 +149,8 @@ const struct api_document api_documents[] = {
     {"KeyEntry", .fields = KEY "value? text, value_encoding? Encoding, index int, changes int, lease? int, "
                                "version int, key_base64? text, value_base64? text"},
     {"KeyPage", .fields = "entries [KeyEntry], next text|null, next_base64? text"},
+    {"KeysDeleted", .fields = "count int, index int, spared [SparedLock], next text|null, next_base64? text"},
+    {"SparedLock", .fields = "key text, key_encoding? Encoding"},
     {"KeyPut",
      .fields = KEY
      "value text, value_encoding? Encoding, index int, created flag, key_base64? text, value_base64? text"},
@@ -242,6 +244,8 @@ const struct api_meaning api_meanings[] = {
     {"deleting", "Its drone has not confirmed the deletion yet"},
     {"directory", "Its name in the folder service-data of its drone"},
     {"delay_ms", "How much later messages arrive"},
+    {"KeysDeleted.count", "The number of keys that this request has deleted"},
+    {"KeysDeleted.spared", "Locks that are held, and were therefore not deleted"},
     {"deleted", "There was such a key"},
     {"detail", "One sentence for people"},
     {"data_bytes", "The size of all keys and values, as --max-store-bytes counts it"},
@@ -447,6 +451,7 @@ const struct api_meaning api_watch_events[] = {
 
 const struct api_parameter api_parameters[] = {
     {"prefix", "query", "text", "Only keys that start with this text"},
+    {"all", "query", "int", "1: all keys, instead of a prefix"},
     {"limit", "query", "int",
      "The most entries of one page: 1 to 1000 (default). Large ones make it shorter"},
     {"after", "query", "text",
@@ -604,6 +609,8 @@ const struct api_operation api_operations[] = {
 
     {OPERATION(list_keys), .parameters = "prefix values " PAGE, .answer = "KeyPage",
      .problems = READ_PROBLEMS},
+    {OPERATION(delete_keys), .parameters = "prefix all after " WRITE, .answer = "KeysDeleted",
+     .problems = "409 " WRITE_PROBLEMS},
     {OPERATION(put_key), .parameters = "ttl_s lease If-Match If-None-Match " WRITE,
      .body = "application/octet-stream", .good = "200 201", .answer = "KeyChanged",
      .problems = "404 412 414 " WRITE_PROBLEMS},

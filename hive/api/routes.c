@@ -88,6 +88,7 @@ const struct hive_route node_routes[] = {
      "Sets the published ports of this drone"},
 
     {"GET", "/kv", handle_list_keys, HIVE_ACCESS_PUBLIC, 0, "Lists the keys, in pages"},
+    {"DELETE", "/kv", handle_delete_keys, HIVE_ACCESS_PUBLIC, 0, "Removes the keys with a prefix, in pages"},
     {"PUT", "/kv/...", handle_put_key, HIVE_ACCESS_PUBLIC, HIVE_VALUE_BYTES, "Writes a key"},
     {"GET", "/kv/...", handle_get_key, HIVE_ACCESS_PUBLIC, 0, "Reads a key"},
     {"DELETE", "/kv/...", handle_delete_key, HIVE_ACCESS_PUBLIC, 0, "Removes a key"},

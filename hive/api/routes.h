@@ -58,6 +58,7 @@ void handle_do_task(struct hive_request *request, void *context);
 void handle_put_key(struct hive_request *request, void *context);
 void handle_get_key(struct hive_request *request, void *context);
 void handle_delete_key(struct hive_request *request, void *context);
+void handle_delete_keys(struct hive_request *request, void *context);
 void handle_list_keys(struct hive_request *request, void *context);
 
 void handle_txn(struct hive_request *request, void *context);

@@ -148,6 +148,7 @@ static const char *const command_words[FSM_COMMAND_TYPES] = {
     [FSM_SCHEDULE_CREATE] = "schedule ",
     [FSM_SCHEDULE_CHANGE] = "update ",
     [FSM_SCHEDULE_STEP] = "step of ",
+    [FSM_KV_DELETE_PREFIX] = "delete all ",
 };
 
 /* Never more than a few words: programs can have secrets. */

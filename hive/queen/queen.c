@@ -699,6 +699,13 @@ static void publish_step(const struct fsm_txn_step *step, void *context)
         publish_change(publication->queen, publication->index, &step->command, step->index == 0);
 }
 
+static void publish_deletions(struct queen *queen, uint64_t index, struct fsm_bytes keys)
+{
+    struct watch_event event = {.type = WATCH_DELETE, .index = index};
+    while (fsm_keys_next(&keys, &event.key))
+        watch_hub_publish(queen->watch_hub, &event);
+}
+
 static void observe_command(struct queen *queen, const struct fsm_command *command,
                             const struct fsm_result *result)
 {
@@ -722,6 +729,8 @@ static void applied(void *context, const struct raft_entry *entry, const struct 
         observe_command(queen, command, result);
     else if (result->status == FSM_OK && result->type == FSM_TXN)
         fsm_txn_each(command, result, publish_step, &(struct publication){queen, entry->index});
+    else if (result->type == FSM_KV_DELETE_PREFIX)
+        publish_deletions(queen, entry->index, result->deleted_keys);
     else if (result->status == FSM_OK)
         publish_change(queen, entry->index, command, result->created);
 }

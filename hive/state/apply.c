@@ -48,6 +48,7 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_SCHEDULE_CREATE] = tasks_submit,
     [FSM_SCHEDULE_CHANGE] = tasks_change_schedule,
     [FSM_SCHEDULE_STEP] = tasks_step_schedule,
+    [FSM_KV_DELETE_PREFIX] = kv_delete_prefix,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {
@@ -80,6 +81,7 @@ void fsm_destroy(struct fsm *fsm)
     leases_destroy(fsm->leases);
     data_destroy(fsm->data);
     hive_buffer_finish(&fsm->txn_details);
+    hive_buffer_finish(&fsm->deleted_keys);
     dump_finish(&fsm->dump);
     free(fsm);
 }
@@ -126,7 +128,7 @@ static void count_work(const struct fsm *fsm, struct fsm_command command, struct
             result->steps++;
     if (fsm_changed_key(&command) == FSM_VERB_GET) /* the answer will contain the value */
         fsm_kv_get(fsm, command.key, &read);
-    result->read_bytes = read.value.size + (result->replayed ? result->details.size : fsm->txn_details.size);
+    result->read_bytes += read.value.size + (result->replayed ? result->details.size : fsm->txn_details.size);
 }
 
 void fsm_apply_decoded(struct fsm *fsm, uint64_t index, const struct fsm_command *command,

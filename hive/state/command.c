@@ -48,6 +48,7 @@
  *     SCHEDULE_CREATE name kind restart spec cron zone
  *     SCHEDULE_CHANGE task kind restart spec cron zone
  *     SCHEDULE_STEP   task step changed_index served_ms
+ *     KV_DELETE_PREFIX key value
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
  *     drone, name, version, store, cron, zone,
@@ -206,6 +207,8 @@ static const struct field fields[][FIELDS_MAX] = {
                            {FIELD(KIND_U32, step), 0, 0},
                            {FIELD(KIND_U64, changed_index), 0, 0},
                            {FIELD(KIND_U64, served_ms), 0, 0}},
+    [FSM_KV_DELETE_PREFIX] = {{FIELD(KIND_BYTES, key), 0, HIVE_KEY_BYTES},
+                              {FIELD(KIND_BYTES, value), 0, HIVE_KEY_BYTES}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)
@@ -365,7 +368,8 @@ unsigned fsm_command_format(const void *data, size_t bytes)
 
 bool fsm_is_for_scheduler(enum fsm_command_type type)
 {
-    return (type >= FSM_DRONE_REGISTER && type <= FSM_TASK_RESTART) || type >= FSM_SERVICE_STEP;
+    return (type >= FSM_DRONE_REGISTER && type <= FSM_TASK_RESTART) ||
+           (type >= FSM_SERVICE_STEP && type <= FSM_SCHEDULE_STEP);
 }
 
 uint64_t fsm_command_fingerprint(const void *data, size_t bytes)

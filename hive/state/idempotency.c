@@ -9,6 +9,7 @@
 #include <bsd/sys/queue.h>
 
 #include "hive/memory.h"
+#include "internal/blocks.h"
 #include "state/command.h"
 #include "state/tables.h"
 
@@ -46,6 +47,7 @@ struct sessions {
     struct key_tree by_key;
     /* Rising: log indexes do. */
     struct result_list by_index;
+    struct blocks memory;
     size_t count;
     /* Of all details. */
     size_t bytes;
@@ -75,7 +77,7 @@ static void row_remove(struct sessions *sessions, struct result_row *row)
     TAILQ_REMOVE(&sessions->by_index, row, link);
     sessions->count--;
     sessions->bytes -= row->details.size;
-    free(row);
+    blocks_free(row);
 }
 
 void results_destroy(struct sessions *sessions)
@@ -83,7 +85,8 @@ void results_destroy(struct sessions *sessions)
     struct result_row *row, *next;
 
     TAILQ_FOREACH_SAFE(row, &sessions->by_index, link, next)
-        free(row);
+        blocks_free(row);
+    blocks_finish(&sessions->memory);
     free(sessions);
 }
 
@@ -97,7 +100,7 @@ static struct result_row *row_find(struct sessions *sessions, struct fsm_bytes k
 static struct result_row *row_add(struct sessions *sessions, uint64_t index, struct fsm_bytes key,
                                   struct fsm_bytes details)
 {
-    struct result_row *row = hive_malloc(sizeof *row + key.size + details.size);
+    struct result_row *row = blocks_allocate(&sessions->memory, sizeof *row + key.size + details.size);
     *row = (struct result_row){.index = index};
     char *bytes = (char *)(row + 1);
     memcpy(bytes, key.data, key.size);
@@ -106,7 +109,7 @@ static struct result_row *row_add(struct sessions *sessions, uint64_t index, str
         memcpy(bytes + key.size, details.data, details.size);
     row->details = (struct fsm_bytes){bytes + key.size, details.size};
     if (RB_INSERT(key_tree, &sessions->by_key, row)) {
-        free(row);
+        blocks_free(row);
         return NULL;
     }
     sessions->bytes += details.size;
@@ -169,10 +172,15 @@ static size_t most_results(const struct fsm *fsm)
     return fsm->format >= 3 ? HIVE_SESSIONS_MOST : HIVE_SESSIONS;
 }
 
+static bool has_details(enum fsm_command_type type)
+{
+    return type == FSM_TXN || type == FSM_KV_DELETE_PREFIX;
+}
+
 /* True if there is no place for another result, and the oldest must stay. */
 static bool is_full(const struct fsm *fsm, enum fsm_command_type type)
 {
-    return (type == FSM_TXN && fsm->sessions->bytes > HIVE_SESSIONS_BYTES) ||
+    return (has_details(type) && fsm->sessions->bytes > HIVE_SESSIONS_BYTES) ||
            (fsm->sessions->count >= most_results(fsm) &&
             age_ms(fsm, TAILQ_FIRST(&fsm->sessions->by_index)) < HIVE_SESSION_FLOOR_MS);
 }
@@ -255,7 +263,7 @@ bool fsm_sessions_are_crowded(const struct fsm *fsm, const struct fsm_command *c
     int64_t now_ms = fsm_time_after(fsm, stamp_ms);
     bool are_many =
         fsm->sessions->count >= most_results(fsm) / 2 && now_ms - oldest->time_ms < HIVE_SESSION_FLOOR_MS;
-    bool lacks_room = command->type == FSM_TXN && are_large(fsm);
+    bool lacks_room = has_details(command->type) && are_large(fsm);
     /* Only commands let time pass and remove results, so one is accepted after a pause. */
     bool is_idle = now_ms - fsm->time_ms >= HIVE_SESSION_STEP_MS;
     return (are_many || lacks_room) && !is_idle && !fsm_has_session(fsm, command->idempotency_key);

@@ -1,15 +1,28 @@
 /* The key-value table: keys in byte order, each with the log indexes of its creation and last change, which
  * clients use for compare-and-set. */
+#include <assert.h>
+
 #include "hive/memory.h"
 #include "state/tables.h"
 
+/* What only keys with a lease need. */
+struct kv_lease {
+    uint64_t id;
+    struct lease_key place;
+};
+
+/* One allocation for each key: there can be millions. */
 struct kv_row {
     RB_ENTRY(kv_row) link;
     /* See struct dump. */
     uint64_t dump;
-    struct lease_key lease;
-    /* Key and value are owned. */
-    struct fsm_kv entry;
+    uint64_t created_index, modified_index, version;
+    /* Owned; NULL: none. */
+    struct kv_lease *lease;
+    uint32_t value_bytes;
+    uint16_t key_bytes;
+    /* The key and the value, each with a NUL after it. */
+    char bytes[];
 };
 
 RB_HEAD(kv_tree, kv_row);
@@ -23,9 +36,34 @@ struct kv {
     struct kv_row *dump_next;
 };
 
+static struct fsm_bytes key_of(const struct kv_row *row)
+{
+    return (struct fsm_bytes){row->bytes, row->key_bytes};
+}
+
+static struct fsm_bytes value_of(const struct kv_row *row)
+{
+    return (struct fsm_bytes){row->bytes + row->key_bytes + 1, row->value_bytes};
+}
+
+static uint64_t lease_of(const struct kv_row *row)
+{
+    return row->lease ? row->lease->id : 0;
+}
+
+static struct fsm_kv entry_of(const struct kv_row *row)
+{
+    return (struct fsm_kv){.key = key_of(row),
+                           .value = value_of(row),
+                           .created_index = row->created_index,
+                           .modified_index = row->modified_index,
+                           .lease = lease_of(row),
+                           .version = row->version};
+}
+
 static int row_compare(const struct kv_row *a, const struct kv_row *b)
 {
-    return fsm_bytes_compare(a->entry.key, b->entry.key);
+    return fsm_bytes_compare(key_of(a), key_of(b));
 }
 
 TABLE_TREE(kv_tree, kv_row, link, row_compare)
@@ -41,12 +79,53 @@ uint64_t fsm_kv_size(struct fsm_bytes key, struct fsm_bytes value)
     return bytes > HIVE_KEY_LEAST_BYTES ? bytes : HIVE_KEY_LEAST_BYTES;
 }
 
-static void row_destroy(struct kv_row *row)
+static void copy_bytes(char *to, struct fsm_bytes from)
 {
-    leases_leave(&row->lease);
-    free((void *)row->entry.key.data);
-    free((void *)row->entry.value.data);
-    free(row);
+    if (from.size)
+        memcpy(to, from.data, from.size);
+    to[from.size] = '\0';
+}
+
+/* Sets all but the key. The caller joins the lease. */
+static void row_set(struct kv_row *row, const struct fsm_kv *entry)
+{
+    assert(!row->lease && row->value_bytes == entry->value.size);
+    row->created_index = entry->created_index;
+    row->modified_index = entry->modified_index;
+    row->version = entry->version;
+    copy_bytes(row->bytes + row->key_bytes + 1, entry->value);
+    if (entry->lease) {
+        row->lease = hive_malloc(sizeof *row->lease);
+        *row->lease = (struct kv_lease){.id = entry->lease, .place.key = key_of(row)};
+    }
+}
+
+/* NULL if the key exists. */
+static struct kv_row *row_add(struct fsm *fsm, const struct fsm_kv *entry)
+{
+    struct kv_row *row =
+        hive_malloc(offsetof(struct kv_row, bytes) + entry->key.size + entry->value.size + 2);
+    row->dump = fsm->dump.number;
+    row->lease = NULL;
+    row->key_bytes = (uint16_t)entry->key.size;
+    row->value_bytes = (uint32_t)entry->value.size;
+    copy_bytes(row->bytes, entry->key);
+    if (RB_INSERT(kv_tree, &fsm->kv->rows, row)) {
+        free(row);
+        return NULL;
+    }
+    row_set(row, entry);
+    fsm->kv->count++;
+    fsm->kv->bytes += fsm_kv_size(entry->key, entry->value);
+    return row;
+}
+
+static void row_drop_lease(struct kv_row *row)
+{
+    if (row->lease)
+        leases_leave(&row->lease->place);
+    free(row->lease);
+    row->lease = NULL;
 }
 
 static void row_remove(struct kv *kv, struct kv_row *row)
@@ -55,8 +134,9 @@ static void row_remove(struct kv *kv, struct kv_row *row)
         kv->dump_next = RB_NEXT(kv_tree, , row);
     RB_REMOVE(kv_tree, &kv->rows, row);
     kv->count--;
-    kv->bytes -= fsm_kv_size(row->entry.key, row->entry.value);
-    row_destroy(row);
+    kv->bytes -= fsm_kv_size(key_of(row), value_of(row));
+    row_drop_lease(row);
+    free(row);
 }
 
 void kv_destroy(struct kv *kv)
@@ -68,21 +148,37 @@ void kv_destroy(struct kv *kv)
     free(kv);
 }
 
+/* The first row whose key is not less than `key`. */
+static struct kv_row *row_seek(struct kv *kv, struct fsm_bytes key)
+{
+    struct kv_row *greater = NULL;
+    for (struct kv_row *row = RB_ROOT(&kv->rows); row;) {
+        int order = fsm_bytes_compare(key, key_of(row));
+        if (order == 0)
+            return row;
+        if (order < 0)
+            greater = row;
+        row = order < 0 ? RB_LEFT(row, link) : RB_RIGHT(row, link);
+    }
+    return greater;
+}
+
 static struct kv_row *row_find(struct kv *kv, struct fsm_bytes key)
 {
-    return RB_FIND(kv_tree, &kv->rows, &(struct kv_row){.entry.key = key});
+    struct kv_row *row = row_seek(kv, key);
+    return row && fsm_bytes_compare(key, key_of(row)) == 0 ? row : NULL;
 }
 
 static void row_encode(const struct kv_row *row, unsigned format, struct hive_buffer *out)
 {
     size_t at = dump_row_begin(out, &kv_table);
-    bytes_put_number(out, row->entry.created_index, 8);
-    bytes_put_number(out, row->entry.modified_index, 8);
-    bytes_put_number(out, row->entry.version, 8);
-    bytes_put_string(out, row->entry.key);
-    bytes_put_string(out, row->entry.value);
+    bytes_put_number(out, row->created_index, 8);
+    bytes_put_number(out, row->modified_index, 8);
+    bytes_put_number(out, row->version, 8);
+    bytes_put_string(out, key_of(row));
+    bytes_put_string(out, value_of(row));
     if (format >= 2)
-        bytes_put_number(out, row->entry.lease, 8);
+        bytes_put_number(out, lease_of(row), 8);
     dump_row_end(out, at);
 }
 
@@ -97,13 +193,13 @@ static bool condition_holds(const struct fsm_command *command, const struct kv_r
 {
     switch (command->condition) {
     case FSM_IF_INDEX:
-        return row && row->entry.modified_index == command->condition_index;
+        return row && row->modified_index == command->condition_index;
     case FSM_IF_ABSENT:
         return !row;
     case FSM_IF_EXISTS:
         return row;
     case FSM_IF_VALUE:
-        return row && fsm_bytes_compare(row->entry.value, command->value) == 0;
+        return row && fsm_bytes_compare(value_of(row), command->value) == 0;
     case FSM_ALWAYS:
         break;
     }
@@ -113,9 +209,9 @@ static bool condition_holds(const struct fsm_command *command, const struct kv_r
 /* Called before a value is replaced or removed. A lease that was made with it has the same index. */
 static void leave_lease(struct fsm *fsm, struct kv_row *row)
 {
-    if (row->entry.lease && row->entry.lease == row->entry.modified_index)
-        leases_abandon(fsm, row->entry.lease);
-    leases_leave(&row->lease);
+    if (lease_of(row) && lease_of(row) == row->modified_index)
+        leases_abandon(fsm, lease_of(row));
+    row_drop_lease(row);
 }
 
 /* The row of the command's key, or NULL if there is none. If a condition does not hold, the result is
@@ -125,7 +221,7 @@ static struct kv_row *row_check(struct kv *kv, const struct fsm_command *command
     struct kv_row *row = row_find(kv, command->key);
     if (!condition_holds(command, row)) {
         result->status = FSM_CONFLICT;
-        result->index = row ? row->entry.modified_index : 0;
+        result->index = row ? row->modified_index : 0;
     }
     return row;
 }
@@ -158,26 +254,25 @@ void kv_put(struct fsm *fsm, uint64_t index, const struct fsm_command *command, 
         return;
     result->created = !row;
     result->index = index;
+    struct fsm_kv entry = {
+        .key = command->key, .value = command->value, .modified_index = index, .lease = lease, .version = 1};
     if (!row) {
-        row = hive_calloc(1, sizeof *row);
-        row->dump = fsm->dump.number;
-        fsm_bytes_replace(&row->entry.key, command->key);
-        row->entry.created_index = index;
-        RB_INSERT(kv_tree, &kv->rows, row);
-        kv->count++;
+        entry.created_index = index;
     } else {
         row_save(fsm, row);
-        kv->bytes -= fsm_kv_size(row->entry.key, row->entry.value);
+        leave_lease(fsm, row);
+        entry.created_index = row->created_index;
+        entry.version += row->version;
     }
-    leave_lease(fsm, row);
-    kv->bytes += fsm_kv_size(command->key, command->value);
-    fsm_bytes_replace(&row->entry.value, command->value);
-    row->entry.modified_index = index;
-    row->entry.version++;
-    row->entry.lease = lease;
-    row->lease.key = &row->entry.key;
+    if (row && row->value_bytes == entry.value.size) {
+        row_set(row, &entry);
+    } else {
+        if (row)
+            row_remove(kv, row);
+        row = row_add(fsm, &entry);
+    }
     if (lease)
-        leases_join(fsm, lease, &row->lease);
+        leases_join(fsm, lease, &row->lease->place);
 }
 
 void kv_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
@@ -200,9 +295,9 @@ void kv_expire(struct fsm *fsm, uint64_t index, const struct fsm_command *comman
 {
     struct kv_row *row = row_find(fsm->kv, command->key);
 
-    if (!row || row->entry.lease != command->lease) {
+    if (!row || lease_of(row) != command->lease) {
         result->status = FSM_NOT_FOUND;
-    } else if (!leases_has_ended(fsm, &row->lease)) {
+    } else if (!row->lease || !leases_has_ended(fsm, &row->lease->place)) {
         result->status = FSM_CONFLICT; /* it was renewed */
     } else {
         result->index = index;
@@ -216,14 +311,14 @@ void kv_look(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
 {
     struct kv_row *row = row_check(fsm->kv, command, result);
     (void)index;
-    result->index = row ? row->entry.modified_index : 0;
+    result->index = row ? row->modified_index : 0;
 }
 
 bool fsm_kv_get(const struct fsm *fsm, struct fsm_bytes key, struct fsm_kv *entry)
 {
     struct kv_row *row = row_find(fsm->kv, key);
     if (row)
-        *entry = row->entry;
+        *entry = entry_of(row);
     return row;
 }
 
@@ -238,12 +333,15 @@ void fsm_kv_each(const struct fsm *fsm, struct fsm_bytes prefix, struct fsm_byte
     /* All keys with the prefix are adjacent, and the first is not less than the prefix. No key is empty, so
      * an empty `after` skips none. */
     struct fsm_bytes from = fsm_bytes_compare(after, prefix) > 0 ? after : prefix;
-    struct kv_row *row = RB_NFIND(kv_tree, &fsm->kv->rows, &(struct kv_row){.entry.key = from});
+    struct kv_row *row = row_seek(fsm->kv, from);
 
-    if (row && fsm_bytes_compare(row->entry.key, after) == 0)
+    if (row && fsm_bytes_compare(key_of(row), after) == 0)
         row = RB_NEXT(kv_tree, , row);
-    while (row && starts_with(row->entry.key, prefix) && visit(&row->entry, context))
-        row = RB_NEXT(kv_tree, , row);
+    for (; row && starts_with(key_of(row), prefix); row = RB_NEXT(kv_tree, , row)) {
+        struct fsm_kv entry = entry_of(row);
+        if (!visit(&entry, context))
+            break;
+    }
 }
 
 size_t fsm_kv_count(const struct fsm *fsm)
@@ -288,18 +386,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     /* Each write had its own index. (0 is out of range, too: 0 - 1 is the greatest number.) */
     if (entry.version - 1 > entry.modified_index - entry.created_index)
         return "its version is out of range";
-
-    struct kv_row *row = hive_calloc(1, sizeof *row);
-    row->entry = entry;
-    row->entry.key.data = hive_memdup(entry.key.data, entry.key.size);
-    row->entry.value.data = hive_memdup(entry.value.data, entry.value.size);
-    if (RB_INSERT(kv_tree, &fsm->kv->rows, row)) {
-        row_destroy(row);
-        return "it appears twice";
-    }
-    fsm->kv->count++;
-    fsm->kv->bytes += fsm_kv_size(entry.key, entry.value);
-    return NULL;
+    return row_add(fsm, &entry) ? NULL : "it appears twice";
 }
 
 static const char *load_end(struct fsm *fsm)
@@ -307,8 +394,7 @@ static const char *load_end(struct fsm *fsm)
     struct kv_row *row;
 
     RB_FOREACH(row, kv_tree, &fsm->kv->rows) {
-        row->lease.key = &row->entry.key;
-        if (row->entry.lease && !leases_join(fsm, row->entry.lease, &row->lease))
+        if (row->lease && !leases_join(fsm, row->lease->id, &row->lease->place))
             return "one goes with a lease that does not exist";
     }
     return NULL;

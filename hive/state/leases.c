@@ -300,7 +300,7 @@ void fsm_lease_each_ended(const struct fsm *fsm, int64_t stamp_ms, uint64_t term
             if (row->key_count == 0 && has_ended(fsm, row) && !visit(row->id, NULL, context))
                 return;
             LIST_FOREACH(key, &row->keys, link)
-                if (!visit(row->id, key->key, context))
+                if (!visit(row->id, &key->key, context))
                     return;
         }
     }

@@ -75,6 +75,7 @@ enum fsm_command_type {
     FSM_SCHEDULE_CREATE = 35,  /* like FSM_TASK_CREATE, for a program that runs at set times */
     FSM_SCHEDULE_CHANGE = 36,  /* changes its times and what its next runs do */
     FSM_SCHEDULE_STEP = 37,    /* records due times as served; with FSM_STEP_START, by a new run */
+    FSM_KV_DELETE_PREFIX = 38, /* deletes a page of the keys that start with `key` and follow `value` */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 
@@ -264,16 +265,22 @@ struct fsm_result {
     uint64_t task;
     /* TASK_ASSIGN: number of this assignment, from 1; TASK_RELEASE: how many tasks were released; TXN: the
      * first comparison that did not hold, from 1, or 0: all did; TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK:
-     * the service's revision, from format 4 on. */
+     * the service's revision, from format 4 on; KV_DELETE_PREFIX: how many keys were deleted. */
     uint32_t attempt;
-    /* TXN: for fsm_txn_each. Valid until the next fsm_apply. */
+    /* TXN: for fsm_txn_each. KV_DELETE_PREFIX, for fsm_keys_next: the locks that were spared, then the key
+     * after which the next page begins (empty: there is none). Valid until the next fsm_apply. */
     struct fsm_bytes details;
+    /* KV_DELETE_PREFIX, unless it is replayed: for fsm_keys_next. Valid as long. */
+    struct fsm_bytes deleted_keys;
     /* A command with this idempotency key was applied before; this is its result. */
     bool replayed;
     /* The work in addition to the size of the command: the size of the values that were read or are in the
      * answer, and for TXN the number of commands in its lists. */
     size_t read_bytes, steps;
 };
+
+/* Removes the first key from a list in a result. Returns false at its end. */
+bool fsm_keys_next(struct fsm_bytes *keys, struct fsm_bytes *key);
 
 /* Applies the command of log entry `index`. Indexes must rise. */
 void fsm_apply(struct fsm *fsm, uint64_t index, const void *command, size_t bytes, struct fsm_result *result);

@@ -73,8 +73,8 @@ struct fsm {
     /* The clock of leases, and the term of the last command that moved it; see leases.c. */
     int64_t lease_time_ms;
     uint64_t lease_term;
-    /* The results of the last transaction's steps; see txn.c. */
-    struct hive_buffer txn_details;
+    /* What the last struct fsm_result points to; see txn.c and kv_prefix.c. */
+    struct hive_buffer txn_details, deleted_keys;
     struct dump dump;
 };
 
@@ -131,7 +131,7 @@ void data_destroy(struct data *table);
 /* Each applies one command, of log entry `index`. `*result` is FSM_OK at first. */
 typedef void fsm_apply_function(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                                 struct fsm_result *result);
-fsm_apply_function kv_put, kv_delete, kv_expire, kv_look;
+fsm_apply_function kv_put, kv_delete, kv_delete_prefix, kv_expire, kv_look;
 fsm_apply_function txn_apply;
 fsm_apply_function drones_register, drones_remove, drones_drain;
 fsm_apply_function tasks_submit, tasks_assign, tasks_update, tasks_release, tasks_stop, tasks_spawn,
@@ -146,7 +146,7 @@ struct lease_key {
     LIST_ENTRY(lease_key) link;
     /* NULL: it has none. */
     struct lease_row *lease;
-    const struct fsm_bytes *key;
+    struct fsm_bytes key;
 };
 
 /* False: there are too many leases. */

@@ -135,6 +135,10 @@ static struct fsm_command random_command(enum fsm_command_type type)
         c.drone = random_text(1, HIVE_ADDRESS_BYTES - 1);
         c.store = random_text(1, 16);
         break;
+    case FSM_KV_DELETE_PREFIX:
+        c.key = random_text(0, HIVE_KEY_BYTES);
+        c.value = random_text(0, HIVE_KEY_BYTES);
+        break;
     case FSM_DATA_DELETE:
     case FSM_DATA_DELETED:
     case FSM_DATA_ABANDON:

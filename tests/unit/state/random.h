@@ -115,7 +115,7 @@ static inline void stream_next(struct stream *stream, uint64_t index)
         command.state = FSM_TASK_PENDING;
     if (command.type == FSM_DRONE_REMOVE && stream_below(stream, 64)) /* few, so that tasks can run */
         command.type = FSM_TASK_UPDATE;
-    if (command.type >= FSM_SERVICE_STEP) {
+    if (command.type >= FSM_SERVICE_STEP && fsm_is_for_scheduler(command.type)) {
         command.step = stream_below(stream, 2) ? FSM_STEP_START : (uint32_t)stream_below(stream, 8);
         command.instance = stream->tasks[stream_below(stream, STREAM_TASKS)];
         command.revision = command.type == FSM_SERVICE_STEP;
