@@ -7,6 +7,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "cli/progress.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
@@ -66,6 +67,7 @@ enum hive_exit cli_fail(enum hive_exit exit_status, const char *format, ...)
     hive_buffer_vformat(&message, format, arguments);
     va_end(arguments);
     hive_terminal_escape(&line, message.data, message.size);
+    cli_progress_clear();
     fflush(stdout);
     fprintf(stderr, "hive: %s\n", line.data);
     if (exit_status != HIVE_EXIT_OK)
@@ -105,6 +107,7 @@ void cli_nothing_changed(void)
 int cli_run_verb(const struct hive_command *verb, int argc, char **argv)
 {
     int exit_status = verb->run(verb, argc, argv);
+    cli_progress_clear();
     if (is_usage_error && exit_status == HIVE_EXIT_USAGE) /* as the parser of the options does */
         fprintf(stderr, "Try 'hive %s --help'.\n", verb->name);
     if (hive_options_want_json() && problem && exit_status) {
@@ -222,23 +225,33 @@ static int64_t request_ms(const struct cli *cli)
     return left_ms > LAST_REQUEST_MS ? left_ms : LAST_REQUEST_MS;
 }
 
+static enum hive_exit call_once(const struct cli *cli, const struct hive_call *call,
+                                struct hive_answer *answer, struct hive_error *error)
+{
+    static const atomic_bool is_stopping = false;
+    return cli->client ? hive_call_on(cli->client, &is_stopping, &cli->target, call, answer, error)
+                       : hive_call(&cli->target, call, answer, error);
+}
+
 enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hive_answer *answer)
 {
     struct hive_error error = {{0}};
     call.key = cli->key;
     call.timeout_ms = request_ms(cli);
-    enum hive_exit exit_status = hive_call(&cli->target, &call, answer, &error);
+    enum hive_exit exit_status = call_once(cli, &call, answer, &error);
     for (bool is_told = false; exit_status == HIVE_EXIT_UNAVAILABLE && cli->is_patient; is_told = true) {
         if (!is_told)
             cli_fail(HIVE_EXIT_OK, "%s; waiting until there is one",
                      has_changed ? "the request was accepted, but no leader answers now" : error.message);
         hive_answer_finish(answer);
         cli_pause(cli_longer_pause(0));
-        exit_status = hive_call(&cli->target, &call, answer, &error);
+        exit_status = call_once(cli, &call, answer, &error);
     }
     if (exit_status == HIVE_EXIT_OK && !call.is_idempotent)
         has_changed = true;
     if (cli->harmless_problem && strcmp(answer->problem.type, cli->harmless_problem) == 0)
+        return HIVE_EXIT_OK;
+    if (cli->has_fallback && (answer->status == 405 || strcmp(answer->problem.type, "too-old") == 0))
         return HIVE_EXIT_OK;
     if (exit_status == HIVE_EXIT_UNAVAILABLE && cli->reports_outage)
         return exit_status;
@@ -264,14 +277,21 @@ static cJSON *parse_answer(const struct hive_answer *answer)
     return json;
 }
 
+static cJSON *call_json(const struct cli *cli, struct hive_call call, struct hive_answer *answer,
+                        enum hive_exit *exit_status)
+{
+    cJSON *json = NULL;
+    *exit_status = cli_call(cli, call, answer);
+    if (*exit_status == HIVE_EXIT_OK && !(json = parse_answer(answer)))
+        *exit_status = call.is_idempotent ? HIVE_EXIT_FAILED : HIVE_EXIT_UNKNOWN;
+    return json;
+}
+
 cJSON *cli_call_json(const struct cli *cli, struct hive_call call, int *http_status,
                      enum hive_exit *exit_status)
 {
     struct hive_answer answer;
-    cJSON *json = NULL;
-    *exit_status = cli_call(cli, call, &answer);
-    if (*exit_status == HIVE_EXIT_OK && !(json = parse_answer(&answer)))
-        *exit_status = call.is_idempotent ? HIVE_EXIT_FAILED : HIVE_EXIT_UNKNOWN;
+    cJSON *json = call_json(cli, call, &answer, exit_status);
     if (http_status)
         *http_status = answer.status;
     hive_answer_finish(&answer);
@@ -400,16 +420,28 @@ void cli_get_health(const char *address, int64_t timeout_ms, struct hive_health 
     free(url);
 }
 
-enum hive_exit cli_each_page(const struct cli *cli, const char *first, cli_take_page *take, void *context)
+enum hive_exit cli_call_pages(const struct cli *cli, struct hive_call call, cli_take_page *take,
+                              void *context)
 {
+    const char *first = call.path;
+    struct cli connected = *cli;
+    connected.client = hive_http_client_create();
+    connected.target.addresses =
+        (void *)hive_memdup(cli->target.addresses, cli->target.count * sizeof *cli->target.addresses);
     struct hive_buffer path = {0};
     enum hive_exit exit_status = HIVE_EXIT_OK;
     hive_buffer_append_text(&path, first);
     for (bool is_last = false; !is_last && exit_status == HIVE_EXIT_OK;) {
         const char *next = "";
-        cJSON *page = cli_get_json(cli, path.data, &exit_status);
+        call.path = path.data;
+        struct hive_answer answer;
+        cJSON *page = call_json(&connected, call, &answer, &exit_status);
+        if (page)
+            hive_target_prefer(&connected.target, answer.from);
+        hive_answer_finish(&answer);
         if (!page)
             break;
+        call.is_for_leader = !strstr(first, "consistency=stale"); /* a follower would forward each page */
         is_last = hive_json_string(page, "next", &next, NULL) != 0;
         hive_buffer_clear(&path);
         hive_buffer_format(&path, "%s&after=", first);
@@ -417,18 +449,31 @@ enum hive_exit cli_each_page(const struct cli *cli, const char *first, cli_take_
         exit_status = take(page, context);
         cJSON_Delete(page);
     }
+    cli_progress_clear();
+    hive_http_client_destroy(connected.client);
+    hive_target_finish(&connected.target);
     hive_buffer_finish(&path);
     return exit_status;
+}
+
+enum hive_exit cli_each_page(const struct cli *cli, const char *first, cli_take_page *take, void *context)
+{
+    return cli_call_pages(cli, (struct hive_call){.method = "GET", .path = first, .is_idempotent = true},
+                          take, context);
 }
 
 struct list {
     cJSON *json, *entries;
     const char *array;
+    const struct cli *cli;
+    int pages;
 };
 
 static enum hive_exit add_page(cJSON *page, void *context)
 {
-    const struct list *list = context;
+    struct list *list = context;
+    if (++list->pages > 1)
+        cli_progress(list->cli, "%d pages read", list->pages);
     cJSON *entries = cJSON_GetObjectItemCaseSensitive(page, list->array),
           *now_ms = cJSON_DetachItemFromObjectCaseSensitive(page, "now_ms");
     while (entries && entries->child)
@@ -442,7 +487,8 @@ static enum hive_exit add_page(cJSON *page, void *context)
 cJSON *cli_get_pages(const struct cli *cli, const char *first, const char *array, enum hive_exit *exit_status)
 {
     cJSON *json = cJSON_CreateObject();
-    struct list list = {.json = json, .entries = cJSON_AddArrayToObject(json, array), .array = array};
+    struct list list = {
+        .json = json, .entries = cJSON_AddArrayToObject(json, array), .array = array, .cli = cli};
     *exit_status = cli_each_page(cli, first, add_page, &list);
     if (*exit_status == HIVE_EXIT_OK)
         return json;

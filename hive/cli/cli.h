@@ -28,6 +28,10 @@ struct cli {
     const char *wanted_key;
     /* The type of a problem that is no error for this verb, or NULL. */
     const char *harmless_problem;
+    /* It is no error either if the queens are too old for the request. */
+    bool has_fallback;
+    /* Keeps connections between calls; NULL: each call has its own. */
+    struct hive_http_client *client;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */
     bool is_patient;
     /* The verb reports HIVE_EXIT_UNAVAILABLE itself: the usual message can say that nothing was changed. */
@@ -132,6 +136,9 @@ void cli_get_health(const char *address, int64_t timeout_ms, struct hive_health 
  * returns an error. `first` is the path of the first page, with a query ("/tasks?limit=9"). */
 typedef enum hive_exit cli_take_page(cJSON *page, void *context);
 enum hive_exit cli_each_page(const struct cli *cli, const char *first, cli_take_page *take, void *context);
+/* The same with any call, whose path is that of the first page. */
+enum hive_exit cli_call_pages(const struct cli *cli, struct hive_call call, cli_take_page *take,
+                              void *context);
 
 /* The whole list, as {ARRAY: […]}. */
 cJSON *cli_get_pages(const struct cli *cli, const char *first, const char *array,

@@ -1,11 +1,13 @@
 /* hive get, put and del: the key-value store. */
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/cli.h"
-#include "cli/lock_queue.h"
+#include "cli/progress.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "internal/lock_keys.h"
 
 /* ---- get ---- */
 
@@ -13,6 +15,8 @@ struct get {
     struct cli cli;
     const char *prefix; /* of the keys to list, or NULL */
     bool stale, keys_only;
+    struct cli_table table;
+    size_t listed;
 };
 
 const struct hive_option cli_get_options[] = {
@@ -104,15 +108,9 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     return result;
 }
 
-static enum hive_exit print_entries(cJSON *page, void *table)
+static enum hive_exit print_names(const cJSON *entries)
 {
-    return cli_print_more("keys", table, page, cJSON_GetObjectItemCaseSensitive(page, "entries"), add_row);
-}
-
-static enum hive_exit print_names(cJSON *page, void *context)
-{
-    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(page, "entries");
-    (void)context;
+    const cJSON *entry;
     cJSON_ArrayForEach(entry, entries) {
         struct hive_buffer key = {0}, line = {0};
         hive_json_bytes(entry, "key", &key, NULL);
@@ -128,6 +126,19 @@ static enum hive_exit print_names(cJSON *page, void *context)
     return HIVE_EXIT_OK;
 }
 
+static enum hive_exit print_page(cJSON *page, void *context)
+{
+    struct get *get = context;
+    const cJSON *entries = cJSON_GetObjectItemCaseSensitive(page, "entries");
+    struct stat output;
+    get->listed += (size_t)cJSON_GetArraySize(entries);
+    /* The reader of a pipe may write to the same terminal. */
+    if (fstat(STDOUT_FILENO, &output) == 0 && !S_ISFIFO(output.st_mode) && !isatty(STDOUT_FILENO))
+        cli_progress(&get->cli, "%zu listed", get->listed);
+    return get->keys_only ? print_names(entries)
+                          : cli_print_more("keys", &get->table, page, entries, add_row);
+}
+
 /* The first page of the keys that start with `prefix`. `query` has further parameters, each with "&" after
  * it. */
 static char *list_path(const char *query, int limit, const char *prefix)
@@ -137,20 +148,20 @@ static char *list_path(const char *query, int limit, const char *prefix)
     return path;
 }
 
-static enum hive_exit list_keys(const struct get *get)
+static enum hive_exit list_keys(struct get *get)
 {
     enum hive_exit exit_status;
     char query[48];
     snprintf(query, sizeof query, "%s%s", get->stale ? "consistency=stale&" : "",
              get->keys_only ? "values=0&" : "");
     char *path = list_path(query, HIVE_LIST_ENTRIES, get->prefix);
-    struct cli_table table = CLI_TABLE(columns);
+    get->table = (struct cli_table)CLI_TABLE(columns);
     cJSON *json = get->cli.json ? cli_get_pages(&get->cli, path, "entries", &exit_status) : NULL;
     if (json)
         cli_print_json(json);
     else if (!get->cli.json) /* page by page: all keys together may have a gigabyte */
-        exit_status = cli_each_page(&get->cli, path, get->keys_only ? print_names : print_entries, &table);
-    cli_table_finish(&table);
+        exit_status = cli_each_page(&get->cli, path, print_page, get);
+    cli_table_finish(&get->table);
     free(path);
     return exit_status;
 }
@@ -306,9 +317,10 @@ struct del {
     struct cli cli;
     const char *prefix; /* of the keys to remove, or NULL */
     bool all;
-    int64_t if_match; /* 0: whatever it is */
-    int deleted;      /* keys that are removed already, with --prefix or --all */
-    cJSON *spared;    /* the locks that they have left alone */
+    int64_t if_match;    /* 0: whatever it is */
+    int deleted;         /* keys that are removed already, with --prefix or --all */
+    cJSON *spared;       /* the locks that they have left alone */
+    bool is_cluster_old; /* a queen does not have DELETE /kv */
 };
 
 const struct hive_option cli_del_options[] = {
@@ -345,23 +357,43 @@ static enum hive_exit delete_key(struct del *del)
     return exit_status;
 }
 
-/* Without its key, a lock would get a second holder, and without its ticket, a waiter would lose its
- * place. */
+static void report_spared(struct del *del, const cJSON *entry)
+{
+    struct hive_buffer key = {0};
+    cJSON *lock = cJSON_CreateObject();
+    hive_json_bytes(entry, "key", &key, NULL);
+    cli_add_bytes(lock, "key", key.data, key.size);
+    cJSON_AddItemToArray(del->spared, lock);
+    if (!del->cli.json && !del->cli.quiet)
+        cli_fail(HIVE_EXIT_OK, "spared %s, a lock that is held; to break it, delete it by name", key.data);
+    hive_buffer_finish(&key);
+}
+
+static enum hive_exit count_deleted(cJSON *page, void *context)
+{
+    struct del *del = context;
+    const cJSON *lock;
+    int64_t count = 0;
+    del->is_cluster_old = hive_json_int(page, "count", 0, INT32_MAX, &count, NULL) != 0;
+    del->deleted += (int)count;
+    cJSON_ArrayForEach(lock, cJSON_GetObjectItemCaseSensitive(page, "spared")) {
+        report_spared(del, lock);
+    }
+    cli_progress(&del->cli, "%d deleted so far", del->deleted);
+    return HIVE_EXIT_OK;
+}
+
 static bool spare(struct del *del, const cJSON *entry, const struct hive_buffer *key)
 {
     if (!key->size || !cJSON_HasObjectItem(entry, "lease"))
         return false;
     if (!lock_is_key(key->data))
         return lock_is_ticket(key->data);
-    cJSON *lock = cJSON_CreateObject();
-    cli_add_bytes(lock, "key", key->data, key->size);
-    cJSON_AddItemToArray(del->spared, lock);
-    if (!del->cli.json && !del->cli.quiet)
-        cli_fail(HIVE_EXIT_OK, "spared %s, a lock that is held; to break it, delete it by name", key->data);
+    report_spared(del, entry);
     return true;
 }
 
-/* Removes the keys of a page in one step, which is one entry of the log. */
+/* For older clusters: removes the keys of a page of a listing with one transaction. */
 static enum hive_exit delete_page(cJSON *page, void *context)
 {
     struct del *del = context;
@@ -391,6 +423,7 @@ static enum hive_exit delete_page(cJSON *page, void *context)
     cJSON_ArrayForEach(result, cJSON_GetObjectItemCaseSensitive(answer, "results")) {
         del->deleted += cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(result, "deleted"));
     }
+    cli_progress(&del->cli, "%d deleted so far", del->deleted);
     cJSON_Delete(answer);
     free(body);
     return exit_status;
@@ -402,13 +435,27 @@ static enum hive_exit print_deleted(const cJSON *json)
     return HIVE_EXIT_OK;
 }
 
+static enum hive_exit delete_pages(struct del *del)
+{
+    char *path = del->all ? hive_strdup("/kv?all=1") : cli_path("/kv?prefix=", del->prefix, "");
+    struct hive_call call = {.method = "DELETE", .path = path, .is_keyed = true};
+    struct cli cli = del->cli;
+    cli.has_fallback = true;
+    enum hive_exit exit_status = cli_call_pages(&cli, call, count_deleted, del);
+    free(path);
+    if (!del->is_cluster_old)
+        return exit_status;
+    path = list_path("values=0&", HIVE_TXN_STEPS, del->all ? "" : del->prefix);
+    exit_status = cli_each_page(&del->cli, path, delete_page, del);
+    free(path);
+    return exit_status;
+}
+
 static enum hive_exit delete_all(struct del *del)
 {
-    char *path = list_path("values=0&", HIVE_TXN_STEPS, del->all ? "" : del->prefix);
     cJSON *json = cJSON_CreateObject(), *deleted = cJSON_AddNumberToObject(json, "deleted", 0);
     del->spared = cJSON_AddArrayToObject(json, "spared");
-    enum hive_exit exit_status = cli_each_page(&del->cli, path, delete_page, del);
-    free(path);
+    enum hive_exit exit_status = delete_pages(del);
     cJSON_SetNumberHelper(deleted, del->deleted);
     if (exit_status == HIVE_EXIT_OK)
         return cli_print(&del->cli, json, print_deleted);

@@ -9,34 +9,19 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/signature.h"
+#include "internal/lock_keys.h"
 
-#define TICKETS       "hive/waiters/"
 #define DIGITS        20
 #define TICKET_TTL_MS 10000
 
-_Static_assert(sizeof TICKETS + DIGITS + 1 + DIGITS <= LOCK_TICKET_BYTES, "a ticket fits");
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-bool lock_is_key(const char *key)
-{
-    return starts_with(key, "lock/") || starts_with(key, "elect/");
-}
-
-bool lock_is_ticket(const char *key)
-{
-    return starts_with(key, TICKETS);
-}
+_Static_assert(sizeof LOCK_TICKETS + DIGITS + 1 + DIGITS <= LOCK_TICKET_BYTES, "a ticket fits");
 
 void lock_queue_init(struct lock_queue *queue, struct hive_target *target, const char *key, int64_t ttl_ms)
 {
     char digest[HIVE_DIGEST_BYTES];
     hive_digest(key, strlen(key), digest);
     *queue = (struct lock_queue){.target = target, .ttl_ms = ttl_ms < TICKET_TTL_MS ? ttl_ms : TICKET_TTL_MS};
-    queue->prefix_bytes = snprintf(queue->ticket, sizeof queue->ticket, TICKETS "%.*s/", DIGITS, digest);
+    queue->prefix_bytes = snprintf(queue->ticket, sizeof queue->ticket, LOCK_TICKETS "%.*s/", DIGITS, digest);
     hive_random_hex(queue->ticket + queue->prefix_bytes, DIGITS);
 }
 

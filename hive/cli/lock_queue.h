@@ -36,8 +36,4 @@ void lock_queue_stay(struct lock_queue *queue, const char *waiter, int64_t timeo
 /* Deletes the ticket. If that fails, it ends with its lease. */
 void lock_queue_leave(struct lock_queue *queue, int64_t timeout_ms);
 
-/* What a key with a lease is, by its name. */
-bool lock_is_key(const char *key);
-bool lock_is_ticket(const char *key);
-
 #endif

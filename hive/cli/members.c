@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include "cli/cli.h"
+#include "cli/progress.h"
 #include "cli/seek.h"
 #include "hive/address.h"
 #include "hive/clock.h"
@@ -244,10 +245,12 @@ static enum hive_exit init(const struct members *members, const char *name)
     while ((json = cli_call_json(&members->cli, call, NULL, &exit_status))) {
         const char *reason = "";
         if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "formed"))) {
+            cli_progress_clear();
             print_done(members, json, "the cluster is formed");
             break;
         }
         hive_json_string(json, "reason", &reason, NULL);
+        cli_progress(&members->cli, "waiting: %s", reason);
         if (hive_clock_monotonic_ms() >= end_ms)
             exit_status = cli_fail(HIVE_EXIT_PENDING, "the cluster is not formed yet: %s", reason);
         cJSON_Delete(json);

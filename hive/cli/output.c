@@ -17,6 +17,7 @@
 #include "hive/terminal.h"
 
 #define GAP           2    /* columns of space between two cells */
+#define MORE_CELLS    1024 /* by which a table grows */
 #define REASON_INDENT 4    /* of a reason in a line of its own */
 #define STYLE_HEAD    "1"  /* SGR parameters: bold */
 #define STYLE_GOOD    "32" /* green */
@@ -36,7 +37,10 @@ static const struct {
 void cli_print_text(const void *data, size_t bytes)
 {
     struct hive_buffer text = {0};
-    if (isatty(STDOUT_FILENO))
+    static int is_terminal = -1; /* a listing can have millions of lines */
+    if (is_terminal < 0)
+        is_terminal = isatty(STDOUT_FILENO);
+    if (is_terminal)
         hive_terminal_escape_lines(&text, data, bytes);
     else
         hive_buffer_append(&text, data, bytes);
@@ -50,7 +54,8 @@ void cli_table_add_bytes(struct cli_table *table, const void *data, size_t bytes
 {
     struct hive_buffer text = {0};
     hive_terminal_escape(&text, data, bytes);
-    table->cells = hive_realloc(table->cells, table->cell_count + 1, sizeof *table->cells);
+    if (table->cell_count % MORE_CELLS == 0)
+        table->cells = hive_realloc(table->cells, table->cell_count + MORE_CELLS, sizeof *table->cells);
     table->cells[table->cell_count++] = hive_buffer_take(&text);
 }
 
@@ -106,6 +111,8 @@ static size_t next_width(const char **text)
 static size_t columns_of(const char *text)
 {
     size_t columns = 0;
+    for (; *text && (unsigned char)*text < 0x80; text++)
+        columns++;
     while (*text)
         columns += next_width(&text);
     return columns;
@@ -149,11 +156,17 @@ int cli_screen_lines(void)
     return is_screen && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_row : 0;
 }
 
+static void pad(size_t columns, FILE *out)
+{
+    while (columns-- > 0)
+        putc_unlocked(' ', out);
+}
+
 static void print_cell(const char *text, const char *style, size_t bytes, size_t padding, bool is_right,
                        FILE *out)
 {
     if (is_right)
-        fprintf(out, "%*s", (int)padding, "");
+        pad(padding, out);
     if (style)
         fprintf(out, "\033[%sm", style);
     fwrite(text, 1, bytes, out);
@@ -162,7 +175,7 @@ static void print_cell(const char *text, const char *style, size_t bytes, size_t
     if (style)
         fputs("\033[0m", out);
     if (!is_right)
-        fprintf(out, "%*s", (int)padding, "");
+        pad(padding, out);
 }
 
 /* The column of the terminal where this cell begins. */
@@ -176,11 +189,11 @@ static size_t start_of(const size_t *widths, size_t cell)
 
 /* Prints a row without trailing blanks. If the last cell does not fit, it is truncated. A reason follows in a
  * line of its own instead. */
-static void print_row(const struct cli_table *table, const char *const *cells, const size_t *widths,
-                      const char *style, FILE *out)
+static void print_row(const struct cli_table *table, const char *const *cells, const char *style,
+                      bool takes_style, size_t width, FILE *out)
 {
-    bool takes_style = hive_terminal_has_colour(out);
-    size_t width = width_of(out), count = table->column_count, last = count - 1;
+    const size_t *widths = table->widths;
+    size_t count = table->column_count, last = count - 1;
     bool is_apart =
         table->has_reasons && *cells[last] && start_of(widths, last) + columns_of(cells[last]) > width;
     count -= is_apart;
@@ -195,7 +208,7 @@ static void print_row(const struct cli_table *table, const char *const *cells, c
         print_cell(cells[i], cell_style, bytes, is_last && !is_right ? 0 : widths[i] - columns, is_right,
                    out);
         if (!is_last)
-            fprintf(out, "%*s", GAP, "");
+            pad(GAP, out);
     }
     fputc('\n', out);
     if (is_apart && cells[last] != table->columns[last].title)
@@ -211,9 +224,9 @@ static void remove_cells(struct cli_table *table)
 
 void cli_table_print(struct cli_table *table, FILE *out)
 {
-    size_t count = table->column_count;
+    size_t count = table->column_count, width = width_of(out);
     const char **titles = hive_calloc(count, sizeof *titles);
-    bool is_first = !table->widths;
+    bool is_first = !table->widths, takes_style = hive_terminal_has_colour(out);
     if (is_first)
         table->widths = hive_calloc(count, sizeof *table->widths);
     for (size_t i = 0; i < count; i++) {
@@ -222,14 +235,16 @@ void cli_table_print(struct cli_table *table, FILE *out)
             table->widths[i] = columns_of(titles[i]);
     }
     for (size_t i = 0; i < table->cell_count; i++) {
+        if (i % count == count - 1 && !table->columns[count - 1].is_number)
+            continue; /* it is not padded */
         size_t columns = columns_of(table->cells[i]);
         if (columns > table->widths[i % count])
             table->widths[i % count] = columns;
     }
     if (is_first)
-        print_row(table, titles, table->widths, STYLE_HEAD, out);
+        print_row(table, titles, STYLE_HEAD, takes_style, width, out);
     for (size_t i = 0; i + count <= table->cell_count; i += count)
-        print_row(table, (const char *const *)&table->cells[i], table->widths, NULL, out);
+        print_row(table, (const char *const *)&table->cells[i], NULL, takes_style, width, out);
     free(titles);
     remove_cells(table);
 }

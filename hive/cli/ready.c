@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "cli/progress.h"
 #include "cli/seek.h"
 #include "hive/api.h"
 #include "hive/clock.h"
@@ -157,9 +158,11 @@ int cli_wait(const struct hive_command *command, int argc, char **argv)
     if (wait.baseline.term && end_ms < hive_clock_monotonic_ms() + CONFIRM_MS)
         end_ms = hive_clock_monotonic_ms() + CONFIRM_MS;
     for (int pause_ms = 0; result == HIVE_EXIT_UNAVAILABLE && hive_clock_monotonic_ms() < end_ms;) {
+        cli_progress(&wait.cli, "waiting: %s", reason.message);
         cli_pause(pause_ms = cli_longer_pause(pause_ms));
         result = check_cluster(&wait, &reason);
     }
+    cli_progress_clear();
     if (result == HIVE_EXIT_UNAVAILABLE)
         cli_fail(result, "not ready after %g s: %s", (double)wait.cli.timeout_ms / 1000, reason.message);
     else if (result != HIVE_EXIT_OK)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/cli.h"
+#include "cli/progress.h"
 #include "cli/seek.h"
 #include "hive/api.h"
 #include "hive/clock.h"
@@ -23,13 +24,11 @@
 
 /* A queen writes its whole state before it sends the first byte. It gets SILENCE_MS for that, unless it
  * answers no other request for FROZEN_MS. After that byte, --timeout applies. */
-#define FROZEN_MS        4000
-#define SILENCE_MS       (10 * 60 * 1000)
-#define PAUSE_MS         250
-#define HEALTH_MS        1000 /* between two checks that it is not frozen */
-#define SLOW_HEALTH_MS   3000 /* for the answer of a queen that has just answered, over any link */
-#define PROGRESS_MS      100
-#define PROGRESS_COLUMNS 16
+#define FROZEN_MS      4000
+#define SILENCE_MS     (10 * 60 * 1000)
+#define PAUSE_MS       250
+#define HEALTH_MS      1000 /* between two checks that it is not frozen */
+#define SLOW_HEALTH_MS 3000 /* for the answer of a queen that has just answered, over any link */
 /* The file is synced after this many bytes. One sync at the end would block a queen whose log is on the same
  * disk. */
 #define PACE_BYTES (1024 * 1024)
@@ -51,8 +50,6 @@ struct snapshot {
     uint64_t bytes;        /* received */
     int64_t received_ms;   /* monotonic time of the last ones */
     uint64_t synced;       /* bytes of them that are synced */
-    bool shows_progress;   /* on standard error */
-    int64_t shown_ms;      /* monotonic time of the last progress message */
     bool is_ended, is_complete, is_refused;
     /* The leader could not write a snapshot, so any queen may send its own that has applied this entry; 0:
      * not so. */
@@ -177,18 +174,6 @@ static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
 
 /* ---- receiving ---- */
 
-static void show_progress(struct snapshot *snapshot, bool is_end)
-{
-    int64_t now_ms = hive_clock_monotonic_ms();
-    if (!snapshot->shows_progress || (!is_end && now_ms < snapshot->shown_ms + PROGRESS_MS))
-        return;
-    snapshot->shown_ms = now_ms;
-    if (is_end)
-        fprintf(stderr, "\r%*s\r", PROGRESS_COLUMNS, ""); /* the next line has the size */
-    else
-        fprintf(stderr, "\r%.1f MiB", (double)snapshot->bytes / (1024 * 1024));
-}
-
 static bool write_chunk(const void *data, size_t bytes, void *context)
 {
     struct snapshot *snapshot = context;
@@ -205,7 +190,7 @@ static bool write_chunk(const void *data, size_t bytes, void *context)
         snapshot->error_number = fdatasync(snapshot->file) ? errno : 0;
         snapshot->synced = snapshot->bytes;
     }
-    show_progress(snapshot, false);
+    cli_progress(&snapshot->cli, "%.1f MiB", (double)snapshot->bytes / (1024 * 1024));
     snapshot->received_ms = hive_clock_monotonic_ms(); /* writing may have taken long */
     return !snapshot->error_number;
 }
@@ -392,8 +377,7 @@ static enum hive_exit save_file(struct snapshot *snapshot)
     if (snapshot->file < 0)
         return cli_fail(HIVE_EXIT_FAILED, "cannot write %s: %s", snapshot->temporary, strerror(errno));
     enum hive_exit exit_status = receive(snapshot);
-    if (snapshot->bytes)
-        show_progress(snapshot, true);
+    cli_progress_clear();
     if (exit_status == HIVE_EXIT_OK)
         exit_status = keep(snapshot);
     if (exit_status != HIVE_EXIT_OK && exit_status != HIVE_EXIT_INCOMPLETE)
@@ -407,7 +391,6 @@ static int save(struct snapshot *snapshot, const char *path)
     int exit_status;
     cli_seek_begin(&snapshot->seek, &snapshot->cli);
     snapshot->signals = (struct pollfd){.fd = -1, .events = POLLIN};
-    snapshot->shows_progress = isatty(STDERR_FILENO);
     if (strcmp(path, "-") != 0) {
         snapshot->path = path;
         snapshot->signals.fd = cli_open_signals();

@@ -1,0 +1,123 @@
+"""Deleting by prefix, more watchers than connections, and progress on a terminal."""
+
+import contextlib
+import resource
+import socket
+
+import pytest
+from cluster import HIVE, PATIENCE_S, TOKEN, Cluster, await_, free_port, hive
+from releases import V1_0
+from watcher import Watch
+
+
+def fill(cluster, prefix, count):
+    keys = [f"{prefix}{number:05}" for number in range(count)]
+    for first in range(0, count, 128):
+        puts = [{"op": "put", "key": key, "value": "v"} for key in keys[first:first + 128]]
+        assert cluster.request("POST", "/txn", {"success": puts}).status == 200
+    return keys
+
+
+def run(cluster, *arguments):
+    result = hive(*arguments, "--connect", cluster.followers()[0].address, environment=cluster.environment)
+    assert (result.returncode, result.stderr) == (0, b"")
+    return result.stdout.decode()
+
+
+def test_many_keys_are_deleted_with_few_entries_and_watchers_get_each(shared):
+    keys = fill(shared, "old/", 5000)
+    shared.put("older", b"stays")
+    assert run(shared, "get", "--prefix", "old/", "--keys-only").split() == keys
+    with Watch(shared.followers()[0], prefix="old") as watch:
+        watch.next("start")
+        assert run(shared, "del", "--prefix", "old/") == "5000 deleted\n"
+        events = [watch.next("delete") for _ in keys]
+    assert [event.key.decode() for event in events] == keys
+    assert sum(event.id is not None for event in events) == 3
+    assert [entry["key"] for entry in shared.entries("old")] == ["older"]
+
+
+def test_a_repeated_request_deletes_no_newer_key(shared):
+    fill(shared, "again/", 2)
+    request = ("DELETE", "/kv?prefix=again/", None, {"Idempotency-Key": "again"})
+    first = shared.request(*request, via=shared.followers()[0]).json()
+    assert (first["count"], first["next"]) == (2, None)
+    shared.put("again/new", b"stays")
+    assert shared.request(*request).json() == first
+    assert shared.get("again/new") == b"stays"
+
+
+def test_a_doubtful_request_deletes_nothing(shared):
+    shared.put("kept", b"1")
+    for query in "", "prefix=", "prefx=k", "all=0", "all=1&prefix=x", "prefix=k&limit=1", "prefix=" + "k" * 513:
+        assert shared.request("DELETE", f"/kv?{query}").problem == "bad-request", query
+    assert shared.request("DELETE", "/kv?prefix=k", headers={"If-Match": '"1"'}).status == 400
+    assert shared.get("kept") == b"1"
+
+
+@pytest.mark.xdist_group("releases")
+def test_deleting_by_prefix_works_during_an_upgrade(start_cluster):
+    cluster = start_cluster(queens=3, program=V1_0.program(), queen_options=Cluster.calm_timers())
+    fill(cluster, "old/", 200)
+    assert run(cluster, "del", "--prefix", "old/") == "200 deleted\n"
+    fill(cluster, "old/", 200)
+    old = cluster.await_leader()
+    for queen in cluster.followers():
+        queen.program = HIVE
+        queen.restart()
+        cluster.await_caught_up(queen)
+    old.terminate()
+    cluster.await_leader(other_than=old)
+    assert cluster.request("DELETE", "/kv?prefix=old/").problem == "too-old"
+    assert run(cluster, "del", "--prefix", "old/") == "200 deleted\n"
+    old.start()
+    cluster.await_caught_up(old)
+    assert cluster.entries("old/", queen=old) == []
+
+
+def receive_until(client, *texts):
+    received = b""
+    while not any(text in received for text in texts):
+        part = client.recv(4096)
+        assert part, received
+        received += part
+    return received
+
+
+def test_watchers_get_the_spare_descriptors_and_leave_all_connections_to_others(start_cluster):
+    places, reserved = 2100, 8448
+    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if limits[1] < places + reserved:
+        pytest.skip(f"needs {places + reserved} descriptors")
+    cluster = start_cluster(queens=1, descriptors=places + reserved)
+    queen = cluster.await_leader()
+    cluster.put("a", b"0")
+    with contextlib.ExitStack() as stack:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+
+        def watch():
+            client = stack.enter_context(socket.create_connection(queen.address.split(":"), PATIENCE_S))
+            client.sendall(f"GET /watch HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {TOKEN}\r\n\r\n".encode())
+            return client if b"event: start" in receive_until(client, b"event: start", b"open files") else None
+
+        clients = [watch() for _ in range(places)]
+        assert all(clients) and not watch()
+        assert cluster.put("a", b"1").status == 200
+        for client in clients:
+            receive_until(client, b"event: put")
+        clients[0].close()
+        await_(watch, "its place is free")
+
+
+def test_progress_is_shown_only_on_a_terminal_and_is_erased(open_terminal, start_cluster):
+    waited = hive("wait", "--connect", f"127.0.0.1:{free_port()}", "--timeout", "1s")
+    assert waited.returncode and b"\r" not in waited.stderr
+    cluster = start_cluster(queens=1)
+    terminal = open_terminal(cluster.environment)
+    terminal.type(f"{HIVE} wait --drones 1 --timeout 10m --connect {cluster.await_leader().address}; echo status=$?")
+    terminal.press("Enter")
+    terminal.await_text("waiting: ")
+    cluster.add_drone()
+    terminal.await_text(r"(?m)^status=0 *$")
+    assert "waiting: " not in terminal.text()
