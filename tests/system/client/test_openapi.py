@@ -238,6 +238,10 @@ def keys(api, queen):
     api.call(queen, "GET", "/kv?prefix=%FF&limit=1")
     api.call(queen, "DELETE", "/kv/%FF%FF")
     api.call(queen, "DELETE", "/kv/a")
+    for number in range(65):
+        api.call(queen, "PUT", f"/kv/lock/%FF{number}?ttl_s=600", b"", status=201)
+    api.call(queen, "DELETE", "/kv?prefix=lock/&after=a")
+    api.call(queen, "DELETE", "/kv?all=0", status=400)
 
     lease = api.call(queen, "POST", "/leases", {"ttl_s": 60}, status=201).json()["lease"]
     binary = {"value": "/w==", "value_encoding": "base64"}

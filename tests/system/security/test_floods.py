@@ -195,7 +195,7 @@ def test_texts_without_the_token_do_not_delay_the_programs_of_others(start_clust
 
 def test_watches_without_the_token_leave_room_for_those_of_others(start_cluster, enough_descriptors):
     """Every user of the machine could take all places."""
-    queen = start_cluster(queens=1).await_leader()
+    queen = start_cluster(queens=1, descriptors=4096).await_leader()
     host, port = queen.address.split(":")
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(socket.create_connection((host, int(port)), PATIENCE_S)) for _ in range(257)]
