@@ -14,6 +14,7 @@
 #include "model/model.h"
 #include "model/summary.h"
 #include "source/poller.h"
+#include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
 
@@ -226,6 +227,12 @@ static void ask_queens(struct action_request *request, const struct node *leader
 
 void action_client_act(struct action_client *client, const struct action *action)
 {
+    if (action_is_on_key(action)) {
+        const struct node *node = find_leader(client);
+        if (node)
+            store_write(client->ui->store, action, node->address);
+        return;
+    }
     bool is_for_queens =
         action->kind == ACTION_TRANSFER || action_is_on_task(action) || action_is_drain(action);
     const struct node *leader = is_for_queens ? find_leader(client) : NULL;

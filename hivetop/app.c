@@ -36,6 +36,10 @@ static void init_screens(struct app *app)
     app->unfinished.is_unfinished = true;
     output_init(&app->output, app->client, &app->source, &app->model);
     raft_log_init(&app->raft_log, app->client, &app->source, &app->model);
+    app->store.browser.session = &app->poller.session;
+    app->store.browser.token = app->source.token;
+    app->store.browser.model = &app->model;
+    app->ui.store = &app->store;
     app->ui.raft_log = &app->raft_log;
     app->newest.is_tail = true;
     app->messages.output = &app->output;
@@ -82,6 +86,7 @@ static void start_polling(struct app *app, int64_t interval_ms)
 
 static void stop_polling(struct app *app)
 {
+    store_finish(&app->store);
     action_client_finish(&app->action_client);
     output_finish(&app->output);
     hive_session_finish(&app->poller.session);
@@ -242,8 +247,11 @@ static int turn_screens(struct app *app, int wait_ms)
                       tasks_turn(&app->tasks, &app->ui),
                       tasks_turn(&app->newest, &app->ui),
                       tasks_turn(&app->unfinished, &app->ui)};
-    app->poller.has_news |= app->raft_log.has_news;
-    app->raft_log.has_news = false;
+    app->store.browser.store = model_system(&app->model)->keys;
+    app->store.browser.tick = app->poller.rounds;
+    store_turn(&app->store, &app->ui, &app->model);
+    app->poller.has_news |= app->raft_log.has_news || app->store.browser.has_news;
+    app->raft_log.has_news = app->store.browser.has_news = false;
     app->poller.has_news |= app->messages.has_news || app->tail.has_news || app->tasks.has_news ||
                             app->newest.has_news || app->unfinished.has_news;
     app->messages.has_news = app->tail.has_news = app->tasks.has_news = app->newest.has_news =

@@ -17,6 +17,7 @@
 #include "ui/playback.h"
 #include "ui/program_output.h"
 #include "ui/raft_log.h"
+#include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
 
@@ -30,6 +31,7 @@ struct app {
     struct tasks tasks, newest, unfinished;
     struct output output;
     struct raft_log raft_log;
+    struct store store;
     struct ui ui;
     struct playback playback;
     /* Owned; NULL: nothing is recorded. */

@@ -10,9 +10,9 @@
 #include "hive/process.h"
 
 const char *const action_names[] = {
-    "none",      "kill",     "pause",     "resume",    "restart",   "stop",         "cut",
-    "heal",      "transfer", "add-queen", "add-drone", "stop-task", "restart-task", "partition",
-    "slow-down", "speed-up", "scale",     "roll-back", "drain",     "undrain",      NULL};
+    "none",     "kill",      "pause",     "resume",    "restart",      "stop",       "cut",       "heal",
+    "transfer", "add-queen", "add-drone", "stop-task", "restart-task", "partition",  "slow-down", "speed-up",
+    "scale",    "roll-back", "drain",     "undrain",   "put-key",      "delete-key", NULL};
 
 const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_NONE] = {"", "", "", ""},
@@ -38,6 +38,8 @@ const struct action_words action_words[ACTION_COUNT] = {
                           "separating", "separated"},
     [ACTION_SLOW_DOWN] = {"Slow down", "elections take seconds", "slowing down", "slowed down"},
     [ACTION_SPEED_UP] = {"Speed up", "elections take milliseconds", "speeding up", "at normal speed again"},
+    [ACTION_PUT_KEY] = {"Put", "if it has a value, that is replaced", "writing", "written"},
+    [ACTION_DELETE_KEY] = {"Delete", "this cannot be undone", "deleting", "deleted"},
     [ACTION_SCALE] = {"Scale", "instances are started or stopped", "scaling", "scaled"},
     [ACTION_ROLL_BACK] = {"Roll back", "its instances return to the previous revision, one after the other",
                           "rolling back", "told to roll back"},
@@ -45,6 +47,11 @@ const struct action_words action_words[ACTION_COUNT] = {
                       "told to drain"},
     [ACTION_UNDRAIN] = {"Stop draining", "it gets tasks again", "ending the drain of", "put back to work"},
 };
+
+bool action_is_on_key(const struct action *action)
+{
+    return action->kind == ACTION_PUT_KEY || action->kind == ACTION_DELETE_KEY;
+}
 
 bool action_is_on_task(const struct action *action)
 {
@@ -72,6 +79,8 @@ void action_object(const struct action *action, char *text, size_t bytes)
         snprintf(text, bytes, "the link %s - %s", action->node, action->other);
     else if (action->kind == ACTION_ADD_QUEEN || action->kind == ACTION_ADD_DRONE)
         snprintf(text, bytes, "%s", action->node[0] ? action->node : "a node");
+    else if (action_is_on_key(action))
+        snprintf(text, bytes, "the key %s", action->other);
     else if (action_is_on_task(action) && action->other[0] && strcmp(action->other, action->node) != 0)
         snprintf(text, bytes, "%s (%s)", action->node, action->other);
     else

@@ -29,6 +29,8 @@ enum action_kind {
     ACTION_ROLL_BACK,
     ACTION_DRAIN,
     ACTION_UNDRAIN,
+    ACTION_PUT_KEY, /* `other` is the key, as it is shown */
+    ACTION_DELETE_KEY,
     ACTION_COUNT
 };
 
@@ -68,6 +70,7 @@ extern const char *const action_names[];
 /* The action is done to the process of a node. */
 bool action_is_on_process(const struct action *action);
 
+bool action_is_on_key(const struct action *action);
 bool action_is_on_task(const struct action *action);
 bool action_is_drain(const struct action *action);
 

@@ -33,8 +33,7 @@ static bool must_type_name(const struct model *model, const struct action *actio
     return action->kind != ACTION_RESTART && quorum_is_lost_by(model, action);
 }
 
-/* Opens the dialog for ui->action. */
-static void open_dialog(struct ui *ui, const struct model *model)
+void dialog_ask(struct ui *ui, const struct model *model)
 {
     ui->is_yes_chosen = false;
     ui->needs_name = must_type_name(model, &ui->action);
@@ -59,7 +58,7 @@ static void open_transfer(struct ui *ui, const struct model *model, const struct
         ui->action = (struct action){.kind = ACTION_TRANSFER};
         snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
         snprintf(ui->action.member, sizeof ui->action.member, "%s", node->health.id);
-        open_dialog(ui, model);
+        dialog_ask(ui, model);
     }
 }
 
@@ -101,7 +100,7 @@ unsigned dialog_open(struct ui *ui, const struct model *model, const struct node
     if ((kind == ACTION_RESTART && node->process.pid <= 0) ||
         (kind == ACTION_RESUME && node->condition == CONDITION_PAUSED))
         return confirm(ui, model); /* a repair does no harm */
-    open_dialog(ui, model);
+    dialog_ask(ui, model);
     return REACTION_NONE;
 }
 
@@ -126,7 +125,7 @@ void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind
         snprintf(ui->action.node, sizeof ui->action.node, "%s", task->id);
         task_label(task, ui->action.other);
         tasks_keep_selected(ui->tasks);
-        open_dialog(ui, model);
+        dialog_ask(ui, model);
     }
 }
 
@@ -143,7 +142,7 @@ void dialog_open_service(struct ui *ui, const struct model *model, enum action_k
     snprintf(ui->action.node, sizeof ui->action.node, "%s", task->id);
     task_label(task, ui->action.other);
     tasks_keep_selected(ui->tasks);
-    open_dialog(ui, model);
+    dialog_ask(ui, model);
     if (kind == ACTION_SCALE) {
         ui->mode = UI_INPUT;
         ui->purpose = UI_SCALE;
@@ -159,7 +158,7 @@ void dialog_take_replicas(struct ui *ui, const struct model *model)
         return;
     }
     ui->action.replicas = (int)replicas;
-    open_dialog(ui, model);
+    dialog_ask(ui, model);
 }
 
 void dialog_open_drain(struct ui *ui, const struct model *model)
@@ -177,7 +176,7 @@ void dialog_open_drain(struct ui *ui, const struct model *model)
         ui->action = (struct action){.kind = drone->is_draining ? ACTION_UNDRAIN : ACTION_DRAIN};
         snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
         memcpy(ui->action.member, node->address, sizeof ui->action.member);
-        open_dialog(ui, model);
+        dialog_ask(ui, model);
     }
 }
 
@@ -245,7 +244,7 @@ void dialog_open_link(struct ui *ui, const struct model *model)
         snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, ends[0]->name);
         snprintf(ui->action.other, sizeof ui->action.other, "%.*s", HIVE_NAME_BYTES - 1, ends[1]->name);
     }
-    open_dialog(ui, model);
+    dialog_ask(ui, model);
 }
 
 void dialog_open_partition(struct ui *ui, const struct model *model)
@@ -263,7 +262,7 @@ void dialog_open_partition(struct ui *ui, const struct model *model)
     if (used >= sizeof ui->action.node)
         ui_set_status(ui, model, EVENT_WARNING, "the names of the marked nodes are too long for one step");
     else
-        open_dialog(ui, model);
+        dialog_ask(ui, model);
 }
 
 static unsigned cancel(struct ui *ui, const struct model *model)
@@ -298,7 +297,7 @@ static unsigned accept_yes(struct ui *ui, const struct model *model)
 {
     if (!must_type_name(model, &ui->action))
         return confirm(ui, model);
-    open_dialog(ui, model);
+    dialog_ask(ui, model);
     return REACTION_NONE;
 }
 

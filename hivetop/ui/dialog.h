@@ -10,6 +10,9 @@
 bool dialog_is_possible(struct ui *ui, const struct model *model, const struct node *node,
                         enum action_kind kind);
 
+/* Opens the dialog for ui->action. */
+void dialog_ask(struct ui *ui, const struct model *model);
+
 /* Opens the dialog for an action on the node, or says in the status line why it is not possible. To start
  * a node that is down needs no question. Returns reactions. */
 unsigned dialog_open(struct ui *ui, const struct model *model, const struct node *node,

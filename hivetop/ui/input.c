@@ -12,6 +12,7 @@
 #include "ui/keys.h"
 #include "ui/menus.h"
 #include "ui/messages.h"
+#include "ui/store.h"
 #include "ui/tasks.h"
 
 #define WHEEL_ROWS 3
@@ -90,6 +91,8 @@ static char *open_field(struct ui *ui, size_t *capacity)
     case UI_TABLES:
         if (ui->screen == UI_SCREEN_MESSAGES && ui->messages)
             return messages_field(ui->messages, capacity);
+        if (ui->screen == UI_SCREEN_STORE)
+            return ui->store->typing ? ui->store->input : NULL;
         *capacity = UI_FIND_BYTES;
         return ui->screen == UI_SCREEN_TASKS && ui->tasks && ui->tasks->is_typing ? ui->tasks->find : NULL;
     case UI_HELP:
@@ -102,7 +105,7 @@ static char *open_field(struct ui *ui, size_t *capacity)
     return NULL;
 }
 
-static unsigned pass_to_screen(struct ui *ui, int key)
+static unsigned pass_to_screen(struct ui *ui, const struct model *model, int key)
 {
     unsigned reactions = REACTION_NOT_MINE;
     bool is_find = key == KEYS_F1 + 2, is_filter = key == KEYS_F1 + 3; /* as on the main screen */
@@ -113,6 +116,8 @@ static unsigned pass_to_screen(struct ui *ui, int key)
         reactions = messages_key(ui->messages, key);
     else if (ui->screen == UI_SCREEN_TASKS && ui->tasks)
         reactions = tasks_key(ui->tasks, key);
+    else if (ui->screen == UI_SCREEN_STORE)
+        reactions = store_key(ui, model, key);
     if (reactions & REACTION_BACK)
         ui_close_screen(ui);
     return reactions & ~(unsigned)REACTION_BACK;
@@ -186,7 +191,7 @@ static unsigned pass_key(struct ui *ui, const struct model *model, int key)
     case UI_TABLES:
         break;
     }
-    unsigned reactions = pass_to_screen(ui, key);
+    unsigned reactions = pass_to_screen(ui, model, key);
     return reactions & REACTION_NOT_MINE ? keys_press(ui, model, key) : reactions;
 }
 
@@ -292,6 +297,9 @@ static unsigned click_table(struct ui *ui, const struct model *model, uint32_t t
         return input_key(ui, model, value);
     case TAG_TASK:
         return click_task(ui, model, (size_t)value);
+    case TAG_STORE:
+        store_click(ui->store, (size_t)value);
+        return REACTION_NONE;
     case TAG_LINE:
         messages_click(ui->messages, (size_t)value);
         return REACTION_NONE;

@@ -11,6 +11,7 @@
 #include "ui/dialog.h"
 #include "ui/messages.h"
 #include "ui/program_output.h"
+#include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
 
@@ -21,7 +22,8 @@ static const char *const group_names[KEYS_GROUPS] = {[KEYS_CHANGE] =
                                                      [KEYS_MOVE] = "Moving around",
                                                      [KEYS_PROGRAM] = "The dashboard",
                                                      [KEYS_MESSAGES] = "In the messages",
-                                                     [KEYS_TASKS] = "In the tasks"};
+                                                     [KEYS_TASKS] = "In the tasks",
+                                                     [KEYS_STORE] = "In the keys of the store"};
 
 static unsigned quit(struct ui *ui, const struct model *model, int argument)
 {
@@ -437,6 +439,8 @@ static unsigned repaint(struct ui *ui, const struct model *model, int argument)
 #define TEXTS      KEYS_MESSAGES, false, false, NULL, 0
 #define TASKS      KEYS_TASKS, false, false, NULL, 0
 #define IN_TASKS   KEYS_TASKS, false, false
+#define STORE      KEYS_STORE, false, false, NULL, 0
+#define WRITE      KEYS_STORE, true, false
 #define STEER      KEYS_TASKS, true, false
 
 #define SCREEN(name) open_screen, UI_SCREEN_##name
@@ -463,6 +467,7 @@ const struct key keys_table[] = {
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, toggle_details, 0},
     {{'l'},         "l",     "Messages",  "messages of the nodes, from their logs", LOOK_ALL, SCREEN(MESSAGES)},
     {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS)},
+    {{'b'},         "b",     "Keys",      "browse the keys and values of the store", LOOK_ALL, store_toggle, 0},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
     {{'v'},         "v",     "Votes",     "voters, timers and messages in motion (on/off)", LOOK, toggle_picture,
                              UI_PICTURE_MESSAGES},
@@ -532,6 +537,17 @@ const struct key keys_table[] = {
     {{'g'},        "g Home", "Newest",  "newest task, and follow new ones", TASKS},
     {{'G'},        "G End",  "Oldest",  "oldest task in the list", TASKS},
 
+    {{'/', 'f'},   "/ f",    "Prefix",  "only keys that start with a text", STORE},
+    {{KEYS_ENTER}, "Enter",  "Value",   "the value, and what each node has", STORE},
+    {{'x'},        "x",      "Format",  "the open value as text, JSON or hex", STORE},
+    {{'P'},        "P",      "Put",     "write this key, or a new one", WRITE, store_ask, ACTION_PUT_KEY},
+    {{'D'},        "D",      "Delete",  "delete the key", WRITE, store_ask, ACTION_DELETE_KEY},
+    {{KEYS_TAB},   "Tab",    "Next",    "skip this folder; in a value, the next node", STORE},
+    {{KEYS_RIGHT}, "Right",  "Folder",  "extend the prefix to the next /; Left goes back", STORE},
+    {{'y'},        "y",      "Copy",    "copy the key", STORE},
+    {{'g'},        "g Home", "First",   "first key", STORE},
+    {{'G'},        "G End",  "Last",    "last key", STORE},
+
     {{0}, NULL, NULL, NULL, MOVE, NULL, 0},
 };
 /* clang-format on */
@@ -540,6 +556,7 @@ static enum ui_screen screen_of(const struct key *key)
 {
     return key->group == KEYS_MESSAGES ? UI_SCREEN_MESSAGES
            : key->group == KEYS_TASKS  ? UI_SCREEN_TASKS
+           : key->group == KEYS_STORE  ? UI_SCREEN_STORE
                                        : UI_SCREEN_MAIN;
 }
 
@@ -559,6 +576,8 @@ bool keys_is_offered(const struct hive_system *sys, const struct key *key)
 {
     if (!sys || sys->is_native)
         return true;
+    if (key->group == KEYS_STORE || key->act == store_toggle)
+        return sys->keys != NULL;
     if (screen_of(key) != UI_SCREEN_MAIN)
         return screen_of(key) != UI_SCREEN_TASKS;
     switch (key->codes[0]) {
@@ -634,6 +653,8 @@ static bool is_in_help(const struct ui *ui, const struct key *key)
 {
     if (ui->screen == UI_SCREEN_MESSAGES && ui->messages && messages_lacks_key(ui->messages, key->codes[0]))
         return false;
+    if (ui->screen == UI_SCREEN_MESSAGES && key->act == store_toggle)
+        return false; /* b goes a page back there */
     if (ui->screen == UI_SCREEN_MAIN || screen_of(key) == ui->screen)
         return true;
     for (const struct key *own = keys_table; own->name; own++) {
@@ -697,6 +718,7 @@ int keys_help(const struct ui *ui, struct help_line lines[KEYS_HELP_LINES])
 {
     enum key_group first = ui->screen == UI_SCREEN_MESSAGES ? KEYS_MESSAGES
                            : ui->screen == UI_SCREEN_TASKS  ? KEYS_TASKS
+                           : ui->screen == UI_SCREEN_STORE  ? KEYS_STORE
                            : ui->shown_ms || ui->is_frozen  ? KEYS_TIME
                                                             : KEYS_CHANGE;
     int count = add_group(ui, lines, first), kept = 0;

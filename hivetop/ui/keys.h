@@ -9,7 +9,7 @@
 #include "terminal/keyboard.h"
 #include "ui/ui.h"
 
-/* The sections of the help, in order. Many keys of the last two are handled by their screens; the table only
+/* The sections of the help, in order. Many keys of the last three are handled by their screens; the table only
  * explains those. */
 enum key_group {
     KEYS_CHANGE,
@@ -19,6 +19,7 @@ enum key_group {
     KEYS_PROGRAM,
     KEYS_MESSAGES,
     KEYS_TASKS,
+    KEYS_STORE,
     KEYS_GROUPS
 };
 
@@ -55,7 +56,7 @@ bool keys_is_valid(const struct ui *ui, const struct key *key);
 /* Does what the key does, unless it changes the cluster and that is not allowed now. Returns reactions. */
 unsigned keys_press(struct ui *ui, const struct model *model, int code);
 
-#define KEYS_HELP_LINES 128 /* more than there are */
+#define KEYS_HELP_LINES 160 /* more than there are */
 
 /* What the key does instead while a recording is played; NULL: the same as always, or none is played. */
 const char *keys_replay_help(const struct ui *ui, const struct key *key);

@@ -30,9 +30,10 @@
 struct messages;
 struct output;
 struct raft_log;
+struct store;
 struct tasks;
 
-enum ui_screen { UI_SCREEN_MAIN, UI_SCREEN_MESSAGES, UI_SCREEN_TASKS };
+enum ui_screen { UI_SCREEN_MAIN, UI_SCREEN_MESSAGES, UI_SCREEN_TASKS, UI_SCREEN_STORE };
 enum ui_panel { UI_PANEL_QUEENS, UI_PANEL_DRONES, UI_PANEL_EVENTS, UI_PANELS };
 
 /* What the text that is typed with UI_INPUT is for. */
@@ -261,6 +262,7 @@ struct ui {
     /* Not owned; NULL: there are none. `tail` has the last messages of the selected node, and `newest` the
      * newest tasks. */
     struct raft_log *raft_log;
+    struct store *store;
     struct messages *messages;
     struct messages *tail;
     struct tasks *tasks;
@@ -382,6 +384,7 @@ enum tag_kind {
     TAG_CHOICE,  /* a line of a menu; value: its index */
     TAG_TASK,    /* a task; value: its index among those shown, which the unfinished ones follow */
     TAG_LINE,    /* a message; value: its index among those shown */
+    TAG_STORE,   /* a key, or a copy of it; value: its index among those shown */
     TAG_DETAILS, /* the details of a node */
     TAG_TIME,    /* a cell of the timeline; value: how many seconds before the last one */
 };

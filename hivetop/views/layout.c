@@ -9,6 +9,7 @@
 #include "model/model.h"
 #include "terminal/cells.h"
 #include "ui/messages.h"
+#include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
 #include "views/view.h"
@@ -188,6 +189,8 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
     size_t count = ui_events(ui, view->model, events);
     ui_scroll(&ui->scrolls[UI_PANEL_EVENTS], ui->event_serial, (int)ui_selected_event(ui, events, count),
               (int)count, ui->room[UI_PANEL_EVENTS]);
+    if (ui->store)
+        store_resize(ui->store, screen.columns, messages_area(screen.columns, screen.rows).rows);
     if (ui->tasks)
         ui_scroll(&ui->tasks->scroll, ui->tasks->selected, (int)tasks_selected(ui->tasks),
                   (int)ui->tasks->shown_count, tasks_area(screen.columns, screen.rows).rows);
@@ -288,6 +291,8 @@ void render(const struct model *model, struct ui *ui, int columns, int rows, boo
         view_messages(&view, cells, all);
     else if (ui->screen == UI_SCREEN_TASKS && ui->tasks)
         view_tasks(&view, cells, all);
+    else if (ui->screen == UI_SCREEN_STORE)
+        view_store(&view, cells, all);
     else
         draw_panels(&view, cells, &panels);
     if (model->highlight[0] && !ui->shown_ms)

@@ -60,6 +60,7 @@ void view_line(const struct view *view, struct cells *cells, struct area area);
 /* ---- screens of their own, and what is drawn above the rest ---- */
 
 void view_messages(const struct view *view, struct cells *cells, struct area area);
+void view_store(const struct view *view, struct cells *cells, struct area area);
 void view_tasks(const struct view *view, struct cells *cells, struct area area);
 /* The last line of the selected task's details that can be the first one on a screen of that size. */
 int view_task_last(const struct tasks *tasks, int columns, int rows);

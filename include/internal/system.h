@@ -67,6 +67,8 @@ struct hive_system {
 
     /* NULL: the node itself answers GET /healthz. */
     hive_health_getter *health;
+    /* For browsing: see internal/key_call.h. */
+    const struct key_store *keys;
     /* Its nodes answer GET /motion, although it is not native. */
     bool has_motion;
     /* Of the variables with addresses, certificates and user that its own client takes. */

@@ -1,4 +1,5 @@
 /* etcd's row of the table of systems. */
+#include "systems/etcd/browse.h"
 #include "systems/etcd/client.h"
 #include "systems/etcd/launch.h"
 #include "systems/systems.h"
@@ -8,6 +9,7 @@ const struct hive_system system_etcd = {
     .title = "etcd",
     .member = "member",
     .letter = 'e',
+    .keys = &etcd_key_store,
     .health = etcd_health,
     .variable_prefix = "ETCDCTL_",
     .change = etcd_change,

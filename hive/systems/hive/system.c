@@ -1,4 +1,5 @@
 /* Hive's row of the table of systems. */
+#include "systems/hive/browse.h"
 #include "systems/systems.h"
 
 const struct hive_system system_hive = {
@@ -6,6 +7,7 @@ const struct hive_system system_hive = {
     .title = "Hive",
     .member = "queen",
     .letter = 'q',
+    .keys = &hive_key_store,
     .is_native = true,
     .takes_listener = true,
 };

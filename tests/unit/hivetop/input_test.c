@@ -140,8 +140,11 @@ TEST(every_key_has_one_entry_which_help_and_manual_show)
     for (const struct key *key = keys_table; key->name; key++) {
         assert_in_range(strlen(key->name), 1, 9); /* the width of the column */
         for (size_t i = 0; key->act && i < 4 && key->codes[i]; i++)
-            assert_ptr_equal(
-                keys_find(key->group == KEYS_TASKS ? UI_SCREEN_TASKS : UI_SCREEN_MAIN, key->codes[i]), key);
+            assert_ptr_equal(keys_find(key->group == KEYS_TASKS   ? UI_SCREEN_TASKS
+                                       : key->group == KEYS_STORE ? UI_SCREEN_STORE
+                                                                  : UI_SCREEN_MAIN,
+                                       key->codes[i]),
+                             key);
         assert_true(key == keys_table || key->group >= key[-1].group); /* each section once */
         while (at < count && lines[at].key != key)
             at++;

@@ -1,0 +1,137 @@
+/* etcd's keys for a viewer, by serializable reads. Ranges are never sorted and never have values: etcd would
+ * load the whole range to sort it, and cannot cut a value. */
+#include "systems/etcd/browse.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "hive/encoding.h"
+#include "hive/json.h"
+#include "systems/etcd/client.h"
+
+static void append_bytes(struct hive_buffer *json, const char *name, const char *data, size_t bytes)
+{
+    hive_buffer_format(json, "%c\"%s\":\"", json->size ? ',' : '{', name);
+    hive_base64_append(json, bytes ? data : "", bytes);
+    hive_buffer_append_text(json, "\"");
+}
+
+/* A single NUL stands for no bound. */
+static void append_range(struct hive_buffer *json, const struct hive_buffer *first,
+                         const struct hive_buffer *end, size_t limit)
+{
+    append_bytes(json, "key", first->size ? first->data : "", first->size ? first->size : 1);
+    append_bytes(json, "range_end", end->size ? end->data : "", end->size ? end->size : 1);
+    hive_buffer_format(json, ",\"limit\":\"%zu\",\"keys_only\":true,\"serializable\":true", limit);
+}
+
+static void send_json(struct key_call *call, enum etcd_method method, struct hive_buffer *json,
+                      etcd_done *done)
+{
+    hive_buffer_append_text(json, "}");
+    etcd_call(call->session, call->address, method, json->data, KEY_CALL_TIMEOUT_MS, done, call);
+    hive_buffer_finish(json);
+}
+
+/* Each client that wants a lock writes NAME/LEASE, and the oldest of these keys holds it. Returns "NAME/" as a
+ * part of the key, or nothing for other keys. */
+static struct hive_buffer lock_name(const struct key_entry *entry)
+{
+    char suffix[24];
+    const struct hive_buffer *key = &entry->key;
+    size_t bytes = (size_t)snprintf(suffix, sizeof suffix, "/%" PRIx64, entry->lease);
+    bool is_lock =
+        entry->lease && key->size > bytes && memcmp(key->data + key->size - bytes, suffix, bytes) == 0;
+    return (struct hive_buffer){.data = key->data, .size = is_lock ? key->size - bytes + 1 : 0};
+}
+
+static void find_holders(struct key_call *call);
+
+static void take_rivals(const struct etcd_reply *reply, void *context)
+{
+    struct key_call *call = context;
+    const cJSON *rivals = hive_json_find(reply->json, "kvs"), *rival, *oldest = NULL;
+    const struct hive_buffer name = lock_name(&call->found.items[call->progress]);
+    cJSON_ArrayForEach(rival, rivals) {
+        if (!oldest || etcd_number(rival, "create_revision") < etcd_number(oldest, "create_revision"))
+            oldest = rival;
+    }
+    for (; call->progress < call->found.count; call->progress++) {
+        struct key_entry *entry = &call->found.items[call->progress];
+        const struct hive_buffer own = lock_name(entry);
+        if (key_compare(&own, &name) != 0)
+            break;
+        if (oldest && !cJSON_IsTrue(hive_json_find(reply->json, "more")))
+            entry->lock = entry->lease == etcd_number(oldest, "lease") ? KEY_HOLDS_LOCK : KEY_WAITS_FOR_LOCK;
+    }
+    find_holders(call);
+}
+
+static void find_holders(struct key_call *call)
+{
+    for (; call->verb == KEY_LIST && call->progress < call->found.count; call->progress++) {
+        struct hive_buffer name = lock_name(&call->found.items[call->progress]), end = {0}, json = {0};
+        if (name.size == 0)
+            continue;
+        key_after_prefix(&end, name.data, name.size);
+        append_range(&json, &name, &end, KEY_CALL_LIMIT);
+        send_json(call, ETCD_RANGE, &json, take_rivals);
+        hive_buffer_finish(&end);
+        return;
+    }
+    call->is_done = true;
+}
+
+static bool is_refusal(int code)
+{
+    return code == ETCD_INVALID_ARGUMENT || (code >= ETCD_NOT_FOUND && code <= ETCD_FAILED_PRECONDITION) ||
+           code == ETCD_UNAUTHENTICATED;
+}
+
+static void take_reply(const struct etcd_reply *reply, void *context)
+{
+    struct key_call *call = context;
+    if (reply->code) {
+        snprintf(call->problem, sizeof call->problem, "%s", reply->message);
+        call->is_unknown = reply->was_sent && !is_refusal(reply->code);
+        call->is_done = true;
+        return;
+    }
+    const cJSON *entries = hive_json_find(reply->json, "kvs"), *item;
+    cJSON_ArrayForEach(item, entries) {
+        struct key_entry *entry = key_list_add(&call->found);
+        etcd_bytes(item, "key", &entry->key);
+        etcd_bytes(item, "value", &entry->value);
+        entry->size = call->verb == KEY_GET ? (int64_t)entry->value.size : -1;
+        entry->index = etcd_number(item, "mod_revision");
+        entry->lease = etcd_number(item, "lease");
+    }
+    call->has_more = cJSON_IsTrue(hive_json_find(reply->json, "more"));
+    call->left_s = (int64_t)etcd_number(reply->json, "TTL");
+    find_holders(call);
+}
+
+static void start(struct key_call *call)
+{
+    static const enum etcd_method methods[] = {
+        [KEY_NAMES] = ETCD_RANGE,     [KEY_LIST] = ETCD_RANGE, [KEY_GET] = ETCD_RANGE,
+        [KEY_LEASE] = ETCD_LEASE_TTL, [KEY_PUT] = ETCD_PUT,    [KEY_DELETE] = ETCD_DELETE_RANGE};
+    struct hive_buffer json = {0};
+    if (call->verb == KEY_NAMES || call->verb == KEY_LIST)
+        append_range(&json, &call->key, &call->end, call->limit);
+    else if (call->verb == KEY_LEASE)
+        hive_buffer_format(&json, "{\"ID\":\"%" PRId64 "\"", (int64_t)call->lease);
+    else
+        append_bytes(&json, "key", call->key.data, call->key.size);
+    if (call->verb == KEY_GET)
+        hive_buffer_append_text(&json, ",\"serializable\":true");
+    if (call->verb == KEY_PUT) {
+        append_bytes(&json, "value", call->value.data, call->value.size);
+        hive_buffer_format(&json, ",\"lease\":\"%" PRId64 "\"", (int64_t)call->lease);
+    }
+    send_json(call, methods[call->verb], &json, take_reply);
+}
+
+const struct key_store etcd_key_store = {
+    .start = start, .index_title = "REVISION", .has_hex_leases = true, .scans_ranges = true};
