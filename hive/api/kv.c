@@ -13,6 +13,8 @@
  * made in one turn of the loop. */
 #define PAGE_BYTES HIVE_BODY_BYTES
 
+#define PREVIEW_BYTES 256
+
 /* Reads the key from the path. Answers 400 and returns false if it is empty, too long, or contains a NUL: a
  * listing could not continue after it, because query parameters cannot contain a NUL. */
 static bool read_key(struct hive_request *request, struct fsm_bytes *key)
@@ -194,7 +196,7 @@ struct page {
     /* The next page starts after this key. */
     struct hive_buffer last_key;
     int64_t left;
-    bool has_more, has_values;
+    bool has_more, has_values, has_previews;
 };
 
 static bool add_entry(const struct fsm_kv *entry, void *context)
@@ -209,6 +211,12 @@ static bool add_entry(const struct fsm_kv *entry, void *context)
     page->left--;
     hive_buffer_append_text(&page->json, page->json.data[page->json.size - 1] == '[' ? "{" : ",{");
     answer_append_stored(&page->json, "key", entry->key);
+    if (page->has_previews) {
+        struct fsm_bytes preview = entry->value;
+        preview.size = preview.size < PREVIEW_BYTES ? preview.size : PREVIEW_BYTES;
+        hive_buffer_format(&page->json, ",\"value_bytes\":%zu,", entry->value.size);
+        answer_append_bytes(&page->json, "preview", preview);
+    }
     if (page->has_values) {
         hive_buffer_append_text(&page->json, ",");
         answer_append_stored(&page->json, "value", entry->value);
@@ -235,7 +243,8 @@ static void on_list(const struct queen_answer *answer, void *context)
     struct page page = {.has_values = true};
     struct hive_buffer after = {0};
     if (answer_unless_done(request, answer) || !answer_limit(request, &page.left) ||
-        !answer_flag(request, "values", &page.has_values) || !answer_after(request, &after)) {
+        !answer_flag(request, "values", &page.has_values) ||
+        !answer_flag(request, "preview", &page.has_previews) || !answer_after(request, &after)) {
         hive_buffer_finish(&after);
         return;
     }

@@ -147,7 +147,8 @@ const struct api_document api_documents[] = {
 
     {"KeyChanged", .fields = KEY "key_base64? text, index int"},
     {"KeyEntry", .fields = KEY "value? text, value_encoding? Encoding, index int, changes int, lease? int, "
-                               "version int, key_base64? text, value_base64? text"},
+                               "version int, key_base64? text, value_base64? text, value_bytes? int, "
+                               "preview? text, preview_encoding? Encoding"},
     {"KeyPage", .fields = "entries [KeyEntry], next text|null, next_base64? text"},
     {"KeysDeleted", .fields = "count int, index int, spared [SparedLock], next text|null, next_base64? text"},
     {"SparedLock", .fields = "key text, key_encoding? Encoding"},
@@ -428,6 +429,9 @@ const struct api_meaning api_meanings[] = {
     {"value_base64", "The same as value, if that is in base64"},
     {"value_encoding", "The value is not text"},
     {"version", "Of the program"},
+    {"KeyEntry.value_bytes", "The size of the value"},
+    {"KeyEntry.preview", "The first 256 bytes of the value"},
+    {"KeyEntry.preview_encoding", "The preview is not text"},
     {"KeyEntry.version", "The same as changes"},
     {"vote_granted", "It votes for the candidate"},
     {"voted_for", "The address of the queen that it has voted for in this term"},
@@ -456,6 +460,7 @@ const struct api_parameter api_parameters[] = {
      "The most entries of one page: 1 to 1000 (default). Large ones make it shorter"},
     {"after", "query", "text",
      "The \"next\" of the page before. For events and watches: a number, after which to begin"},
+    {"preview", "query", "int", "1: with the size and the beginning of each value"},
     {"values", "query", "int", "0: without values"},
     {"consistency", "query", "text",
      "\"linearizable\" (default), or \"stale\": any queen answers from its own data"},
@@ -607,7 +612,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(publish), .body = "PortTable", .answer = "FormerTargets", .problems = "409 503"},
     {OPERATION(do_task), .body = "Order", .answer = "Outcome", .problems = "404 409 503"},
 
-    {OPERATION(list_keys), .parameters = "prefix values " PAGE, .answer = "KeyPage",
+    {OPERATION(list_keys), .parameters = "prefix values preview " PAGE, .answer = "KeyPage",
      .problems = READ_PROBLEMS},
     {OPERATION(delete_keys), .parameters = "prefix all after " WRITE, .answer = "KeysDeleted",
      .problems = "409 " WRITE_PROBLEMS},
