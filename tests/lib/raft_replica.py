@@ -33,7 +33,7 @@ BUGS = {
     "forget-log": "the log is not stored",
 }
 TICK_S = 0.1  # also the interval of heartbeats
-ELECTION_TICKS = 6, 11
+ELECTION_TICKS = 8, 11
 BATCH = 100
 
 
