@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/chaos.h"
+#include "check/check.h"
 #include "hive/process.h"
 #include "hosts/remote.h"
 #include "lessons/lesson.h"
@@ -74,6 +75,22 @@ static const struct hive_command verbs[] = {
          "launcher chaos --for 60s --every 3s\n    Inject faults for one minute\nlauncher chaos --kinds "
          "kill,cut --seed 42 --json\n    Two kinds of faults, with the same schedule each time\n",
      .run = chaos_run},
+    {.name = "check",
+     .summary = "Test your own Raft replica with faults, and explain what it does wrong",
+     .synopsis = "PROGRAM...",
+     .description =
+         "Runs five copies of the program through scenarios, such as a killed leader or repeated votes, and "
+         "checks what clients saw. PROGRAM is a file, a command line in quotes, or its words after '--'. The "
+         "page your-raft.md of the manual lists the scenarios.\n\nExit status 0: all passed. 7: a rule was "
+         "broken. 1: a replica crashed, or there was no progress.",
+     .options = check_options,
+     .arguments_min = 1,
+     .arguments_max = -1,
+     .completion = "file",
+     .examples =
+         "launcher check ./my-raft\n    Run all scenarios\nlauncher check --protocol maelstrom --only "
+         "deposed-read 'ruby raft.rb'\n    One scenario, with messages on standard input and output\n",
+     .run = check_run},
     {.name = "client",
      .summary = "Write again and again, and show what became of each write",
      .synopsis = "",

@@ -107,21 +107,20 @@ static void remove_old_runs(const char *parent)
     free(runs);
 }
 
-/* The caller owns the path. It has no colons, which some CI services refuse. */
-static char *choose_directory(const struct hive_cluster_file *cluster_file, const char *parent)
+/* The name has no colons, which some CI services refuse. */
+char *artifacts_directory(const char *state, const char *name, const char *parent)
 {
     char when[32];
     struct tm utc;
     const time_t now = hive_clock_unix_ms() / 1000;
     strftime(when, sizeof when, "%FT%H%M%SZ", gmtime_r(&now, &utc));
-    int state_bytes = (int)(strrchr(cluster_file->directory, '/') - cluster_file->directory);
-    char *runs = hive_format("%.*s-runs", state_bytes, cluster_file->directory);
+    char *runs = hive_format("%s-runs", state);
     if (!parent)
         remove_old_runs(runs);
-    char *directory = hive_format("%s/%s-%s", parent ? parent : runs, when, cluster_file->name);
+    char *directory = hive_format("%s/%s-%s", parent ? parent : runs, when, name);
     for (int number = 2; access(directory, F_OK) == 0; number++) { /* a named cluster, in the same second */
         free(directory);
-        directory = hive_format("%s/%s-%s.%d", parent ? parent : runs, when, cluster_file->name, number);
+        directory = hive_format("%s/%s-%s.%d", parent ? parent : runs, when, name, number);
     }
     free(runs);
     return directory;
@@ -145,7 +144,10 @@ void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file 
                     const char *parent, int64_t seed)
 {
     struct hive_error error;
-    char *directory = choose_directory(cluster_file, parent);
+    char *state = hive_memdup(cluster_file->directory,
+                              (size_t)(strrchr(cluster_file->directory, '/') - cluster_file->directory));
+    char *directory = artifacts_directory(state, cluster_file->name, parent);
+    free(state);
     int result = hive_file_make_directories(directory, 0700, &error);
     artifacts_hold(artifacts, cluster_file);
     if (!result && seed >= 0)

@@ -22,6 +22,10 @@ void artifacts_hold(struct artifacts *artifacts, const struct hive_cluster_file 
 void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file *cluster_file,
                     const char *parent, int64_t seed);
 
+/* An unused path for the files of a run: in `parent`, or else beside the state directory, where the oldest
+ * runs are removed. The caller owns it. */
+char *artifacts_directory(const char *state, const char *name, const char *parent);
+
 void artifacts_finish(struct artifacts *artifacts);
 
 #endif

@@ -1,0 +1,298 @@
+/* The replicas, the clock and the faults of a trial. */
+#include "check/trial.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "hive/clock.h"
+#include "hive/splitmix.h"
+
+#define TICK_MS  25
+#define STALL_MS 250
+/* For each link. Without a limit, replicas that answer every message would multiply the copies. */
+#define COPIES_PER_TICK 4
+
+struct trial_names trial_names(unsigned replicas)
+{
+    struct trial_names names = {0};
+    char *end = names.text;
+    for (int i = 0; i < REPLICAS; i++) {
+        if (replicas & ONLY(i)) {
+            end = stpcpy(end, end == names.text ? "r" : " r");
+            *end++ = (char)('1' + i);
+        }
+    }
+    return names;
+}
+
+/* ---- time ---- */
+
+int64_t trial_now_us(const struct trial *trial)
+{
+    return hive_clock_monotonic_us() - trial->began_us;
+}
+
+bool trial_is_over(const struct trial *trial)
+{
+    return *trial->trouble || *trial->settings->interrupted_by;
+}
+
+void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
+{
+    if (trial_is_over(trial))
+        return;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(trial->trouble, sizeof trial->trouble, format, arguments);
+    va_end(arguments);
+    trial->culprit = culprit;
+    network_note(trial->network, trial->trouble);
+}
+
+void trial_step(struct trial *trial, const char *format, ...)
+{
+    if (trial_is_over(trial))
+        return;
+    assert(trial->step_count < TRIAL_STEPS);
+    struct trial_step *step = &trial->steps[trial->step_count++];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(step->text, sizeof step->text, format, arguments);
+    va_end(arguments);
+    step->at_us = trial_now_us(trial);
+    network_note(trial->network, step->text);
+    trial->settings->progress(trial->settings->context, step->text);
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct trial *trial = timer->data;
+    for (int from = 0; from < REPLICAS; from++)
+        for (int to = 0; to < REPLICAS; to++)
+            trial->copies_left[from][to] = COPIES_PER_TICK;
+}
+
+bool trial_turn(struct trial *trial, int64_t until_ms)
+{
+    if (trial_is_over(trial) || trial->clock_ms >= until_ms)
+        return false;
+    uv_run(&trial->loop, UV_RUN_ONCE);
+    int64_t passed_ms = trial_now_us(trial) / 1000 - trial->turned_ms;
+    trial->turned_ms += passed_ms;
+    trial->clock_ms += passed_ms < STALL_MS ? passed_ms : STALL_MS;
+    trial->was_disturbed |= passed_ms >= STALL_MS && trial->acknowledged;
+    return true;
+}
+
+void trial_wait(struct trial *trial, int64_t ms)
+{
+    for (int64_t until_ms = trial->clock_ms + ms; trial_turn(trial, until_ms);)
+        continue;
+}
+
+/* ---- links ---- */
+
+unsigned trial_reach(const struct trial *trial, unsigned replicas)
+{
+    for (int hop = 1; hop < REPLICAS; hop++)
+        for (int from = 0; from < REPLICAS; from++)
+            if (replicas & ONLY(from))
+                replicas |= trial->links[from] & trial->alive;
+    return replicas;
+}
+
+/* Call it when messages get a new way: by the links, or from `senders` to `receivers`. The reach of a request
+ * never shrinks, so it covers what was under way at a cut. */
+static void extend_reach(struct trial *trial, unsigned senders, unsigned receivers)
+{
+    for (size_t number = 1; number <= trial->history.count; number++) {
+        unsigned *reach = &trial->requests[number].reach;
+        if (trial->history.ops[number].outcome == HIVE_HISTORY_UNKNOWN)
+            *reach = trial_reach(trial, *reach | (*reach & senders ? receivers : 0));
+    }
+}
+
+static void apply_links(struct trial *trial)
+{
+    for (int from = 0; from < REPLICAS && !trial_is_over(trial); from++) {
+        for (int to = 0; to < REPLICAS; to++) {
+            struct network_link link = trial->quality;
+            link.is_cut = !(trial->links[from] & ONLY(to)) || !(trial->alive & ONLY(from));
+            if (from != to)
+                network_set_link(trial->network, from, to, &link);
+        }
+    }
+    extend_reach(trial, 0, 0);
+}
+
+void trial_connect_groups(struct trial *trial, const unsigned *groups)
+{
+    struct hive_buffer text = {0};
+    memset(trial->links, 0, sizeof trial->links);
+    for (const unsigned *group = groups; *group; group++) {
+        hive_buffer_format(&text, " [%s]", trial_names(*group).text);
+        for (int from = 0; from < REPLICAS; from++)
+            trial->links[from] |= *group & ONLY(from) ? *group : 0;
+    }
+    if (*groups == ALL)
+        trial_step(trial, "the network heals");
+    else
+        trial_step(trial, "the network splits into%s", text.data);
+    hive_buffer_finish(&text);
+    apply_links(trial);
+}
+
+void trial_degrade(struct trial *trial, struct network_link quality)
+{
+    trial->quality = quality;
+    apply_links(trial);
+}
+
+/* ---- copies of messages ---- */
+
+static void on_sent(void *context, int from, int to, const char *data, size_t bytes, bool is_request)
+{
+    struct trial *trial = context;
+    struct hive_buffer *captured = &trial->captured[from][to];
+    if (is_request || from == to) /* neither protocol requires that a repeated request is recognized */
+        return;
+    bool is_captured = trial->capturing & ONLY(from);
+    if (trial->duplicating & ONLY(from) && trial->links[from] & ONLY(to) &&
+        trial->copies_left[from][to]-- > 0) {
+        trial->has_duplicated = true;
+        network_inject(trial->network, from, to, data, bytes);
+        if (hive_mix_next(&trial->random) % 4 == 0) { /* an earlier message arrives once more */
+            if (captured->size)
+                network_inject(trial->network, from, to, captured->data, captured->size);
+            is_captured = true;
+        }
+    }
+    if (is_captured) {
+        hive_buffer_clear(captured);
+        hive_buffer_append(captured, data, bytes);
+    }
+}
+
+void trial_capture(struct trial *trial, unsigned replicas)
+{
+    trial->capturing = replicas;
+    for (int from = 0; from < REPLICAS; from++)
+        for (int to = 0; to < REPLICAS && replicas & ONLY(from); to++)
+            hive_buffer_finish(&trial->captured[from][to]);
+}
+
+int trial_captured(const struct trial *trial)
+{
+    unsigned complete = trial->capturing;
+    for (int from = 0; from < REPLICAS; from++)
+        for (int to = 0; to < REPLICAS; to++)
+            if (from != to && !trial->captured[from][to].size)
+                complete &= ~ONLY(from);
+    return __builtin_popcount(complete);
+}
+
+void trial_deliver(struct trial *trial, int from, unsigned receivers)
+{
+    receivers &= trial->alive & ~ONLY(from);
+    trial_step(trial, "an earlier message of r%d arrives at %s", from + 1, trial_names(receivers).text);
+    trial->has_duplicated = true;
+    extend_reach(trial, ONLY(from), receivers);
+    for (int to = 0; to < REPLICAS && !trial_is_over(trial); to++) {
+        const struct hive_buffer *message = &trial->captured[from][to];
+        if (receivers & ONLY(to) && message->size)
+            network_inject(trial->network, from, to, message->data, message->size);
+    }
+}
+
+/* ---- processes ---- */
+
+static void on_exited(void *context, int replica, int status)
+{
+    struct trial *trial = context;
+    trial->has_crashed = true;
+    if (WIFSIGNALED(status))
+        trial_give_up(trial, replica, "r%d ended by signal %d (%s)", replica + 1, WTERMSIG(status),
+                      strsignal(WTERMSIG(status)));
+    else
+        trial_give_up(trial, replica, "r%d exited with status %d", replica + 1, WEXITSTATUS(status));
+}
+
+void trial_start(struct trial *trial, unsigned replicas)
+{
+    const struct protocol *protocol = trial->settings->protocol;
+    struct hive_error error;
+    replicas &= ~trial->alive;
+    trial_step(trial, "started: %s", trial_names(replicas).text);
+    trial->alive |= replicas;
+    apply_links(trial);
+    for (int i = 0; i < REPLICAS && !trial_is_over(trial); i++)
+        if (replicas & ONLY(i) && network_start(trial->network, i, &error))
+            trial_give_up(trial, i, "%s", error.message);
+    trial->turned_ms = trial_now_us(trial) / 1000;
+    int64_t until_ms = trial->clock_ms + trial->settings->timeout_ms;
+    for (int i = 0; i < REPLICAS; i++)
+        while (replicas & ONLY(i) && !trial_is_over(trial) && !network_replica(trial->network, i).is_ready)
+            if (!trial_turn(trial, until_ms))
+                trial_give_up(trial, i, "r%d sent no \"%s\" in %g s", i + 1, protocol->hello,
+                              (double)trial->settings->timeout_ms / 1000);
+}
+
+void trial_kill(struct trial *trial, unsigned replicas)
+{
+    replicas &= trial->alive;
+    trial_step(trial, "killed: %s%s", trial_names(replicas).text,
+               replicas == ONLY(trial->leader) ? ", the leader" : "");
+    for (int i = 0; i < REPLICAS && !trial_is_over(trial); i++) {
+        if (replicas & ONLY(i)) {
+            network_kill(trial->network, i);
+            trial->alive &= ~ONLY(i);
+        }
+    }
+    apply_links(trial);
+}
+
+int trial_init(struct trial *trial, const struct trial_settings *settings, const char *directory,
+               void (*replied)(void *trial, int from, const struct replica_reply *reply),
+               struct hive_error *error)
+{
+    *trial =
+        (struct trial){.settings = settings, .random = (uint64_t)settings->seed, .culprit = REPLICA_NONE};
+    trial->config = (struct network_config){.protocol = settings->protocol,
+                                            .command = settings->command,
+                                            .count = REPLICAS,
+                                            .directory = directory,
+                                            .seed = trial->random,
+                                            .is_recorded = true,
+                                            .context = trial,
+                                            .replied = replied,
+                                            .sent = on_sent,
+                                            .exited = on_exited};
+    for (int i = 0; i < REPLICAS; i++)
+        trial->links[i] = ALL;
+    int result = uv_loop_init(&trial->loop);
+    if (result)
+        return hive_error_set(error, result, "cannot create an event loop: %s", uv_strerror(result));
+    uv_timer_init(&trial->loop, &trial->tick);
+    trial->tick.data = trial;
+    uv_timer_start(&trial->tick, on_tick, 0, TICK_MS);
+    trial->began_us = hive_clock_monotonic_us();
+    result = network_create(&trial->loop, &trial->config, &trial->network, error);
+    if (result)
+        trial_finish(trial);
+    return result;
+}
+
+void trial_finish(struct trial *trial)
+{
+    if (trial->network)
+        network_destroy(trial->network);
+    uv_close((uv_handle_t *)&trial->tick, NULL);
+    uv_run(&trial->loop, UV_RUN_DEFAULT);
+    uv_loop_close(&trial->loop);
+    trial_capture(trial, ALL);
+    hive_history_finish(&trial->history);
+    free(trial->requests);
+}

@@ -1,0 +1,49 @@
+/* The result of a scenario. It rests on the requests, the replies and the faults alone. What was guessed from
+ * the messages between replicas appears only among the hints. */
+#ifndef CHECK_VERDICT_H
+#define CHECK_VERDICT_H
+
+#include "check/scenarios.h"
+#include "hive/options.h"
+#include "internal/contradiction.h"
+
+enum verdict_kind {
+    VERDICT_PASSED,
+    VERDICT_BROKEN,
+    VERDICT_CRASHED,
+    VERDICT_NO_PROGRESS,
+    VERDICT_SKIPPED,
+    VERDICT_KINDS
+};
+
+struct verdict_op {
+    struct hive_history_op op;
+    struct trial_request request;
+};
+
+/* It owns its texts, which are NULL if they do not apply. */
+struct verdict {
+    const struct scenario *scenario;
+    enum verdict_kind kind;
+    int64_t duration_ms, acknowledged;
+    char *reason;
+
+    /* The rest explains a failure: its time, and the operations and steps that led to it, in order. */
+    int64_t at_us;
+    struct verdict_op ops[CONTRADICTION_OPS];
+    struct trial_step steps[TRIAL_STEPS];
+    size_t op_count, step_count;
+    const struct rule *rule;
+    struct hive_strings hints;
+    /* The last lines of the replica that crashed or did not start. */
+    char *output;
+    /* Set by the caller: two commands, and two paths. */
+    char *repeat, *watch, *recording, *logs;
+};
+
+/* Judges a trial whose scenario has ended. */
+void verdict_init(struct verdict *verdict, const struct scenario *scenario, struct trial *trial);
+void verdict_finish(struct verdict *verdict);
+bool verdict_is_failure(const struct verdict *verdict);
+
+#endif
