@@ -27,7 +27,7 @@
 #define PATIENT_MS 250 /* if a round takes longer, some nodes are far away or down */
 
 /* Only a signed request gets the hashes of a queen's log. */
-enum poll_kind { POLL_HEALTH, POLL_SIGNED_HEALTH, POLL_EVENTS };
+enum poll_kind { POLL_HEALTH, POLL_BEFORE_SIGNING, POLL_SIGNED_HEALTH, POLL_EVENTS };
 
 struct poll {
     struct poller *poller;
@@ -63,6 +63,16 @@ void poller_finish(struct poller *poller)
 
 static void take_failure(struct poller *poller, struct node *node, int error_number, const char *failure)
 {
+    const struct hive_credentials *access = &poller->session.access;
+    const struct hive_system *sys = poller->model->sys;
+    char text[sizeof node->failure];
+    /* That is all that such a server does if the client lacks TLS, or a certificate. */
+    if (error_number == -ECONNRESET && !node->has_health && !node->is_supervised && (!sys || sys->health)) {
+        snprintf(text, sizeof text, "%.80s; %s", failure,
+                 access->uses_tls ? "check --cert and --key" : "if it requires TLS, add --cacert");
+        failure = text;
+        error_number = -EIO;
+    }
     model_take_failure(poller->model, node, error_number, failure);
     /* Check at once whether the process is stopped, so that it is not shown as silent first. */
     if (error_number == -ETIMEDOUT && node->process.pid > 0)
@@ -169,15 +179,21 @@ static const struct hive_system *system_after(const struct hive_system *tried)
     return *sys;
 }
 
+static bool is_health(const struct hive_http_response *response, struct hive_error *error)
+{
+    struct hive_health health;
+    int result = hive_health_parse(response->body.data ? response->body.data : "", response->body.size,
+                                   &health, error);
+    hive_health_finish(&health);
+    return result == 0;
+}
+
 /* The first valid answer decides the system of the cluster. False: this is none. */
 static bool recognize(struct poll *poll, struct node *node, const struct hive_http_response *response)
 {
-    struct hive_health health;
     struct hive_error error;
     int code = response->status ? -EPROTO : response->error_number;
-    if (hive_health_parse(response->body.data ? response->body.data : "", response->body.size, &health,
-                          &error) == 0) {
-        hive_health_finish(&health);
+    if (is_health(response, &error)) {
         model_take_system(poll->poller->model, poll->sys);
         return true;
     }
@@ -216,11 +232,17 @@ static void take_named_answer(struct poller *poller, struct node *node, struct h
     cJSON_Delete(json);
 }
 
-/* Nothing is signed for an address until it is known to be Hive's. */
-static bool may_sign(const struct poller *poller, const struct node *node)
+static bool wants_signature(const struct poller *poller, const struct node *node)
 {
-    return poller->source->token[0] && node->role == HIVE_ROLE_QUEEN &&
-           !model_system(poller->model)->health && (node->has_health || node->is_supervised);
+    return poller->source->token[0] && node->role == HIVE_ROLE_QUEEN && !model_system(poller->model)->health;
+}
+
+/* Nothing is signed for an address until it is known to be Hive's. */
+static enum poll_kind first_kind(const struct poller *poller, const struct node *node)
+{
+    if (!wants_signature(poller, node))
+        return POLL_HEALTH;
+    return node->has_health || node->is_supervised ? POLL_SIGNED_HEALTH : POLL_BEFORE_SIGNING;
 }
 
 static void finish(struct hive_http_response *response, void *context)
@@ -251,16 +273,14 @@ static void finish(struct hive_http_response *response, void *context)
         response->error_number == -ETIMEDOUT && now_ms > poll->started_ms + poll->timeout_ms + LATE_MS;
     if (is_own_fault || (!poller->model->sys && !recognize(poll, node, response)))
         return;
-    bool could_sign = may_sign(poller, node), is_mistaken = poll->sys != poller->model->sys;
-    if (is_mistaken) /* another node was recognized meanwhile */
-        poll_node(poller, node, poll->place, now_ms, POLL_HEALTH);
+    if (poll->sys != poller->model->sys) /* another node was recognized meanwhile */
+        poll_node(poller, node, poll->place, now_ms, first_kind(poller, node));
+    else if (poll->kind == POLL_BEFORE_SIGNING && wants_signature(poller, node) && is_health(response, NULL))
+        poll_node(poller, node, poll->place, now_ms, POLL_SIGNED_HEALTH);
     else if (response->status)
         (poll->sys->health ? take_named_answer : take_answer)(poller, node, response);
     else if (node->error_number != MODEL_ENDED)
         take_failure(poller, node, response->error_number, response->failure);
-    node = is_mistaken ? NULL : node_of(poller->model, poll);
-    if (node && !could_sign && may_sign(poller, node))
-        poll_node(poller, node, poll->place, now_ms, POLL_SIGNED_HEALTH);
 }
 
 static struct poll *unused_poll(struct poller *poller)
@@ -313,9 +333,9 @@ static void poll_node(struct poller *poller, struct node *node, size_t place, in
     poll->timeout_ms = poller_timeout_ms(node, poller->interval_ms);
     poll->started_ms = now_ms;
     poll->error_number = 0;
-    poll->sys = model_system(poller->model);
     if (!poller->model->sys && poller->source->access.is_foreign)
-        poll->sys = system_after(poll->sys);
+        model_take_system(poller->model, system_after(hive_systems[0]));
+    poll->sys = model_system(poller->model);
     memcpy(poll->address, node->address, sizeof poll->address);
     send_poll(poll, node);
 }
@@ -340,7 +360,7 @@ static void send_poll(struct poll *poll, struct node *node)
     struct hive_http_request request = {
         .method = "GET",
         .url = url,
-        .token = kind != POLL_HEALTH && poller->source->token[0] ? poller->source->token : NULL,
+        .token = kind >= POLL_SIGNED_HEALTH && poller->source->token[0] ? poller->source->token : NULL,
         .timeout_ms = poll->timeout_ms,
         .response_bytes = HIVE_HEALTH_BYTES,
     };
@@ -410,9 +430,8 @@ void poller_turn(struct poller *poller, int64_t now_ms)
     size_t at = poller->first_due < model->node_count ? poller->first_due : 0;
     /* Queens never wait for drones that a firewall hides. */
     for (; at < model->node_count && (at < model->queen_count || poller->under_way < most); at++) {
-        bool is_signed = may_sign(poller, model->nodes[at]);
         if (model->nodes[at]->is_due)
-            poll_node(poller, model->nodes[at], at, now_ms, is_signed ? POLL_SIGNED_HEALTH : POLL_HEALTH);
+            poll_node(poller, model->nodes[at], at, now_ms, first_kind(poller, model->nodes[at]));
     }
     fetch_events(poller, now_ms);
     poller->first_due = poller->node_count == model->node_count

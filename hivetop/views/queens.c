@@ -66,7 +66,7 @@ static const struct column columns[] = {
 /* clang-format on */
 
 /* The indexes of these columns. */
-enum { NAME = 1, LAST = 4, APPLIED = 6, DATA = 10, NOTE = 13, TIMELINE = 14 };
+enum { NAME = 1, LAST = 4, APPLIED = 6, DATA = 10, SYNC = 11, NOTE = 13, TIMELINE = 14 };
 
 void view_queens(const struct view *view, struct cells *cells, struct area area)
 {
@@ -84,7 +84,8 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
-    if (model_system(view->model)->health) { /* only the leader reports its last index */
+    if (model_system(view->model)->health) { /* no time of syncs, and only the leader has a last index */
+        own[SYNC].min = own[SYNC].max = 0;
         own[LAST].rank = own[DATA].rank;
         own[APPLIED].rank = own[DATA].rank = columns[LAST].rank;
         own[TIMELINE].min = area.columns / 5;

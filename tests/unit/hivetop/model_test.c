@@ -459,7 +459,7 @@ TEST(an_action_without_a_clear_answer_may_have_been_done)
     model_take_action(model, &add);
     model_take_action_failed(model, &add, true, "started, but not ready after 15 s");
     assert_int_equal(
-        count_events(model, "a queen may or may not have been added: started, but not ready after 15 s"), 1);
+        count_events(model, "a node may or may not have been added: started, but not ready after 15 s"), 1);
 }
 
 /* ---- summary ---- */

@@ -229,7 +229,7 @@ TEST(rounds_are_short_after_an_action)
     open_desk(1, 1, 60000);
     UNTIL_UP(&nodes[0]);
     RUN_UNTIL(app_turn(&app) > 30000);
-    assert_in_range(count_polls(&nodes[0]), 1, 2); /* one more without a known leader */
+    assert_in_range(count_polls(&nodes[0]), 2, 3); /* unsigned, signed, and one without a known leader */
     poller_speed_up(&app.poller, app.model.now_ms);
     assert_in_range(app_turn(&app), 0, POLLER_QUICK_STEP_MS);
     RUN_UNTIL(count_polls(&nodes[0]) >= 5);
@@ -389,7 +389,7 @@ TEST(actions_are_sent_to_the_launcher)
          "the cluster is full",
          "/nodes",
          "{\"role\":\"drone\",\"count\":1}",
-         "a drone was not added: the cluster is full"},
+         "a node was not added: the cluster is full"},
     };
     open_desk(1, 1, 100);
     UNTIL_UP(&nodes[0]);
