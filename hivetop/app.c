@@ -238,6 +238,7 @@ static void flush_record(struct app *app, int64_t now_ms)
 /* Returns how long to wait, at most `wait_ms`. */
 static int turn_screens(struct app *app, int wait_ms)
 {
+    tasks_report_services(&app->ui, &app->model);
     /* Before the screen that reads its file. */
     int output_ms = output_turn(&app->output, app->ui.screen == UI_SCREEN_MESSAGES);
     int waits_ms[] = {output_ms,

@@ -67,6 +67,8 @@ void task_finish(struct task *task)
     free(task->text);
     free(task->detail);
     free(task->waiting_for);
+    free(task->progress);
+    free(task->published);
     free(task->events);
     *task = (struct task){0};
 }
@@ -126,6 +128,19 @@ static void parse_events(const cJSON *json, struct task *task)
     }
 }
 
+static char *list_addresses(const cJSON *publish)
+{
+    struct hive_buffer text = {0};
+    const cJSON *port;
+    cJSON_ArrayForEach(port, publish) {
+        if (cJSON_IsString(port))
+            hive_buffer_format(&text, "%s%s", text.size ? " " : "", port->valuestring);
+    }
+    char *copy = copy_text(text.size ? text.data : "", TASK_TEXT_BYTES);
+    hive_buffer_finish(&text);
+    return copy;
+}
+
 /* Copies what is shown. A task with a wrong field is shown without it. */
 static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct hive_error *error)
 {
@@ -146,6 +161,13 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .running = -1,
         .outdated = document.outdated,
         .service = task_number(document.service),
+        .is_service = document.is_service || hive_task_is(&document, "service"),
+        .is_superseded = document.is_superseded,
+        .is_halted = *document.obstacle,
+        .revision = document.revision,
+        .rolled_back_from = document.rolled_back_from,
+        .progress = copy_text(document.progress, text_bytes),
+        .published = list_addresses(document.publish),
         .last_run = task_number(document.last_run),
         .last_run_state = task_state_of(document.last_run_state),
         .next_run_ms = document.next_run_at_ms,
@@ -159,6 +181,7 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .detail = copy_text(document.detail, text_bytes),
         .waiting_for = copy_text(document.waiting_for, text_bytes),
     };
+    snprintf(task->phase, sizeof task->phase, "%s", document.phase);
     snprintf(task->id, sizeof task->id, "%s", document.id);
     snprintf(task->state_name, sizeof task->state_name, "%s", document.state);
     snprintf(task->drone, sizeof task->drone, "%s", hive_drone_label(document.drone_name, document.drone));
@@ -195,7 +218,7 @@ static size_t place_of(const struct task_list *list, uint64_t number)
     return low;
 }
 
-const struct task *task_list_find(const struct task_list *list, uint64_t number)
+struct task *task_list_find(const struct task_list *list, uint64_t number)
 {
     size_t at = place_of(list, number);
     return at < list->count && list->items[at]->number == number ? list->items[at] : NULL;
@@ -236,6 +259,7 @@ static void put(struct task_list *list, struct task *task)
     if (at < list->count && list->items[at]->number == task->number) {
         task->running = list->items[at]->running; /* until the last page is there */
         if (task->state == TASK_SERVICE) {
+            task->renewed = list->items[at]->renewed;
             task->restarts = list->items[at]->restarts;
             task->restarted_ms = list->items[at]->restarted_ms;
         }
@@ -282,7 +306,7 @@ static void count_instances(struct task_list *list)
         struct task *task = list->items[i];
         task->running = task->pass == list->pass ? 0 : -1; /* those that were only kept have ended */
         if (task->state == TASK_SERVICE)
-            task->restarts = task->restarted_ms = 0;
+            task->restarts = task->restarted_ms = task->renewed = 0;
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct task *task = list->items[i];
@@ -292,6 +316,7 @@ static void count_instances(struct task_list *list)
             continue;
         struct task *service = list->items[at];
         service->running++;
+        service->renewed += !task->is_superseded;
         if (task->restarted_ms > service->restarted_ms) {
             service->restarts = task->restarts;
             service->restarted_ms = task->restarted_ms;
@@ -343,6 +368,8 @@ void task_list_merge(struct task_list *list, const struct task_list *newer, bool
         task.text = hive_strdup(from->text);
         task.detail = hive_strdup(is_gone ? "result not fetched, hivetop needs a leader" : from->detail);
         task.waiting_for = hive_strdup(is_gone ? "" : from->waiting_for);
+        task.progress = hive_strdup(from->progress);
+        task.published = hive_strdup(from->published);
         task.events = NULL;
         task.event_count = 0;
         if (is_gone) {
@@ -356,6 +383,7 @@ void task_list_merge(struct task_list *list, const struct task_list *newer, bool
         if (old && old->state == TASK_SERVICE && has_all_instances) {
             struct task *service = list->items[place_of(list, old->number)]; /* `put` keeps these */
             service->running = from->running;
+            service->renewed = from->renewed;
             service->restarts = from->restarts;
             service->restarted_ms = from->restarted_ms;
         }
@@ -399,25 +427,10 @@ bool task_is_unstable(const struct task *task, int64_t now_ms)
     return task->restarted_ms && hive_task_keeps_failing(&program, now_ms);
 }
 
-/* The higher, the more likely its output is the one that the user looks for. */
-static int rank_output(const struct task *instance, int64_t now_ms)
+bool task_is_changing(const struct task *task)
 {
-    if (!instance->attempt)
-        return 0;
-    if (task_is_finished(instance->state) || instance->is_stopping)
-        return 1;
-    return instance->state == TASK_RUNNING && !task_is_unstable(instance, now_ms) ? 2 : 3;
-}
-
-const struct task *task_list_find_instance(const struct task_list *list, uint64_t service, int64_t now_ms)
-{
-    const struct task *best = NULL;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct task *task = list->items[i];
-        if (task->service == service && (!best || rank_output(task, now_ms) >= rank_output(best, now_ms)))
-            best = task;
-    }
-    return best;
+    return task->state == TASK_SERVICE && (task->outdated || strcmp(task->phase, "updating") == 0 ||
+                                           strcmp(task->phase, "rolling-back") == 0);
 }
 
 static void describe_schedule(const struct task *task, int64_t now_ms, char *text, size_t bytes)
@@ -435,6 +448,8 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
     int64_t left_ms = task->restart_ms - now_ms;
     if (task->state == TASK_SERVICE && task->running < 0)
         snprintf(text, bytes, "%d instance%s", task->replicas, task->replicas == 1 ? "" : "s");
+    else if (task_is_changing(task) && task->phase[0])
+        snprintf(text, bytes, "%s, %s", task->rolled_back_from ? "rolling back" : "updating", task->progress);
     else if (task->state == TASK_SERVICE && task->outdated)
         snprintf(text, bytes, "%d outdated, %d of %d instances run", task->outdated, task->running,
                  task->replicas);
@@ -477,8 +492,13 @@ void task_describe(const struct task *task, int64_t unix_ms, char *text, size_t 
 {
     char reason[TASK_TEXT_BYTES + 64];
     task_reason(task, unix_ms, reason, sizeof reason);
-    snprintf(text, bytes, "%s%s%s%s%s", task->name, task->name[0] ? ": " : "", reason, reason[0] ? " | " : "",
-             task->text);
+    const char *mark = task->is_superseded ? "old, " : task->is_new ? "new, " : "";
+    if (task->is_nested && task->revision)
+        snprintf(text, bytes, "%srevision %d%s%s", mark, task->revision, reason[0] ? ": " : "", reason);
+    else
+        snprintf(text, bytes, "%s%s%s%s%s%s%s%s", mark, task->name,
+                 task->name[0] && task->published[0] ? " at " : "", task->published,
+                 task->name[0] || task->published[0] ? ": " : "", reason, reason[0] ? " | " : "", task->text);
 }
 
 bool task_has(const struct task *task, int64_t unix_ms, const char *text)
@@ -488,5 +508,5 @@ bool task_has(const struct task *task, int64_t unix_ms, const char *text)
     task_result(task, result);
     return strcasestr(task->id, text) || strcasestr(task->state_name, text) || strcasestr(result, text) ||
            strcasestr(task->drone, text) || strcasestr(description, text) || strcasestr(task->text, text) ||
-           strcasestr(task->detail, text);
+           strcasestr(task->detail, text) || strcasestr(task->name, text) || strcasestr(task->phase, text);
 }

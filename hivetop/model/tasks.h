@@ -9,6 +9,7 @@
 
 #include "hive/error.h"
 #include "hive/limits.h"
+#include "internal/usage.h"
 
 #define TASK_LIST_MOST  20000 /* tasks that are kept */
 #define TASK_TEXT_BYTES 512   /* of a text that are kept; the details have all of it */
@@ -66,6 +67,17 @@ struct task {
     /* Of a service: instances that an update has not replaced yet. */
     int outdated;
     uint64_t service;
+    /* As in the task's document. `is_halted`: it has an obstacle. */
+    bool is_service, is_superseded, is_halted;
+    int revision, rolled_back_from;
+    char phase[16];
+    /* Owned; may be empty. `published` has addresses. */
+    char *progress, *published;
+    /* Of a service: how many of `running` have the present revision. */
+    int renewed;
+    /* Set by task_order.c: it is shown under its service, and it replaces an old instance. */
+    bool is_nested, is_new;
+    struct hive_usage usage;
     /* Of a schedule: the number and state of its latest run, and the Unix time of the next; 0: none. */
     uint64_t last_run;
     enum task_state last_run_state;
@@ -123,7 +135,7 @@ int task_parse(const char *json, size_t bytes, size_t text_bytes, struct task *t
 uint64_t task_number(const char *id);
 
 /* The task with that number, or NULL. */
-const struct task *task_list_find(const struct task_list *list, uint64_t number);
+struct task *task_list_find(const struct task_list *list, uint64_t number);
 
 /* It does not run although it should. `now_ms` is by the leader's clock. */
 bool task_is_overdue(const struct task *task, int64_t now_ms);
@@ -137,9 +149,8 @@ void task_result(const struct task *task, char text[TASK_RESULT_BYTES]);
  * clock. */
 bool task_is_unstable(const struct task *task, int64_t now_ms);
 
-/* The instance whose output stands for this service: the newest one that fails, else that runs, else that has
- * run, else the newest. NULL: the list has none. `now_ms` is by the leader's clock. */
-const struct task *task_list_find_instance(const struct task_list *list, uint64_t service, int64_t now_ms);
+/* It is a service during an update or a rollback. */
+bool task_is_changing(const struct task *task);
 
 /* Why the task is in its state, in plain words, unless state and result say it all; or empty. `now_ms` is
  * by the leader's clock. */

@@ -350,13 +350,13 @@ static unsigned open_output(struct ui *ui, const struct model *model, int argume
         ui_set_status(ui, model, EVENT_WARNING, "there is no task whose output can be shown");
         return REACTION_NONE;
     }
-    const struct task *instance =
-        task->last_run ? task_list_find(&ui->tasks->list, task->last_run)
-                       : task_list_find_instance(&ui->tasks->list, task->number, tasks_now_ms(ui->tasks));
-    task = instance ? instance : task;
+    const struct task *run = task_list_find(&ui->tasks->list, task->last_run);
+    task = run ? run : task;
     task_label(task, name);
     tasks_keep_selected(ui->tasks);
     output_open(ui->output, task->id, name);
+    if (task->is_service)
+        ui->output->instances = &ui->tasks->list;
     ui_open_screen(ui, UI_SCREEN_MESSAGES);
     return REACTION_NONE;
 }
@@ -524,7 +524,7 @@ const struct key keys_table[] = {
     {{KEYS_RIGHT},         "Right",     "Sideways", "scroll long lines; Left goes back", TEXTS},
 
     {{KEYS_ENTER}, "Enter",  "Details", "details of the selected task, with all its text", TASKS},
-    {{'o'},        "o",      "Output",  "what the program writes, as it is written", IN_TASKS, open_output, 0},
+    {{'o'},        "o",      "Output",  "follow what the program, or all instances, write", IN_TASKS, open_output, 0},
     {{'T'},        "T",      "Stop",    "stop the task, with all its processes", STEER, ask_task, ACTION_STOP_TASK},
     {{'R'},        "R",      "Restart", "begin the task again, also one that has ended", STEER, ask_task,
                              ACTION_RESTART_TASK},
@@ -533,6 +533,7 @@ const struct key keys_table[] = {
                              ACTION_ROLL_BACK},
     {{'f'},        "f",      "State",   "all, waiting, running, failed, done; or 1 to 5", TASKS},
     {{'/'},        "/",      "Find",    "find a task by any text in its line", TASKS},
+    {{'>', '<'},   "> <",    "Sort",    "sort by age, processor or memory", TASKS},
     {{'n'},        "n N",    "Next",    "next match, previous match", TASKS},
     {{'g'},        "g Home", "Newest",  "newest task, and follow new ones", TASKS},
     {{'G'},        "G End",  "Oldest",  "oldest task in the list", TASKS},

@@ -1,25 +1,21 @@
-/* The leader knows which drone runs the task, and may give it to another one at any time. So it is asked
- * before each look at the drone. */
+/* A task has one stream. A service has one for each instance, which the list of tasks names. */
 #include "ui/program_output.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "hive/encoding.h"
-#include "hive/json.h"
-#include "hive/signature.h"
+#include "hive/memory.h"
 #include "model/summary.h"
-#include "model/tasks.h"
+#include "model/task_order.h"
+#include "ui/output_stream.h"
 
-#define TIMEOUT_MS 3000
-#define PAUSE_MS   300          /* between two looks */
-#define LARGE_PART (128 * 1024) /* after a part of this size, the next one is fetched at once */
-#define KEPT_BYTES (32 << 20)   /* of the file: more than the screen keeps */
+#define PAUSE_MS   300        /* between two looks at a task … */
+#define STREAM_MS  20         /* … or this for each stream, if there are many */
+#define AT_ONCE    32         /* looks */
+#define KEPT_BYTES (32 << 20) /* of the file: more than the screen keeps */
 
 void output_init(struct output *output, struct hive_http_client *client, const struct source *source,
                  const struct model *model)
@@ -27,16 +23,25 @@ void output_init(struct output *output, struct hive_http_client *client, const s
     *output = (struct output){.client = client, .source = source, .model = model, .fd = -1};
 }
 
+static void remove_stream(struct output *output, struct output_stream **link)
+{
+    struct output_stream *stream = *link;
+    *link = stream->next;
+    hive_http_client_forget(output->client, stream);
+    free(stream);
+}
+
 static void close_file(struct output *output)
 {
-    if (output->client)
-        hive_http_client_forget(output->client, output);
+    while (output->streams)
+        remove_stream(output, &output->streams);
     if (output->fd >= 0)
         close(output->fd);
     output->fd = -1;
     output->path[0] = output->opened[0] = output->state[0] = output->problem[0] = '\0';
-    output->size = output->attempt = output->from = output->next_ms = 0;
-    output->has_asked_for_rest = output->is_under_way = output->is_complete = output->is_ready = false;
+    output->size = 0;
+    output->newest = 0;
+    output->is_complete = output->is_ready = false;
     output->is_line_open = output->is_drone_silent = false;
 }
 
@@ -50,6 +55,7 @@ void output_open(struct output *output, const char *task, const char *name)
 {
     snprintf(output->task, sizeof output->task, "%s", task);
     snprintf(output->name, sizeof output->name, "%s", name);
+    output->instances = NULL;
 }
 
 /* ---- the file ---- */
@@ -80,162 +86,101 @@ static void append(struct output *output, const char *data, size_t bytes)
         fallocate(output->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, output->size - KEPT_BYTES);
 }
 
-static void append_notice(struct output *output, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void append_notice(struct output *output, const char *format, ...)
+void output_append(struct output *output, const void *writer, const struct hive_buffer *text)
 {
-    char text[96];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    if (output->is_line_open)
+    if (!text->size)
+        return;
+    if (output->is_line_open && (!writer || writer != output->writer))
         append(output, "\n", 1);
-    append(output, text, strlen(text));
+    output->writer = writer;
+    append(output, text->data, text->size);
+    output->is_ready |= output->size > KEPT_BYTES / 4;
 }
 
-/* ---- requests ---- */
+/* ---- the streams ---- */
 
-static void request(struct output *output, const char *address, const char *path, const char *token,
-                    hive_http_done *done)
+static void add_stream(struct output *output, const char id[HIVE_ID_BYTES])
 {
-    char url[sizeof "http://" + HIVE_ADDRESS_BYTES + 128];
-    snprintf(url, sizeof url, "http://%s%s", address, path);
-    output->is_under_way = true;
-    hive_http_client_start(
-        output->client,
-        &(struct hive_http_request){.method = "GET", .url = url, .token = token, .timeout_ms = TIMEOUT_MS},
-        done, output);
+    struct output_stream *stream = hive_calloc(1, sizeof *stream);
+    *stream = (struct output_stream){
+        .output = output, .next = output->streams, .is_labelled = output->instances != NULL};
+    memcpy(stream->task, id, sizeof stream->task);
+    output->streams = stream;
 }
 
-/* Ends this look. */
-static void rest(struct output *output, const char *problem)
+static void follow_task(struct output *output)
 {
-    output->is_under_way = output->is_drone_silent = false;
-    output->next_ms = output->model->now_ms + PAUSE_MS;
-    snprintf(output->problem, sizeof output->problem, "%s", problem);
+    if (!output->streams)
+        add_stream(output, output->opened);
+    const struct output_stream *stream = output->streams;
+    memcpy(output->state, stream->state, sizeof output->state);
+    memcpy(output->problem, stream->problem, sizeof output->problem);
+    output->is_ready |= stream->is_ready;
+    output->is_complete = stream->is_complete;
+    output->is_drone_silent = stream->is_drone_silent;
 }
 
-/* The answer as JSON, or NULL after a failure, which ends this look. */
-static cJSON *read_answer(struct output *output, const struct hive_http_response *response)
+/* At first those that the list has under the service, and then each new one. */
+static void add_instances(struct output *output, uint64_t service)
 {
-    struct hive_problem problem;
-    struct hive_error error;
-    if (response->status != 200) {
-        hive_problem_read(response, &problem);
-        rest(output, problem.detail);
-        return NULL;
+    const struct task_list *list = output->instances;
+    uint64_t known = output->newest;
+    int ended = 0;
+    for (size_t i = list->count; i-- > 0 && list->items[i]->number > known;) {
+        const struct task *task = list->items[i];
+        output->newest = task->number > output->newest ? task->number : output->newest;
+        if (task->service == service &&
+            (known || !task_is_finished(task->state) || ended++ < TASK_ORDER_ENDED))
+            add_stream(output, task->id);
     }
-    cJSON *json = hive_json_parse_object(response->body.data, response->body.size, &error);
-    if (!json)
-        rest(output, error.message);
-    return json;
 }
 
-static void request_part(struct output *output);
-
-static void take_part(struct hive_http_response *response, void *context)
+static void follow_service(struct output *output)
 {
-    struct output *output = context;
-    const char *text = "", *encoding = "";
-    int64_t from = output->from, next = from;
-    struct hive_buffer data = {0};
-    cJSON *json = read_answer(output, response);
-    if (!json) {
-        char problem[HIVE_ERROR_BYTES];
-        snprintf(problem, sizeof problem, "The output is on the drone %s, which does not answer: %s",
-                 output->drone_name, response->failure);
-        if (strcmp(output->state, "assigned") == 0)
-            rest(output, "The program has not begun yet.");
-        else if (!response->status)
-            rest(output, problem);
-        output->is_drone_silent = !response->status;
-        return;
+    const struct task *service = task_list_find(output->instances, task_number(output->opened));
+    bool has_seen_all = true;
+    add_instances(output, task_number(output->opened));
+    output->is_drone_silent = false;
+    output->problem[0] = '\0';
+    for (struct output_stream **link = &output->streams, *stream; (stream = *link);) {
+        bool has_ended = task_is_finished(task_state_of(stream->state)) ||
+                         !task_list_find(output->instances, task_number(stream->task));
+        if (stream->is_complete || (has_ended && stream->problem[0] && !stream->is_under_way)) {
+            remove_stream(output, link);
+            continue;
+        }
+        has_seen_all &= stream->looked_ms != 0;
+        output->is_drone_silent |= stream->is_drone_silent;
+        if (stream->problem[0] && !output->size)
+            memcpy(output->problem, stream->problem, sizeof output->problem);
+        link = &stream->next;
     }
-    hive_json_int(json, "from", 0, INT64_MAX, &from, NULL);
-    hive_json_int(json, "next", 0, INT64_MAX, &next, NULL);
-    hive_json_string(json, "output", &text, NULL);
-    hive_json_string(json, "output_encoding", &encoding, NULL);
-    if (strcmp(encoding, "base64") == 0)
-        hive_base64_decode(&data, text, strlen(text));
-    else
-        hive_buffer_append_text(&data, text);
-    if (from > output->from)
-        append_notice(output, "--- the drone has dropped %" PRId64 " bytes ---\n", from - output->from);
-    append(output, data.data ? data.data : "", data.size);
-    output->from = next > output->from ? next : output->from;
-    output->is_ready |= data.size < LARGE_PART || output->size > KEPT_BYTES / 4;
-    output->is_complete = data.size == 0 && task_is_finished(task_state_of(output->state));
-    if (data.size >= LARGE_PART)
-        request_part(output);
-    else
-        rest(output, "");
-    hive_buffer_finish(&data);
-    cJSON_Delete(json);
+    output->is_ready |= has_seen_all;
+    output->is_complete = !output->streams && (!service || task_is_finished(service->state));
+    snprintf(output->state, sizeof output->state, "all instances");
 }
 
-static void request_part(struct output *output)
+static int look_at_streams(struct output *output, const char *leader)
 {
-    char path[192], key[HIVE_TOKEN_BYTES] = "";
-    if (output->source->token[0])
-        hive_drone_key(output->source->token, output->drone_name, key);
-    snprintf(path, sizeof path, "/tasks/%s/output?attempt=%" PRId64 "&from=%" PRId64 "&cluster=%s",
-             output->opened, output->attempt, output->from, output->cluster);
-    request(output, output->drone, path, key, take_part);
-}
-
-static void take_task(struct hive_http_response *response, void *context)
-{
-    struct output *output = context;
-    const char *state = "", *kind = "text", *drone = "", *drone_name = "";
-    int64_t attempt = 0;
-    cJSON *json = read_answer(output, response);
-    if (!json)
-        return;
-    hive_json_string(json, "state", &state, NULL);
-    hive_json_string(json, "kind", &kind, NULL);
-    hive_json_string(json, "drone", &drone, NULL);
-    hive_json_string(json, "drone_name", &drone_name, NULL);
-    hive_json_int(json, "attempt", 0, INT32_MAX, &attempt, NULL);
-    const char *cluster = "";
-    hive_json_string(json, "cluster", &cluster, NULL);
-    snprintf(output->cluster, sizeof output->cluster, "%s", cluster);
-    bool is_next = output->attempt && attempt != output->attempt;
-    /* The last lines of an attempt often say why it has ended. */
-    if (is_next && output->drone_name[0] && !output->has_asked_for_rest) {
-        output->has_asked_for_rest = true;
-        request_part(output);
-        cJSON_Delete(json);
-        return;
+    int64_t under_way = 0, pause_ms = 0, wait_ms = -1;
+    for (const struct output_stream *stream = output->streams; stream; stream = stream->next) {
+        under_way += stream->is_under_way;
+        pause_ms += STREAM_MS;
     }
-    output->has_asked_for_rest = false;
-    snprintf(output->state, sizeof output->state, "%s", state);
-    snprintf(output->drone, sizeof output->drone, "%s", drone);
-    snprintf(output->drone_name, sizeof output->drone_name, "%s", drone_name);
-    if (is_next)
-        append_notice(output, "--- attempt %" PRId64 " ---\n", attempt);
-    if (attempt != output->attempt)
-        output->from = 0;
-    output->attempt = attempt;
-    if (strcmp(kind, "text") == 0)
-        rest(output, "This task is a text, which its drone prints into its own log: press l on the drone.");
-    else if (strcmp(state, "service") == 0)
-        rest(output, "Only the instances of a service have an output, and the list of tasks had none.");
-    else if (!attempt)
-        rest(output, "The program has not begun yet.");
-    else if (!drone_name[0]) {
-        rest(output, "The output is on the drone of this task, which is down or has left the cluster.");
-        output->is_drone_silent = drone[0]; /* between two attempts, a task has no drone */
-    } else
-        request_part(output);
-    cJSON_Delete(json);
+    pause_ms = pause_ms < PAUSE_MS ? PAUSE_MS : pause_ms;
+    for (struct output_stream *stream = output->streams; stream; stream = stream->next) {
+        int64_t left_ms = stream->looked_ms + pause_ms - output->model->now_ms;
+        if (left_ms > 0)
+            wait_ms = wait_ms < 0 || left_ms < wait_ms ? left_ms : wait_ms;
+        else if (!stream->is_under_way && under_way++ < AT_ONCE)
+            output_stream_look(stream, leader);
+    }
+    return (int)wait_ms;
 }
 
 int output_turn(struct output *output, bool is_shown)
 {
     struct summary summary;
-    char path[64];
     if (!is_shown || !output->client)
         output->task[0] = '\0';
     if (strcmp(output->task, output->opened) != 0) {
@@ -244,17 +189,20 @@ int output_turn(struct output *output, bool is_shown)
         else
             close_file(output);
     }
-    if (output->fd < 0 || output->is_under_way || output->is_complete)
+    if (output->fd < 0)
         return -1;
-    if (output->model->now_ms < output->next_ms)
-        return (int)(output->next_ms - output->model->now_ms);
+    if (output->instances)
+        follow_service(output);
+    else
+        follow_task(output);
+    if (output->is_complete)
+        return -1;
     summary_of(output->model, &summary);
-    if (!summary.leader) {
-        output->state[0] = '\0';
-        rest(output, "There is no leader, and only the leader knows which drone runs this task.");
-        return PAUSE_MS;
-    }
-    snprintf(path, sizeof path, "/tasks/%s?consistency=stale", output->opened);
-    request(output, summary.leader->address, path, output->source->token, take_task);
-    return -1;
+    if (summary.leader)
+        return look_at_streams(output, summary.leader->address);
+    output->state[0] = '\0';
+    output->is_drone_silent = false;
+    snprintf(output->problem, sizeof output->problem,
+             "There is no leader, and only the leader knows which drone runs this task.");
+    return PAUSE_MS;
 }

@@ -19,6 +19,7 @@
 #include "source/source.h"
 #include "terminal/cells.h"
 #include "terminal/keyboard.h"
+#include "ui/program_output.h"
 #include "ui/ui.h"
 
 #define TAIL_PAUSE_MS 2000 /* between two listings of the newest tasks, at least */
@@ -37,6 +38,7 @@ void tasks_finish(struct tasks *tasks)
 {
     task_list_finish(&tasks->list);
     task_finish(&tasks->details);
+    service_events_finish(&tasks->services);
     free(tasks->shown);
     *tasks = (struct tasks){0};
 }
@@ -71,6 +73,11 @@ void tasks_update(struct tasks *tasks)
         if (is_open || task_filter_fits(tasks->filter, list->items[i]->state))
             tasks->shown[tasks->shown_count++] = list->items[i];
     }
+    if (tasks->is_tail || tasks->is_unfinished)
+        return;
+    tasks->measured_ms = tasks->model->now_ms;
+    task_order_measure(&tasks->list, tasks->model);
+    task_order_arrange(tasks->shown, tasks->shown_count, tasks->order);
 }
 
 void tasks_follow(struct tasks *tasks, uint64_t restarted, uint64_t successor)
@@ -105,10 +112,17 @@ int64_t tasks_now_ms(const struct tasks *tasks)
 /* If the selected task is gone, the next older one is selected. */
 size_t tasks_selected(const struct tasks *tasks)
 {
-    size_t at = 0;
-    while (tasks->selected && at < tasks->shown_count && tasks->shown[at]->number > tasks->selected)
-        at++;
-    return at < tasks->shown_count ? at : tasks->shown_count ? tasks->shown_count - 1 : 0;
+    if (!tasks->selected || !tasks->shown_count)
+        return 0;
+    size_t at = tasks->shown_count - 1;
+    uint64_t best = 0;
+    for (size_t i = 0; i < tasks->shown_count && best != tasks->selected; i++) {
+        if (tasks->shown[i]->number <= tasks->selected && tasks->shown[i]->number > best) {
+            best = tasks->shown[i]->number;
+            at = i;
+        }
+    }
+    return at;
 }
 
 bool tasks_has_text(const struct tasks *tasks, const struct task *task, const char *text)
@@ -160,7 +174,7 @@ static void end_listing(struct tasks *tasks, bool is_complete)
     tasks->next_ms = now_ms + (pause_ms > tasks->pause_ms ? pause_ms : tasks->pause_ms);
     if (is_complete) {
         tasks->problem[0] = '\0';
-        tasks->is_complete = true;
+        tasks->is_complete = tasks->has_new_listing = true;
         set_listed(tasks, now_ms);
     } else {
         tasks->all_ms = 0; /* some tasks may be missing */
@@ -252,12 +266,14 @@ static bool find_leader(struct tasks *tasks)
     return address[0];
 }
 
-/* Why a task waits can change without an entry in the log, as when a drone answers again. */
+/* Why a task waits can change without an entry in the log, as when a drone answers again. So can the phase of a service. */
 static bool are_reasons_due(const struct tasks *tasks)
 {
     for (size_t i = 0; tasks->model->now_ms - tasks->begun_ms >= TASKS_REASONS_MS && i < tasks->list.count;
          i++) {
-        if (tasks->list.items[i]->state == TASK_PENDING)
+        const struct task *task = tasks->list.items[i];
+        bool is_unsteady = task->phase[0] && strcmp(task->phase, "steady") != 0;
+        if (task->running >= 0 && (task->state == TASK_PENDING || is_unsteady))
             return true;
     }
     return false;
@@ -293,16 +309,33 @@ static void take_last_known(struct tasks *tasks, const struct ui *ui)
     take_if_newer(tasks, is_later ? other : ui->unfinished, since_ms);
 }
 
+void tasks_report_services(const struct ui *ui, struct model *model)
+{
+    struct tasks *tasks = ui->tasks->is_wanted ? ui->tasks : ui->unfinished;
+    if (tasks->has_new_listing && !tasks->is_under_way)
+        service_events_take(&ui->unfinished->services, &tasks->list, model);
+    ui->tasks->has_new_listing = ui->unfinished->has_new_listing = false;
+}
+
+static bool is_needed(const struct tasks *tasks, const struct ui *ui)
+{
+    bool has_service_output = ui->screen == UI_SCREEN_MESSAGES && ui->output && ui->output->instances;
+    bool needs_all = !ui->shown_ms && (ui->screen == UI_SCREEN_TASKS || has_service_output);
+    bool is_main = !ui->shown_ms && ui->screen == UI_SCREEN_MAIN;
+    if (tasks->is_unfinished) /* services have events whatever is shown */
+        return is_main || (tasks->services.count && !needs_all);
+    return tasks->is_tail ? is_main && tasks->is_shown : needs_all;
+}
+
 int tasks_turn(struct tasks *tasks, const struct ui *ui)
 {
     int64_t now_ms = tasks->model->now_ms;
-    bool is_open = tasks->is_unfinished ? ui->screen == UI_SCREEN_MAIN
-                   : tasks->is_tail     ? tasks->is_shown && ui->screen == UI_SCREEN_MAIN
-                                        : ui->screen == UI_SCREEN_TASKS;
-    tasks->is_wanted = is_open && !ui->shown_ms && tasks->client && model_system(tasks->model)->is_native;
+    tasks->is_wanted = is_needed(tasks, ui) && tasks->client && model_system(tasks->model)->is_native;
     tasks->pause_ms = tasks->is_tail && ui->interval_ms < TAIL_PAUSE_MS ? TAIL_PAUSE_MS : ui->interval_ms;
     if (!tasks->is_wanted)
         return -1;
+    if (ui->screen == UI_SCREEN_TASKS && now_ms - tasks->measured_ms >= HIVE_USAGE_MS / 2)
+        tasks_update(tasks);
     bool has_leader = find_leader(tasks);
     if (!tasks->is_under_way && (!has_leader || tasks->problem[0]))
         take_last_known(tasks, ui);
@@ -489,7 +522,7 @@ void tasks_click(struct tasks *tasks, size_t index)
  * keys. */
 static bool is_for_list(int key)
 {
-    return key < 0x80 && strchr("/nNf12345", key);
+    return key < 0x80 && strchr("/nNf12345<>", key);
 }
 
 unsigned tasks_key(struct tasks *tasks, int key)
@@ -514,6 +547,13 @@ unsigned tasks_key(struct tasks *tasks, int key)
     switch (key) {
     case KEYS_ENTER:
         open_details(tasks);
+        return REACTION_NONE;
+    case '>':
+    case '<':
+    case KEYS_F1 + 5:
+        tasks->order = (tasks->order + (key == '<' ? TASK_ORDERS - 1 : 1)) % TASK_ORDERS;
+        tasks->selected = 0;
+        tasks_update(tasks);
         return REACTION_NONE;
     case 'f':
         change_filter(tasks, (tasks->filter + 1) % TASK_FILTERS);

@@ -9,6 +9,8 @@
 #include <stdint.h>
 
 #include "hive/http_client.h"
+#include "model/service_events.h"
+#include "model/task_order.h"
 #include "model/tasks.h"
 #include "source/source.h"
 #include "terminal/cells.h"
@@ -34,7 +36,7 @@ struct tasks {
     const struct model *model;
 
     struct task_list list;
-    /* Owned, without the tasks: those that match the filter, newest first. */
+    /* Owned, without the tasks: those that match the filter, in their order. */
     struct task **shown;
     size_t shown_count;
     bool is_wanted;
@@ -61,10 +63,17 @@ struct tasks {
     /* Why the last request failed; empty: it did not. */
     char problem[HIVE_ERROR_BYTES];
 
+    /* A listing has ended, which tasks_report_services has not seen yet; and, if `is_unfinished`, its state. */
+    bool has_new_listing;
+    struct service_events services;
+    /* Monotonic: when the tasks have got their usage. */
+    int64_t measured_ms;
+
+    enum task_order order;
     enum task_filter filter;
     char find[UI_FIND_BYTES];
     bool is_typing;
-    /* The number of the selected task; 0: the newest. */
+    /* The number of the selected task; 0: the first row. */
     uint64_t selected;
     /* A task that had ended, and the one that it was restarted as, until that is listed; else 0. */
     uint64_t restarted, successor;
@@ -92,6 +101,9 @@ void tasks_finish(struct tasks *tasks);
  * or not at all. */
 int tasks_turn(struct tasks *tasks, const struct ui *ui);
 
+/* Adds the events of services, from whichever list has been fetched. */
+void tasks_report_services(const struct ui *ui, struct model *model);
+
 /* Takes a key of this screen. Returns reactions. */
 unsigned tasks_key(struct tasks *tasks, int key);
 
@@ -110,7 +122,7 @@ void tasks_follow(struct tasks *tasks, uint64_t restarted, uint64_t successor);
 
 void tasks_close_details(struct tasks *tasks);
 
-/* Applies the filter again. */
+/* Applies filter and order again. */
 void tasks_update(struct tasks *tasks);
 
 /* The index of the selected task among those shown; 0 if there are none. */

@@ -1,4 +1,4 @@
-/* The screen of the tasks: the table, newest first, or the details of the selected task. */
+/* The screen of the tasks: the table, or the details of the selected task. */
 #include "ui/tasks.h"
 
 #include <stdbool.h>
@@ -10,9 +10,12 @@
 
 #include "model/format.h"
 #include "model/tasks.h"
+#include "views/usage.h"
 #include "views/view.h"
 
 #define LABEL_COLUMNS 10
+#define INDENT        "  " /* of an instance */
+#define TEXT_COLUMNS  30   /* at least, beside figures: for a name and an address */
 #define AGE_COLUMNS   4
 #define NAME_COLUMNS  6
 #define ABOVE_COLUMNS 25    /* of ", 19999 newer above", with the rules of a heading */
@@ -24,7 +27,7 @@ static bool is_troubled(const struct task *task, int64_t now_ms)
     if (task->state == TASK_SCHEDULED)
         return !task->next_run_ms || task_filter_fits(TASKS_BAD, task->last_run_state);
     return task->state == TASK_FAILED || task->state == TASK_LOST || task->state == TASK_HELD ||
-           task_is_overdue(task, now_ms) ||
+           task_is_overdue(task, now_ms) || (task->state == TASK_SERVICE && task->is_halted) ||
            (task->state == TASK_SERVICE && task->running >= 0 && task->running < task->replicas);
 }
 
@@ -97,8 +100,11 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
         if (task->state == TASK_PENDING)
             task_result(task, result);
         const char *on = task->state == TASK_PENDING ? ", last on " : " on ";
-        snprintf(text, sizeof text, "%s %s%s%s, attempt %lld%s%s%s%s", task->id, task->state_name,
-                 task->drone[0] ? on : "", drone_of(tasks, task), (long long)task->attempt,
+        snprintf(text, sizeof text, "%s %s%s%s%s, attempt %lld%s%s%s%s", task->id,
+                 task->is_superseded         ? "old, "
+                 : task_is_changing(service) ? "new, "
+                                             : "",
+                 task->state_name, task->drone[0] ? on : "", drone_of(tasks, task), (long long)task->attempt,
                  result[0] ? ", exit " : "", result, reason[0] ? ": " : "", reason);
         draw_field(page, label, task_style(tasks, task), text);
         label = "";
@@ -120,6 +126,22 @@ static void draw_history(struct page *page, const struct tasks *tasks, const str
     }
 }
 
+static void draw_service(struct page *page, const struct task *task)
+{
+    char text[64];
+    snprintf(text, sizeof text, "%d", task->revision);
+    if (task->rolled_back_from)
+        format_append(text, sizeof text, ", rolled back from %d", task->rolled_back_from);
+    if (task->revision)
+        draw_field(page, "revision", STYLE_NORMAL, text);
+    if (task->state == TASK_SERVICE && task->detail[0])
+        draw_field(page, "", STYLE_WARNING, task->detail);
+    if (task->progress[0] && !task_is_changing(task) && strcmp(task->phase, "steady") != 0)
+        draw_field(page, task->phase, STYLE_NORMAL, task->progress);
+    if (task->published[0])
+        draw_field(page, "published", STYLE_NORMAL, task->published);
+}
+
 static int draw_task(const struct tasks *tasks, const struct task *task, struct page *page)
 {
     char text[HIVE_ADDRESS_BYTES + 64], reason[HIVE_ERROR_BYTES + 64], result[TASK_RESULT_BYTES];
@@ -139,13 +161,17 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
              (long long)task->attempt);
     if (task->attempt)
         draw_field(page, "drone", STYLE_NORMAL, text);
+    draw_service(page, task);
+    struct usage_history history = task_order_history(&tasks->list, tasks->model, task->number);
+    page->line = page->first + view_usage(page->cells, page->area, page->line - page->first, LABEL_COLUMNS,
+                                          STYLE_NORMAL, &history);
     draw_time(page, tasks, "submitted", task->submitted_ms);
     draw_time(page, tasks, "assigned", task->assigned_ms);
     draw_time(page, tasks, "started", task->started_ms);
     draw_time(page, tasks, "finished", task->finished_ms);
     snprintf(text, sizeof text, "a drone prints the text: press l on %s",
              task->drone[0] ? drone_of(tasks, task) : "it");
-    if (!is_text && (task->attempt || task->last_run))
+    if (!is_text && (task->attempt || task->last_run || task->is_service))
         draw_field(page, "output", STYLE_DIM, "press o");
     else if (is_text && task->drone[0])
         draw_field(page, "output", STYLE_DIM, text);
@@ -184,7 +210,7 @@ static void draw_details(const struct view *view, struct cells *cells, struct ar
 /* ---- the table ---- */
 
 /* In the order of the table below. */
-enum { ID, STATE, RESULT, DRONE, ATTEMPT, AGE, TOOK, TEXT };
+enum { ID, STATE, RESULT, DRONE, ATTEMPT, AGE, TOOK, CPU, MEMORY, TEXT };
 
 static const struct column columns[] = {{"TASK", 8, 20, 0, false, SORT_COUNT, NULL},
                                         {"STATE", 9, 9, 0, false, SORT_COUNT, NULL},
@@ -193,6 +219,8 @@ static const struct column columns[] = {{"TASK", 8, 20, 0, false, SORT_COUNT, NU
                                         {"TRY", 3, 3, 5, true, SORT_COUNT, NULL},
                                         {"AGE", 4, 4, 2, true, SORT_COUNT, NULL},
                                         {"TOOK", 6, 6, 4, true, SORT_COUNT, NULL},
+                                        {"CPU", 5, 5, 2, true, SORT_COUNT, NULL},
+                                        {"MEM", 4, 4, 2, true, SORT_COUNT, NULL},
                                         {"TEXT", 20, 4096, 0, false, SORT_COUNT, NULL},
                                         {0}};
 
@@ -205,6 +233,16 @@ static int64_t took_ms(const struct task *task, int64_t unix_ms)
     return end_ms > task->assigned_ms ? end_ms - task->assigned_ms : 0;
 }
 
+/* A service has its phase, unless it is steady. With a sign after it, a word has seven letters at most. */
+static const char *state_word(const struct task *task, bool has_sign)
+{
+    if (task->state == TASK_SCHEDULED && has_sign)
+        return "failing";
+    if (task->state != TASK_SERVICE || has_sign || !task->phase[0] || strcmp(task->phase, "steady") == 0)
+        return task->state_name;
+    return strcmp(task->phase, "rolling-back") == 0 ? "rollback" : task->phase;
+}
+
 static void format_field(const struct tasks *tasks, const struct task *task, int column, char *text,
                          size_t bytes)
 {
@@ -212,13 +250,13 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
     char word[FORMAT_BYTES] = "";
     switch (column) {
     case ID:
-        snprintf(text, bytes, "%s", task->id);
+        snprintf(text, bytes, "%s%s", task->is_nested ? INDENT : "", task->id);
         return;
     case STATE:
         if (task_style(tasks, task) == STYLE_NORMAL)
-            snprintf(text, bytes, "%s", task->state_name);
+            snprintf(text, bytes, "%s", state_word(task, false));
         else
-            snprintf(text, bytes, "%s !", task->state == TASK_SCHEDULED ? "failing" : task->state_name);
+            snprintf(text, bytes, "%s !", state_word(task, true));
         return;
     case RESULT:
         task_result(task, word);
@@ -238,11 +276,30 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
         else
             format_round_trip(took_ms(task, unix_ms) * 1000, word);
         break;
+    case CPU:
+        usage_format(USAGE_CPU, task->usage.has_cpu ? task->usage.cpu_percent : -1, word);
+        break;
+    case MEMORY:
+        usage_format(USAGE_MEMORY, task->usage.has_memory ? (double)task->usage.memory_bytes : -1, word);
+        break;
     default:
         task_describe(task, unix_ms, text, bytes);
         return;
     }
     snprintf(text, bytes, "%s", word);
+}
+
+/* In the columns of result and drone, which a service does not have. */
+static void draw_progress(const struct task *service, struct cells *cells, int column, int row, int width)
+{
+    char text[2 * FORMAT_BYTES];
+    bool is_changing = task_is_changing(service);
+    snprintf(text, sizeof text, "%d/%d %s", is_changing ? service->renewed : service->running,
+             service->replicas, is_changing ? "new" : "ready");
+    int used = cells_put(cells, column, row, width, STYLE_NORMAL, text) + 1;
+    if (is_changing && used < width)
+        cells_bar(cells, column + used, row, width - used, STYLE_BAR,
+                  service->renewed < service->replicas ? (double)service->renewed / service->replicas : 1);
 }
 
 static void draw_row(const struct tasks *tasks, const struct task *task, bool is_selected,
@@ -252,11 +309,17 @@ static void draw_row(const struct tasks *tasks, const struct task *task, bool is
     bool is_found = tasks->find[0] && tasks_has_text(tasks, task, tasks->find);
     if (is_selected)
         cells_put(cells, area.column, area.row, 1, STYLE_NORMAL, ">");
+    bool has_progress =
+        task->state == TASK_SERVICE && task->running >= 0 && places[RESULT].width && places[DRONE].width;
+    bool is_former = task->is_nested && task->state == TASK_STOPPED;
+    if (has_progress)
+        draw_progress(task, cells, area.column + 1 + places[RESULT].start, area.row,
+                      places[RESULT].width + 1 + places[DRONE].width);
     for (int i = 0; columns[i].title; i++) {
-        if (!places[i].width)
+        if (!places[i].width || (has_progress && (i == RESULT || i == DRONE || i == ATTEMPT)))
             continue;
         int column = area.column + 1 + places[i].start;
-        enum style style = i == STATE ? task_style(tasks, task) : STYLE_NORMAL;
+        enum style style = is_former ? STYLE_DIM : i == STATE ? task_style(tasks, task) : STYLE_NORMAL;
         format_field(tasks, task, i, text, sizeof text);
         if (is_found && strcasestr(text, tasks->find))
             style = STYLE_FOUND;
@@ -297,6 +360,29 @@ static int longest_drone(const struct tasks *tasks)
     return longest < columns[DRONE].max ? longest : columns[DRONE].max;
 }
 
+static void fit_columns(const struct tasks *tasks, int width, struct place places[TABLE_COLUMNS])
+{
+    struct column fitted[TABLE_COLUMNS];
+    bool has_usage = false;
+    size_t longest = 0; /* without its end, an id would be useless */
+    memcpy(fitted, columns, sizeof columns);
+    for (size_t i = 0; i < tasks->shown_count; i++) {
+        const struct task *task = tasks->shown[i];
+        size_t length = strlen(task->id) + (task->is_nested ? strlen(INDENT) : 0);
+        longest = length > longest ? length : longest;
+        has_usage |= task->usage.has_cpu;
+    }
+    fitted[ID].min = fitted[ID].max = (int)longest;
+    fitted[DRONE].max = longest_drone(tasks);
+    if (has_usage) {
+        fitted[TEXT].min = TEXT_COLUMNS;
+        fitted[AGE].rank = fitted[TOOK].rank++;
+    } else {
+        fitted[CPU].min = fitted[MEMORY].min = 0;
+    }
+    table_fit(fitted, width, places);
+}
+
 static void draw_table(const struct view *view, struct cells *cells, struct area titles, struct area area)
 {
     const struct tasks *tasks = view->ui->tasks;
@@ -307,12 +393,7 @@ static void draw_table(const struct view *view, struct cells *cells, struct area
                        STYLE_DIM, reason);
         return;
     }
-    struct column fitted[TABLE_COLUMNS];
-    memcpy(fitted, columns, sizeof columns);
-    /* Ids grow, so this is the longest. Without its end, it would be useless. */
-    fitted[ID].min = fitted[ID].max = cells_width(tasks->shown[0]->id);
-    fitted[DRONE].max = longest_drone(tasks);
-    table_fit(fitted, area.columns - 1, places);
+    fit_columns(tasks, area.columns - 1, places);
     cells_paint(cells, titles.column, titles.row, titles.columns, STYLE_HEADING);
     table_titles(cells, columns, places, titles.column + 1, titles.row, STYLE_HEADING, view->ui);
     int count = (int)tasks->shown_count, selected = (int)tasks_selected(tasks);
@@ -346,6 +427,8 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     else
         snprintf(title, sizeof title, "TASKS %zu%s", tasks->list.count,
                  tasks->list.is_cut ? ", the newest" : "");
+    if (tasks->order && !tasks->has_details)
+        format_append(title, sizeof title, ", by %s", task_order_names[tasks->order]);
     format_age(tasks->listed_ms ? view->model->now_ms - tasks->listed_ms : -1, age);
     if (view->ui->shown_ms)
         snprintf(tail, sizeof tail, "live only");
@@ -359,8 +442,17 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     /* A longer title must not displace the warning at the right end. */
     bool has_room = !tail[0] || cells_width(title) + ABOVE_COLUMNS + cells_width(tail) < area.columns;
     if (tasks->scroll.first > 0 && !tasks->has_details && !view->ui->shown_ms && has_room)
-        format_append(title, sizeof title, ", %d newer above", tasks->scroll.first);
+        format_append(title, sizeof title, ", %d %s above", tasks->scroll.first,
+                      tasks->order ? "more" : "newer");
     view_heading(cells, area, &heading);
+}
+
+static const char *useless_keys(const struct tasks *tasks)
+{
+    const struct task *task = tasks_find_selected(tasks);
+    if (task && (task->is_service || task->service))
+        return "\rgG";
+    return tasks->has_details ? "\rgG>#U" : "#U";
 }
 
 static void draw_footer(const struct view *view, struct cells *cells, struct area area)
@@ -377,7 +469,7 @@ static void draw_footer(const struct view *view, struct cells *cells, struct are
     else if (view->ui->shown_ms) /* the past has no tasks */
         view_screen_keys(view, KEYS_TIME, "z[]{}", cells, area);
     else
-        view_screen_keys(view, KEYS_TASKS, tasks->has_details ? "\rgG" : "", cells, area);
+        view_screen_keys(view, KEYS_TASKS, useless_keys(tasks), cells, area);
 }
 
 void view_tasks(const struct view *view, struct cells *cells, struct area area)

@@ -296,6 +296,7 @@ SCREEN_TEST(open_details_stay_when_the_task_leaves_the_filter)
 
 SCREEN_TEST(an_instance_that_has_ended_is_not_offered_for_a_restart)
 {
+    tasks.selected = 100;
     take(&tasks.list, 100, 1, TASK_STOPPED, true);
     tasks.list.items[tasks.list.count - 1]->service = 7;
     tasks_update(&tasks);
@@ -526,43 +527,6 @@ SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
             assert_int_equal(style_of(scene, "SIGTERM"), cases[i].style);
         press(scene, "\r");
     }
-}
-
-SCREEN_TEST(the_output_of_a_service_is_that_of_its_failing_or_newest_instance)
-{
-    /* The service, its two instances, and the task whose output is opened. */
-    static const char *const cases[][4] = {
-        {"service", "'running','attempt':1", "'running','attempt':1", "task-202"},
-        {"service", "'pending','attempt':2,'restart_at_ms':1790000005000", "'running','attempt':1",
-         "task-201"},
-        {"service", "'running','attempt':5,'restarts':4,'started_at_ms':1789999998000",
-         "'running','attempt':1", "task-201"},
-        {"service", "'assigned','attempt':1", "'running','attempt':1", "task-201"},
-        {"service", "'running','attempt':1", "'pending'", "task-201"},
-        {"service", "'running','attempt':1", "'stopped','attempt':7", "task-201"},
-        {"service", "'pending'", "'pending'", "task-202"},
-        {"stopped", "'stopped','attempt':1", "'stopped','attempt':1", "task-202"}};
-    struct output output = {0};
-    scene->ui.output = &output;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
-        char *json = hive_format("{'tasks':[{'id':'task-200','state':'%s'},"
-                                 "{'id':'task-201','service':'task-200','state':%s},"
-                                 "{'id':'task-202','service':'task-200','state':%s},"
-                                 "{'id':'task-203','service':'task-9','state':'pending','attempt':3}]}",
-                                 cases[i][0], cases[i][1], cases[i][2]);
-        uint64_t next;
-        for (char *at = json; *at; at++)
-            *at = *at == '\'' ? '"' : *at;
-        begin(&tasks.list, true);
-        assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
-        free(json);
-        tasks_update(&tasks);
-        tasks.selected = 200;
-        scene->ui.screen = UI_SCREEN_TASKS;
-        press(scene, "o");
-        assert_string_equal(output.task, cases[i][3]);
-    }
-    scene->ui.output = NULL;
 }
 
 SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)

@@ -1,0 +1,24 @@
+/* The order of tasks on their screen, with instances under their service, and what they use. Pure. */
+#ifndef MODEL_TASK_ORDER_H
+#define MODEL_TASK_ORDER_H
+
+#include "model/model.h"
+#include "model/tasks.h"
+
+/* So many ended instances stay under their service. Earlier ones follow all other tasks. */
+#define TASK_ORDER_ENDED 3
+
+enum task_order { TASKS_BY_AGE, TASKS_BY_CPU, TASKS_BY_MEMORY, TASK_ORDERS };
+extern const char *const task_order_names[TASK_ORDERS];
+
+/* Sets `usage` of all tasks to what their drones report. A service has the sum of its instances. */
+void task_order_measure(struct task_list *list, const struct model *model);
+
+/* The same for the history of one task. */
+struct usage_history task_order_history(const struct task_list *list, const struct model *model,
+                                        uint64_t number);
+
+/* Sorts `shown`, which has the newest first, and sets `is_nested` and `is_new`. */
+void task_order_arrange(struct task **shown, size_t count, enum task_order order);
+
+#endif
