@@ -32,7 +32,8 @@ bool window_has_above(const struct window *window)
 
 bool window_has_below(const struct window *window)
 {
-    return window->is_loaded && key_compare(&window->bottom, &window->end) != 0;
+    return window->rows.count > window->height ||
+           (window->is_loaded && key_compare(&window->bottom, &window->end) != 0);
 }
 
 /* What the rows do not allow yet remains in `move`. */
