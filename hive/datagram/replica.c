@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,6 +31,8 @@
 #define BLIND_REDIRECTS 3
 /* In effect unlimited: a write waits until its outcome is certain. */
 #define REQUEST_TIMEOUT_MS ((int64_t)24 * 3600 * 1000)
+
+static const char *const roles[] = {"follower", "candidate", "leader"};
 
 /* A get or put of a client. */
 struct request {
@@ -67,6 +70,9 @@ struct node {
     int64_t contact_ms;
     /* It is the leader; it was, and does not know the next one yet. */
     bool is_leader, is_deposed;
+    /* The launcher wants to know its status; the last one that was sent. */
+    bool sends_status;
+    char status[256];
 };
 
 /* ---- the socket ---- */
@@ -103,6 +109,21 @@ static void send_raft(struct node *node, const struct raft_message *message)
         return;
     write_id(node, message->to, datagram.dst);
     send_datagram(node, &datagram);
+}
+
+static void send_status(struct node *node)
+{
+    const struct raft *raft = replica_raft(node->replica);
+    char leader[DATAGRAM_ID_BYTES], status[sizeof node->status];
+    write_id(node, raft_leader(raft), leader);
+    int bytes = snprintf(status, sizeof status,
+                         "{\"type\":\"hive_status\",\"role\":\"%s\",\"leader\":\"%s\",\"term\":%" PRIu64
+                         ",\"last\":%" PRIu64 ",\"commit\":%" PRIu64 ",\"applied\":%" PRIu64 "}",
+                         roles[raft_role(raft)], leader, raft_current_term(raft), raft_last_index(raft),
+                         raft_commit_index(raft), replica_applied(node->replica));
+    uv_buf_t buffer = uv_buf_init(status, (unsigned)bytes);
+    if (strcmp(status, node->status) != 0 && uv_udp_try_send(&node->socket, &buffer, 1, NULL) > 0)
+        memcpy(node->status, status, sizeof status);
 }
 
 /* ---- requests of clients ---- */
@@ -290,6 +311,8 @@ static void finish_event(struct node *node)
         send_raft(node, &message);
     if (node->log_writer)
         log_writer_flush(node->log_writer);
+    if (node->sends_status)
+        send_status(node);
     int64_t wait_ms = next_deadline_ms(node, now_ms) - now_ms;
     uv_update_time(&node->loop);
     uv_timer_start(&node->timer, on_timer, wait_ms > 0 ? (uint64_t)wait_ms : 0, 0);
@@ -403,7 +426,6 @@ static void send_reply(void *context, enum queen_outcome outcome, const struct r
 
 static void transition(void *context, const struct raft_transition *change)
 {
-    static const char *const roles[] = {"follower", "candidate", "leader"};
     struct node *node = context;
     node->is_deposed |= node->is_leader;
     node->is_leader = change->role == RAFT_LEADER;
@@ -563,6 +585,7 @@ int datagram_replica_run(const struct datagram_config *config, struct hive_error
 {
     struct node *node = hive_calloc(1, sizeof *node);
     node->config = config;
+    node->sends_status = getenv("HIVE_STATUS") != NULL;
     TAILQ_INIT(&node->waiting);
     uv_loop_init(&node->loop);
     uv_udp_init(&node->loop, &node->socket);

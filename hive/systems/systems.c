@@ -6,7 +6,7 @@
 #include <string.h>
 
 /* In the order of their names in client/cluster_file.c. */
-const struct hive_system *const hive_systems[] = {&system_hive, &system_etcd, NULL};
+const struct hive_system *const hive_systems[] = {&system_hive, &system_etcd, &system_replica, NULL};
 
 const struct hive_system *hive_system_find(const char *name)
 {

@@ -4,6 +4,6 @@
 
 #include "internal/system.h"
 
-extern const struct hive_system system_hive, system_etcd;
+extern const struct hive_system system_hive, system_etcd, system_replica;
 
 #endif

@@ -23,6 +23,8 @@ struct hive_launch {
     const char *log_level; /* or NULL */
     /* If the node joins a running cluster: the result of HIVE_CHANGE_ADMIT. Else NULL. */
     const char *admission;
+    /* If the system `is_relayed`: the launcher's program, --protocol, and where relative paths begin. */
+    const char *launcher, *protocol, *origin;
 };
 
 enum hive_change_kind {
@@ -62,6 +64,9 @@ struct hive_system {
     char letter;
     /* Its nodes are `hive`: there are drones, tasks, the token, and all routes of docs/api.md. */
     bool is_native;
+    /* Its program is any command line, and each node a relay in front of it (launcher/replicas/node.h). Roles
+     * are guessed from the messages, which are in logs/NODE.messages. */
+    bool is_relayed;
 
     /* ---- clients ---- */
 

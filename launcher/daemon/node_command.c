@@ -7,6 +7,7 @@
 #include "hive/memory.h"
 #include "hosts/remote.h"
 #include "internal/words.h"
+#include "process/children.h"
 
 /* The default timeouts are long enough for up to twice as many queens on one machine. */
 #define TIMERS_QUEENS 8
@@ -125,6 +126,7 @@ char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
                                  const struct node_command_options *options, const char *admission)
 {
     struct words command = {0};
+    char *launcher = spawn_path_beside("launcher");
     const struct hive_launch launch = {
         .cluster = cluster_file,
         .node = node,
@@ -133,8 +135,12 @@ char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
         .heartbeat_ms = options->heartbeat_ms,
         .log_level = options->log_level,
         .admission = admission,
+        .launcher = launcher,
+        .protocol = options->protocol,
+        .origin = options->origin,
     };
     hive_system_of(cluster_file)->command(&launch, &command);
+    free(launcher);
     add_texts(&command, &options->queen_arguments);
     return command.items;
 }

@@ -17,6 +17,8 @@ struct node_command_options {
     bool is_foreign;
     /* Of the system; or NULL. */
     bool (*withholds)(const char *variable);
+    /* See struct hive_launch. */
+    const char *protocol, *origin;
     /* The first queen restores this file at its first start; or NULL. */
     const char *backup;
     /* Zeroed: the node's defaults. */

@@ -512,13 +512,12 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
                  (int)file_node->process.pid);
 }
 
-/* The relay of a node on another host cannot pass on SIGKILL and SIGSTOP, so it gets other signals. */
-static void send_signal(const struct hive_cluster_file_node *node, int number)
+/* A relay cannot pass on SIGKILL and SIGSTOP, so it gets other signals. */
+static void send_signal(const struct nodes *nodes, const struct hive_cluster_file_node *node, int number)
 {
-    bool is_kill = node->host && number == SIGKILL;
-    hive_process_signal(node->process, is_kill                           ? SIGQUIT
-                                       : node->host && number == SIGSTOP ? SIGTSTP
-                                                                         : number);
+    bool is_relay = node->host || nodes->sys->is_relayed;
+    bool is_kill = is_relay && number == SIGKILL;
+    hive_process_signal(node->process, is_kill ? SIGQUIT : is_relay && number == SIGSTOP ? SIGTSTP : number);
     if (is_kill)
         hive_process_signal(node->process, SIGCONT);
 }
@@ -531,7 +530,7 @@ static void kill_node(struct nodes *nodes, size_t i)
         report_event(nodes->report, REPORT_BAD, node->name, "did not end within %d s: killing it (pid %d)",
                      NODES_GRACE_MS / 1000, (int)node->process.pid);
     add_event(nodes, i, HIVE_EVENT_KILLED); /* before its effects */
-    send_signal(node, SIGKILL);
+    send_signal(nodes, node, SIGKILL);
 }
 
 int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
@@ -559,8 +558,8 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
             break;
         case PLAN_TERMINATE:
             add_event(nodes, i, HIVE_EVENT_TERMINATED);
-            send_signal(node, SIGTERM);
-            send_signal(node, SIGCONT); /* a paused process would not handle SIGTERM */
+            send_signal(nodes, node, SIGTERM);
+            send_signal(nodes, node, SIGCONT); /* a paused process would not handle SIGTERM */
             break;
         case PLAN_KILL:
             kill_node(nodes, i);
@@ -568,7 +567,7 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
         case PLAN_PAUSE:
         case PLAN_RESUME:
             add_event(nodes, i, action == PLAN_PAUSE ? HIVE_EVENT_PAUSED : HIVE_EVENT_RESUMED);
-            send_signal(node, action == PLAN_PAUSE ? SIGSTOP : SIGCONT);
+            send_signal(nodes, node, action == PLAN_PAUSE ? SIGSTOP : SIGCONT);
             break;
         }
     }

@@ -108,9 +108,13 @@ static void report_ready(struct startup *startup, int64_t took_ms)
     char workers[40] = "";
     if (nodes->sys->is_native)
         snprintf(workers, sizeof workers, ", %zu drone%s", drones, drones == 1 ? "" : "s");
-    report_event(nodes->report, REPORT_GOOD, "cluster", "ready in %lld ms: leader %s, term %llu%s",
-                 (long long)took_ms, hive_cluster_file_name_of(nodes->cluster_file, nodes->leader),
-                 (unsigned long long)nodes->term, workers);
+    if (!*nodes->leader)
+        report_event(nodes->report, REPORT_WAIT, "cluster", "ready in %lld ms: leader unknown",
+                     (long long)took_ms);
+    else
+        report_event(nodes->report, REPORT_GOOD, "cluster", "ready in %lld ms: leader %s, term %llu%s",
+                     (long long)took_ms, hive_cluster_file_name_of(nodes->cluster_file, nodes->leader),
+                     (unsigned long long)nodes->term, workers);
     if (startup->config->slow > 1)
         nodes_slow_down(nodes, startup->config->slow, false);
     if (startup->config->detach)
@@ -131,7 +135,8 @@ int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_erro
             hive_buffer_format(&waiting, "%s%s", waiting.size ? ", " : "",
                                nodes->cluster_file->nodes[i].name);
     bool is_stalled = has_ready_queen(nodes) && stalled_ms(nodes, now_ms) >= SLOW_START_MS;
-    if (*nodes->leader && (!waiting.size || is_stalled)) {
+    bool needs_leader = !nodes->sys->is_relayed || !has_ready_queen(nodes);
+    if ((*nodes->leader || !needs_leader) && (!waiting.size || is_stalled)) {
         report_ready(startup, took_ms);
     } else if (took_ms >= SLOW_START_MS && !startup->was_slow) {
         startup->was_slow = true;

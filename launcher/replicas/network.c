@@ -204,9 +204,12 @@ static bool connect_by_socket(struct copy *copy, int streams[3], struct words *c
         getsockname(file, (struct sockaddr *)&address, &bytes))
         return false;
     words_add(command, hive_format("%d", ntohs(address.sin_port)));
-    for (int i = -1; i < config->count; i++) {
-        config->protocol->write_id(i < 0 ? copy->number : i, false, id);
-        if (i != copy->number)
+    config->protocol->write_id(copy->number, config->count, false, id);
+    words_copy(command, id);
+    for (int i = 0; i < config->count; i++) {
+        int other = (i + config->count - 1) % config->count; /* in the order of the ids */
+        config->protocol->write_id(other, config->count, false, id);
+        if (other != copy->number)
             words_copy(command, id);
     }
     streams[STDOUT_FILENO] = fcntl(streams[STDERR_FILENO], F_DUPFD_CLOEXEC, 0);

@@ -79,7 +79,7 @@ static int configure(struct replica_node *node, char **arguments)
     struct network_config *config = &node->config;
     *config = (struct network_config){.protocol = protocol_find(arguments[PROTOCOL]),
                                       .command = arguments[COMMAND],
-                                      .origin = arguments[ORIGIN],
+                                      .origin = realpath(arguments[ORIGIN], NULL),
                                       .directory = arguments[DIRECTORY],
                                       .seed = hive_random(),
                                       .addresses = node->addresses,
@@ -94,6 +94,8 @@ static int configure(struct replica_node *node, char **arguments)
     node->api.call_count = (int64_t)hive_random_below(INT32_MAX); /* ids of an earlier run are not repeated */
     node->api.self = node->exchange.self = (int)strtol(arguments[NUMBER], NULL, 10);
     node->exchange.count = config->count;
+    if (!config->origin)
+        return hive_error_set(&node->error, -ENOENT, "cannot use the directory %s", arguments[ORIGIN]);
     if (!config->protocol || node->api.self < 0 || node->api.self >= config->count ||
         chdir(config->directory))
         return hive_error_set(&node->error, -EINVAL, "invalid arguments for the node of a replica");

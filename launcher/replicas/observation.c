@@ -116,7 +116,7 @@ void network_health(const struct network *network, int replica, struct hive_heal
         .warnings = hive_calloc(1, sizeof *health->warnings),
         .warning_count = copy->invalid > 0,
     };
-    protocol->write_id(replica, false, health->id);
+    protocol->write_id(replica, network->config.count, false, health->id);
     write_address(network, replica, health->address);
     write_address(network, copy->hints.leader, health->leader);
     if (!copy->is_ready)

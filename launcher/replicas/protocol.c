@@ -38,18 +38,20 @@ static void append_field(struct hive_buffer *json, const char *name, const char 
 
 /* ---- JSON over UDP ---- */
 
-/* Some replicas read the ids of the others as decimal numbers. */
-static void udp_id(int number, bool is_client, char id[REPLICA_ID_BYTES])
+/* Some programs expect decimal ids from 0000. So that r1 is 0001 nevertheless, the last one is 0000. */
+static void udp_id(int number, int count, bool is_client, char id[REPLICA_ID_BYTES])
 {
-    snprintf(id, REPLICA_ID_BYTES, "%d%03d", is_client, number + 1);
+    snprintf(id, REPLICA_ID_BYTES, "%d%03d", is_client, (number + 1) % count);
 }
 
-static void udp_request(int replica, const struct replica_request *request, struct hive_buffer *json)
+static void udp_request(int replica, int count, const struct replica_request *request,
+                        struct hive_buffer *json)
 {
+    int id = (replica + 1) % count;
     hive_buffer_format(json,
-                       "{\"src\":\"1%03d\",\"dst\":\"0%03d\",\"leader\":\"FFFF\",\"type\":\"%s\","
+                       "{\"src\":\"1%03d\",\"dst\":\"0%03d\",\"leader\":\"0%03d\",\"type\":\"%s\","
                        "\"MID\":\"%" PRId64 "\"",
-                       replica + 1, replica + 1, request->value ? "put" : "get", request->id);
+                       id, id, id, request->value ? "put" : "get", request->id);
     append_field(json, "key", request->key, false);
     append_field(json, "value", request->value, false);
     hive_buffer_append_text(json, "}");
@@ -72,8 +74,9 @@ static int udp_reply(struct packet *packet, struct hive_error *error)
 
 /* ---- Maelstrom's lin-kv ---- */
 
-static void maelstrom_id(int number, bool is_client, char id[REPLICA_ID_BYTES])
+static void maelstrom_id(int number, int count, bool is_client, char id[REPLICA_ID_BYTES])
 {
+    (void)count;
     snprintf(id, REPLICA_ID_BYTES, "%c%d", is_client ? 'c' : 'n', number + 1);
 }
 
@@ -88,8 +91,10 @@ static void maelstrom_start(int replica, int count, struct hive_buffer *json)
     hive_buffer_append_text(json, "]}}");
 }
 
-static void maelstrom_request(int replica, const struct replica_request *request, struct hive_buffer *json)
+static void maelstrom_request(int replica, int count, const struct replica_request *request,
+                              struct hive_buffer *json)
 {
+    (void)count;
     hive_buffer_format(json,
                        "{\"id\":%" PRId64 ",\"src\":\"c%d\",\"dest\":\"n%d\",\"body\":{\"type\":\"%s\","
                        "\"msg_id\":%" PRId64,
@@ -140,11 +145,12 @@ const struct protocol *protocol_find(const char *name)
 static int number_of(const struct protocol *protocol, int count, const char *text, bool is_client)
 {
     char id[REPLICA_ID_BYTES];
-    long number = *text ? strtol(text + 1, NULL, 10) : 0;
-    if (number < 1 || number > count)
-        return REPLICA_NONE;
-    protocol->write_id((int)number - 1, is_client, id);
-    return strcmp(id, text) == 0 ? (int)number - 1 : REPLICA_NONE;
+    for (int number = 0; number < count; number++) {
+        protocol->write_id(number, count, is_client, id);
+        if (strcmp(id, text) == 0)
+            return number;
+    }
+    return REPLICA_NONE;
 }
 
 static int read_destination(const struct protocol *protocol, int count, struct packet *packet,

@@ -60,10 +60,11 @@ struct protocol {
     bool is_piped;
     /* The type of a replica's first message, and the field that names the destination. */
     const char *hello, *destination;
-    void (*write_id)(int number, bool is_client, char id[REPLICA_ID_BYTES]);
+    void (*write_id)(int number, int count, bool is_client, char id[REPLICA_ID_BYTES]);
     /* What a replica is sent at its start; or NULL. */
     void (*write_start)(int replica, int count, struct hive_buffer *json);
-    void (*write_request)(int replica, const struct replica_request *request, struct hive_buffer *json);
+    void (*write_request)(int replica, int count, const struct replica_request *request,
+                          struct hive_buffer *json);
     int (*read_reply)(struct packet *packet, struct hive_error *error);
 };
 

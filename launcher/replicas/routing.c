@@ -265,7 +265,7 @@ bool network_request(struct network *network, int replica, const struct replica_
     struct copy *copy = &network->copies[replica];
     struct hive_buffer json = {0};
     struct packet packet = {0};
-    config->protocol->write_request(replica, request, &json);
+    config->protocol->write_request(replica, config->count, request, &json);
     bool is_sent = write_to(copy, json.data, json.size);
     if (is_sent && !packet_parse(config->protocol, config->count, json.data, json.size, &packet, NULL))
         log_packet(copy, HIVE_LOG_INFO, "client", copy->name, "", &packet);

@@ -79,6 +79,15 @@ const struct hive_option start_options[] = {
              "with etcd's own timeouts and ports from 2379"},
     {"etcd", 0, HIVE_OPTION_STRING, AT(etcd), .argument = "PATH", .completion = "file", .group = SYSTEMS,
      .help = "Run this etcd program, version 3.4 or later; default: the one on PATH"},
+    {"replica", 0, HIVE_OPTION_STRING, AT(replica), .argument = "COMMAND", .completion = "file",
+     .group = SYSTEMS,
+     .help = "Run copies of your own Raft program instead of queens, and relay their messages: ./my-raft, or "
+             "'python3 raft.py'"},
+    {"protocol", 0, HIVE_OPTION_STRING, AT(protocol), .argument = "NAME", .completion = "udp|maelstrom",
+     .group = SYSTEMS,
+     .help = "What the replica speaks: udp (JSON in datagrams; the default) or maelstrom (lin-kv)"},
+    {"replica-dir", 0, HIVE_OPTION_STRING, AT(replica_directory), .argument = "DIR", .completion = "file",
+     .group = SYSTEMS, .help = "Where the replica's relative paths begin; default: the current directory"},
     {"hosts", 0, HIVE_OPTION_LIST, AT(hosts), .argument = "HOST", .completion = "file", .group = HOSTS,
      .help =
          "Run the nodes on these hosts, separated by commas, which ssh must reach without a question; or a "
@@ -101,6 +110,8 @@ static int split_all(const struct hive_strings *texts, struct hive_strings *word
 int start_prepare(struct start *start, struct hive_error *error)
 {
     struct node_command_options *node = &start->node;
+    if (start->replica && !start->replica_directory)
+        start->replica_directory = "."; /* kept with the command */
     if (kept_options_load(start, error) || system_options_choose(start, error))
         return -EINVAL;
     *node = (struct node_command_options){
@@ -109,6 +120,8 @@ int start_prepare(struct start *start, struct hive_error *error)
         .log_level = hive_log_level_names[start->log_level == NOT_GIVEN ? HIVE_LOG_INFO : start->log_level],
         .environment = start->environment,
         .withholds = start->sys->withholds,
+        .protocol = start->protocol ? start->protocol : "udp",
+        .origin = start->replica_directory ? start->replica_directory : ".",
         .backup = start->backup,
         .is_insecure = start->is_insecure,
     };

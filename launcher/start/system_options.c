@@ -9,6 +9,8 @@
 
 #include "hive/memory.h"
 #include "process/children.h"
+#include "replicas/command.h"
+#include "replicas/protocol.h"
 
 static const char *given_program(const struct start *start, const struct hive_system *sys)
 {
@@ -56,6 +58,8 @@ static int choose_by_cluster(struct start *start, struct hive_error *error)
 
 static int check_foreign(const struct start *start, struct hive_error *error)
 {
+    bool is_relayed = start->sys->is_relayed;
+    const char *own = "put its own options into the command of --replica";
     const struct {
         bool is_given;
         const char *name, *reason;
@@ -69,6 +73,10 @@ static int check_foreign(const struct start *start, struct hive_error *error)
         {start->hosts.count > 0, "hosts", "the launcher runs it only on this machine"},
         {start->ssh != NULL, "ssh", "the launcher runs it only on this machine"},
         {start->is_insecure, "insecure", "the launcher runs it only on this machine"},
+        {is_relayed && start->election_timeout.max_ms, "election-timeout", own},
+        {is_relayed && start->heartbeat_ms, "heartbeat", own},
+        {is_relayed && start->log_level != NOT_GIVEN, "log-level", own},
+        {is_relayed && start->queen_arguments.count, "queen-args", own},
     };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
         if (options[i].is_given)
@@ -83,6 +91,11 @@ int system_options_choose(struct start *start, struct hive_error *error)
         return -EINVAL;
     if (!start->sys)
         start->sys = hive_systems[0];
+    if (!start->replica && (start->sys->is_relayed || start->protocol || start->replica_directory))
+        return hive_error_set(error, -EINVAL, "name your program with --replica COMMAND");
+    if (start->protocol && !protocol_find(start->protocol))
+        return hive_error_set(error, -EINVAL, "--protocol must be udp or maelstrom, not '%s'",
+                              start->protocol);
     return start->sys->is_native ? 0 : check_foreign(start, error);
 }
 
@@ -108,6 +121,12 @@ int system_options_find_program(const struct start *start, char **program, struc
     *program = given ? hive_strdup(given) : sys->is_native ? spawn_path_beside(sys->name) : search(sys->name);
     if (sys->is_native)
         return spawn_check(*program, "--hive", error);
+    if (sys->is_relayed) {
+        struct words words = {0};
+        int result = replica_command_parse(given, start->node.origin, &words, error);
+        words_free(words.items);
+        return result;
+    }
     if (!*program)
         return hive_error_set(error, -ENOENT,
                               "%s is not on PATH: install the package %s, or name the program with --%s PATH",

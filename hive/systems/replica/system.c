@@ -1,0 +1,26 @@
+/* The row for a user's own replica. Its nodes answer as queens do: see launcher/replicas/node.h. */
+#include "hive/memory.h"
+#include "systems/systems.h"
+
+static void command(const struct hive_launch *launch, struct words *words)
+{
+    const struct hive_cluster_file *cluster = launch->cluster;
+    struct hive_buffer addresses = {0};
+    for (size_t i = 0; i < cluster->node_count; i++)
+        hive_buffer_format(&addresses, "%s%s", i ? "," : "", cluster->nodes[i].address);
+    words_copy(words, launch->launcher, "--replica-node", cluster->directory);
+    words_add(words, hive_format("%td", launch->node - cluster->nodes));
+    words_add(words, hive_buffer_take(&addresses));
+    words_copy(words, launch->protocol, launch->origin, launch->program);
+}
+
+const struct hive_system system_replica = {
+    .name = "replica",
+    .title = "your replica",
+    .member = "replica",
+    .letter = 'r',
+    .is_relayed = true,
+    .has_motion = true,
+    .command = command,
+    .takes_listener = true,
+};
