@@ -212,7 +212,7 @@ void model_take_system(struct model *model, const struct hive_system *sys);
 /* A term or an index of a node is known: other systems than Hive leave out what they do not report. */
 bool model_is_known(const struct model *model, uint64_t figure);
 
-/* The name that the cluster has for the node. Ignored if the launcher names it, or another node has that name. */
+/* The name that the cluster has for the node. Ignored if the launcher names it, or the name is taken. */
 void model_take_name(struct model *model, struct node *node, const char *name);
 
 /* Sets the time of the updates that follow. */

@@ -20,11 +20,11 @@ struct access {
     char *user, *password;
 };
 
-/* The variable with this name after the system's prefix, such as "ENDPOINTS"; NULL if it is unset or empty. */
+/* The variable with this name after the system's prefix, such as "ENDPOINTS"; NULL if unset or empty. */
 const char *access_variable(const char *name);
 
-/* Fills a zeroed `access`, whose `is_foreign` may be set, for these addresses or URLs. May ask for the password
- * on the terminal. 0, or -EINVAL and a message; call access_finish in both cases. */
+/* Fills a zeroed `access`, whose `is_foreign` may be set, for these addresses or URLs. May ask for the
+ * password on the terminal. 0, or -EINVAL and a message; call access_finish in both cases. */
 int access_read(struct access *access, const struct access_options *options, const struct hive_strings *urls,
                 struct hive_error *error);
 void access_finish(struct access *access);

@@ -632,6 +632,8 @@ unsigned keys_press(struct ui *ui, const struct model *model, int code)
 
 /* ---- help and manual ---- */
 
+#define LEGEND_DRONE_LINES 2 /* the last ones */
+
 static const char *const legend[] = {
     "In a timeline:  #  leader      -  follower   p  pre-vote",
     "                C  candidate   x  down       z  paused",
@@ -700,10 +702,10 @@ static int add_group(const struct ui *ui, struct help_line *lines, enum key_grou
 
 static int add_legend(const struct ui *ui, struct help_line *lines)
 {
-    bool lacks_drones = ui->sys && !ui->sys->is_native; /* the last line is about them */
+    size_t left_out = ui->sys && !ui->sys->is_native ? LEGEND_DRONE_LINES : 0;
     int count = 0;
     lines[count++] = (struct help_line){.text = "Signs", .is_heading = true};
-    for (size_t i = 0; i < sizeof legend / sizeof *legend - lacks_drones; i++)
+    for (size_t i = 0; i < sizeof legend / sizeof *legend - left_out; i++)
         lines[count++] = (struct help_line){.text = legend[i]};
     lines[count++] = (struct help_line){.text = ""};
     return count;

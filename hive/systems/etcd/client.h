@@ -17,7 +17,7 @@ enum {
 
 /* Valid until the callback returns. */
 struct etcd_reply {
-    /* 0; a status code of gRPC; or a negative errno if etcd has not answered: -EPROTO if another server has. */
+    /* 0; a code of gRPC; or a negative errno if etcd has not answered: -EPROTO if another server has. */
     int code;
     /* Unless `code` is 0: why, and whether the member may have received the request. */
     const char *message;
