@@ -42,7 +42,8 @@ static const struct hive_command verbs[] = {
      .synopsis = "queen|drone [N]",
      .completion = "queen|drone -",
      .description = "Returns once each new queen has joined the cluster, received its state and become a "
-                    "voter. If that takes more than 15 seconds, it reports what the queen is waiting for.",
+                    "voter. If that takes more than 15 seconds, it reports what the queen is waiting for. "
+                    "For etcd, write 'member'.",
      .options = verb_options,
      .arguments_min = 1,
      .arguments_max = 2,
@@ -116,6 +117,13 @@ static const struct hive_command verbs[] = {
          "between queens takes longer than the election timeout, there is no leader: start the cluster with "
          "a longer --election-timeout. " LINKS,
      .examples = "launcher delay queens queens 50ms±10\n    Simulate queens on three continents\n"},
+    {.name = "env",
+     .summary = "Print the variables by which programs find the cluster",
+     .synopsis = "",
+     .description = "They are those of 'launcher run', as commands for the shell.",
+     .options = show_options,
+     .examples = "eval \"$(launcher env)\"\n    Use the cluster from this shell\n",
+     .run = env_run},
     {.name = "events",
      .summary =
          "Show what happened, merged from all queens: votes, elections, and what was done to nodes and links",
@@ -227,7 +235,8 @@ static const struct hive_command verbs[] = {
          "Starts a cluster on free ports, runs the command, and then stops the cluster and all processes "
          "that the command has left. hive and launcher in the command use that cluster. For other programs, "
          "HIVE_CONNECT has the addresses of the queens, HIVE_URL the URL of the first one, HIVE_TOKEN the "
-         "token, and HIVE_CLUSTER the name.\n\nThe exit status is that of the command; 128 + N after signal "
+         "token, and HIVE_CLUSTER the name. With --system etcd, ETCDCTL_ENDPOINTS has the addresses.\n\n"
+         "The exit status is that of the command; 128 + N after signal "
          "N, 127 if it was not found, 126 if it cannot be run. Unless it is 0, the logs, the seed and a "
          "recording for hivetop are kept, and their place is printed.",
      .options = run_options,
@@ -281,6 +290,14 @@ static const struct hive_command verbs[] = {
          "launcher stop d1\n    Stop one drone\nlauncher stop --cluster lab\n    End the cluster named lab\n",
      .completion = "target",
      .run = stop_run},
+    {.name = "transfer",
+     .summary = "Hand the leadership to another node",
+     .synopsis = "[NODE]",
+     .description = "Without NODE: to any follower.",
+     .options = verb_options,
+     .arguments_max = 1,
+     .run = transfer_run,
+     .completion = "target"},
     {.name = "wipe",
      .summary = "Stop a node, delete its data, and start it again",
      .synopsis = "NODE",
@@ -321,7 +338,8 @@ static const struct hive_command launcher = {
         "launcher\n    Run 5 queens and 3 drones until Ctrl-C\nlauncher --queens 3 --drones 10 --top\n    "
         "Fewer queens, more drones, shown in hivetop\nlauncher --tmux\n    hivetop, and each node's log in a "
         "tmux pane\nlauncher --detach && launcher logs -f\n    Run in the background; 'launcher stop' ends "
-        "it\nlauncher --name lab\n    Keep the cluster's data, and continue with it next time\n",
+        "it\nlauncher --name lab\n    Keep the cluster's data, and continue with it next time\n"
+        "launcher --system etcd --top\n    Five members of etcd instead\n",
     .see_also = "hive(1), hivetop(1)",
     .environment = "HIVE_CLUSTER\n    The cluster that verbs use, as with --cluster\n" HIVE_COMMON_ENVIRONMENT
                    "XDG_DATA_HOME\n    Where your own lessons are; default: ~/.local/share\n",

@@ -153,11 +153,31 @@ bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, ch
     return true;
 }
 
+/* Nodes with a port for their peers do not serve Hive's API. Their 404 would look like a missing key. */
+static int check_system(struct cli *cli, struct hive_error *error)
+{
+    struct hive_cluster_file file;
+    int result = 0;
+    if (hive_cluster_file_find_running(cli->cluster, &file, NULL))
+        return 0;
+    for (size_t i = 0; i < file.node_count; i++)
+        if (file.nodes[i].peer_port && strcmp(file.nodes[i].address, cli->target.addresses[0]) == 0)
+            result = hive_error_set(error, -EINVAL,
+                                    "cluster %s does not run Hive: use its own client, with 'launcher env'",
+                                    file.name);
+    if (result)
+        hive_target_finish(&cli->target);
+    hive_cluster_file_finish(&file);
+    return result;
+}
+
 enum hive_exit cli_look_up(struct cli *cli, struct hive_error *error)
 {
     int result = hive_target_find(&cli->connect, cli->cluster, &cli->target, error);
     const char *environment = getenv("HIVE_CONNECT");
     is_from_environment = !cli->connect.count && !cli->cluster && environment && *environment;
+    if (!result && !cli->connect.count && !is_from_environment)
+        result = check_system(cli, error);
     /* An ambiguous choice is an error of the command line, a cluster that does not run is not. */
     return !result                                  ? HIVE_EXIT_OK
            : result == -EINVAL || result == -EEXIST ? HIVE_EXIT_USAGE

@@ -1,6 +1,7 @@
 /* What `launcher logs` and hivetop have in common. How lines are kept and shown is their own job. */
 #include "internal/log_reader.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -22,9 +23,43 @@ static bool skip(const char *line, size_t bytes, size_t *at, const char *text)
     return true;
 }
 
+/* A time with at least three decimals, and Z or an offset such as +0100; or 0. */
+static int64_t parse_zoned(const char *text, size_t bytes)
+{
+    static const int minutes[] = {600, 60, 10, 1};
+    char utc[HIVE_CLOCK_TEXT_LENGTH];
+    size_t at = sizeof utc - 1;
+    if (bytes < sizeof utc)
+        return 0;
+    memcpy(utc, text, at);
+    utc[at] = 'Z';
+    int64_t time_ms = hive_clock_parse(utc, sizeof utc);
+    while (at < bytes && isdigit((unsigned char)text[at]))
+        at++;
+    int64_t minute_ms = skip(text, bytes, &at, "+") ? -60000 : skip(text, bytes, &at, "-") ? 60000 : 0;
+    for (size_t i = 0; time_ms && i < 4 && at + i < bytes && isdigit((unsigned char)text[at + i]); i++)
+        time_ms += minute_ms * minutes[i] * (text[at + i] - '0');
+    return time_ms > 0 ? time_ms : 0;
+}
+
+/* The JSON of the Go library zap, from the level on: warn","ts":"TIME",… */
+static struct hive_log_head parse_zap(const char *line, size_t bytes, size_t at)
+{
+    int level = skip(line, bytes, &at, "debug")  ? HIVE_LOG_DEBUG
+                : skip(line, bytes, &at, "info") ? HIVE_LOG_INFO
+                : skip(line, bytes, &at, "warn") ? HIVE_LOG_WARNING
+                                                 : HIVE_LOG_ERROR;
+    while (at < bytes && line[at] != '"')
+        at++;
+    int64_t time_ms = skip(line, bytes, &at, "\",\"ts\":\"") ? parse_zoned(line + at, bytes - at) : 0;
+    return (struct hive_log_head){.time_ms = time_ms, .level = time_ms ? level : -1, .is_json = time_ms != 0};
+}
+
 struct hive_log_head hive_log_head_parse(const char *line, size_t bytes)
 {
     size_t at = 0;
+    if (skip(line, bytes, &at, "{\"level\":\""))
+        return parse_zap(line, bytes, at);
     struct hive_log_head head = {.is_json = skip(line, bytes, &at, "{\"time\":\"")};
     head.time_ms = hive_clock_parse(line + at, bytes - at);
     at += HIVE_CLOCK_TEXT_LENGTH;

@@ -17,12 +17,14 @@ static bool read_json(const char *data, size_t bytes, struct hive_buffer *text)
 {
     const char *event;
     cJSON *json = hive_json_parse_object(data, bytes, NULL);
-    bool is_ours = json && hive_json_string(json, "event", &event, NULL) == 0;
+    bool is_zap = cJSON_HasObjectItem(json, "ts");
+    const char *time_name = is_zap ? "ts" : "time", *event_name = is_zap ? "msg" : "event";
+    bool is_ours = json && hive_json_string(json, event_name, &event, NULL) == 0;
     if (is_ours) {
         hive_buffer_append_text(text, event);
         for (const cJSON *field = json->child; field; field = field->next) {
-            if (strcmp(field->string, "time") == 0 || strcmp(field->string, "level") == 0 ||
-                strcmp(field->string, "event") == 0)
+            if (strcmp(field->string, time_name) == 0 || strcmp(field->string, "level") == 0 ||
+                strcmp(field->string, event_name) == 0)
                 continue;
             if (cJSON_IsString(field))
                 hive_buffer_format(text, strchr(field->valuestring, ' ') ? " %s=\"%s\"" : " %s=%s",

@@ -93,6 +93,8 @@ struct hive_system {
     uint16_t port;
     /* After its start, a member answers nothing until it reaches a majority. */
     bool starts_silent;
+    /* After SIGTERM, a leader waits long for a successor, even if all others have ended. */
+    bool lingers;
     /* Appends the command line of a member, unless it `is_native`. The user's arguments follow. */
     void (*command)(const struct hive_launch *launch, struct words *command);
     /* A member inherits its listening socket, as from systemd. */

@@ -9,6 +9,7 @@
 #include "control/cluster_status.h"
 #include "hive/memory.h"
 #include "internal/parse.h"
+#include "internal/system.h"
 
 /* From QUEENS on, a word means several nodes. */
 enum word { NAME, LEADER, FOLLOWER, RANDOM, QUEENS, DRONES, OTHERS, ALL };
@@ -20,6 +21,11 @@ static const char *const words[] = {[NAME] = "",         [LEADER] = "leader", [F
 static enum word word_of(const char *text)
 {
     int word = hive_parse_choice(text, words);
+    for (const struct hive_system *const *sys = hive_systems; *sys; sys++) {
+        size_t bytes = strlen((*sys)->member);
+        if (strncasecmp(text, (*sys)->member, bytes) == 0 && strcasecmp(text + bytes, "s") == 0)
+            word = QUEENS;
+    }
     return word < 0 ? NAME : (enum word)word;
 }
 
@@ -172,13 +178,13 @@ static int find_part(const struct target_query *query, const char *text, size_t 
     return hive_error_set(error, -EAGAIN,
                           word == LEADER
                               ? "there is no leader at the moment: an election is under way, or too few "
-                                "queens are up (see 'launcher status')"
-                          : word == FOLLOWER ? "there is no suitable follower at the moment: queens that "
+                                "%ss are up (see 'launcher status')"
+                          : word == FOLLOWER ? "there is no suitable follower at the moment: %ss that "
                                                "are paused, down or not voters do not count"
                           : word == RANDOM   ? "there is no suitable node for this"
                           : word == OTHERS   ? "cluster %s has no other nodes"
                                              : "cluster %s has none of these nodes",
-                          cluster_file->name);
+                          word < RANDOM ? hive_system_of(cluster_file)->member : cluster_file->name);
 }
 
 int target_find(const struct target_query *query, const char *target, size_t *nodes, size_t *count,

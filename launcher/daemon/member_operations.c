@@ -191,6 +191,10 @@ static void send_removal(struct operation *operation, const char *leader, const 
 static void take_change(void *context, enum hive_exit status, const char *text)
 {
     struct operation *operation = context;
+    if (operation->change.kind == HIVE_CHANGE_TRANSFER) {
+        operation->phase = PHASE_NEW;
+        return;
+    }
     operation->removal_state = status == HIVE_EXIT_OK ? REMOVAL_DONE : REMOVAL_FAILED;
     operation->removal_status = status == HIVE_EXIT_UNKNOWN ? 504 : status == HIVE_EXIT_FAILED ? 409 : 503;
     snprintf(operation->removal_failure, sizeof operation->removal_failure, "%s", text);
@@ -199,6 +203,7 @@ static void take_change(void *context, enum hive_exit status, const char *text)
 static void send_change(struct operation *operation, const char *leader, size_t i)
 {
     struct nodes *nodes = operation->nodes;
+    bool is_first = !operation->change.done;
     if (nodes->items[i]->plan.actual == RUN_DOWN) /* it may be waiting for its admission */
         nodes->items[i]->plan.wanted = RUN_DOWN;
     joining_finish(nodes->items[i]);
@@ -207,6 +212,16 @@ static void send_change(struct operation *operation, const char *leader, size_t 
                                              .done = take_change,
                                              .context = operation};
     hive_change_address(&operation->change, &nodes->cluster_file->nodes[i], leader);
+    /* Without a transfer first, there would be no leader for an election timeout. */
+    for (size_t n = 0;
+         is_first && n < operation->status.count && strcmp(operation->change.address, leader) == 0; n++) {
+        const struct survey_node *next = operation->status.nodes[n];
+        if (survey_is_voter(next) && next->health.raft_state == HIVE_RAFT_FOLLOWER && *next->health.leader) {
+            operation->change.kind = HIVE_CHANGE_TRANSFER;
+            operation->change.peer_port = 0;
+            memcpy(operation->change.address, next->address, sizeof next->address);
+        }
+    }
     nodes->sys->change(&nodes->session, &operation->change);
     operation->removal_state = REMOVAL_PENDING;
     operation->phase = PHASE_REMOVING;

@@ -533,11 +533,15 @@ static void kill_node(struct nodes *nodes, size_t i)
     send_signal(nodes, node, SIGKILL);
 }
 
+#define LINGER_MS 500 /* at the end of a cluster whose system `lingers` */
+
 int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
 {
     const struct hive_cluster_file *file = nodes->cluster_file;
     struct plan_rules rules = {.is_ending = nodes->is_ending, .now_ms = now_ms};
-    int64_t due_ms = INT64_MAX;
+    int64_t kill_ms =
+        nodes->is_ending && nodes->sys->lingers ? nodes->ending_since_ms + LINGER_MS : INT64_MAX;
+    int64_t due_ms = kill_ms > now_ms ? kill_ms : INT64_MAX;
     for (size_t i = 0; i < file->node_count; i++)
         rules.has_drones |=
             file->nodes[i].role == HIVE_ROLE_DRONE && nodes->items[i]->plan.actual != RUN_DOWN;
@@ -546,6 +550,7 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
         const struct hive_cluster_file_node *node = &file->nodes[i];
         /* A leader would wait for a successor, for a whole election timeout. */
         plan->is_forced |= nodes->cluster->is_disposable && rules.is_ending && !rules.has_drones;
+        plan->is_forced |= now_ms >= kill_ms;
         enum plan_action action = plan_next(plan, &rules, &due_ms);
         if (action == PLAN_START && !joining_may_start(nodes, i, now_ms, &due_ms))
             continue;
@@ -651,7 +656,7 @@ static void take_end(struct nodes *nodes, size_t i, int status)
     file_node->exit_status = status;
     node->readiness = READINESS_OFF;
     set_state(nodes, i, was_wanted ? HIVE_NODE_STOPPED : HIVE_NODE_DEAD);
-    if (was_wanted && was_killed) {
+    if (was_wanted && was_killed && !(nodes->is_ending && nodes->sys->lingers)) {
         report_event(nodes->report, REPORT_BAD, file_node->name, "killed (pid %d)", pid);
     } else if (was_wanted) {
         report_event(nodes->report, REPORT_PLAIN, file_node->name, "stopped (pid %d, %s)", pid, how);

@@ -16,6 +16,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "internal/survey.h"
+#include "internal/system.h"
 
 #define POLL_MS       400  /* healthy nodes answer within a few milliseconds */
 #define WRITE_MS      1500 /* to one node only, which may be disconnected and never answer */
@@ -42,6 +43,10 @@ static int load(struct lesson_cluster *cluster, struct hive_error *error)
     int result = hive_cluster_file_load(cluster->name, &cluster->file, error);
     if (!result && !hive_cluster_file_is_running(&cluster->file))
         result = hive_error_set(error, -ENOENT, "cluster %s has ended", cluster->name);
+    if (!result && !hive_system_of(&cluster->file)->is_native)
+        result =
+            hive_error_set(error, -ENOTSUP, "lessons need Hive, but cluster %s runs %s: leave out --cluster",
+                           cluster->name, hive_system_of(&cluster->file)->title);
     cluster->healths = hive_calloc(cluster->file.node_count + 1, sizeof *cluster->healths);
     return result;
 }

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hive/buffer.h"
+#include "cluster/environment.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "internal/words.h"
@@ -28,24 +28,16 @@
 
 void command_set_environment(const struct hive_cluster_file *cluster_file, const struct hive_target *target)
 {
-    struct hive_buffer addresses = {0};
-    char *authority = hive_cluster_file_path(cluster_file, HIVE_CLUSTER_AUTHORITY);
-    bool has_tls = access(authority, F_OK) == 0;
-    char *url = hive_format("%s://%s", has_tls ? "https" : "http", target->addresses[0]);
-    assert(target->count > 0);
-    for (size_t i = 0; i < target->count; i++)
-        hive_buffer_format(&addresses, "%s%s", i ? "," : "", target->addresses[i]);
-    setenv("HIVE_CLUSTER", cluster_file->name, true);
-    setenv("HIVE_CONNECT", addresses.data, true);
-    setenv("HIVE_URL", url, true);
-    setenv("HIVE_TOKEN", target->token, true);
-    if (has_tls)
-        setenv("HIVE_TLS_CA", authority, true);
-    else
-        unsetenv("HIVE_TLS_CA");
-    hive_buffer_finish(&addresses);
-    free(authority);
-    free(url);
+    char **variables = environment_of(cluster_file, target);
+    for (char **variable = variables; *variable; variable++) {
+        char *value = *variable;
+        const char *name = strsep(&value, "=");
+        if (value)
+            setenv(name, value, true);
+        else
+            unsetenv(name);
+    }
+    words_free(variables);
 }
 
 static _Noreturn void execute(const struct hive_strings *words, pid_t parent, const sigset_t *mask)

@@ -108,12 +108,14 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
                          const struct survey_node *leader)
 {
     bool is_running = hive_cluster_file_is_running(cluster_file);
+    const struct hive_system *sys = hive_system_of(cluster_file);
     struct hive_error elsewhere;
     if (machine_check(cluster_file, &elsewhere))
         hive_options_print_error(&elsewhere);
     else if (is_running)
-        printf("cluster %s is running: launcher pid %d, %s\n", cluster_file->name,
-               (int)cluster_file->launcher.pid, cluster_file->directory);
+        printf("cluster %s is running%s%s: launcher pid %d, %s\n", cluster_file->name,
+               sys->is_native ? "" : " ", sys->is_native ? "" : sys->title, (int)cluster_file->launcher.pid,
+               cluster_file->directory);
     else if (cluster_file->launcher.pid && cluster_file->keep)
         printf("cluster %s is dead: its launcher (pid %d) died; 'launcher --name %s' starts it again, %s\n",
                cluster_file->name, (int)cluster_file->launcher.pid, cluster_file->name,
@@ -136,7 +138,8 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
         if (node->process.pid)
             snprintf(pid, sizeof pid, "%d", (int)node->process.pid);
         printf("%-6s %-6s %-12s %-22s %8s %8s %7d\n", node->name,
-               leader && strcmp(node->name, leader->name) == 0 ? "leader" : hive_role_names[node->role],
+               leader && strcmp(node->name, leader->name) == 0 ? "leader"
+                                                               : layout_role_word(cluster_file, node->role),
                is_dead(cluster_file) && was[i] != node->state ? hive_node_state_names[was[i]]
                                                               : node_state_word(node),
                node->address, pid, age, node->starts);
@@ -194,7 +197,8 @@ struct ps_row {
     enum cluster_state state;
     /* The next members are known. */
     bool is_readable;
-    bool keep;
+    bool keep, has_drones;
+    char system_name[HIVE_NAME_BYTES];
     int launcher_pid;
     struct node_count nodes[2]; /* by role */
     int64_t created_at_ms;
@@ -218,6 +222,7 @@ static const struct hive_json_field count_fields[] = {
 static const struct hive_json_field ps_fields[] = {
     {"name", HIVE_JSON_TEXT, PS_AT(name)},
     {"state", HIVE_JSON_CHOICE, PS_AT(state), .names = cluster_state_names},
+    {"system", HIVE_JSON_TEXT, PS_AT(system_name), READABLE},
     {"keep", HIVE_JSON_FLAG, PS_AT(keep), READABLE},
     {"launcher_pid", HIVE_JSON_INT, PS_AT(launcher_pid), READABLE},
     {"queens", HIVE_JSON_OBJECT, PS_AT(nodes[HIVE_ROLE_QUEEN]), .fields = count_fields, READABLE},
@@ -245,6 +250,8 @@ static void read_cluster(struct ps_row *row, const char *name, struct hive_http_
     if (machine_check(&file, NULL))
         row->state = CLUSTER_REMOTE;
     row->is_readable = true;
+    row->has_drones = hive_system_of(&file)->is_native;
+    snprintf(row->system_name, sizeof row->system_name, "%s", hive_system_of(&file)->name);
     row->keep = file.keep;
     row->launcher_pid = (int)file.launcher.pid;
     row->created_at_ms = file.created_at_ms;
@@ -278,6 +285,8 @@ static void print_row(const struct ps_row *row)
     char counts[2][32] = {"-", "-"}, term[32] = "-", age[HIVE_AGE_BYTES] = "-";
     for (int role = HIVE_ROLE_QUEEN; role <= HIVE_ROLE_DRONE && row->is_readable; role++)
         snprintf(counts[role], sizeof counts[role], "%d/%d", row->nodes[role].up, row->nodes[role].total);
+    if (row->is_readable && !row->has_drones)
+        snprintf(counts[HIVE_ROLE_DRONE], sizeof *counts, "(%.20s)", row->system_name);
     if (row->is_readable)
         hive_format_age(hive_clock_unix_ms() - row->created_at_ms, age);
     if (row->has_leader)

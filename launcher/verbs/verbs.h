@@ -36,6 +36,8 @@ int status_run(const struct hive_command *command, int argc, char **argv);
 int ps_run(const struct hive_command *command, int argc, char **argv);
 int prune_run(const struct hive_command *command, int argc, char **argv);
 
+int env_run(const struct hive_command *command, int argc, char **argv);
+int transfer_run(const struct hive_command *command, int argc, char **argv);
 int slow_run(const struct hive_command *command, int argc, char **argv);
 
 /* In why.c. */

@@ -20,6 +20,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "internal/parse.h"
+#include "internal/system.h"
 #include "verbs/verbs.h"
 
 #define TIMEOUT_MS   1000
@@ -162,6 +163,14 @@ static bool begin(struct why *why, const struct hive_command *command, int argc,
     why->has_answer = false;
     if (!verb_begin(&why->verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, status))
         return false;
+    const struct hive_system *sys = hive_system_of(&why->verb.cluster_file);
+    if (!sys->is_native && command->run != events_run) {
+        fprintf(stderr, "launcher: this does not work with %s: %s\n", sys->title,
+                command->run == why_run ? "it does not report its votes; see 'launcher logs' and hivetop"
+                                        : "its timers cannot be changed while it runs");
+        *status = HIVE_EXIT_CONFLICT;
+        return false;
+    }
     gather_until_decided(why);
     return true;
 }

@@ -47,7 +47,8 @@ void etcd_command(const struct hive_launch *launch, struct words *command)
     /* The launcher guards the majority. etcd would add no member until all were connected for 5 seconds. */
     words_copy(command, "--strict-reconfig-check=false", "--logger=zap", "--log-outputs=stderr");
     if (launch->log_level)
-        words_copy(command, "--log-level", launch->log_level);
+        words_copy(command, "--log-level",
+                   strcmp(launch->log_level, "warning") == 0 ? "warn" : launch->log_level);
 }
 
 /* Each of these is an option, meant for another cluster. The exception lets etcd 3.4 run on ARM. */

@@ -18,6 +18,7 @@ const struct hive_system system_etcd = {
     .package = "etcd-server (Debian, Ubuntu) or etcd (others)",
     .port = 2379,
     .starts_silent = true,
+    .lingers = true,
     .command = etcd_command,
     .has_peer_ports = true,
 };

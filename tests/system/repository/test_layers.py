@@ -62,7 +62,7 @@ FOLDERS_BELOW = {
         "chaos": {"control", "session"},
         "lessons": {"process", "control", "session", "cluster"},
         "start": {"process", "session", "cluster", "daemon"},
-        "run": {"process", "start", "chaos"},
+        "run": {"process", "cluster", "start", "chaos"},
         "check": {"replicas", "chaos", "run"},
         "verbs": {"process", "control", "hosts", "session", "cluster"},
     },

@@ -32,6 +32,9 @@ static void a_line_begins_with_its_time_and_level(void **state)
         {AT " debug", 30, AT_MS, HIVE_LOG_DEBUG},
         {AT " errors are many", 25, AT_MS, -1},
         {"{\"time\":\"" AT "\",\"level\":\"error\",\"event\":\"stopped\"}", 0, AT_MS, HIVE_LOG_ERROR},
+        {"{\"level\":\"warn\",\"ts\":\"" AT "\"}", 0, AT_MS, HIVE_LOG_WARNING},
+        {"{\"level\":\"fatal\",\"ts\":\"2026-01-31T08:30:00.123456-0330\"}", 0, AT_MS, HIVE_LOG_ERROR},
+        {"{\"level\":\"info\",\"ts\":\"2026-01-31T23:45:00.123+1145\"}", 0, AT_MS, HIVE_LOG_INFO},
         /* Other formats, and the output of tasks. */
         {"", 0, 0, -1},
         {"2026-01-31T12:00:00.123", 0, 0, -1},
