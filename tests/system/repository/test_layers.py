@@ -48,7 +48,8 @@ FOLDERS_BELOW = {
         "model": set(),
         "recording": {"model"},
         "source": {"model"},
-        "ui": {"terminal", "logs", "model", "recording", "source"},
+        "store": {"terminal", "model"},
+        "ui": {"terminal", "store", "logs", "model", "recording", "source"},
         "views": {"terminal", "model", "ui"},
         "export": {"terminal", "model", "recording", "ui", "views"},
     },
@@ -74,7 +75,7 @@ for _program, _folders in FOLDERS_BELOW.items():
 # Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
     "node": {"queen.h"},
-    "systems": {"system.h"},
+    "systems": {"system.h", "key_call.h"},
     "httpd": {"server_places.h"},
     "client": {"api.h", "drone_features.h", "health_changes.h", "session.h", "foreign_http.h"},
 }
