@@ -172,8 +172,18 @@ void app_apply_config(struct app *app, const struct app_options *options)
     memcpy(app->ui.theme, config->settings.theme, sizeof app->ui.theme);
 }
 
+static void record_logs(struct app *app)
+{
+    const struct source *source = &app->source;
+    for (size_t i = 0; app->recorder && i < source->log_count && source->logs[i].network_path; i++) {
+        recorder_copy_log(app->recorder, &app->model, source->logs[i].path);
+        recorder_copy_log(app->recorder, &app->model, source->logs[i].network_path);
+    }
+}
+
 int app_close(struct app *app, struct hive_error *error)
 {
+    record_logs(app);
     stop_polling(app);
     playback_finish(&app->playback);
     config_finish(&app->config);
@@ -229,6 +239,7 @@ static void flush_record(struct app *app, int64_t now_ms)
     if (!app->recorder || now_ms - app->flushed_ms < FLUSH_MS)
         return;
     app->flushed_ms = now_ms;
+    record_logs(app);
     if (recorder_flush(app->recorder, &error)) {
         ui_set_status(&app->ui, &app->model, EVENT_BAD, "%s", error.message);
         app->poller.has_news = true;
@@ -264,12 +275,27 @@ static int turn_screens(struct app *app, int wait_ms)
     return wait_ms;
 }
 
+/* Of the screens, only the messages have work to do in a recording. */
+static int turn_replay(struct app *app)
+{
+    struct messages *const screens[] = {&app->messages, &app->tail};
+    int wait_ms = IDLE_MS;
+    for (size_t i = 0; i < 2; i++) {
+        screens[i]->recorded = replay_logs(app->playback.replay);
+        int due_ms = messages_turn(screens[i], &app->ui, playback_model(&app->playback), &app->source);
+        wait_ms = due_ms >= 0 && due_ms < wait_ms ? due_ms : wait_ms;
+        app->poller.has_news |= screens[i]->has_news;
+        screens[i]->has_news = false;
+    }
+    return wait_ms;
+}
+
 int app_turn(struct app *app)
 {
     int64_t now_ms = hive_clock_monotonic_ms();
     model_set_time(&app->model, now_ms, hive_clock_unix_ms());
     if (app->playback.replay)
-        return IDLE_MS;
+        return turn_replay(app);
     poller_turn(&app->poller, now_ms);
     follow_replacement(app);
     flush_record(app, now_ms);

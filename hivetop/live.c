@@ -238,6 +238,13 @@ static void save_history(struct app *app)
     struct hive_buffer text = {0};
     const char *path = app->ui.input;
     history_write(&app->playback.history, &text);
+    struct log_copier copier = {0};
+    int64_t end_ms = app->model.now_ms - app->playback.history.segments[0].writer.start_ms;
+    for (size_t i = 0; i < app->source.log_count && app->source.logs[i].network_path; i++) {
+        log_copier_copy(&copier, app->source.logs[i].path, end_ms, &text);
+        log_copier_copy(&copier, app->source.logs[i].network_path, end_ms, &text);
+    }
+    log_copier_finish(&copier);
     if (save_text(path, &text, &error))
         ui_set_status(&app->ui, &app->model, EVENT_BAD, "nothing was saved: %s", error.message);
     else

@@ -26,6 +26,7 @@
 #include "hive/memory.h"
 #include "hive/version.h"
 #include "model/model.h"
+#include "recording/logs.h"
 
 #define VERSION         1
 #define CLOCK_JITTER_MS 1 /* the two clocks are not read at the same moment */
@@ -580,7 +581,7 @@ int recording_apply(struct recording_reader *reader, const cJSON *json, int64_t 
     while (type < LINES && strcmp(types[type].name, name) != 0)
         type++;
     if (type == LINES)
-        return 0; /* of a newer version */
+        return 0; /* of a newer version, or of recording/logs.h */
     struct line line = {.level = EVENT_INFO};
     int result = hive_json_read(json, types[type].fields, &line, error);
     if (!result)
@@ -614,6 +615,7 @@ struct recorder {
     int error_number;
     char *path;
     struct recording_writer writer;
+    struct log_copier logs;
 };
 
 /* Readable by the user alone, since a recording has all answers of the cluster. Devices and pipes are
@@ -781,6 +783,13 @@ void recorder_take(void *context, const struct model *model, const struct update
         recording_write(&recorder->writer, model, update);
 }
 
+void recorder_copy_log(struct recorder *recorder, const struct model *model, const char *path)
+{
+    struct recording_writer *writer = &recorder->writer;
+    if (!recorder->error_number)
+        log_copier_copy(&recorder->logs, path, model->now_ms - writer->start_ms, &writer->lines);
+}
+
 void recorder_restart(struct recorder *recorder, const struct model *model)
 {
     if (!recorder->error_number)
@@ -848,6 +857,7 @@ int recorder_close(struct recorder *recorder, struct hive_error *error)
         recorder->error_number = errno;
     int result = recorder_check(recorder, error);
     hive_buffer_finish(&recorder->writer.lines);
+    log_copier_finish(&recorder->logs);
     free(recorder->path);
     free(recorder);
     return result;

@@ -72,6 +72,9 @@ struct recorder *recorder_open(const char *path, const struct model *model, stru
 /* An update_listener; the context is the recorder. */
 void recorder_take(void *context, const struct model *model, const struct update *update);
 
+/* Records what is new in a log file. */
+void recorder_copy_log(struct recorder *recorder, const struct model *model, const char *path);
+
 /* Another cluster is shown from now on. */
 void recorder_restart(struct recorder *recorder, const struct model *model);
 

@@ -57,6 +57,7 @@ struct replay {
     /* Of the file when it was opened. */
     size_t bytes;
     struct reader scan, shown;
+    struct recorded_logs logs;
     /* Owned; in order. */
     struct start *starts;
     size_t start_count, start_bytes;
@@ -169,6 +170,7 @@ bool replay_scan(struct replay *replay, int64_t budget_ms)
     struct reader *scan = &replay->scan;
     int64_t until_ms = hive_clock_monotonic_ms() + budget_ms;
     for (int lines = 1; read_pending(replay, scan); lines++) {
+        recorded_logs_take(&replay->logs, scan->pending);
         apply_pending(replay, scan);
         if (replay->last_ms < scan->recording.model.now_ms)
             replay->last_ms = scan->recording.model.now_ms;
@@ -219,6 +221,11 @@ int64_t replay_last_ms(const struct replay *replay)
 const struct model *replay_known(const struct replay *replay)
 {
     return &replay->scan.recording.model;
+}
+
+const struct recorded_logs *replay_logs(const struct replay *replay)
+{
+    return &replay->logs;
 }
 
 const char *replay_damage(const struct replay *replay)
@@ -306,6 +313,7 @@ void replay_close(struct replay *replay)
         return;
     close_reader(&replay->scan);
     close_reader(&replay->shown);
+    recorded_logs_finish(&replay->logs);
     for (size_t i = 0; i < replay->start_count; i++)
         hive_buffer_finish(&replay->starts[i].snapshot);
     free(replay->starts);

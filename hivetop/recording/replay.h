@@ -9,6 +9,7 @@
 
 #include "hive/error.h"
 #include "model/model.h"
+#include "recording/logs.h"
 
 struct replay;
 
@@ -26,6 +27,9 @@ int64_t replay_last_ms(const struct replay *replay);
 
 /* The model as far as the file was read. */
 const struct model *replay_known(const struct replay *replay);
+
+/* Its log files, as far as it was read. */
+const struct recorded_logs *replay_logs(const struct replay *replay);
 
 /* Writes a note for that moment into the file, and opens it again: `*replay` is replaced. 0, or a negative
  * errno and a message; then the file is as it was. */

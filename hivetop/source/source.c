@@ -16,8 +16,10 @@
 
 static void forget_logs(struct source *source)
 {
-    for (size_t i = 0; i < source->log_count; i++)
+    for (size_t i = 0; i < source->log_count; i++) {
         free(source->logs[i].path);
+        free(source->logs[i].network_path);
+    }
     free(source->logs);
     source->logs = NULL;
     source->log_count = 0;
@@ -31,6 +33,9 @@ static void take_logs(struct source *source, const struct hive_cluster_file *clu
     for (size_t i = 0; i < cluster_file->node_count; i++) {
         memcpy(source->logs[i].node, cluster_file->nodes[i].name, sizeof source->logs[i].node);
         source->logs[i].path = hive_strdup(cluster_file->nodes[i].log_path);
+        if (hive_system_of(cluster_file)->is_relayed)
+            source->logs[i].network_path =
+                hive_format("%s/logs/%s.messages", cluster_file->directory, cluster_file->nodes[i].name);
     }
 }
 
@@ -52,7 +57,7 @@ static void read_last_message(const char *path, char *text, size_t bytes)
         line = reason + 2;
     else if (strncmp(line, "hive: ", 6) == 0)
         line += 6;
-    else if (head.level == HIVE_LOG_ERROR)
+    else if (head.level == HIVE_LOG_ERROR || (head.time_ms && head.level < 0 && !head.is_json))
         line += head.text_at;
     snprintf(text, bytes, "%.*s", (int)bytes - 1, line);
     free(tail);
@@ -285,13 +290,23 @@ size_t source_clusters(char (*names)[HIVE_NAME_BYTES], size_t capacity)
     return running;
 }
 
-const char *source_log_path(const struct source *source, const char *node)
+static struct source_log find_log(const struct source *source, const char *node)
 {
     for (size_t i = 0; i < source->log_count; i++) {
         if (strcmp(source->logs[i].node, node) == 0)
-            return source->logs[i].path;
+            return source->logs[i];
     }
-    return NULL;
+    return (struct source_log){0};
+}
+
+const char *source_log_path(const struct source *source, const char *node)
+{
+    return find_log(source, node).path;
+}
+
+const char *source_network_path(const struct source *source, const char *node)
+{
+    return find_log(source, node).network_path;
 }
 
 const char *source_no_actions(const struct source *source, const struct model *model)

@@ -27,7 +27,7 @@ struct source {
     struct source_log {
         char node[HIVE_NAME_BYTES];
         /* Owned. */
-        char *path;
+        char *path, *network_path;
         /* Owned; the log files of the nodes. */
     } * logs;
     size_t log_count;
@@ -44,6 +44,9 @@ size_t source_clusters(char (*names)[HIVE_NAME_BYTES], size_t capacity);
 
 /* The log file of the node, or NULL. */
 const char *source_log_path(const struct source *source, const char *node);
+
+/* The file with the messages that it has sent, if its system `is_relayed`; or NULL. */
+const char *source_network_path(const struct source *source, const char *node);
 
 /* Why actions on nodes are not possible from here, or NULL. */
 const char *source_no_actions(const struct source *source, const struct model *model);

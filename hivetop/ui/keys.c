@@ -187,6 +187,11 @@ static unsigned open_screen(struct ui *ui, const struct model *model, int screen
 {
     bool is_there = screen == UI_SCREEN_MESSAGES ? ui->messages != NULL : ui->tasks != NULL;
     bool is_output = ui->output && ui->output->task[0];
+    if (screen == UI_SCREEN_MESSAGES && is_there && ui->messages->is_network) {
+        ui->messages->is_network = ui->messages->is_all = false;
+        if (ui->screen == UI_SCREEN_MESSAGES)
+            return REACTION_NONE;
+    }
     if (ui->output) /* messages are those of nodes then */
         output_open(ui->output, "", "");
     if (screen == UI_SCREEN_TASKS && is_there)
@@ -202,6 +207,19 @@ static unsigned open_screen(struct ui *ui, const struct model *model, int screen
     else
         ui_set_status(ui, model, EVENT_WARNING, "there are no %s here",
                       screen == UI_SCREEN_MESSAGES ? "messages" : "tasks");
+    return REACTION_NONE;
+}
+
+static unsigned open_network(struct ui *ui, const struct model *model, int argument)
+{
+    (void)model, (void)argument;
+    if (!ui->messages)
+        return REACTION_NONE;
+    if (ui->screen != UI_SCREEN_MESSAGES)
+        ui_open_screen(ui, UI_SCREEN_MESSAGES);
+    else if (ui->messages->is_network)
+        ui_close_screen(ui);
+    ui->messages->is_network = ui->messages->is_all = true;
     return REACTION_NONE;
 }
 
@@ -466,6 +484,7 @@ const struct key keys_table[] = {
     {{'f', F(4)},   "f F4",  "Filter",    "only nodes that are not well (on/off)", LOOK, filter, 0},
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, toggle_details, 0},
     {{'l'},         "l",     "Messages",  "messages of the nodes, from their logs", LOOK_ALL, SCREEN(MESSAGES)},
+    {{'M'},         "M",     "Network",   "what your replicas send, with the contents", LOOK_ALL, open_network, 0},
     {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS)},
     {{'b'},         "b",     "Keys",      "browse the keys and values of the store", LOOK_ALL, store_toggle, 0},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
@@ -575,6 +594,8 @@ const struct key *keys_find(enum ui_screen screen, int code)
 
 bool keys_is_offered(const struct hive_system *sys, const struct key *key)
 {
+    if (key->act == open_network)
+        return sys && sys->is_relayed;
     if (!sys || sys->is_native)
         return true;
     if (key->group == KEYS_STORE || key->act == store_toggle)
@@ -612,7 +633,8 @@ unsigned keys_press(struct ui *ui, const struct model *model, int code)
     if (!key)
         ui_set_status(ui, model, EVENT_INFO, "this key has no meaning here; ? lists the keys");
     else if (!keys_is_offered(model->sys, key))
-        ui_set_status(ui, model, EVENT_INFO, "%s: not available for %s", key->word, model->sys->title);
+        ui_set_status(ui, model, EVENT_INFO, "%s: not available for %s", key->word,
+                      model_system(model)->title);
     else if (!keys_is_valid(ui, key))
         ui_set_status(ui, model, EVENT_INFO, "%s: only %s", key->word,
                       screen_of(key) == UI_SCREEN_TASKS ? "in the tasks; t opens them"

@@ -177,8 +177,11 @@ static size_t list_choices(const struct messages *messages, const struct model *
     }
     for (size_t i = 0; i < model->node_count; i++) {
         const char *name = model->nodes[i]->name;
-        const char *path = is_selected(messages, model->nodes[i]) ? source_log_path(source, name) : NULL;
-        if (path)
+        const char *path = messages->recorded
+                               ? recorded_logs_path(messages->recorded, name, messages->is_network)
+                           : messages->is_network ? source_network_path(source, name)
+                                                  : source_log_path(source, name);
+        if (path && is_selected(messages, model->nodes[i]))
             choices[count++] = (struct choice){name, path, (int)i};
     }
     return count;
@@ -319,7 +322,9 @@ static bool work(struct messages *messages)
  * to anything else. */
 static void reset_if_switched(struct messages *messages)
 {
-    const char *task = messages_is_output(messages) ? messages->output->task : "";
+    const char *task = messages_is_output(messages) ? messages->output->task
+                       : messages->is_network       ? "network"
+                                                    : "";
     if (strcmp(messages->patterns_task, task) == 0)
         return;
     snprintf(messages->patterns_task, sizeof messages->patterns_task, "%s", task);
@@ -341,13 +346,16 @@ int messages_turn(struct messages *messages, const struct ui *ui, const struct m
         return -1;
     }
     reset_if_switched(messages);
+    int64_t now_ms =
+        messages->recorded ? hive_clock_monotonic_ms() : model->now_ms; /* a replay can stand still */
     /* With a thousand nodes, there are thousands of turns per second, so the expensive steps are done less
      * often. */
-    bool is_due = messages->read_ms == 0 || model->now_ms - messages->read_ms >= MESSAGES_READ_MS;
+    bool is_due = messages->read_ms == 0 || now_ms - messages->read_ms >= MESSAGES_READ_MS;
     bool is_elsewhere = messages->is_tail && strcmp(messages->selected, ui->selected) != 0;
     if (!messages->is_open || (messages->is_tail && (is_due || is_elsewhere)))
         open_logs(messages, ui, model);
     messages->is_past = ui->shown_ms != 0;
+    messages->has_news |= ui->shown_ms && messages->unix_ms != ui->shown_ms;
     messages->unix_ms = ui->shown_ms ? ui->shown_ms : model->unix_ms;
     snprintf(messages->cluster, sizeof messages->cluster, "%s", source->cluster);
     step(messages, model);
@@ -355,12 +363,12 @@ int messages_turn(struct messages *messages, const struct ui *ui, const struct m
         choose_files(messages, model, source);
     messages->is_chosen = true;
     if (is_due || messages->read_ms == 0) {
-        messages->read_ms = model->now_ms;
+        messages->read_ms = now_ms;
         look(messages);
     }
     if (work(messages))
         return 0;
-    return (int)(messages->read_ms + MESSAGES_READ_MS - model->now_ms);
+    return (int)(messages->read_ms + MESSAGES_READ_MS - now_ms);
 }
 
 /* ---- position ---- */

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "logs/message_list.h"
+#include "recording/logs.h"
 #include "source/source.h"
 #include "terminal/cells.h"
 #include "ui/program_output.h"
@@ -42,6 +43,10 @@ struct messages {
     /* Not owned. If a task is open there, its output is shown instead of the messages of nodes. NULL:
      * never. */
     const struct output *output;
+    /* Not owned. The files of the recording that is played; or NULL. */
+    const struct recorded_logs *recorded;
+    /* What the nodes send to each other is shown instead of their logs. */
+    bool is_network;
     /* The last messages of the selected node, without keys; `is_wanted` if the screen has room for them. */
     bool is_tail, is_wanted;
     /* Shown at present. Otherwise, no file is open. */

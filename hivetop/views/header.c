@@ -345,7 +345,8 @@ struct shown_key {
 
 /* clang-format off */
 static const struct shown_key looking[] = {
-    {'?', NULL, NULL}, {'/', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {'t', NULL, NULL},
+    {'?', NULL, NULL}, {'M', NULL, NULL},
+    {'/', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {'t', NULL, NULL},
     {'b', NULL, NULL}, {'e', NULL, NULL}, {'v', NULL, NULL}, {'[', "[ ]", NULL}, {'p', NULL, NULL}, {'f', NULL, NULL},
     {'z', NULL, NULL}, {':', NULL, NULL}, {'C', NULL, NULL}, {0}};
 static const struct shown_key in_a_picture[] = {
@@ -363,7 +364,8 @@ static const struct shown_key in_the_events[] = {
     {'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {KEYS_ENTER, NULL, "why"}, {'/', NULL, NULL}, {'n', NULL, NULL},
     {KEYS_PAGE_DOWN, NULL, NULL}, {0}};
 static const struct shown_key in_a_recording[] = {
-    {'z', "Space", "play, stop"}, {'[', "[ ]", "step"}, {'{', "{ }", "election"}, {'+', "+ -", "speed"},
+    {'z', "Space", "play, stop"}, {'[', "[ ]", "step"}, {'M', NULL, NULL},
+    {'{', "{ }", "election"}, {'+', "+ -", "speed"},
     {'0', NULL, "end"}, {'m', NULL, NULL}, {'?', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {0}};
 /* clang-format on */
 

@@ -125,11 +125,11 @@ static void draw_nothing(const struct view *view, const struct messages *message
 {
     char text[MESSAGES_PATH_BYTES + 256];
     area.columns--;
-    if (view->ui->replay[0])
+    if (view->ui->replay[0] && !messages->file_count)
         snprintf(text, sizeof text, "A recording has no messages of the nodes.");
     else if (messages_is_output(messages) && messages->output->problem[0])
         snprintf(text, sizeof text, "%s", messages->output->problem);
-    else if (!messages->cluster[0] && !messages_is_output(messages))
+    else if (!messages->cluster[0] && !messages->file_count && !messages_is_output(messages))
         snprintf(
             text, sizeof text,
             "There are no messages here. They are read from the log files of the launcher: run hivetop on "
@@ -205,7 +205,7 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
         snprintf(text, bytes, "OUTPUT %s %s%s%s", output->task, output->name, output->state[0] ? ", " : "",
                  output->state);
     else
-        snprintf(text, bytes, "MESSAGES");
+        snprintf(text, bytes, "%s", messages->is_network ? "NETWORK" : "MESSAGES");
     if (output && output->is_drone_silent)
         format_append(text, bytes, " (drone does not answer)");
     if (is_all)

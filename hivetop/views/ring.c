@@ -12,6 +12,8 @@
 #define TIMER_CELLS 10
 /* The longest election timeout at normal speed, unless the cluster was started with another one. */
 #define TIMEOUT_MS 300
+/* Replicas of users have no slow motion, so their messages are drawn slower than they are. */
+#define RELAYED_TRAVEL_MS 400
 
 struct place_in_ring {
     const struct node *node;
@@ -45,6 +47,12 @@ static bool is_known(const struct view *view)
     return !view->is_past || llabs(view->model->now_ms - view->ui->raft_log->drawn_ms) < MOTION_KNOWN_MS;
 }
 
+/* 0: messages are not shown. */
+static int64_t travel_time_ms(const struct model *model)
+{
+    return model_system(model)->is_relayed ? RELAYED_TRAVEL_MS : HIVE_SLOW_MESSAGE_MS * (int64_t)model->slow;
+}
+
 static void draw_box(const struct view *view, const struct place_in_ring *place, struct cells *cells)
 {
     const struct node *node = place->node;
@@ -62,6 +70,11 @@ static void draw_box(const struct view *view, const struct place_in_ring *place,
     cells_put(cells, column, row, BOX_COLUMNS, role.style, text);
     if (!queen || node->condition != CONDITION_UP || !is_known(view))
         return;
+    if (model_system(view->model)->is_relayed) { /* its timer is unknown */
+        snprintf(text, sizeof text, "t%llu", (unsigned long long)node->health.term);
+        cells_put(cells, column, row + 1, BOX_COLUMNS, STYLE_DIM, node->health.term ? text : "");
+        return;
+    }
     int64_t left_ms = queen->timer_end_ms - view->model->now_ms;
     int64_t cell_ms = TIMEOUT_MS * (view->model->slow ? view->model->slow : 1) / TIMER_CELLS;
     left_ms = left_ms > 0 ? left_ms : 0;
@@ -86,7 +99,7 @@ static void draw_messages(const struct view *view, const struct place_in_ring *p
                           const struct place_in_ring *from, struct cells *cells)
 {
     const struct raft_log_queen *queen = raft_log_find(view->ui->raft_log, from->node->address);
-    int64_t travel_ms = HIVE_SLOW_MESSAGE_MS * (int64_t)view->model->slow;
+    int64_t travel_ms = travel_time_ms(view->model);
     int64_t shown_ms = view->model->now_ms - MOTION_LATE_MS;
     if (from->node->condition != CONDITION_UP) /* the delayed messages are still in its process */
         return;
@@ -116,7 +129,7 @@ void view_ring(const struct view *view, struct cells *cells, struct area area)
                               STYLE_DIM};
     view_heading(cells, area, &heading);
     cells_put(cells, area.column + 1, area.row + area.rows - 1, area.columns - 1, STYLE_DIM,
-              view->model->slow ? LEGEND
+              travel_time_ms(view->model) ? LEGEND
               : view->ui->no_actions || view->ui->is_readonly || !is_known(view)
                   ? "They are too fast to be seen"
                   : "They are too fast to be seen: press W for slow motion");
@@ -130,6 +143,6 @@ void view_ring(const struct view *view, struct cells *cells, struct area area)
             (struct place_in_ring){rows->nodes[i], middle + width * cos(angle), centre + height * sin(angle)};
         draw_box(view, &places[i], cells);
     }
-    for (int i = 0; i < count && view->model->slow; i++)
+    for (int i = 0; i < count && travel_time_ms(view->model); i++)
         draw_messages(view, places, count, &places[i], cells);
 }
