@@ -6,7 +6,7 @@ import re
 import signal
 import urllib.request
 
-from cluster import PATIENCE_S, await_
+from cluster import PATIENCE_S, await_, free_ports
 
 
 def send(address, method, path, body=None):
@@ -71,7 +71,7 @@ def test_keys_of_hive_are_browsed_changed_and_compared(start_local, open_termina
     send(address, "PUT", "/kv/lock/job?ttl_s=9000", b"builder" + b"." * 999)
     for first in range(0, 300, 50):
         puts = [{"op": "put", "key": f"user/{number:03}", "value": "x"} for number in range(first, first + 50)]
-        send(address, "POST", "/txn", {"then": puts})
+        send(address, "POST", "/txn", {"success": puts})
     (entry,) = json.loads(send(address, "GET", "/kv?prefix=lock/&values=0&preview=1"))["entries"]
     assert (entry["value_bytes"], entry["preview"]) == (1006, "builder".ljust(256, "."))
     browse(terminal)
@@ -105,7 +105,7 @@ def test_keys_of_etcd_are_browsed_without_writing_to_its_log(state, open_termina
     def pair(key, value):
         return {"key": base64.b64encode(key).decode(), "value": base64.b64encode(value).decode()}
 
-    state.cluster(1, 0, "--system", "etcd")
+    state.start("--system", "etcd", "--queens", "1", "--port-queens", str(free_ports(9))).await_text("ready in")
     call("kv/put", pair(b"bin/\xff\033[2J", b"\0\1\xff"))
     call("kv/put", pair(b"config", b'{"password": "sesame"}'))
     for lease in (0xBB, 0xAA):
