@@ -34,6 +34,7 @@ ELSEWHERE = {
     r"(mv|install|cp|chown) .*/var/lib/hive": "test_systemd.py",
     r"kubectl ": "test_kubernetes.py",
     r"launcher --hosts ": "test_launcher_hosts.py",
+    r"launcher run .*patroni": "test_launcher_etcd.py",
     r"launcher split-vote": "test_launcher_why.py",
     r"launcher --drone-args='--allow container'|hive run .*--image ": "test_containers.py",
     r"systemd-run ": "test_drone_resources.py",
@@ -221,7 +222,7 @@ class Reader:
             command, output = re.sub(pattern, text, command), re.sub(pattern, text, output)
         if "--queen-list" not in command:  # queens with a list wait for each other
             self.await_nodes()
-        if command.startswith("export "):
+        if command.startswith(("export ", "eval ")):
             self.exports += command
         job = self.start(machine, command, ready)
         if command.startswith("hive --queen"):
@@ -260,6 +261,8 @@ def reader():
 @pytest.mark.skipif(SLOWNESS > 1, reason="the commands use the default timers")
 @pytest.mark.parametrize("page", [page for page in PAGES if commands_of(page)])
 def test_commands_work(page, reader):
+    if page == "docs/etcd.md" and not (shutil.which("etcd") and shutil.which("etcdctl")):
+        pytest.skip("needs etcd and etcdctl")
     assumed = dict(ASSUMED.get(page, {}))
     for machine, command, output in commands_of(page):
         for beginning in filter(command.startswith, list(assumed)):
