@@ -117,7 +117,7 @@ $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
 $(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
-$(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
+$(OBJ)/tests/fuzz/value_rows_fuzz.o $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
 # linked with gold if it is there, which takes half as long.
 $(OBJ)/tests/unit/%.o: override OPTIMIZE := -O0 -g1
@@ -235,7 +235,7 @@ $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(COMMON)
 
 # libFuzzer has their main function. Other builds only link them, so that they stay in step with the code.
 $(BUILD)/fuzzers/%: LINKER = $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,-Xlinker --defsym=main=LLVMFuzzerTestOneInput)
-$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(COREHIVE) $(SYSTEMS) $(COMMON)
+$(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(TOPLIB) $(COREHIVE) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 

@@ -72,7 +72,8 @@ static const struct hive_buffer *current_key(const struct browser *browser)
 static const struct key_entry *find_entry(const struct browser *browser, const struct hive_buffer *key)
 {
     const struct browser_copy *copy = browser_copy(browser, browser->source);
-    const struct key_entry *entry = key_list_find(copy ? &copy->found : &browser->window.rows, key);
+    const struct key_entry *entry =
+        key_list_find(copy && copy->is_known ? &copy->found : &browser->window.rows, key);
     return entry && entry->change != '-' ? entry : NULL;
 }
 

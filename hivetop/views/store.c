@@ -9,7 +9,7 @@
 #define LINE_BYTES 2048
 #define SIGNS      3 /* columns for the selection and the change */
 
-enum { NAME, ROLE, SIZE, INDEX, LEASE, VALUE, FIELDS };
+enum { NAME, ROLE, SIZE, INDEX, LEASE, GAP, VALUE, FIELDS };
 
 /* The texts of a row. */
 struct row {
@@ -124,8 +124,9 @@ static void draw_table(const struct view *view, struct cells *cells, struct area
         [ROLE] = {"", 0, 0, 4, false, SORT_COUNT, NULL},
         [SIZE] = {"BYTES", 5, 5, 1, true, SORT_COUNT, NULL},
         [INDEX] = {browser->store->index_title, 8, 8, 0, true, SORT_COUNT, NULL},
-        [LEASE] = {"LEASE", 5, 5, 3, false, SORT_COUNT, NULL},
-        [VALUE] = {"VALUE", area.columns / 5, LINE_BYTES, 2, false, SORT_COUNT, NULL},
+        [LEASE] = {"LEASE", 6, 6, 3, true, SORT_COUNT, NULL},
+        [GAP] = {"", 1, 1, 5, false, SORT_COUNT, NULL},
+        [VALUE] = {"VALUE", area.columns / 4, LINE_BYTES, 2, false, SORT_COUNT, NULL},
     };
     struct place places[TABLE_COLUMNS] = {0};
     struct row row;

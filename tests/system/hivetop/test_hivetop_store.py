@@ -6,7 +6,7 @@ import re
 import signal
 import urllib.request
 
-from cluster import PATIENCE_S, await_, free_ports
+from cluster import PATIENCE_S, free_ports
 
 
 def send(address, method, path, body=None):
@@ -17,13 +17,9 @@ def send(address, method, path, body=None):
 
 
 def confirm(terminal, question, outcome):
-    def is_answered():
-        if question in terminal.text():
-            terminal.press("y")
-        return re.search(outcome, terminal.text())
-
     terminal.await_text(re.escape(question))
-    await_(is_answered, outcome)
+    terminal.press("y")
+    terminal.await_text(outcome)
 
 
 def choose_prefix(terminal, prefix):
