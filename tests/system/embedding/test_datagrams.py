@@ -1,104 +1,95 @@
 """`hive replica`: a key-value store in a network that loses messages, splits, and kills replicas."""
 
-import os
+import json
+import re
 import socket
 import subprocess
 
 import pytest
-from datagram_network import CONFIGURATIONS, NEVER, NOBODY, Configuration, Network, Request
+from cluster import HIVE, PATIENCE_S, await_
+from replicas import Replicas
 
-HIVE = os.path.join(os.environ["HIVE_BUILD"], "bin", "hive")
 COMMAND = [HIVE, "replica", "--election-timeout", "400ms-800ms", "--heartbeat", "150ms"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", [
-    "reads", "followers-killed", "partitions", "drops-30-leader-killed", "all-at-once",
-])  # fmt: skip
-def test_every_request_is_answered_and_no_read_is_stale(name):
-    configuration = CONFIGURATIONS[name]._replace(requests=150)
-    with Network(COMMAND, configuration, delay_s=0.002) as network:
-        network.run(seconds=5)
-        assert network.problem() is None
-        kills = sum("kill" in event for _, event in configuration.events)
-        assert len(network.done) + len(network.lost) == 151 and (kills or not network.lost)
-        assert network.counts["fail"] == network.counts["duplicates"] == 0
-        assert network.counts["messages"] < 20000 * 150 / 500
+def replies(cluster, name, count):
+    """The types of its replies, once it has got `count` requests, and has answered each of them exactly once."""
+
+    def find():
+        log = cluster.log(name, "messages")
+        asked, answered = (sorted(re.findall(rf"{way}.* MID=(\d+)", log)) for way in ("client>", ">client"))
+        return len(asked) >= count and asked == answered and re.findall(r">client (\w+)", log)
+
+    return await_(find, "all requests are answered")
 
 
-def test_a_leader_without_a_majority_neither_answers_nor_keeps_its_clients():
-    # It still believes that it leads for some time after the others have elected another one.
-    with Network([*COMMAND, "--election-timeout", "300ms-2s"]) as network:
-        network.call("key", "old")
-        leader = network.await_leader()
-        majority = [name for name in network.replicas if name != leader][:3]
-        reader, writer = list(network.clients)[:2]
-        network.split(*majority)
-        network.run_until(lambda: network.leader not in (leader, NOBODY))
-        network.clients[writer], network.clients[reader] = network.leader, leader
-        write = network.request(writer, "key", "new")
-        network.run_until(lambda: write.ended < NEVER)
-        read = network.request(reader, "key")
-        network.run_until(lambda: read.ended < NEVER)
-        assert read.value == "new" and network.side
-
-        network.run_until(lambda: network.replicas[leader].leader == NOBODY)
-        network.clients[reader] = leader
-        network.latencies.clear()
-        read = network.request(reader, "key")
-        network.run_until(lambda: read.ended < NEVER)
-        assert network.latencies[0] < 2, "it was not sent away at once, but after an election timeout"
+def test_every_request_is_answered_although_messages_are_lost(state):
+    cluster = Replicas(state, " ".join(COMMAND), count=5)
+    state.order("lose", "all", "all", "30%")
+    old = cluster.leader()
+    for number in range(20):
+        cluster.call(number, f"value {number}")
+    state.order("kill", old)
+    assert all(cluster.call(number, without=old) == f"value {number}" for number in range(20))
+    for name in set(cluster.names) - {old}:
+        cluster.request(name, "/kv/0")
+        assert "fail" not in replies(cluster, name, 1)
+        await_(lambda name=name: cluster.health(name)["log"]["applied"] > 20, "its status shows the writes")
+    assert sum(cluster.log(name, "messages").count(" info r") for name in cluster.names) < 2000
 
 
-def test_writes_that_a_new_leader_has_replaced_are_answered_without_further_writes():
-    with Network(COMMAND) as network:
-        network.call("key", "value")
-        old = network.await_leader()
-        network.split(*[name for name in network.replicas if name != old][:3])
-        network.clients = dict.fromkeys(network.clients, old)
-        writes = [network.request(client, client, "value") for client in network.clients]
-        network.run_until(lambda: network.leader not in (old, NOBODY))
-        # Repetitions would fill the new leader's log up to the indexes of the other writes.
-        network.send = lambda request: None
-        network.heal()
-        network.run_until(lambda: not network.pending, limit_s=20)
-        assert network.counts["redirect"] >= len(writes) and all(write.ended == NEVER for write in writes)
+def test_a_leader_without_a_majority_redirects_reads_and_replaced_writes(state):
+    cluster = Replicas(state, f"{HIVE} replica")
+    old = cluster.leader()
+    state.order("partition", old)
+    writes = [cluster.send(old, f"/kv/{number}", "lost") for number in range(8)]
+    cluster.call("key", "new", without=old)
+    await_(lambda: not cluster.health(old)["leader"], "it has stepped down")
+    assert cluster.request(old, "/kv/key")[0] == 503
+    cluster.await_log(old, ">client redirect", "messages")
+    state.order("heal")  # no further writes fill the new leader's log up to the indexes of the old ones
+    assert set(replies(cluster, old, len(writes) + 1)) == {"redirect"}
 
 
-def test_the_course_calls_it_3700kvstore(tmp_path):
+def test_the_course_calls_it_3700kvstore(state, tmp_path):
     (tmp_path / "3700kvstore").symlink_to(HIVE)
-    with Network([str(tmp_path / "3700kvstore")]) as network:
-        assert network.call("absent") == ""
-        network.call("a \"key\"", "välue\n")
-        assert network.call("a \"key\"") == "välue\n"
+    cluster = Replicas(state, str(tmp_path / "3700kvstore"))
+    assert cluster.call("absent") is None
+    cluster.call('a "key"', "välue\n")
+    assert cluster.call('a "key"') == "välue\n"
+    cluster.call("big", "v" * 45000)
+    assert cluster.call("big") == "v" * 45000
 
 
-def test_datagrams_that_are_no_messages_are_ignored():
-    with Network(COMMAND) as network:
-        network.call("key", "value")
+def test_a_simulator_gets_only_replies_whatever_it_sends():
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as network:
+        network.bind(("127.0.0.1", 0))
+        network.settimeout(PATIENCE_S)
+        process = subprocess.Popen([*COMMAND, str(network.getsockname()[1]), "0000"])
+        hello, address = network.recvfrom(65535)
+        assert json.loads(hello) == {"src": "0000", "dst": "FFFF", "leader": "FFFF", "type": "hello"}
         start = '{"src": "0001", "dst": "0000", "leader": "0001", "type": '
         for text in ("", "{", "[]", "{}", start + '"other"}', start + '"append", "term": 99}'):
-            for name in network.replicas:
-                network.deliver(name, text)
-        assert network.call("key") == "value"
+            network.sendto(text.encode(), address)
+
+        def put(key):
+            network.sendto(f'{start}"put", "MID": "1", "key": "{key}", "value": "v"}}'.encode(), address)
+            return json.loads(network.recv(65535))["type"]
+
+        await_(lambda: put("k") != "redirect", "it leads")
+        assert (put("k" * 600), put("k")) == ("fail", "ok")
+        process.kill()
+        process.wait()
 
 
-def test_what_cannot_be_stored_fails_and_harms_nobody():
-    with Network(COMMAND) as network:
-        network.call("key", "value")
-        network.request(next(iter(network.clients)), "k" * 600, "value")
-        network.run_until(lambda: network.counts["fail"] > 0)
-        network.pending.clear()  # the client would try again for ever
-        network.call("big", "v" * 45000)
-        assert network.call("big") == "v" * 45000
-
-
-def test_with_a_data_directory_all_replicas_can_be_restarted(tmp_path):
+def test_with_a_data_directory_all_replicas_can_be_restarted(state, tmp_path):
     command = [*COMMAND, "--data-dir", str(tmp_path / "data")]
-    with Network(command) as network:
-        network.call("key", "value")
-    with Network(command) as network:
-        assert network.call("key") == "value"
+    cluster = Replicas(state, " ".join(command))
+    cluster.call("key", "value")
+    state.order("kill", "all")
+    state.order("restart", "all")
+    assert cluster.call("key") == "value"
+    cluster.launcher.end()
     command += ["1", "0000", "0001", "0007"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 1 and "other members" in done.stderr
@@ -123,31 +114,3 @@ def test_a_replica_ends_when_nobody_listens_any_more():
 def test_mistakes_in_the_command_line_are_explained(arguments, error):
     done = subprocess.run([*COMMAND, *arguments], capture_output=True, text=True, check=False)
     assert done.returncode != 0 and error in done.stderr
-
-
-def history(*operations):
-    """A network that has seen (key, value, "put" or "get", beginning, end)."""
-    network = Network.__new__(Network)
-    network.configuration, network.lost, network.pending, network.done = Configuration(), [], {}, []
-    for key, value, kind, began, ended in operations:
-        request = Request("0100", key, value, began)
-        request.is_put, request.ended = kind == "put", ended
-        (network.done if ended < NEVER else network.lost).append(request)
-    return network
-
-
-def test_the_check_finds_stale_reads():
-    old, new, lost = ("k", "old", "put", 1, 2), ("k", "new", "put", 3, 4), ("k", "new", "put", 3, NEVER)
-    for operations in (
-        [old, new, ("k", "new", "get", 5, 6)],
-        [old, new, ("k", "old", "get", 3, 6)],  # read before the write took effect
-        [old, lost, ("k", "old", "get", 4, 5), ("k", "new", "get", 6, 7)],
-    ):
-        assert history(*operations).problem() is None
-    for operations in (
-        [old, new, ("k", "old", "get", 5, 6)],
-        [old, ("k", "", "get", 3, 4)],
-        [old, lost, ("k", "new", "get", 4, 5), ("k", "old", "get", 6, 7)],
-        [("k", "other", "get", 3, 4)],
-    ):
-        assert history(*operations).problem()

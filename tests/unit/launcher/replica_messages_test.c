@@ -1,0 +1,116 @@
+/* The messages of a user's replica, and what they reveal. In the texts, ' stands for ". */
+#include <stdlib.h>
+#include <string.h>
+
+#include "hive/memory.h"
+#include "hive/splitmix.h"
+#include "lib/unit.h"
+#include "replicas/hints.h"
+
+static struct packet packet;
+
+static void forget(void)
+{
+    packet_finish(&packet);
+    packet = (struct packet){0};
+}
+
+AFTER_EACH
+{
+    forget();
+}
+
+/* Frees the text. */
+static int parse(const char *protocol, char *text)
+{
+    forget();
+    for (char *quote = text; (quote = strchr(quote, '\''));)
+        *quote = '"';
+    int result = packet_parse(protocol_find(protocol), 5, text, strlen(text), &packet, NULL);
+    free(text);
+    return result;
+}
+
+static struct clue clue(int from, const char *type, const char *fields)
+{
+    assert_int_equal(parse("udp", hive_format("{'dst':'FFFF','type':'%s',%s}", type, fields)), 0);
+    return clue_of(&packet, from);
+}
+
+static void sends(struct hints *hints, const char *type, const char *fields, enum hive_raft_state role,
+                  uint64_t term)
+{
+    struct clue sent = clue(0, type, fields);
+    hints_sent(hints, &sent);
+    assert_int_equal(hints->role, role);
+    assert_int_equal(hints->term, term);
+}
+
+TEST(roles_follow_from_any_usual_names)
+{
+    static const char *const names[][4] = {
+        {"request_vote", "request_vote_response", "append_entries", "append_entries_response"},
+        {"voteRequest", "voteNo", "AppendEntries", "EntryResponse"},
+        {"election", "vote", "new_log", "stored"},
+        {"vote", "vote_reply", "heartbeat", "ok"},
+        {"rvrpc", "rvrpcR", "aerpc", "aerpcR"},
+    };
+    for (size_t i = 0; i < COUNT(names); i++) {
+        struct hints hints = {.leader = REPLICA_NONE};
+        struct clue request = clue(1, names[i][0], "'term':1");
+        hints_received(&hints, 1, &request);
+        sends(&hints, names[i][1], "'last_term':9,'term_number':1", HIVE_RAFT_FOLLOWER, 1);
+        sends(&hints, names[i][0], "'term':2,'pre_vote':true", HIVE_RAFT_FOLLOWER, 1);
+        sends(&hints, names[i][0], "'term':2,'leader':'0001'", HIVE_RAFT_CANDIDATE, 2);
+        sends(&hints, names[i][2], "'leader':'0001'", HIVE_RAFT_LEADER, 2);
+        sends(&hints, names[i][1], "'term':2", HIVE_RAFT_LEADER, 2);
+        sends(&hints, names[i][3], "'term':3,'leader':'0000'", HIVE_RAFT_FOLLOWER, 3);
+        assert_int_equal(hints.leader, 4);
+    }
+}
+
+TEST(a_status_replaces_the_guesses_for_its_fields)
+{
+    struct hints hints = {.leader = REPLICA_NONE};
+    clue(0, "hive_status", "'role':'Follower','last':4,'commit':-1");
+    assert_int_equal(hints_take_status(&hints, &packet, NULL), 0);
+    sends(&hints, "append", "'term':3", HIVE_RAFT_FOLLOWER, 3);
+    clue(0, "hive_status", "'role':'king','last':5");
+    assert_int_not_equal(hints_take_status(&hints, &packet, NULL), 0);
+    assert_true(hints.last == 4 && hints.commit == 0);
+}
+
+TEST(only_definite_errors_are_refusals)
+{
+    static const int cases[][2] = {{0, REPLICA_FAILED},
+                                   {11, REPLICA_REFUSED},
+                                   {13, REPLICA_FAILED},
+                                   {20, REPLICA_MISSING},
+                                   {1000, REPLICA_FAILED}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char *text =
+            hive_format("{'dest':'c2','body':{'type':'error','in_reply_to':7,'code':%d}}", cases[i][0]);
+        assert_int_equal(parse("maelstrom", text), 0);
+        assert_true(packet.kind == PACKET_REPLY && packet.to == 1 && packet.reply.id == 7);
+        assert_int_equal(packet.reply.outcome, cases[i][1]);
+    }
+}
+
+TEST(a_damaged_message_is_rejected_or_has_a_destination)
+{
+    static const char letters[] = "0159-cnF'{}[,: ";
+    uint64_t seed = 1;
+    int valid = 0;
+    for (int i = 0; i < 5000; i++) {
+        char *text =
+            hive_strdup(i % 2 ? "{'dst':'1001','leader':'0002','type':'ok','MID':'12','value':'3'}"
+                              : "{'dest':'c1','body':{'type':'read_ok','in_reply_to':12,'value':3}}");
+        size_t at = hive_mix_next(&seed) % strlen(text);
+        text[at] = letters[hive_mix_next(&seed) % sizeof letters];
+        if (parse(i % 2 ? "udp" : "maelstrom", text))
+            continue;
+        valid++;
+        assert_true(packet.to >= 0 && packet.to < 5 && packet.reply.leader < 5 && packet.reply.id >= 0);
+    }
+    assert_true(valid > 100 && valid < 4900);
+}
