@@ -40,7 +40,7 @@ ELSEWHERE = {
     r"systemd-run ": "test_drone_resources.py",
     r"hive --queen .*--tls-cert ": "test_tls.py",
     r"hive … ": "test_token_change.py",
-    r"(exec )?hive replica |tests/lib/datagram_network.py": "test_datagrams.py",
+    r"(exec )?hive replica ": "test_datagrams.py",
     r"npx ": "none: it needs the internet",
 }
 
