@@ -119,6 +119,8 @@ static int open_source(struct app *app, const struct app_options *options, struc
         source_open(&app->source, &options->connect, options->cluster, &options->access, &app->model, error);
     if (result == -EEXIST)
         result = open_one_of_several(app, options, error);
+    if (!result)
+        poller_recognize(&app->source, &app->model, options->recognition_ms);
     if (!result && options->record) {
         app->recorder = recorder_open(options->record, &app->model, error);
         result = app->recorder ? 0 : -EIO;
@@ -141,8 +143,9 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
         return result;
     hive_process_raise_descriptor_limit(); /* a connection to each node */
     ui_init(&app->ui, interval_ms);
-    app->is_readonly = app->ui.is_readonly = options->is_readonly || options->replay;
+    app->is_readonly = options->is_readonly || options->replay;
     app->allows_changes = options->allows_changes;
+    set_rights(app, model_system(&app->model));
     playback_init(&app->playback, &app->model, replay);
     start_polling(app, interval_ms);
     listen_to_model(app);

@@ -55,6 +55,8 @@ struct app_options {
     int64_t count;
     /* To wait for a leader, on standard output. */
     int64_t timeout_ms;
+    /* To find out the system before the first frame. */
+    int64_t recognition_ms;
     bool is_once, is_json;
     bool is_readonly, allows_changes;
     struct access_options access;

@@ -307,7 +307,8 @@ int main(int argc, char **argv)
     hive_process_begin();
     hive_process_fork_if_init();
     hive_use_user_locale();
-    struct app_options app_options = {.timeout_ms = 5000, .speed_factor = 1, .at_ms = -1};
+    struct app_options app_options = {
+        .timeout_ms = 5000, .recognition_ms = 500, .speed_factor = 1, .at_ms = -1};
     struct hive_strings arguments = {0};
     struct hive_error error = {0};
     int64_t interval_ms = INTERVAL_DEFAULT_MS;

@@ -333,8 +333,6 @@ static void poll_node(struct poller *poller, struct node *node, size_t place, in
     poll->timeout_ms = poller_timeout_ms(node, poller->interval_ms);
     poll->started_ms = now_ms;
     poll->error_number = 0;
-    if (!poller->model->sys && poller->source->access.is_foreign)
-        model_take_system(poller->model, system_after(hive_systems[0]));
     poll->sys = model_system(poller->model);
     memcpy(poll->address, node->address, sizeof poll->address);
     send_poll(poll, node);
@@ -438,6 +436,30 @@ void poller_turn(struct poller *poller, int64_t now_ms)
                             ? at
                             : 0; /* nodes were added or removed: their order has changed */
     poller->node_count = model->node_count;
+}
+
+void poller_recognize(struct source *source, struct model *model, int64_t most_ms)
+{
+    if (!model->sys && source->access.is_foreign)
+        model_take_system(model, system_after(hive_systems[0]));
+    if (model->sys || !most_ms)
+        return;
+    struct model scratch = {0};
+    struct poller poller;
+    int64_t now_ms = hive_clock_monotonic_ms(), end_ms = now_ms + most_ms;
+    for (size_t i = 0; i < model->node_count; i++)
+        model_add(&scratch, HIVE_ROLE_QUEEN, model->nodes[i]->address);
+    poller_init(&poller, hive_http_client_create(), source, &scratch, most_ms);
+    poller.session.access.user = poller.session.access.password = NULL;
+    poller_turn(&poller, now_ms);
+    while (!scratch.sys && poller.under_way && (now_ms = hive_clock_monotonic_ms()) < end_ms)
+        hive_http_client_wait(poller.client, NULL, 0, (int)(end_ms - now_ms));
+    if (scratch.sys)
+        model_take_system(model, scratch.sys);
+    hive_session_finish(&poller.session);
+    hive_http_client_destroy(poller.client);
+    poller_finish(&poller);
+    model_finish(&scratch);
 }
 
 int poller_wait_ms(const struct poller *poller, int64_t now_ms)

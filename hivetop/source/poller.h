@@ -1,5 +1,5 @@
 /* Polls the health of all nodes in rounds, in parallel, and passes the answers to the model. A node is
- * polled again only after it has answered or timed out. Never blocks; one thread. */
+ * polled again only after it has answered or timed out. One thread. */
 #ifndef POLLER_H
 #define POLLER_H
 
@@ -51,6 +51,10 @@ void poller_init(struct poller *poller, struct hive_http_client *client, struct 
 
 /* Call after the session was finished and the HTTP client destroyed. */
 void poller_finish(struct poller *poller);
+
+/* Blocks for up to `most_ms` to find the model's system, so that the first frame has the right words. If
+ * that fails, the rounds find it. */
+void poller_recognize(struct source *source, struct model *model, int64_t most_ms);
 
 /* Starts a round if it is time, and polls the nodes that are due. */
 void poller_turn(struct poller *poller, int64_t now_ms);
