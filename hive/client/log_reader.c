@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "hive/clock.h"
+#include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 
@@ -75,6 +76,30 @@ struct hive_log_head hive_log_head_parse(const char *line, size_t bytes)
     head.time_bytes = HIVE_CLOCK_TEXT_LENGTH;
     head.text_at = at;
     return head;
+}
+
+bool hive_log_json_to_text(const char *data, size_t bytes, struct hive_buffer *text)
+{
+    const char *event;
+    cJSON *json = hive_json_parse_object(data, bytes, NULL);
+    bool is_zap = cJSON_HasObjectItem(json, "ts");
+    const char *time_name = is_zap ? "ts" : "time", *event_name = is_zap ? "msg" : "event";
+    bool is_ours = json && hive_json_string(json, event_name, &event, NULL) == 0;
+    if (is_ours) {
+        hive_buffer_append_text(text, event);
+        for (const cJSON *field = json->child; field; field = field->next) {
+            if (strcmp(field->string, time_name) == 0 || strcmp(field->string, "level") == 0 ||
+                strcmp(field->string, event_name) == 0)
+                continue;
+            if (cJSON_IsString(field))
+                hive_buffer_format(text, strchr(field->valuestring, ' ') ? " %s=\"%s\"" : " %s=%s",
+                                   field->string, field->valuestring);
+            else if (cJSON_IsNumber(field))
+                hive_buffer_format(text, " %s=%.15g", field->string, field->valuedouble);
+        }
+    }
+    cJSON_Delete(json);
+    return is_ours;
 }
 
 void hive_log_reader_init(struct hive_log_reader *reader, const char *path)

@@ -12,31 +12,6 @@
 #include "hive/memory.h"
 #include "internal/log_reader.h"
 
-/* "event key=value ..." of a JSON line. False if the line is not from a node. */
-static bool read_json(const char *data, size_t bytes, struct hive_buffer *text)
-{
-    const char *event;
-    cJSON *json = hive_json_parse_object(data, bytes, NULL);
-    bool is_zap = cJSON_HasObjectItem(json, "ts");
-    const char *time_name = is_zap ? "ts" : "time", *event_name = is_zap ? "msg" : "event";
-    bool is_ours = json && hive_json_string(json, event_name, &event, NULL) == 0;
-    if (is_ours) {
-        hive_buffer_append_text(text, event);
-        for (const cJSON *field = json->child; field; field = field->next) {
-            if (strcmp(field->string, time_name) == 0 || strcmp(field->string, "level") == 0 ||
-                strcmp(field->string, event_name) == 0)
-                continue;
-            if (cJSON_IsString(field))
-                hive_buffer_format(text, strchr(field->valuestring, ' ') ? " %s=\"%s\"" : " %s=%s",
-                                   field->string, field->valuestring);
-            else if (cJSON_IsNumber(field))
-                hive_buffer_format(text, " %s=%.15g", field->string, field->valuedouble);
-        }
-    }
-    cJSON_Delete(json);
-    return is_ours;
-}
-
 /* "task-12: ...", as drones print the output of tasks. */
 static bool is_output(const char *data, size_t bytes)
 {
@@ -122,7 +97,7 @@ struct message *message_parse(const char *data, size_t bytes, bool is_plain)
         head = hive_log_head_parse(data, bytes);
     if (!is_plain && is_output(data, bytes))
         head.level = HIVE_LOG_INFO;
-    if (!head.is_json || !read_json(data, bytes, &text))
+    if (!head.is_json || !hive_log_json_to_text(data, bytes, &text))
         hive_buffer_append(&text, data + head.text_at, bytes - head.text_at);
     drop_control(&text);
     expand_tabs(&text);

@@ -9,7 +9,8 @@
 
 #include "hive/buffer.h"
 
-/* How a line begins: "TIME LEVEL " or {"time":"TIME","level":"LEVEL", as hive/log.h writes it. */
+/* How a line begins: "TIME LEVEL " or {"time":"TIME","level":"LEVEL", as hive/log.h writes it; or as the
+ * Go library zap does. */
 struct hive_log_head {
     /* Unix time; 0: the line has none, for example the output of a task. */
     int64_t time_ms;
@@ -22,6 +23,9 @@ struct hive_log_head {
 
 /* The line needs no NUL. Pure. */
 struct hive_log_head hive_log_head_parse(const char *line, size_t bytes);
+
+/* Appends "event key=value …" of a JSON line. False if the line is not from a node. */
+bool hive_log_json_to_text(const char *data, size_t bytes, struct hive_buffer *text);
 
 struct hive_log_reader {
     char *path; /* owned */

@@ -47,11 +47,26 @@ static void format_time(const struct log_print *print, const struct hive_log_hea
         hive_clock_format_local(line->time_ms, when);
 }
 
+/* The same in the text format. False if it is no JSON line of a node. */
+static bool convert(const struct hive_log_head *line, const char *text, struct hive_buffer *plain)
+{
+    char when[HIVE_CLOCK_TEXT_BYTES];
+    if (!line->is_json || line->level < 0)
+        return false;
+    hive_clock_format(line->time_ms, when);
+    hive_buffer_format(plain, "%s %s ", when, hive_log_level_names[line->level]);
+    return hive_log_json_to_text(text, strlen(text), plain);
+}
+
 static void print_line(const struct log_print *print, struct log_file *file)
 {
-    const struct hive_log_head line = file->line;
+    struct hive_log_head line = file->line;
     const char *text = log_file_take(file);
-    struct hive_buffer safe = {0};
+    struct hive_buffer safe = {0}, plain = {0};
+    if (print->now_ms && convert(&line, text, &plain)) { /* on a terminal */
+        text = plain.data;
+        line = hive_log_head_parse(text, plain.size);
+    }
     hive_buffer_append_text(&safe, "");
     hive_terminal_escape_lines(&safe, text + line.time_bytes, strlen(text + line.time_bytes));
     if (print->has_names && print->has_colour)
@@ -66,6 +81,7 @@ static void print_line(const struct log_print *print, struct log_file *file)
     else
         printf("%s%s\n", when, safe.data);
     hive_buffer_finish(&safe);
+    hive_buffer_finish(&plain);
 }
 
 /* Width of the column with the nodes' names. */

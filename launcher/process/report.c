@@ -79,12 +79,26 @@ static void report_detail(struct report *report, const char *text)
 
 /* ---- the end of a log ---- */
 
-#define TAIL_BYTES 4096
-#define TAIL_LINES 5
+#define TAIL_BYTES  4096
+#define TAIL_LINES  5
+#define USAGE_LINES 40
+
+/* If a program prints its usage, the reason comes before that. */
+static char *read_tail(const char *path, int64_t offset)
+{
+    char *tail = hive_log_read_tail(path, offset, USAGE_LINES, TAIL_BYTES),
+         *usage = strstr(tail, "\nUsage:\n");
+    if (usage) {
+        *usage = '\0';
+        return tail;
+    }
+    free(tail);
+    return hive_log_read_tail(path, offset, TAIL_LINES, TAIL_BYTES);
+}
 
 void log_tail_report(const char *path, int64_t offset, struct report *report)
 {
-    char *tail = hive_log_read_tail(path, offset, TAIL_LINES, TAIL_BYTES), *rest = *tail ? tail : NULL;
+    char *tail = read_tail(path, offset), *rest = *tail ? tail : NULL;
     if (!rest)
         report_detail(report, "(it wrote nothing)");
     while (rest)

@@ -85,6 +85,8 @@ def test_verbs_use_its_words_or_say_why_they_cannot_work(state):
     assert "member" in said and not re.search("queen|drone", said)
     assert state.ledger()["system"] == json.loads(state.order("ps", "--json"))[0]["system"] == "etcd"
     assert "became leader" in state.order("logs", "--since", "30m")
+    terminal = state.run("-qc", f"{LAUNCHER} logs e1", "/dev/null", program="script").stdout
+    assert re.search(r" info \w+ became leader", terminal)
     for words in ("slow", "split-vote", "why", "add drone"):
         assert "does not work with etcd: " in state.order(*words.split(), status=6)
     assert "lessons need Hive" in state.run("lesson", "leader-crash", "--auto", "--cluster", "hive-a").stderr
@@ -98,6 +100,11 @@ def test_run_ignores_the_variables_of_another_cluster(state):
     options = ("--etcd", shutil.which("etcd"), *QUICK, "--queens", "1", "--log-level", "warning")
     assert state.order("run", *options, "--", "sh", "-ec", script) == "OK\nunset\n"
     assert state.clusters() == []
+
+
+@needs_etcd
+def test_an_option_that_etcd_refuses_is_named(state):
+    assert "not defined: -bogus" in state.order("run", *ETCD, "--queens", "1", "--queen-args=--bogus", "true", status=1)
 
 
 def test_a_start_that_cannot_work_says_why(state):
