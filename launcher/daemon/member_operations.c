@@ -111,7 +111,8 @@ static bool check_quorum(struct operation *operation, const char *name)
             name, quorum.live_voters - quorum.is_live, quorum.voters - is_removal,
             is_removal ? "change its members" : "let it rejoin",
             quorum.live_voters < quorum.voters ? "start or reconnect the others"
-                                               : "use 'launcher add queen'");
+            : operation->nodes->sys->is_native ? "use 'launcher add queen'"
+                                               : "add another one");
     return false;
 }
 
