@@ -9,11 +9,13 @@
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 
-#define PAUSE_MS      40  /* between the requests of a client */
-#define REPLY_MS      500 /* before it tries another replica */
-#define NUDGE_MS      200
-#define MIX_CLIENTS   4
-#define FLOOD_CLIENTS 20
+#define PAUSE_MS       40  /* between the requests of a client */
+#define REPLY_MS       500 /* before it tries another replica */
+#define NUDGE_MS       200
+#define MIX_CLIENTS    4
+#define FLOOD_CLIENTS  12
+#define FLOOD_MS       15000
+#define FLOOD_REPLY_MS 3000 /* early retries would bury a slow program */
 
 struct client {
     /* Its last operation; or 0. */
@@ -103,12 +105,12 @@ static void nudge(struct trial *trial, enum hive_history_type type, unsigned sid
             send_request(trial, type, 0, i);
 }
 
-static bool is_due(const struct trial *trial, struct client client)
+static bool is_due(const struct trial *trial, struct client client, int64_t reply_ms)
 {
     return !trial_is_over(trial) &&
            (!client.number ||
             trial->clock_ms >=
-                client.sent_ms + (trial->requests[client.number].has_reply ? PAUSE_MS : REPLY_MS));
+                client.sent_ms + (trial->requests[client.number].has_reply ? PAUSE_MS : reply_ms));
 }
 
 /* `replica`, or the next one on that side. */
@@ -147,7 +149,7 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
         for (uint64_t number = first; number <= trial->history.count; number++)
             if (trial->history.ops[number].key == key && is_done(trial, number))
                 return true;
-        if (is_due(trial, client))
+        if (is_due(trial, client, REPLY_MS))
             client = send_request(trial, type, key, next_target(trial, client, side));
         /* A put would hide the stale state of a new leader, but a correct one may be waiting for it. */
         bool is_late = trial->clock_ms - began_ms > trial->settings->timeout_ms / 2;
@@ -175,7 +177,7 @@ void clients_mix(struct trial *trial, unsigned side, int64_t ms)
     struct client clients[MIX_CLIENTS] = {0};
     for (int64_t until_ms = trial->clock_ms + ms; trial_turn(trial, until_ms);) {
         for (int i = 0; i < MIX_CLIENTS; i++) {
-            if (!is_due(trial, clients[i]))
+            if (!is_due(trial, clients[i], REPLY_MS))
                 continue;
             unsigned key = 1 + (unsigned)(hive_mix_next(&trial->random) % KEYS);
             int any = within(trial, side, (int)(hive_mix_next(&trial->random) % REPLICAS));
@@ -188,11 +190,12 @@ void clients_mix(struct trial *trial, unsigned side, int64_t ms)
 void clients_flood(struct trial *trial, unsigned side, int count)
 {
     struct client clients[FLOOD_CLIENTS] = {0};
-    int64_t before = trial->acknowledged, until_ms = trial->clock_ms + trial->settings->timeout_ms;
+    int64_t before = trial->acknowledged, until_ms = trial->clock_ms + FLOOD_MS;
     while (trial->acknowledged < before + count && trial_turn(trial, until_ms))
         for (int i = 0; i < FLOOD_CLIENTS; i++)
-            if (is_done(trial, clients[i].number) || is_due(trial, clients[i]))
+            if (is_done(trial, clients[i].number) || is_due(trial, clients[i], FLOOD_REPLY_MS))
                 clients[i] = send_request(trial, PUT, 1, next_target(trial, clients[i], side));
+    clients_require(trial, PUT, 1, side);
     trial_step(trial, "%" PRId64 " puts were acknowledged", trial->acknowledged - before);
 }
 

@@ -27,7 +27,7 @@ void clients_require_all(struct trial *trial, enum hive_history_type type, unsig
 /* Several clients read and write at once, for `ms`. */
 void clients_mix(struct trial *trial, unsigned side, int64_t ms);
 
-/* Writes `count` times as fast as the replicas can, or until the timeout. */
+/* Writes `count` times as fast as the replicas can, but for at most 15 s. */
 void clients_flood(struct trial *trial, unsigned side, int count);
 
 /* Captures a message from `count` of `replicas` to all others: heartbeats of a leader, or the vote requests of a

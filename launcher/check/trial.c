@@ -11,7 +11,7 @@
 #include "hive/splitmix.h"
 
 #define TICK_MS  25
-#define STALL_MS 250
+#define STALL_MS 400
 /* For each link. Without a limit, replicas that answer every message would multiply the copies. */
 #define COPIES_PER_TICK 4
 

@@ -204,7 +204,7 @@ class Raft:
                     self.save()
                 getattr(self, "on_" + message["type"])(message)
             if time.monotonic() >= due:
-                due = time.monotonic() + TICK_S
+                due = time.monotonic() + TICK_S * random.uniform(0.9, 1.1)
                 self.tick()
 
 
