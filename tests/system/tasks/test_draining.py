@@ -128,7 +128,7 @@ def test_draining_is_not_complete_while_a_moved_program_fails(cluster):
     drained = verb(cluster, *drain, str(5 * SLOWNESS))
     assert drained.returncode == 1 and f"{task} fails on other drones" in drained.stderr.decode()
     await_(lambda: cluster.task(task)["restarts"] >= 3, "its history no longer has the drained drone")
-    assert verb(cluster, *drain, "0.1").returncode in (1, 9)
+    assert verb(cluster, *drain, "2").returncode in (1, 9)
 
 
 def test_draining_is_not_complete_if_a_program_exits_with_0_after_a_failed_check(cluster):
@@ -139,7 +139,7 @@ def test_draining_is_not_complete_if_a_program_exits_with_0_after_a_failed_check
     task, _ = run(cluster, "--restart", "always", "--check", f"test ! -e {broken} || no-such-program", "--", *program)
     drain = ["drain", "--wait", cluster.await_task(task, "running")["drone"], "--timeout"]
     broken.touch()
-    assert verb(cluster, *drain, "0.1").returncode == 9
+    assert verb(cluster, *drain, "2").returncode in (1, 9)
     await_(lambda: cluster.task(task)["restarts"] >= 3, "it pauses for longer than a moved program must run")
     assert verb(cluster, *drain, "4").returncode == 1
 

@@ -4,10 +4,11 @@ import collections
 import concurrent.futures
 
 import pytest
-from cluster import Cluster, await_
+from cluster import SLOWNESS, Cluster, await_
 
 HALF = 100
-TIMERS = ["--drone-heartbeat", "500ms", "--drone-suspect", "2s", "--drone-lost", "4s"]
+TIMERS = [*Cluster.calm_timers(), "--drone-heartbeat", f"{500 * SLOWNESS}ms", "--drone-suspect", f"{2 * SLOWNESS}s",
+          "--drone-lost", f"{4 * SLOWNESS}s"]
 
 
 @pytest.fixture(scope="module")
