@@ -462,7 +462,9 @@ static bool is_text(struct fsm_bytes bytes)
 
 void answer_append_bytes(struct hive_buffer *json, const char *name, struct fsm_bytes bytes)
 {
-    hive_buffer_format(json, "\"%s\":", name);
+    hive_buffer_append(json, "\"", 1);
+    hive_buffer_append_text(json, name);
+    hive_buffer_append(json, "\":", 2);
     if (is_text(bytes)) {
         hive_json_append_string(json, bytes.data, bytes.size);
         return;

@@ -259,7 +259,8 @@ int hive_json_bytes(const cJSON *object, const char *name, struct hive_buffer *b
     hive_buffer_append_text(bytes, "");
     if (result)
         return result;
-    char *encoding_name = hive_format("%s_encoding", name);
+    char *encoding_name = hive_malloc(strlen(name) + sizeof "_encoding");
+    memcpy(mempcpy(encoding_name, name, strlen(name)), "_encoding", sizeof "_encoding");
     result = hive_json_string(object, encoding_name, &encoding, error);
     if (result != -EINVAL)
         result = 0;
@@ -311,6 +312,17 @@ static char *put_escape(char *at, unsigned char character)
     return at + 5;
 }
 
+/* True if these 8 bytes are ASCII that needs no escape. A byte below what is subtracted gets its high bit. */
+static bool is_plain(const char *text)
+{
+    const uint64_t each = UINT64_C(0x0101010101010101);
+    uint64_t word;
+    memcpy(&word, text, sizeof word);
+    uint64_t marks =
+        word | (word - each * ' ') | ((word ^ each * '"') - each) | ((word ^ each * '\\') - each);
+    return !(marks & each * 0x80);
+}
+
 /* Values can have a megabyte that is nothing but escapes, so each character must cost little. */
 void hive_json_append_string(struct hive_buffer *buffer, const char *text, size_t bytes)
 {
@@ -321,6 +333,8 @@ void hive_json_append_string(struct hive_buffer *buffer, const char *text, size_
         const char *stop = end - text > PIECE_BYTES ? text + PIECE_BYTES : end;
         char *start = hive_buffer_reserve(buffer, (size_t)(stop - text) * ESCAPE_BYTES + UTF8_BYTES),
              *at = start;
+        for (; stop - text >= 8 && is_plain(text); text += 8)
+            at = mempcpy(at, text, 8);
         while (text < stop) {
             unsigned char next = (unsigned char)*text;
             size_t length = next < 0x80 ? 1 : hive_utf8_character(text, (size_t)(end - text));

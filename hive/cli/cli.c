@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -245,27 +246,24 @@ static int64_t request_ms(const struct cli *cli)
     return left_ms > LAST_REQUEST_MS ? left_ms : LAST_REQUEST_MS;
 }
 
-static enum hive_exit call_once(const struct cli *cli, const struct hive_call *call,
-                                struct hive_answer *answer, struct hive_error *error)
+static struct hive_call complete_call(const struct cli *cli, struct hive_call call)
 {
-    static const atomic_bool is_stopping = false;
-    return cli->client ? hive_call_on(cli->client, &is_stopping, &cli->target, call, answer, error)
-                       : hive_call(&cli->target, call, answer, error);
-}
-
-enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hive_answer *answer)
-{
-    struct hive_error error = {{0}};
     call.key = cli->key;
     call.timeout_ms = request_ms(cli);
-    enum hive_exit exit_status = call_once(cli, &call, answer, &error);
+    return call;
+}
+
+/* Reports the result of a call, or repeats it. */
+static enum hive_exit conclude(const struct cli *cli, struct hive_call call, enum hive_exit exit_status,
+                               struct hive_answer *answer, struct hive_error error)
+{
     for (bool is_told = false; exit_status == HIVE_EXIT_UNAVAILABLE && cli->is_patient; is_told = true) {
         if (!is_told)
             cli_fail(HIVE_EXIT_OK, "%s; waiting until there is one",
                      has_changed ? "the request was accepted, but no leader answers now" : error.message);
         hive_answer_finish(answer);
         cli_pause(cli_longer_pause(0));
-        exit_status = call_once(cli, &call, answer, &error);
+        exit_status = hive_call(&cli->target, &call, answer, &error);
     }
     if (exit_status == HIVE_EXIT_OK && !call.is_idempotent)
         has_changed = true;
@@ -286,6 +284,14 @@ enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hiv
     return exit_status;
 }
 
+enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hive_answer *answer)
+{
+    struct hive_error error = {{0}};
+    call = complete_call(cli, call);
+    enum hive_exit exit_status = hive_call(&cli->target, &call, answer, &error);
+    return conclude(cli, call, exit_status, answer, error);
+}
+
 /* The JSON object of an answer, or NULL with a message. */
 static cJSON *parse_answer(const struct hive_answer *answer)
 {
@@ -297,21 +303,14 @@ static cJSON *parse_answer(const struct hive_answer *answer)
     return json;
 }
 
-static cJSON *call_json(const struct cli *cli, struct hive_call call, struct hive_answer *answer,
-                        enum hive_exit *exit_status)
-{
-    cJSON *json = NULL;
-    *exit_status = cli_call(cli, call, answer);
-    if (*exit_status == HIVE_EXIT_OK && !(json = parse_answer(answer)))
-        *exit_status = call.is_idempotent ? HIVE_EXIT_FAILED : HIVE_EXIT_UNKNOWN;
-    return json;
-}
-
 cJSON *cli_call_json(const struct cli *cli, struct hive_call call, int *http_status,
                      enum hive_exit *exit_status)
 {
     struct hive_answer answer;
-    cJSON *json = call_json(cli, call, &answer, exit_status);
+    cJSON *json = NULL;
+    *exit_status = cli_call(cli, call, &answer);
+    if (*exit_status == HIVE_EXIT_OK && !(json = parse_answer(&answer)))
+        *exit_status = call.is_idempotent ? HIVE_EXIT_FAILED : HIVE_EXIT_UNKNOWN;
     if (http_status)
         *http_status = answer.status;
     hive_answer_finish(&answer);
@@ -440,39 +439,89 @@ void cli_get_health(const char *address, int64_t timeout_ms, struct hive_health 
     free(url);
 }
 
+/* The request for a page. It shares nothing with the verb, so another thread can make it. */
+struct fetch {
+    struct hive_http_client *client;
+    struct hive_target target;
+    struct hive_call call;
+    struct hive_buffer path;
+    enum hive_exit exit_status;
+    struct hive_answer answer;
+    struct hive_error error;
+};
+
+static void *fetch_page(void *context)
+{
+    static const atomic_bool is_stopping = false;
+    struct fetch *fetch = context;
+    fetch->exit_status = hive_call_on(fetch->client, &is_stopping, &fetch->target, &fetch->call,
+                                      &fetch->answer, &fetch->error);
+    if (fetch->exit_status == HIVE_EXIT_OK)
+        hive_target_prefer(&fetch->target, fetch->answer.from);
+    return NULL;
+}
+
+/* Prepares the request for the page after this one; false if there is none. */
+static bool turn_page(struct fetch *fetch, const char *first, const cJSON *page)
+{
+    const char *next;
+    if (hive_json_string(page, "next", &next, NULL))
+        return false;
+    hive_buffer_clear(&fetch->path);
+    hive_buffer_format(&fetch->path, "%s&after=", first);
+    hive_path_append(&fetch->path, next);
+    fetch->call.path = fetch->path.data;
+    fetch->call.is_for_leader = !strstr(first, "consistency=stale"); /* a follower would forward each page */
+    return true;
+}
+
+/* Requests the next page of a listing while this one is parsed and printed, if "next" follows its entries. */
+static bool read_ahead(struct fetch *fetch, const char *first, const char *body, pthread_t *thread)
+{
+    const char *rest = fetch->call.is_idempotent && body ? strstr(body, "],\"next\":\"") : NULL;
+    if (!rest)
+        return false;
+    char *text = hive_format("{%s", rest + strlen("],"));
+    cJSON *end = hive_json_parse_object(text, strlen(text), NULL);
+    bool has_next = turn_page(fetch, first, end);
+    cJSON_Delete(end);
+    free(text);
+    return has_next && pthread_create(thread, NULL, fetch_page, fetch) == 0;
+}
+
 enum hive_exit cli_call_pages(const struct cli *cli, struct hive_call call, cli_take_page *take,
                               void *context)
 {
-    const char *first = call.path;
-    struct cli connected = *cli;
-    connected.client = hive_http_client_create();
-    connected.target.addresses =
+    struct fetch fetch = {
+        .client = hive_http_client_create(), .target = cli->target, .call = complete_call(cli, call)};
+    fetch.target.addresses =
         (void *)hive_memdup(cli->target.addresses, cli->target.count * sizeof *cli->target.addresses);
-    struct hive_buffer path = {0};
     enum hive_exit exit_status = HIVE_EXIT_OK;
-    hive_buffer_append_text(&path, first);
-    for (bool is_last = false; !is_last && exit_status == HIVE_EXIT_OK;) {
-        const char *next = "";
-        call.path = path.data;
-        struct hive_answer answer;
-        cJSON *page = call_json(&connected, call, &answer, &exit_status);
-        if (page)
-            hive_target_prefer(&connected.target, answer.from);
-        hive_answer_finish(&answer);
-        if (!page)
+    fetch_page(&fetch);
+    for (bool has_next = true; has_next && exit_status == HIVE_EXIT_OK;) {
+        exit_status = conclude(cli, fetch.call, fetch.exit_status, &fetch.answer, fetch.error);
+        if (exit_status != HIVE_EXIT_OK)
             break;
-        call.is_for_leader = !strstr(first, "consistency=stale"); /* a follower would forward each page */
-        is_last = hive_json_string(page, "next", &next, NULL) != 0;
-        hive_buffer_clear(&path);
-        hive_buffer_format(&path, "%s&after=", first);
-        hive_path_append(&path, next);
-        exit_status = take(page, context);
+        pthread_t thread;
+        struct hive_answer answer = fetch.answer;
+        fetch.answer = (struct hive_answer){0};
+        fetch.call = complete_call(cli, fetch.call);
+        bool is_ahead = read_ahead(&fetch, call.path, answer.body.data, &thread);
+        cJSON *page = parse_answer(&answer);
+        has_next = is_ahead || turn_page(&fetch, call.path, page);
+        exit_status = page ? take(page, context) : call.is_idempotent ? HIVE_EXIT_FAILED : HIVE_EXIT_UNKNOWN;
         cJSON_Delete(page);
+        hive_answer_finish(&answer);
+        if (is_ahead)
+            pthread_join(thread, NULL);
+        else if (has_next && exit_status == HIVE_EXIT_OK)
+            fetch_page(&fetch);
     }
     cli_progress_clear();
-    hive_http_client_destroy(connected.client);
-    hive_target_finish(&connected.target);
-    hive_buffer_finish(&path);
+    hive_answer_finish(&fetch.answer);
+    hive_http_client_destroy(fetch.client);
+    hive_target_finish(&fetch.target);
+    hive_buffer_finish(&fetch.path);
     return exit_status;
 }
 

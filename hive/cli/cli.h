@@ -30,8 +30,6 @@ struct cli {
     const char *harmless_problem;
     /* It is no error either if the queens are too old for the request. */
     bool has_fallback;
-    /* Keeps connections between calls; NULL: each call has its own. */
-    struct hive_http_client *client;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */
     bool is_patient;
     /* The verb reports HIVE_EXIT_UNAVAILABLE itself: the usual message can say that nothing was changed. */

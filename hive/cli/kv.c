@@ -92,19 +92,27 @@ static enum hive_exit get_value(struct get *get)
     return exit_status;
 }
 
+static void add_cell(struct cli_table *table, const cJSON *entry, const char *name, const char *encoding)
+{
+    struct hive_buffer bytes = {0};
+    const char *text;
+    if (!hive_json_has(entry, encoding) && hive_json_string(entry, name, &text, NULL) == 0) {
+        cli_table_add_bytes(table, text, strlen(text));
+        return;
+    }
+    hive_json_bytes(entry, name, &bytes, NULL);
+    cli_table_add_bytes(table, bytes.data, bytes.size);
+    hive_buffer_finish(&bytes);
+}
+
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
     (void)json;
-    struct hive_buffer key = {0}, value = {0};
     int64_t index = 0;
-    hive_json_bytes(entry, "key", &key, NULL);
-    hive_json_bytes(entry, "value", &value, NULL);
     int result = hive_json_int(entry, "index", 0, INT64_MAX, &index, error);
-    cli_table_add_bytes(table, key.data, key.size);
+    add_cell(table, entry, "key", "key_encoding");
     cli_table_add(table, "%lld", (long long)index);
-    cli_table_add_bytes(table, value.data, value.size);
-    hive_buffer_finish(&key);
-    hive_buffer_finish(&value);
+    add_cell(table, entry, "value", "value_encoding");
     return result;
 }
 

@@ -169,8 +169,8 @@ static void print_cell(const char *text, const char *style, size_t bytes, size_t
         pad(padding, out);
     if (style)
         fprintf(out, "\033[%sm", style);
-    fwrite(text, 1, bytes, out);
-    if (bytes < strlen(text))
+    fwrite_unlocked(text, 1, bytes, out);
+    if (text[bytes])
         fputs(hive_terminal_takes_utf8() ? "…" : ">", out);
     if (style)
         fputs("\033[0m", out);
@@ -200,8 +200,9 @@ static void print_row(const struct cli_table *table, const char *const *cells, c
     while (count > 1 && !*cells[count - 1])
         count--;
     for (size_t i = 0; i < count; i++) {
-        size_t columns = columns_of(cells[i]), bytes = strlen(cells[i]), start = start_of(widths, i);
         bool is_last = i + 1 == count, is_right = table->columns[i].is_number;
+        size_t columns = is_last && !is_right && width == SIZE_MAX ? 0 : columns_of(cells[i]);
+        size_t bytes = strlen(cells[i]), start = start_of(widths, i);
         if (is_last && start + columns > width && start + 1 < width)
             bytes = bytes_of(cells[i], width - start - 1);
         const char *cell_style = !takes_style ? NULL : style ? style : style_of(cells[i]);
@@ -210,7 +211,7 @@ static void print_row(const struct cli_table *table, const char *const *cells, c
         if (!is_last)
             pad(GAP, out);
     }
-    fputc('\n', out);
+    putc_unlocked('\n', out);
     if (is_apart && cells[last] != table->columns[last].title)
         fprintf(out, "%*s%s\n", REASON_INDENT, "", cells[last]);
 }

@@ -169,6 +169,19 @@ static struct kv_row *row_find(struct kv *kv, struct fsm_bytes key)
     return row && fsm_bytes_compare(key, key_of(row)) == 0 ? row : NULL;
 }
 
+/* RB_NEXT. Neighbours in the tree are far apart in memory, so this prefetches the rows that follow. */
+static struct kv_row *row_next(struct kv_row *row)
+{
+    struct kv_row *next = NULL;
+    for (struct kv_row *below = RB_RIGHT(row, link); below; below = RB_LEFT(below, link)) {
+        __builtin_prefetch(below->bytes);
+        __builtin_prefetch(RB_RIGHT(below, link));
+        __builtin_prefetch(below->bytes + below->key_bytes + below->value_bytes);
+        next = below;
+    }
+    return next ? next : RB_NEXT(kv_tree, , row);
+}
+
 static void row_encode(const struct kv_row *row, unsigned format, struct hive_buffer *out)
 {
     size_t at = dump_row_begin(out, &kv_table);
@@ -337,7 +350,7 @@ void fsm_kv_each(const struct fsm *fsm, struct fsm_bytes prefix, struct fsm_byte
 
     if (row && fsm_bytes_compare(key_of(row), after) == 0)
         row = RB_NEXT(kv_tree, , row);
-    for (; row && starts_with(key_of(row), prefix); row = RB_NEXT(kv_tree, , row)) {
+    for (; row && starts_with(key_of(row), prefix); row = row_next(row)) {
         struct fsm_kv entry = entry_of(row);
         if (!visit(&entry, context))
             break;
@@ -362,7 +375,7 @@ static void dump_begin(struct fsm *fsm)
 static void dump_next(struct fsm *fsm, struct hive_buffer *out)
 {
     struct kv_row *row = fsm->kv->dump_next;
-    fsm->kv->dump_next = RB_NEXT(kv_tree, , row);
+    fsm->kv->dump_next = row_next(row);
     if (dump_lacks(&fsm->dump, &kv_table, &row->dump))
         row_encode(row, fsm->dump.format, out);
 }

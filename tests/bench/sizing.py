@@ -95,19 +95,25 @@ def keys(options, directory):
         report_memory(hive, options, "deleting")
 
 
+def write_large(hive, count):
+    leader = hive.await_leader()
+    for _ in range(count):
+        harness.await_(lambda: leader.call("PUT", "/kv/large", b"v" * MIB).status < 300, "the value is written")
+
+
 def values(options, directory):
     print("values: 300 writes of 1 MiB to one key")
-    with three_queens(directory) as hive:
-        hive.fill(itertools.repeat(("large", b"v" * MIB), 300))
+    with three_queens(directory, queen_options=harness.Cluster.calm_timers()) as hive:
+        write_large(hive, 300)
         report_memory(hive, options, "them")
         slow = hive.followers()[0]
         slow.pause()
-        hive.fill(itertools.repeat(("large", b"v" * MIB), 40))
+        write_large(hive, 40)
         for _ in range(52):  # it answers often enough for the leader to keep the log
             slow.resume()
             slow.health()
             slow.pause()
-            hive.fill(itertools.repeat(("large", b"v" * MIB), 5))
+            write_large(hive, 5)
         slow.resume()
         report_memory(hive, options, "300 more with a slow follower")
 

@@ -211,6 +211,13 @@ static void written_strings_are_escaped(void **state)
     hive_buffer_clear(&buffer);
     hive_json_append_string(&buffer, "x\xff\xe2\x80y\xc3", 6);
     assert_string_equal(buffer.data, "\"x\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbdy\xef\xbf\xbd\"");
+    for (int i = 0; i < 256 * 8; i++) { /* each byte at each place of a word */
+        char word[] = "aaaaaaaa";
+        word[i % 8] = (char)(i / 8);
+        hive_buffer_clear(&buffer);
+        hive_json_append_string(&buffer, word, 8);
+        assert_int_equal(buffer.size == 10, i / 8 >= ' ' && i / 8 < 0x80 && !strchr("\"\\", i / 8));
+    }
     hive_buffer_finish(&buffer);
 }
 
