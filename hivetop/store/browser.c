@@ -1,4 +1,4 @@
-/* A value is fetched only when its index has changed. After a round that was slow or large, the next one waits
+/* A value is fetched only when its index has changed. After a slow or large round, the next one waits
  * longer, so that looking does not burden a cluster. */
 #include "store/browser.h"
 

@@ -1,4 +1,4 @@
-/* Some systems take time for the whole range of a listing, so a walk begins with a narrow range and widens it.
+/* Some systems take time for the whole range of a listing, so a walk widens its range step by step.
  * If a backward range has too many keys, its last ones are found by bisection, byte by byte. */
 #include "store/walk.h"
 

@@ -111,7 +111,7 @@ unsigned store_ask(struct ui *ui, const struct model *model, int kind)
     return REACTION_NONE;
 }
 
-/* A key that was not edited keeps the bytes that cannot be typed. A value is offered only if all of it can. */
+/* An unedited key keeps the bytes that cannot be typed. A value is offered only if all of it can. */
 static void take_typed_key(struct store *store)
 {
     struct hive_buffer *key = &store->write.key;

@@ -2,6 +2,7 @@
 #include "ui/store.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "ui/messages.h"
 #include "views/view.h"

@@ -34,7 +34,7 @@ static void send_json(struct key_call *call, enum etcd_method method, struct hiv
     hive_buffer_finish(json);
 }
 
-/* Each client that wants a lock writes NAME/LEASE, and the oldest of these keys holds it. Returns "NAME/" as a
+/* Each client that wants a lock writes NAME/LEASE, and the oldest key holds it. Returns "NAME/" as a
  * part of the key, or nothing for other keys. */
 static struct hive_buffer lock_name(const struct key_entry *entry)
 {
