@@ -9,7 +9,7 @@
 #include "terminal/keyboard.h"
 #include "ui/ui.h"
 
-/* The sections of the help, in order. Many keys of the last three are handled by their screens; the table only
+/* The sections of the help, in order. Many keys of the last three belong to their screens; the table only
  * explains those. */
 enum key_group {
     KEYS_CHANGE,

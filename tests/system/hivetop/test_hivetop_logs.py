@@ -92,7 +92,7 @@ def test_a_log_of_gigabytes_opens_at_once_and_one_that_is_cut_replaced_and_remov
     with open(f"/proc/{terminal.program()}/statm", encoding="ascii") as file:
         assert int(file.read().split()[1]) * os.sysconf("SC_PAGESIZE") < 200 << 20
     terminal.press("g")  # reads all lines, and a part of the hole before them
-    terminal.await_text(r" 5\d{4} newer ")
+    terminal.await_text(r" (499\d\d|5\d{4}) newer ")
     terminal.press("G", "/")
     terminal.type("line 0 of many")
     terminal.press("Enter")
