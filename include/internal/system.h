@@ -55,6 +55,8 @@ struct hive_change {
 void hive_change_address(struct hive_change *change, const struct hive_cluster_file_node *node,
                          const char *at);
 
+struct client_op;
+
 struct hive_system {
     /* For --system, "hive"; and in sentences, "Hive". */
     const char *name, *title;
@@ -72,6 +74,10 @@ struct hive_system {
 
     /* NULL: the node itself answers GET /healthz. */
     hive_health_getter *health;
+    /* Starts a get, put or delete: see internal/client_op.h. */
+    void (*operate)(struct client_op *op);
+    /* If it keeps replaced values: tries to discard those before this index. */
+    void (*compact)(struct hive_session *session, const char *address, uint64_t index);
     /* For browsing: see internal/key_call.h. */
     const struct key_store *keys;
     /* Its nodes answer GET /motion, although it is not native. */

@@ -25,6 +25,7 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
+#include "internal/system.h"
 #include "session/temporary_cluster.h"
 
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
@@ -37,9 +38,9 @@
 #define TEXT_COLUMNS   40
 
 struct options {
-    const char *cluster;
+    const char *cluster, *system_name;
     struct chaos_choice choice;
-    bool is_json;
+    bool is_json, has_stale_reads;
 };
 
 #define AT(field) offsetof(struct options, field)
@@ -56,6 +57,11 @@ const struct hive_option chaos_options[] = {
          "Seed of the fault schedule: the same seed repeats the same faults. Default: random; it is printed"},
     {"harsh", 0, HIVE_OPTION_FLAG, AT(choice.is_harsh),
      .help = "Also take down a majority of the queens, so that the cluster is unavailable for a while"},
+    {"stale-reads", 0, HIVE_OPTION_FLAG, AT(has_stale_reads),
+     .help =
+         "Read what any node has (in etcd: serializable reads). The check of the history should then fail"},
+    {"system", 0, HIVE_OPTION_STRING, AT(system_name), .argument = "NAME", .completion = "hive|etcd",
+     .help = "What to test: hive or etcd; default: what the cluster runs, or else hive"},
     {"cluster", 'c', HIVE_OPTION_STRING, AT(cluster), .argument = "NAME", .completion = "cluster",
      .help = "The cluster to use; default: the only running one, or else a temporary one with 5 queens"},
     {"json", 'j', HIVE_OPTION_FLAG, AT(is_json),
@@ -65,6 +71,7 @@ const struct hive_option chaos_options[] = {
 
 struct chaos {
     const struct options *options;
+    const struct hive_system *sys;
     FILE *out; /* for the progress */
     struct temporary_cluster temporary;
     struct hive_cluster_file cluster_file;
@@ -100,20 +107,59 @@ static void report_progress(void *context, const char *text)
 
 /* ---- preparation: each function returns 0, or an exit status after printing the reason ---- */
 
+static int start_temporary(struct chaos *chaos, const struct hive_system *sys, struct hive_error *error)
+{
+    char *option = hive_format("--system=%s", sys->name);
+    const struct hive_strings options = {.items = (const char *[]){option}, .count = 1};
+    const struct temporary_cluster_options temporary = {
+        .purpose = "this chaos", .queens = QUEENS_DEFAULT, .options = &options};
+    fprintf(chaos->out, "starting %d %ss …\n", QUEENS_DEFAULT, sys->member);
+    fflush(chaos->out);
+    int result = temporary_cluster_start(&chaos->temporary, &temporary, error);
+    free(option);
+    return result ? result : hive_cluster_file_load(chaos->temporary.name, &chaos->cluster_file, error);
+}
+
+/* Replicas promise less than these clients rely on: they may lose their state, and apply a write twice. */
+static int check_system(const struct hive_system *sys, struct hive_error *error)
+{
+    return sys->is_relayed
+               ? hive_error_set(error, -EINVAL, "to test %s with random faults, use 'launcher check PROGRAM'",
+                                sys->title)
+               : 0;
+}
+
+static int choose_cluster(struct chaos *chaos, struct hive_error *error)
+{
+    const struct options *options = chaos->options;
+    const char *chosen = options->cluster ? options->cluster : getenv("HIVE_CLUSTER");
+    bool is_chosen = chosen && *chosen;
+    chaos->sys = options->system_name ? hive_system_find(options->system_name) : hive_systems[0];
+    if (!chaos->sys)
+        return hive_error_set(error, -EINVAL, "unknown --system '%.40s': see 'launcher chaos --help'",
+                              options->system_name);
+    if (check_system(chaos->sys, error))
+        return -EINVAL;
+    int result = hive_cluster_file_find_running(options->cluster, &chaos->cluster_file, error);
+    if (result)
+        return result == -ENOENT && !is_chosen ? start_temporary(chaos, chaos->sys, error) : result;
+    const struct hive_system *running = hive_system_of(&chaos->cluster_file);
+    if (!options->system_name || running == chaos->sys) {
+        chaos->sys = running;
+        return check_system(running, error);
+    }
+    if (is_chosen)
+        return hive_error_set(error, -EINVAL, "cluster %s runs %s, not %s", chosen, running->title,
+                              chaos->sys->title);
+    hive_cluster_file_finish(&chaos->cluster_file);
+    return start_temporary(chaos, chaos->sys, error);
+}
+
 static int find_cluster(struct chaos *chaos)
 {
     struct hive_error error = {0};
-    struct hive_cluster_file *cluster_file = &chaos->cluster_file;
-    const struct temporary_cluster_options temporary = {.purpose = "this chaos", .queens = QUEENS_DEFAULT};
-    const char *chosen = chaos->options->cluster ? chaos->options->cluster : getenv("HIVE_CLUSTER");
-    int result = hive_cluster_file_find_running(chaos->options->cluster, cluster_file, &error);
-    if (result == -ENOENT && !(chosen && *chosen)) {
-        fprintf(chaos->out, "starting %d queens …\n", QUEENS_DEFAULT);
-        fflush(chaos->out);
-        result = temporary_cluster_start(&chaos->temporary, &temporary, &error);
-        if (!result)
-            result = hive_cluster_file_load(chaos->temporary.name, cluster_file, &error);
-    }
+    const struct hive_cluster_file *cluster_file = &chaos->cluster_file;
+    int result = choose_cluster(chaos, &error);
     if (!result)
         result = hive_target_find(NULL, cluster_file->name, &chaos->target, &error);
     return result
@@ -163,8 +209,8 @@ static void sleep_until(struct chaos *chaos, int64_t until_ms)
 
 static void inject_faults(struct chaos *chaos, struct chaos_report *report)
 {
-    struct injector *injector = chaos_schedule_injector(&chaos->schedule, &chaos->target, chaos->observer,
-                                                        chaos->began_ms, report_progress, chaos);
+    struct injector *injector =
+        chaos_schedule_injector(&chaos->schedule, chaos->observer, chaos->began_ms, report_progress, chaos);
     for (size_t i = 0; i < chaos->schedule.plan.count; i++) {
         sleep_until(chaos, chaos->began_ms + chaos->schedule.plan.faults[i].at_ms);
         if (interrupted_by || !hive_cluster_file_is_running(&chaos->cluster_file))
@@ -190,7 +236,9 @@ static void recover(struct chaos *chaos, struct chaos_report *report, struct hiv
     bool is_running = hive_cluster_file_is_running(&chaos->cluster_file);
     if (!is_running)
         until_ms = began_ms; /* the nodes died with their launcher */
-    report_progress(chaos, "all faults removed; checking the queens");
+    char *text = hive_system_reword(chaos->sys, "all faults removed; checking the queens");
+    report_progress(chaos, text);
+    free(text);
     bool is_restored;
     while (!(is_restored = control_undo(&chaos->cluster_file, &error) == HIVE_EXIT_OK) &&
            hive_clock_monotonic_ms() < until_ms - RECOVERY_MS / 2)
@@ -229,6 +277,10 @@ static void print_report(const struct chaos *chaos, const struct chaos_report *r
         hive_buffer_append_text(&text, "\n");
     } else {
         chaos_report_describe(report, &text);
+        char *reworded = hive_system_reword(chaos->sys, text.data);
+        hive_buffer_clear(&text);
+        hive_buffer_append_text(&text, reworded);
+        free(reworded);
     }
     fputs(text.data, stdout);
     fflush(stdout);
@@ -242,6 +294,7 @@ static int run(struct chaos *chaos)
                                   .seed = chaos->schedule.settings.seed,
                                   .plan = &chaos->schedule.plan,
                                   .names = chaos->schedule.names,
+                                  .is_foreign = !chaos->sys->is_native,
                                   .down = chaos->schedule.settings.down};
     struct hive_buffer trouble = {0};
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
@@ -252,15 +305,16 @@ static int run(struct chaos *chaos)
     if (control_begin(&chaos->cluster_file, &error) != HIVE_EXIT_OK)
         return hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
     fprintf(chaos->out,
-            "chaos on cluster %s: %zu queens, %.0f s, seed %" PRIu64 " (watch it: hivetop --cluster %s)\n",
-            report.cluster, chaos->schedule.settings.queens, (double)chaos->schedule.settings.for_ms / 1000,
-            report.seed, report.cluster);
+            "chaos on cluster %s: %zu %ss, %.0f s, seed %" PRIu64 " (watch it: hivetop --cluster %s)\n",
+            report.cluster, chaos->schedule.settings.queens, chaos->sys->member,
+            (double)chaos->schedule.settings.for_ms / 1000, report.seed, report.cluster);
     fflush(chaos->out);
     chaos->began_ms = hive_clock_monotonic_ms();
     if (chaos->cluster_file.event_count)
         chaos->last_event = chaos->cluster_file.events[chaos->cluster_file.event_count - 1].number;
     chaos->observer = observer_create(&chaos->cluster_file);
-    chaos->clients = chaos_clients_start(&chaos->target, report.seed, chaos->schedule.settings.for_ms);
+    chaos->clients = chaos_clients_start(chaos->sys, &chaos->target, report.seed,
+                                         chaos->schedule.settings.for_ms, chaos->options->has_stale_reads);
     inject_faults(chaos, &report);
     recover(chaos, &report, &trouble);
     report_deaths(chaos);

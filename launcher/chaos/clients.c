@@ -1,7 +1,6 @@
 /* Each client has one request at a time. It sends most of them to the leader, but some to a random queen,
- * because a leader that has been replaced and does not know it must be tested, too. The outcome of a write
- * is recorded as exactly as HTTP allows: it was done, refused, or is unknown. Half of the writers repeat a
- * write of unknown outcome with the same Idempotency-Key until they know. */
+ * because a leader that has been replaced and does not know it must be tested, too. If the system allows
+ * it, half of the writers repeat a write of unknown outcome until they know. */
 #include "chaos/clients.h"
 
 #include <errno.h>
@@ -17,6 +16,7 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/splitmix.h"
+#include "internal/client_op.h"
 
 #define WRITERS    4
 #define READERS    4
@@ -31,6 +31,7 @@ struct client {
     struct chaos_clients *all;
     pthread_t thread;
     unsigned number;
+    bool has_stale_reads;
     uint64_t random;
     /* The queen that answered last; or empty. */
     char address[HIVE_ADDRESS_BYTES];
@@ -39,6 +40,7 @@ struct client {
 };
 
 struct chaos_clients {
+    const struct hive_system *sys;
     const struct hive_target *target;
     /* Part of the names of the keys: they must not exist at the beginning. */
     char run[17];
@@ -67,7 +69,7 @@ static void choose_order(struct client *client, struct hive_target *order)
 {
     const struct hive_target *target = client->all->target;
     size_t first = draw(client, target->count);
-    if (draw(client, 16))
+    if (!client->has_stale_reads && draw(client, 16))
         for (size_t i = 0; i < target->count; i++)
             if (strcmp(target->addresses[i], client->address) == 0)
                 first = i;
@@ -77,69 +79,26 @@ static void choose_order(struct client *client, struct hive_target *order)
         memcpy(order->addresses[i], target->addresses[(first + i) % target->count], HIVE_ADDRESS_BYTES);
 }
 
-static void take_answer(enum hive_exit exit_status, const struct hive_answer *from, bool is_read,
-                        struct hive_history_op *answer)
-{
-    *answer = (struct hive_history_op){.outcome = HIVE_HISTORY_DONE, .status = HIVE_HISTORY_OK};
-    switch (exit_status) {
-    case HIVE_EXIT_OK:
-        answer->created = from->status == 201;
-        break;
-    case HIVE_EXIT_NOT_FOUND:
-        answer->status = HIVE_HISTORY_NOT_FOUND;
-        return;
-    case HIVE_EXIT_CONFLICT:
-        answer->status = HIVE_HISTORY_CONFLICT;
-        break;
-    case HIVE_EXIT_UNKNOWN:
-        answer->outcome = HIVE_HISTORY_UNKNOWN;
-        return;
-    default: /* after an internal error, the change may have been made */
-        answer->outcome = exit_status == HIVE_EXIT_FAILED && from->status >= 500 ? HIVE_HISTORY_UNKNOWN
-                                                                                 : HIVE_HISTORY_REFUSED;
-        return;
-    }
-    answer->index = strtoull(from->etag + (*from->etag == '"'), NULL, 10);
-    if (is_read && from->body.data)
-        answer->seen = strtoull(from->body.data, NULL, 10);
-}
-
 static void send_op(struct client *client, const struct hive_history_op *op, bool is_keyed,
                     struct hive_history_op *answer)
 {
-    static const char *const methods[] = {
-        [HIVE_HISTORY_READ] = "GET", [HIVE_HISTORY_PUT] = "PUT", [HIVE_HISTORY_DELETE] = "DELETE"};
     const struct chaos_clients *all = client->all;
-    const bool is_put = op->type == HIVE_HISTORY_PUT, is_read = op->type == HIVE_HISTORY_READ;
-    char path[64], value[24], key[HIVE_IDEMPOTENCY_KEY_BYTES], condition[48] = "";
-    snprintf(path, sizeof path, "/kv/chaos/%s/%u", all->run, op->key);
-    snprintf(value, sizeof value, "%" PRIu64, op->number);
-    snprintf(key, sizeof key, "chaos-%s-%" PRIu64, all->run, op->number);
-    if (op->condition == HIVE_HISTORY_IF_INDEX)
-        snprintf(condition, sizeof condition, "If-Match: \"%" PRIu64 "\"", op->condition_index);
-    else if (op->condition != HIVE_HISTORY_ALWAYS)
-        snprintf(condition, sizeof condition, "If-%sMatch: *",
-                 op->condition == HIVE_HISTORY_IF_ABSENT ? "None-" : "");
-    const char *headers[] = {*condition ? condition : NULL, NULL};
-    const struct hive_call call = {
-        .method = methods[op->type],
-        .path = path,
-        .headers = headers,
-        .body = is_put ? value : NULL,
-        .body_bytes = is_put ? strlen(value) : 0,
-        .timeout_ms = OP_MS,
-        .attempt_ms = ATTEMPT_MS,
-        .is_idempotent = is_read,
-        .is_keyed = is_keyed && !is_read,
-        .key = key,
-    };
+    struct hive_session session = {.client = hive_http_client_create()};
     struct hive_target order;
-    struct hive_answer from;
+    struct client_op sent = {
+        .session = &session, .target = &order, .request = *op, .timeout_ms = OP_MS, .attempt_ms = ATTEMPT_MS};
+    snprintf(sent.key, sizeof sent.key, "chaos/%s/%u", all->run, op->key);
+    if (is_keyed)
+        snprintf(sent.idempotency_key, sizeof sent.idempotency_key, "chaos-%s-%" PRIu64, all->run,
+                 op->number);
+    if (client->has_stale_reads)
+        sent.request.type = HIVE_HISTORY_STALE_READ;
     choose_order(client, &order);
-    enum hive_exit exit_status = hive_call(&order, &call, &from, NULL);
-    take_answer(exit_status, &from, is_read, answer);
-    memcpy(client->address, from.from, sizeof client->address);
-    hive_answer_finish(&from);
+    client_op_wait(all->sys, &sent);
+    *answer = sent.answer;
+    memcpy(client->address, sent.from, sizeof client->address);
+    hive_session_finish(&session);
+    hive_http_client_destroy(session.client);
     hive_target_finish(&order);
 }
 
@@ -213,16 +172,21 @@ static void *work(void *context)
 
 /* ---- all of them ---- */
 
-struct chaos_clients *chaos_clients_start(const struct hive_target *target, uint64_t seed, int64_t for_ms)
+struct chaos_clients *chaos_clients_start(const struct hive_system *sys, const struct hive_target *target,
+                                          uint64_t seed, int64_t for_ms, bool has_stale_reads)
 {
     struct chaos_clients *all = hive_calloc(1, sizeof *all);
+    all->sys = sys;
     all->target = target;
     all->hours = (int)(1 + (for_ms - 1) / HOUR_MS);
     all->began_us = hive_clock_monotonic_us();
     hive_random_hex(all->run, sizeof all->run - 1);
     pthread_mutex_init(&all->lock, NULL);
     for (unsigned i = 0; i < WRITERS + READERS; i++) {
-        all->clients[i] = (struct client){.all = all, .number = i, .random = hive_mix_number(seed, i)};
+        all->clients[i] = (struct client){.all = all,
+                                          .number = i,
+                                          .has_stale_reads = has_stale_reads && i >= WRITERS,
+                                          .random = hive_mix_number(seed, i)};
         if (pthread_create(&all->clients[i].thread, NULL, work, &all->clients[i]))
             abort(); /* out of memory */
     }
@@ -277,15 +241,12 @@ unsigned chaos_clients_keys(const struct chaos_clients *all)
 void chaos_clients_delete_keys(struct chaos_clients *all)
 {
     for (unsigned key = 0; key < chaos_clients_keys(all); key++) {
-        char path[64];
-        snprintf(path, sizeof path, "/kv/chaos/%s/%u", all->run, key);
-        const struct hive_call call = {
-            .method = "DELETE", .path = path, .timeout_ms = OP_MS, .is_keyed = true};
-        struct hive_answer answer = {0};
-        struct hive_error error;
-        enum hive_exit status = hive_call(all->target, &call, &answer, &error);
-        hive_answer_finish(&answer);
-        if (status != HIVE_EXIT_OK && status != HIVE_EXIT_NOT_FOUND)
+        struct hive_history_op op = {.type = HIVE_HISTORY_DELETE,
+                                     .key = key,
+                                     .number = all->history.count + 1 + key},
+                               answer;
+        send_op(&all->clients[0], &op, true, &answer);
+        if (answer.outcome != HIVE_HISTORY_DONE)
             break;
     }
 }

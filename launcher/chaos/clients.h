@@ -8,12 +8,14 @@
 
 #include "hive/api.h"
 #include "hive/history.h"
+#include "internal/system.h"
 
 struct chaos_clients;
 
 /* `target` must outlive them. In runs of more than an hour they do less in the same time, because the whole
- * history must fit into memory. */
-struct chaos_clients *chaos_clients_start(const struct hive_target *target, uint64_t seed, int64_t for_ms);
+ * history must fit into memory. With `has_stale_reads`, readers take what any node has, and record it as if it were linearizable. */
+struct chaos_clients *chaos_clients_start(const struct hive_system *sys, const struct hive_target *target,
+                                          uint64_t seed, int64_t for_ms, bool has_stale_reads);
 
 /* Writes that were acknowledged so far. */
 size_t chaos_clients_acknowledged(struct chaos_clients *clients);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "control/transfer.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -151,13 +152,9 @@ static bool transfer(struct injector *injector, struct hive_error *error)
     pthread_mutex_unlock(&injector->lock);
     for (size_t i = 0; i < config->queens && away >> next & 1; i++)
         next = (next + 1) % config->queens;
-    char *path = hive_format("/members/%s/transfer", config->cluster_file->nodes[next].address);
-    const struct hive_call call = {.method = "POST", .path = path, .timeout_ms = TRANSFER_MS};
-    struct hive_answer answer = {0};
-    bool is_done = hive_call(config->target, &call, &answer, error) == HIVE_EXIT_OK;
-    hive_answer_finish(&answer);
-    free(path);
-    return is_done;
+    const struct hive_cluster_file_node *nodes = config->cluster_file->nodes;
+    return transfer_leadership(config->cluster_file, nodes[leader].address, &nodes[next], TRANSFER_MS,
+                               error) == HIVE_EXIT_OK;
 }
 
 /* ---- the life of a fault ---- */

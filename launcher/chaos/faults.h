@@ -14,7 +14,6 @@
 
 struct injector_config {
     const struct hive_cluster_file *cluster_file;
-    const struct hive_target *target;
     struct observer *observer;
     char (*names)[HIVE_NAME_BYTES]; /* of the queens */
     size_t queens;

@@ -14,6 +14,7 @@
 #include "hive/http_client.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/system.h"
 
 /* ---- leaders over time ---- */
 
@@ -189,6 +190,7 @@ struct known_hash {
 };
 
 struct observer {
+    const struct hive_system *sys;
     pthread_t thread;
     char token[HIVE_TOKEN_BYTES];
     pthread_mutex_t lock; /* for the rest */
@@ -283,19 +285,25 @@ static void *observe(void *context)
 {
     struct observer *observer = context;
     struct hive_http_client *client = hive_http_client_create();
+    struct hive_session session = {.client = client};
     struct query *queries = hive_calloc(observer->count, sizeof *queries);
     while (!is_ending(observer)) {
         int64_t began_ms = hive_clock_monotonic_ms();
         for (size_t i = 0; i < observer->count; i++) {
             queries[i] = (struct query){observer, i, hive_clock_monotonic_ms()};
-            cluster_status_get_health(client, observer->queens[i].address, observer->token, POLL_TIMEOUT_MS,
-                                      take_answer, &queries[i]);
+            if (observer->sys->health)
+                observer->sys->health(&session, observer->queens[i].address, POLL_TIMEOUT_MS, take_answer,
+                                      &queries[i]);
+            else
+                cluster_status_get_health(client, observer->queens[i].address, observer->token,
+                                          POLL_TIMEOUT_MS, take_answer, &queries[i]);
         }
         while (hive_http_client_pending(client))
             hive_http_client_wait(client, NULL, 0, POLL_TIMEOUT_MS);
         int64_t left_ms = began_ms + POLL_EVERY_MS - hive_clock_monotonic_ms();
         poll(NULL, 0, left_ms > 0 ? (int)left_ms : 0);
     }
+    hive_session_finish(&session);
     hive_http_client_destroy(client);
     free(queries);
     return NULL;
@@ -304,6 +312,7 @@ static void *observe(void *context)
 struct observer *observer_create(const struct hive_cluster_file *cluster_file)
 {
     struct observer *observer = hive_calloc(1, sizeof *observer);
+    observer->sys = hive_system_of(cluster_file);
     observer->queens = hive_calloc(cluster_file->node_count, sizeof *observer->queens);
     observer->hashes = hive_calloc(HASHES, sizeof *observer->hashes);
     for (size_t i = 0; i < cluster_file->node_count; i++) {

@@ -204,11 +204,12 @@ static void describe_faults(const struct chaos_report *report, struct hive_buffe
 void chaos_report_describe(const struct chaos_report *report, struct hive_buffer *text)
 {
     const struct observation *seen = &report->observation;
+    const char *crash = report->is_foreign ? "A NODE CRASHED" : "A QUEEN CRASHED";
     hive_buffer_format(text, "\n%s\n",
                        report->is_ok                            ? "all checks passed"
                        : report->status == HIVE_EXIT_INCOMPLETE ? "the checks could not decide"
                        : report->status == HIVE_EXIT_BROKEN     ? "A CHECK FAILED"
-                       : report->has_recovered                  ? "A QUEEN CRASHED"
+                       : report->has_recovered                  ? crash
                                                                 : "THE CLUSTER DID NOT RECOVER");
     describe_faults(report, text);
     hive_buffer_format(text, "\n  elections   %d, terms %" PRIu64 " to %" PRIu64 "\n", seen->elections,

@@ -17,6 +17,8 @@ struct chaos_report {
     /* ---- what happened: set by the caller, who keeps what the pointers refer to ---- */
 
     const char *cluster;
+    /* Its nodes are not called queens. */
+    bool is_foreign;
     uint64_t seed;
     int64_t ran_ms;
     const struct chaos_plan *plan;

@@ -8,6 +8,7 @@
 #include "hive/api.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "internal/system.h"
 
 #define ALL_KINDS  ((1U << CHAOS_KINDS) - 1)
 #define LINK_KINDS (1U << CHAOS_CUT | 1U << CHAOS_DELAY | 1U << CHAOS_LOSE)
@@ -48,19 +49,23 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
             cluster_file->name);
     if (!cluster_file->can_fault)
         kinds &= ~LINK_KINDS;
+    const struct hive_system *sys = hive_system_of(cluster_file);
+    if (!sys->is_native && !sys->change && !choice->kinds.count)
+        kinds &= ~(1U << CHAOS_WIPE | 1U << CHAOS_TRANSFER);
     size_t up = settings->queens - (size_t)__builtin_popcountll(settings->down);
     if (chaos_plan_spare(settings) <= settings->queens - up)
         kinds &= FREE_KINDS;
     if (settings->queens < 2)
         kinds &= ~(FREE_KINDS | LINK_KINDS);
     if (!kinds && settings->queens < 2 && choice->is_harsh)
-        return hive_error_set(error, -EINVAL, "these faults need a second queen: run 'launcher add queen'");
+        return hive_error_set(error, -EINVAL, "these faults need a second %s: run 'launcher add %s'",
+                              sys->member, sys->member);
     if (!kinds)
         return hive_error_set(
             error, -EINVAL,
-            "%zu of %zu queens are up: no such fault would leave a majority. Start those that are "
-            "down, add others with 'launcher add queen', or use --harsh to inject them anyway",
-            up, settings->queens);
+            "%zu of %zu %ss are up: no such fault would leave a majority. Start those that are "
+            "down, add others with 'launcher add %s', or use --harsh to inject them anyway",
+            up, settings->queens, sys->member, sys->member);
     settings->kinds = kinds;
     chaos_plan_make(&schedule->plan, settings);
     return 0;
@@ -72,13 +77,11 @@ void chaos_schedule_finish(struct chaos_schedule *schedule)
     free(schedule->names);
 }
 
-struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule,
-                                         const struct hive_target *target, struct observer *observer,
+struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule, struct observer *observer,
                                          int64_t began_ms, void (*report)(void *context, const char *text),
                                          void *context)
 {
     const struct injector_config config = {.cluster_file = schedule->cluster_file,
-                                           .target = target,
                                            .observer = observer,
                                            .names = schedule->names,
                                            .queens = schedule->settings.queens,

@@ -31,8 +31,7 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
 void chaos_schedule_finish(struct chaos_schedule *schedule);
 
 /* injector_create for this schedule; the arguments are those of struct injector_config. */
-struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule,
-                                         const struct hive_target *target, struct observer *observer,
+struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule, struct observer *observer,
                                          int64_t began_ms, void (*report)(void *context, const char *text),
                                          void *context);
 

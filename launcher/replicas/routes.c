@@ -123,10 +123,11 @@ static void use_key(struct hive_request *request, void *context)
     size_t key_bytes, bytes;
     const char *key = hive_request_segment(request, 0, &key_bytes),
                *value = hive_request_body(request, &bytes);
+    const char *query = strchr(hive_request_target(request), '?');
     int64_t id = (api->call_count++ % IDS + 1) * HIVE_QUEENS + api->self;
     if (!is_text(key, key_bytes) || (is_put(request) && !is_text(value, bytes))) {
         hive_request_reply_problem(request, 400, "bad-request", "key and value must be text, and not empty");
-    } else if (strchr(hive_request_target(request), '?') || hive_request_header(request, "If-Match") ||
+    } else if ((query && strcmp(query, "?forward=0") != 0) || hive_request_header(request, "If-Match") ||
                hive_request_header(request, "If-None-Match")) {
         hive_request_reply_problem(request, 400, "bad-request", "a replica has only plain put and get");
     } else if (!network_request(api->network, api->self,

@@ -38,12 +38,12 @@ static void log_fault(void *context, const char *text)
     fflush(context);
 }
 
-void run_faults_start(struct run_faults *faults, const struct hive_target *target)
+void run_faults_start(struct run_faults *faults)
 {
     assert(faults->log);
     faults->began_ms = hive_clock_monotonic_ms();
     faults->observer = observer_create(faults->schedule.cluster_file);
-    faults->injector = chaos_schedule_injector(&faults->schedule, target, faults->observer, faults->began_ms,
+    faults->injector = chaos_schedule_injector(&faults->schedule, faults->observer, faults->began_ms,
                                                log_fault, faults->log);
 }
 

@@ -22,8 +22,8 @@ struct run_faults {
 int run_faults_init(struct run_faults *faults, const struct hive_cluster_file *cluster_file,
                     struct chaos_choice choice, struct hive_error *error);
 
-/* Starts threads. `target` must outlive them. */
-void run_faults_start(struct run_faults *faults, const struct hive_target *target);
+/* Starts threads. */
+void run_faults_start(struct run_faults *faults);
 
 /* Injects the faults that are due. Returns the milliseconds until the next one, or -1. */
 int run_faults_inject(struct run_faults *faults);

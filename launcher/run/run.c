@@ -129,7 +129,7 @@ static int run_command(const struct run *run, const struct hive_cluster_file *cl
     command_set_environment(cluster_file, target);
     int result = command_start(command, &run->words, &error);
     if (!result && run->has_chaos)
-        run_faults_start(&faults, target);
+        run_faults_start(&faults);
     if (!result)
         await_command(command, &recorder, &faults);
     recorder_stop(&recorder, command->status != 0);

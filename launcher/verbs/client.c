@@ -19,6 +19,7 @@
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "internal/client_op.h"
 #include "internal/control.h"
 #include "verbs/verbs.h"
 
@@ -65,8 +66,8 @@ static enum hive_exit find_cluster(const struct options *options, struct hive_cl
         return HIVE_EXIT_OK;
     const struct hive_cluster_file_node *queen = hive_cluster_file_node(cluster_file, options->at);
     if (!queen || queen->role != HIVE_ROLE_QUEEN) {
-        hive_error_set(error, -ENOENT, "cluster %s has no queen '%s': 'launcher status' lists them",
-                       cluster_file->name, options->at);
+        hive_error_set(error, -ENOENT, "cluster %s has no %s '%s': 'launcher status' lists them",
+                       cluster_file->name, hive_system_of(cluster_file)->member, options->at);
         return HIVE_EXIT_NOT_FOUND;
     }
     target->count = 1;
@@ -96,29 +97,24 @@ static void report_change(const struct options *options, const struct hive_clust
 static void write_once(const struct options *options, const struct hive_cluster_file *cluster_file,
                        const struct hive_target *target, int64_t number, struct counts *counts)
 {
-    char value[24];
-    snprintf(value, sizeof value, "%" PRId64, number);
-    const struct hive_call call = {
-        .method = "PUT",
-        .path = "/kv/client",
-        .body = value,
-        .body_bytes = strlen(value),
-        .timeout_ms = options->timeout_ms,
-        .attempt_ms = options->timeout_ms,
-    };
-    struct hive_answer answer = {0};
-    struct hive_error error = {0};
+    struct hive_session session = {.client = hive_http_client_create()};
+    struct client_op op = {.session = &session,
+                           .target = target,
+                           .key = "client",
+                           .request = {.type = HIVE_HISTORY_PUT, .number = (uint64_t)number},
+                           .timeout_ms = options->timeout_ms,
+                           .attempt_ms = options->timeout_ms};
     int64_t began_us = hive_clock_monotonic_us();
-    enum hive_exit status = hive_call(target, &call, &answer, &error);
+    client_op_wait(hive_system_of(cluster_file), &op);
     double took_ms = (double)(hive_clock_monotonic_us() - began_us) / 1000;
     char text[HIVE_ERROR_BYTES + 32];
     const char *outcome;
-    if (status == HIVE_EXIT_OK) {
+    if (op.answer.outcome == HIVE_HISTORY_DONE && op.answer.status == HIVE_HISTORY_OK) {
         counts->acknowledged++;
         outcome = "is acknowledged";
         snprintf(text, sizeof text, "acknowledged by %s after %.1f ms",
-                 hive_cluster_file_name_of(cluster_file, answer.from), took_ms);
-    } else if (status == HIVE_EXIT_UNKNOWN) {
+                 hive_cluster_file_name_of(cluster_file, op.from), took_ms);
+    } else if (op.answer.outcome == HIVE_HISTORY_UNKNOWN) {
         counts->unknown++;
         outcome = "has an unknown outcome";
         snprintf(text, sizeof text, "unknown: no answer after %.0f ms; it may or may not have been made",
@@ -126,17 +122,15 @@ static void write_once(const struct options *options, const struct hive_cluster_
     } else {
         counts->refused++;
         outcome = "is refused";
-        snprintf(text, sizeof text, "refused: %s",
-                 status != HIVE_EXIT_UNAVAILABLE ? error.message
-                 : answer.status                 ? "no leader; nothing was changed"
-                                                 : "no connection; nothing was changed");
+        snprintf(text, sizeof text, "refused: %s", op.refusal.message);
     }
     if (!options->is_quiet)
         print_line(number, text);
     if (outcome != counts->outcome && !options->is_quiet)
         report_change(options, cluster_file, number, outcome);
     counts->outcome = outcome;
-    hive_answer_finish(&answer);
+    hive_session_finish(&session);
+    hive_http_client_destroy(session.client);
 }
 
 /* True if the program is to end: a signal has arrived. */

@@ -270,6 +270,15 @@ static void repeat_as_user(struct call *call)
 
 /* ---- replies ---- */
 
+bool etcd_is_in_doubt(const struct etcd_reply *reply)
+{
+    int code = reply->code;
+    bool is_refusal = code == ETCD_INVALID_ARGUMENT ||
+                      (code >= ETCD_NOT_FOUND && code <= ETCD_FAILED_PRECONDITION) ||
+                      code == ETCD_UNAUTHENTICATED;
+    return code && reply->was_sent && !is_refusal;
+}
+
 /* Returns the document that the reply points into, or NULL. */
 static cJSON *read_reply(const struct call *call, const struct hive_http_response *response,
                          struct etcd_reply *reply)

@@ -27,6 +27,9 @@ struct etcd_reply {
     int64_t round_trip_us;
 };
 
+/* The call has failed, but its change may have been made. */
+bool etcd_is_in_doubt(const struct etcd_reply *reply);
+
 typedef void etcd_done(const struct etcd_reply *reply, void *context);
 
 /* Sends the request `json`, which is copied. The session's client calls `done` once, never from here. If

@@ -61,6 +61,7 @@ FIELDS(step_reply, PART(1, "response_range", range_reply), PART(2, "response_put
        PART(3, "response_delete_range", erase_reply));
 FIELDS(txn, PARTS(1, "compare", compare), PARTS(2, "success", step), PARTS(3, "failure", step));
 FIELDS(txn_reply, HEADER, ONE(2, "succeeded", FLAG), PARTS(3, "responses", step_reply));
+FIELDS(compaction, ONE(1, "revision", SIGNED));
 FIELDS(lease_reply, HEADER, ONE(2, "ID", SIGNED), ONE(3, "TTL", SIGNED), ONE(4, "grantedTTL", SIGNED));
 FIELDS(login, ONE(1, "name", TEXT), ONE(2, "password", TEXT));
 FIELDS(login_reply, HEADER, ONE(2, "token", TEXT));
@@ -77,6 +78,7 @@ const struct etcd_route etcd_routes[ETCD_METHODS] = {
     [ETCD_PUT]            = {"kv/put", "KV/Put", put, plain_reply, false},
     [ETCD_DELETE_RANGE]   = {"kv/deleterange", "KV/DeleteRange", erase, erase_reply, false},
     [ETCD_TXN]            = {"kv/txn", "KV/Txn", txn, txn_reply, false},
+    [ETCD_COMPACT]        = {"kv/compaction", "KV/Compact", compaction, plain_reply, false},
     [ETCD_LEASE_TTL]      = {"lease/timetolive", "Lease/LeaseTimeToLive", by_id, lease_reply, true},
     [ETCD_AUTHENTICATE]   = {"auth/authenticate", "Auth/Authenticate", login, login_reply, false},
 };

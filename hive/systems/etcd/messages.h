@@ -16,6 +16,7 @@ enum etcd_method {
     ETCD_PUT,
     ETCD_DELETE_RANGE,
     ETCD_TXN,
+    ETCD_COMPACT,
     ETCD_LEASE_TTL,
     ETCD_AUTHENTICATE,
     ETCD_METHODS

@@ -2,6 +2,7 @@
 #include "systems/etcd/browse.h"
 #include "systems/etcd/client.h"
 #include "systems/etcd/launch.h"
+#include "systems/etcd/operate.h"
 #include "systems/systems.h"
 
 const struct hive_system system_etcd = {
@@ -10,6 +11,8 @@ const struct hive_system system_etcd = {
     .member = "member",
     .letter = 'e',
     .keys = &etcd_key_store,
+    .operate = etcd_operate,
+    .compact = etcd_compact,
     .health = etcd_health,
     .variable_prefix = "ETCDCTL_",
     .change = etcd_change,

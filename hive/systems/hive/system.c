@@ -1,5 +1,6 @@
 /* Hive's row of the table of systems. */
 #include "systems/hive/browse.h"
+#include "systems/hive/operate.h"
 #include "systems/systems.h"
 
 const struct hive_system system_hive = {
@@ -10,4 +11,5 @@ const struct hive_system system_hive = {
     .keys = &hive_key_store,
     .is_native = true,
     .takes_listener = true,
+    .operate = hive_operate,
 };

@@ -1,5 +1,6 @@
 /* The row for a user's own replica. Its nodes answer as queens do: see launcher/replicas/node.h. */
 #include "hive/memory.h"
+#include "systems/hive/operate.h"
 #include "systems/systems.h"
 
 static void command(const struct hive_launch *launch, struct words *words)
@@ -23,4 +24,5 @@ const struct hive_system system_replica = {
     .has_motion = true,
     .command = command,
     .takes_listener = true,
+    .operate = hive_operate,
 };

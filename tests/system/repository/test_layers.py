@@ -60,7 +60,9 @@ FOLDERS_BELOW = {
         "session": {"process"},
         "replicas": {"process"},
         "cluster": {"process", "hosts"},
-        "daemon": {"process", "control", "hosts", "cluster"},
+        "load": set(),
+        "relay": {"control"},
+        "daemon": {"load", "relay", "process", "control", "hosts", "cluster"},
         "chaos": {"control", "session"},
         "lessons": {"process", "control", "session", "cluster"},
         "start": {"process", "replicas", "session", "cluster", "daemon"},
@@ -76,7 +78,7 @@ for _program, _folders in FOLDERS_BELOW.items():
 # Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
     "node": {"queen.h"},
-    "systems": {"system.h", "key_call.h"},
+    "systems": {"system.h", "client_op.h", "key_call.h"},
     "httpd": {"server_places.h"},
     "client": {"api.h", "drone_features.h", "health_changes.h", "session.h", "foreign_http.h"},
 }
