@@ -13,6 +13,7 @@
 #include "start/options.h"
 #include "start/start.h"
 #include "verbs/client.h"
+#include "verbs/load_verb.h"
 #include "verbs/verbs.h"
 
 #define NODE_VERB(verb)                                                                                      \
@@ -161,6 +162,17 @@ static const struct hive_command verbs[] = {
      .synopsis = "",
      .options = show_options,
      .run = links_run},
+    {.name = "load",
+     .summary = "Write to the cluster at a steady rate, and measure what a client sees",
+     .synopsis = "[off|light|heavy|RATE]",
+     .completion = "off|light|heavy",
+     .description = "The launcher writes 100 keys under launcher-load/ in turn, RATE times a second. Light, "
+                    "the default, is 20, and heavy is 1000. hivetop and 'launcher status' show writes per "
+                    "second, latency, refused and unknown writes, and the gap at the last failover.",
+     .options = verb_options,
+     .arguments_max = 1,
+     .examples = "launcher load heavy && launcher pause follower\n    Watch it fall behind in hivetop\n",
+     .run = load_run},
     {.name = "logs",
      .summary = "Show the logs of all nodes, merged by time",
      .synopsis = "[NODE...]",

@@ -12,6 +12,7 @@
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/load.h"
 
 /* ---- the requests ---- */
 
@@ -49,6 +50,11 @@ static const struct hive_json_field slow_fields[] = {
     {0},
 };
 
+static const struct hive_json_field rate_fields[] = {
+    {"rate", HIVE_JSON_NUMBER, AT(number), .is_required = true, .min = 0, .max = LOAD_MAX},
+    {0},
+};
+
 static const struct hive_json_field event_fields[] = {
     {"node", HIVE_JSON_TEXT, AT(from)},
     {"number", HIVE_JSON_NUMBER, AT(number), .min = 1, .max = INT64_MAX},
@@ -71,6 +77,7 @@ const struct control_route control_routes[CONTROL_VERBS] = {
     [CONTROL_LINK] = {"POST", "/links", change_fields},
     [CONTROL_HEAL] = {"DELETE", "/links", NULL},
     [CONTROL_SLOW] = {"POST", "/slow", slow_fields},
+    [CONTROL_LOAD] = {"POST", "/load", rate_fields},
     [CONTROL_EVENT] = {"POST", "/events", event_fields},
     [CONTROL_BEGIN] = {"POST", "/experiment", control_process_fields},
     [CONTROL_UNDO] = {"DELETE", "/experiment", control_process_fields},

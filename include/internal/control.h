@@ -26,6 +26,9 @@ struct link_change {
     double loss_percent;
 };
 
+/* In the directory of a cluster whose links the launcher relays: by name, the body of PUT /faults. */
+#define CONTROL_LINKS_FILE "links.json"
+
 /* The usual factor of slow motion: elections take 3 to 6 seconds. */
 #define SLOW_DEFAULT 20
 
@@ -44,6 +47,7 @@ enum control_verb {
     CONTROL_LINK, /* cut, delay or lose */
     CONTROL_HEAL,
     CONTROL_SLOW,
+    CONTROL_LOAD,  /* `number` writes per second */
     CONTROL_EVENT, /* of `launcher client` */
     CONTROL_BEGIN, /* an experiment of `process`; see launcher/daemon/experiments.h */
     CONTROL_UNDO,  /* it */

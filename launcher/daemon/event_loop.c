@@ -16,8 +16,10 @@
 
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
+#include "daemon/peer_ports.h"
 #include "daemon/server.h"
 #include "daemon/startup.h"
+#include "daemon/traffic.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -36,6 +38,8 @@ struct event_loop {
     struct nodes nodes;
     struct control *control;
     struct operations operations;
+    struct peer_ports peer_ports;
+    struct traffic traffic;
     int signals; /* signalfd */
     /* Standard output, if another program reads it (also a socket); -1: none does. */
     int pipe;
@@ -157,12 +161,19 @@ static void take_signals(struct event_loop *loop)
     }
 }
 
+static void update_links(struct event_loop *loop, struct hive_error *error)
+{
+    if (peer_ports_update(&loop->peer_ports, &loop->nodes, error))
+        fail(loop);
+}
+
 /* Does everything that is due, and returns when something is due next. */
 static int64_t act(struct event_loop *loop, struct hive_error *error)
 {
     struct nodes *nodes = &loop->nodes;
     struct hive_error failure = {0};
     bool was_ending = nodes->is_ending;
+    update_links(loop, error);
     int64_t now_ms = hive_clock_monotonic_ms(), due_ms = nodes_act(nodes, now_ms, &failure);
     if (failure.message[0] && !nodes->is_ready && !nodes->is_ending) {
         *error = failure; /* the programs cannot be started */
@@ -171,10 +182,12 @@ static int64_t act(struct event_loop *loop, struct hive_error *error)
     due_ms = earlier(due_ms, check_directory(loop, now_ms, error));
     nodes_update(nodes);
     due_ms = earlier(due_ms, save(loop, now_ms));
+    due_ms = earlier(due_ms, traffic_turn(&loop->traffic, nodes, now_ms));
     due_ms = earlier(due_ms, operations_answer(&loop->operations, now_ms));
     due_ms = earlier(due_ms, startup_follow(&loop->startup, now_ms, error));
     if (loop->startup.has_failed)
         fail(loop);
+    update_links(loop, error); /* nodes may have been started or removed */
     due_ms = earlier(due_ms, nodes_poll(nodes, now_ms));
     due_ms = earlier(due_ms, follow_end(loop, now_ms));
     return nodes->is_ending == was_ending ? due_ms : now_ms; /* the end has begun: act on it */
@@ -183,16 +196,22 @@ static int64_t act(struct event_loop *loop, struct hive_error *error)
 static void wait_for_events(struct event_loop *loop, int64_t due_ms)
 {
     struct detach *detach = loop->config->detach;
-    struct pollfd descriptors[] = {
+    const struct peer_ports *ports = &loop->peer_ports;
+    enum { OWN = 4 };
+    struct pollfd descriptors[OWN + HIVE_QUEENS] = {
         {.fd = loop->signals, .events = POLLIN},
         {.fd = control_descriptor(loop->control), .events = POLLIN},
         {.fd = detach ? detach->line : -1, .events = POLLIN},
         {.fd = loop->pipe}, /* an event: the reader has ended, as in `launcher | head` */
     };
+    memcpy(descriptors + OWN, ports->listeners, ports->count * sizeof *descriptors);
     int64_t left_ms = due_ms - hive_clock_monotonic_ms();
-    hive_http_client_wait(loop->nodes.client, descriptors, 4,
+    hive_http_client_wait(loop->nodes.client, descriptors, OWN + ports->count,
                           left_ms <= 0 ? 0 : (int)earlier(left_ms, IDLE_MS));
     take_signals(loop);
+    for (unsigned i = 0; i < ports->count; i++)
+        if (descriptors[OWN + i].revents)
+            peer_ports_accept(ports, loop->nodes.cluster_file, i);
     if (descriptors[2].revents && detach_is_abandoned(detach) && !loop->nodes.is_ending)
         nodes_end(&loop->nodes);
     if (descriptors[3].revents) {
@@ -229,12 +248,15 @@ enum hive_exit event_loop_run(const struct event_loop_config *config, struct hiv
     if (open_all(&loop, error)) {
         loop.status = HIVE_EXIT_FAILED;
     } else {
+        loop.nodes.load_rate = config->load_rate;
         loop.startup = (struct startup){.config = config, .nodes = &loop.nodes};
         loop.operations = (struct operations){.nodes = &loop.nodes, .control = loop.control};
         for (int64_t due_ms = act(&loop, error); !loop.has_ended; due_ms = act(&loop, error))
             wait_for_events(&loop, due_ms);
         save(&loop, hive_clock_monotonic_ms());
         operations_close(&loop.operations);
+        traffic_turn(&loop.traffic, &loop.nodes, hive_clock_monotonic_ms());
+        peer_ports_finish(&loop.peer_ports);
     }
     control_destroy(loop.control);
     nodes_close(&loop.nodes);

@@ -21,6 +21,8 @@ struct event_loop_config {
     struct detach *detach;
     /* Slow motion once there is a leader; 0: none. */
     int64_t slow;
+    /* Writes per second once the cluster is ready. */
+    int64_t load_rate;
     /* Called once, before the cluster is reported as ready. */
     void (*on_ready)(const struct event_loop_config *config);
     const void *context;

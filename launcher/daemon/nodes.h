@@ -128,6 +128,8 @@ struct nodes {
      * removed; what lasts longer keeps the name. */
     struct node **items;
     struct links links;
+    /* The wanted writes per second; 0: none. */
+    int64_t load_rate;
     /* The leader that the queens last reported, by address, and its term; or empty. */
     char leader[HIVE_ADDRESS_BYTES];
     uint64_t term;

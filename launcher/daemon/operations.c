@@ -72,6 +72,13 @@ static void advance_event(struct operation *operation, int64_t now_ms)
     operation->phase = PHASE_DONE; /* answered once the event is in the cluster state file */
 }
 
+static void advance_load(struct operation *operation, int64_t now_ms)
+{
+    (void)now_ms;
+    operation->nodes->load_rate = operation->request->number;
+    operation->phase = PHASE_DONE;
+}
+
 static void answer_end(struct operation *operation, int64_t now_ms)
 {
     answer_ok(operation, now_ms);
@@ -102,6 +109,7 @@ static const struct {
     [CONTROL_LINK] = {advance_links, answer_link_operation, LINK_TIMEOUT_MS},
     [CONTROL_HEAL] = {advance_links, answer_link_operation, LINK_TIMEOUT_MS},
     [CONTROL_SLOW] = {advance_slow, answer_link_operation, LINK_TIMEOUT_MS},
+    [CONTROL_LOAD] = {advance_load, answer_ok, NODE_TIMEOUT_MS},
     [CONTROL_EVENT] = {advance_event, answer_ok, NODE_TIMEOUT_MS},
     [CONTROL_BEGIN] = {advance_begin, answer_ok, NODE_TIMEOUT_MS},
     [CONTROL_UNDO] = {advance_undo, answer_member_operation, MEMBER_TIMEOUT_MS},

@@ -159,6 +159,7 @@ static const struct hive_route routes[] = {
     {"POST", "/links", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Cut or delay links, or make them lossy"},
     {"DELETE", "/links", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Remove the faults of one link, or of all"},
     {"POST", "/slow", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Slow motion for elections and heartbeats"},
+    {"POST", "/load", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Write to the cluster at a steady rate"},
     {"POST", "/events", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Add the outcome of a write to the events"},
     {"POST", "/experiment", handle, HIVE_ACCESS_ANYONE, BODY_BYTES,
      "Keep the state of nodes and links, and restore it when this process has ended"},

@@ -7,6 +7,7 @@
 
 #include "hive/log.h"
 #include "internal/control.h"
+#include "internal/load.h"
 #include "internal/words.h"
 #include "start/kept_options.h"
 #include "start/system_options.h"
@@ -70,6 +71,9 @@ const struct hive_option start_options[] = {
      .implied = SLOW_DEFAULT, .unit = "times",
      .help = "Slow motion once the cluster is ready: elections take seconds, and heartbeats can be counted; "
              "default 20 times as slow. See also 'launcher slow'"},
+    {"load", 0, HIVE_OPTION_INT, AT(load_rate), .argument = "[RATE]", .min = 0, .max = LOAD_MAX,
+     .implied = LOAD_LIGHT,
+     .help = "Write to the cluster, RATE times a second; default 20. See also 'launcher load'"},
     {"no-faults", 0, HIVE_OPTION_FLAG, AT(has_no_faults), .group = NODES,
      .help = "Start the nodes without --enable-faults: their links then cannot be cut. Needed for old "
              "versions that lack that option"},

@@ -27,7 +27,7 @@ struct start {
     const char *ssh;
     bool is_insecure;
     bool has_no_faults;
-    int64_t slow;
+    int64_t slow, load_rate;
     struct hive_strings forgotten;
     const char *backup, *application;
 

@@ -22,6 +22,7 @@
 #include "hive/terminal.h"
 #include "hosts/hosts.h"
 #include "internal/control.h"
+#include "verbs/load_verb.h"
 #include "verbs/verbs.h"
 
 /* ---- status ---- */
@@ -94,6 +95,8 @@ static void print_status_json(const struct hive_cluster_file *cluster_file, cons
         cJSON_AddStringToObject(json, "leader", leader->address);
         cJSON_AddStringToObject(json, "leader_name", leader->name);
     }
+    const struct load_figures load = load_of(cluster_file);
+    cJSON_AddItemToObject(json, "load", load_json(&load));
     cJSON_AddItemToObject(json, "links", link_faults_json(cluster_file));
     cJSON_AddStringToObject(json, "directory", cluster_file->directory);
     text = hive_json_print_and_delete(json);
@@ -144,6 +147,7 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
                                                               : node_state_word(node),
                node->address, pid, age, node->starts);
     }
+    print_load(cluster_file);
     if (is_running && cluster_file->slow > 1)
         printf("\nslow motion: %d times as slow ('launcher slow off' ends it)\n", cluster_file->slow);
     if (is_running && cluster_file->can_fault)
