@@ -8,11 +8,13 @@
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/process.h"
+#include "internal/load.h"
 
 const char *const action_names[] = {
-    "none",     "kill",      "pause",     "resume",    "restart",      "stop",       "cut",       "heal",
-    "transfer", "add-queen", "add-drone", "stop-task", "restart-task", "partition",  "slow-down", "speed-up",
-    "scale",    "roll-back", "drain",     "undrain",   "put-key",      "delete-key", NULL};
+    "none",       "kill",     "pause",      "resume",     "restart",   "stop",         "cut",
+    "heal",       "transfer", "add-queen",  "add-drone",  "stop-task", "restart-task", "partition",
+    "slow-down",  "speed-up", "scale",      "roll-back",  "drain",     "undrain",      "put-key",
+    "delete-key", "load-off", "load-light", "load-heavy", NULL};
 
 const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_NONE] = {"", "", "", ""},
@@ -38,6 +40,9 @@ const struct action_words action_words[ACTION_COUNT] = {
                           "separating", "separated"},
     [ACTION_SLOW_DOWN] = {"Slow down", "elections take seconds", "slowing down", "slowed down"},
     [ACTION_SPEED_UP] = {"Speed up", "elections take milliseconds", "speeding up", "at normal speed again"},
+    [ACTION_LOAD_OFF] = {"Switch off", "the launcher stops writing", "switching off", "switched off"},
+    [ACTION_LOAD_LIGHT] = {"Switch on", "the launcher writes some keys", "switching on", "set to light"},
+    [ACTION_LOAD_HEAVY] = {"Raise", "the launcher writes more often", "raising", "set to heavy"},
     [ACTION_PUT_KEY] = {"Put", "if it has a value, that is replaced", "writing", "written"},
     [ACTION_DELETE_KEY] = {"Delete", "this cannot be undone", "deleting", "deleted"},
     [ACTION_SCALE] = {"Scale", "instances are started or stopped", "scaling", "scaled"},
@@ -75,6 +80,8 @@ void action_object(const struct action *action, char *text, size_t bytes)
         snprintf(text, bytes, "all links");
     else if (action->kind == ACTION_SLOW_DOWN || action->kind == ACTION_SPEED_UP)
         snprintf(text, bytes, "the queens");
+    else if (action->kind >= ACTION_LOAD_OFF && action->kind <= ACTION_LOAD_HEAVY)
+        snprintf(text, bytes, "the load");
     else if (action->kind == ACTION_CUT || action->kind == ACTION_HEAL)
         snprintf(text, bytes, "the link %s - %s", action->node, action->other);
     else if (action->kind == ACTION_ADD_QUEEN || action->kind == ACTION_ADD_DRONE)
@@ -111,6 +118,9 @@ struct control_request action_control(const struct action *action)
         [ACTION_ADD_DRONE] = {.verb = CONTROL_ADD, .role = HIVE_ROLE_DRONE, .count = 1},
         [ACTION_SLOW_DOWN] = {.verb = CONTROL_SLOW, .slow = SLOW_DEFAULT},
         [ACTION_SPEED_UP] = {.verb = CONTROL_SLOW},
+        [ACTION_LOAD_OFF] = {.verb = CONTROL_LOAD},
+        [ACTION_LOAD_LIGHT] = {.verb = CONTROL_LOAD, .number = LOAD_LIGHT},
+        [ACTION_LOAD_HEAVY] = {.verb = CONTROL_LOAD, .number = LOAD_HEAVY},
     };
     struct control_request request = requests[action->kind];
     assert(request.verb != CONTROL_SHOW); /* the kind has a row */

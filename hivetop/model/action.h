@@ -31,6 +31,9 @@ enum action_kind {
     ACTION_UNDRAIN,
     ACTION_PUT_KEY, /* `other` is the key, as it is shown */
     ACTION_DELETE_KEY,
+    ACTION_LOAD_OFF,
+    ACTION_LOAD_LIGHT,
+    ACTION_LOAD_HEAVY,
     ACTION_COUNT
 };
 

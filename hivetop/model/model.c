@@ -638,6 +638,13 @@ void model_take_stopped(struct model *model, struct node *node, bool is_stopped)
     model_update_condition(model, node);
 }
 
+void model_take_load(struct model *model, const struct load_figures *load)
+{
+    if (memcmp(&model->load, load, sizeof *load) != 0)
+        model_report(model, &(struct update){.kind = UPDATE_LOAD, .load = load});
+    model->load = *load;
+}
+
 void model_take_launcher(struct model *model, bool is_running)
 {
     if (model->has_launcher != is_running)

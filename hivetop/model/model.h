@@ -11,6 +11,7 @@
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/events.h"
+#include "internal/load.h"
 #include "internal/system.h"
 #include "model/action.h"
 #include "model/checks.h"
@@ -124,6 +125,7 @@ enum update_kind {
     UPDATE_USAGE,          /* node, usage */
     UPDATE_SYSTEM,         /* text: its name */
     UPDATE_NAME,           /* node, text */
+    UPDATE_LOAD,           /* load */
     UPDATE_KINDS
 };
 
@@ -132,6 +134,7 @@ struct update {
     const struct node *node;
     const struct hive_health *health;
     const struct hive_usage *usage;
+    const struct load_figures *load;
     int64_t round_trip_us;
     int error_number;
     bool flag;
@@ -163,6 +166,7 @@ struct model {
     bool is_kept;
     /* The factor of slow motion; 0: normal speed. */
     int slow;
+    struct load_figures load;
     /* A node reports a cut link; and when the user last cut or healed one (unix). */
     bool has_cut_links;
     int64_t link_action_ms;
@@ -244,6 +248,7 @@ void model_take_failure(struct model *model, struct node *node, int error_number
 void model_take_usage(struct model *model, struct node *node, struct hive_usage *usage);
 
 void model_take_launcher(struct model *model, bool is_running);
+void model_take_load(struct model *model, const struct load_figures *load);
 
 /* The node's process was stopped (SIGSTOP) or continued. */
 void model_take_stopped(struct model *model, struct node *node, bool is_stopped);

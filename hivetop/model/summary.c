@@ -575,6 +575,7 @@ void summary_json(const struct model *model, struct hive_buffer *out)
         if (summary_is_alarm(warning))
             cJSON_AddItemToArray(alarms, cJSON_CreateString(warning->detail));
     }
+    cJSON_AddItemToObject(json, "load", load_json(&model->load));
     add_consensus(json, &model->checks);
     cJSON *queens = cJSON_AddArrayToObject(json, "queens");
     cJSON *drones = cJSON_AddArrayToObject(json, "drones");

@@ -47,6 +47,7 @@ struct line {
     char *text;
     enum { REQUESTED, DONE, FAILED, UNKNOWN } phase;
     struct action action;
+    struct load_figures load;
     struct hive_cluster_file cluster_file;
     struct hive_transition transition;
     struct hive_event *events;
@@ -82,6 +83,11 @@ static const struct hive_json_field stopped_fields[] = {
 
 static const struct hive_json_field launcher_fields[] = {
     {"up", HIVE_JSON_FLAG, LINE(flag)},
+    {0},
+};
+
+static const struct hive_json_field load_line_fields[] = {
+    {"load", HIVE_JSON_OBJECT, LINE(load), .fields = load_fields},
     {0},
 };
 
@@ -289,6 +295,14 @@ static int apply_launcher(struct recording_reader *reader, const struct line *li
     return 0;
 }
 
+static int apply_load(struct recording_reader *reader, const struct line *line, const cJSON *json,
+                      struct hive_error *error)
+{
+    (void)json, (void)error;
+    model_take_load(&reader->model, &line->load);
+    return 0;
+}
+
 static int apply_node(struct recording_reader *reader, const struct line *line, const cJSON *json,
                       struct hive_error *error)
 {
@@ -438,6 +452,7 @@ static const struct line_type {
     [UPDATE_STORY]          = {"story",      story_fields,        apply_story},
     [UPDATE_SYSTEM]         = {"system",     event_fields,        apply_system},
     [UPDATE_NAME]           = {"name",       event_fields,        apply_name},
+    [UPDATE_LOAD]           = {"load",       load_line_fields,    apply_load},
     [UPDATE_USAGE]          = {"usage",      usage_fields,        apply_usage},
     /* Written between the updates. */
     [LINE_RESET]            = {"reset",      no_fields,           apply_reset},
@@ -494,6 +509,8 @@ void recording_write(struct recording_writer *writer, const struct model *model,
         snprintf(line.node, sizeof line.node, "%s", update->node ? update->node->address : update->text);
     if (update->action)
         line.action = *update->action;
+    if (update->load)
+        line.load = *update->load;
     if (update->cluster_file)
         line.cluster_file = *update->cluster_file;
     uint64_t taken = model_launcher_events_taken(model, &line.cluster_file);
@@ -703,6 +720,8 @@ static void write_nodes(struct recording_writer *writer, const struct model *mod
             recording_write(writer, model,
                             &(struct update){.kind = UPDATE_NAME, .node = node, .text = node->name});
     }
+    if (model->load.rate)
+        recording_write(writer, model, &(struct update){.kind = UPDATE_LOAD, .load = &model->load});
     free(file.events);
     free(file.nodes);
 }

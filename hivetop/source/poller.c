@@ -13,6 +13,7 @@
 #include "hive/memory.h"
 #include "model/model.h"
 #include "model/summary.h"
+#include "source/relayed_links.h"
 
 /* Requests at the same time. While nodes answer quickly, fewer are better, since each one costs time at
  * every turn. */
@@ -113,6 +114,8 @@ static void take_answer(struct poller *poller, struct node *node, struct hive_ht
             take_failure(poller, node, -EPROTO, "a new process answers at this address");
             return;
         }
+        if (poller->source->has_relay)
+            relayed_links_add(poller->source->links_path, node->name, &health);
         take_usage(poller->model, node, &response->body);
         model_take_health(poller->model, node, &health, response->round_trip_us);
         return;

@@ -113,6 +113,7 @@ static void take(struct source *source, struct hive_cluster_file *cluster_file, 
     for (size_t i = 0; i < cluster_file->event_count; i++)
         cluster_file->events[i].time_us += hive_clock_offset_ms() * 1000;
     take_logs(source, cluster_file);
+    source->has_relay = cluster_file->can_fault && hive_system_of(cluster_file)->has_peer_ports;
     source->launcher = cluster_file->launcher;
     bool is_running = hive_cluster_file_is_running(cluster_file);
     if (is_running) /* so that nothing is guessed that the launcher reports */
@@ -136,6 +137,8 @@ static int open_cluster_file(struct source *source, const char *cluster, struct 
     snprintf(source->cluster, sizeof source->cluster, "%s", cluster_file.name);
     source->cluster_file_path = hive_cluster_file_path(&cluster_file, "cluster.json");
     source->control_socket = hive_cluster_file_path(&cluster_file, "control.sock");
+    source->load_path = hive_cluster_file_path(&cluster_file, LOAD_FILE);
+    source->links_path = hive_cluster_file_path(&cluster_file, CONTROL_LINKS_FILE);
     source->highlight_path = hive_cluster_file_path(&cluster_file, HIVE_CLUSTER_HIGHLIGHT);
     take(source, &cluster_file, model);
 
@@ -217,6 +220,8 @@ void source_finish(struct source *source)
     access_finish(&source->access);
     free(source->cluster_file_path);
     free(source->control_socket);
+    free(source->load_path);
+    free(source->links_path);
     free(source->highlight_path);
     forget_logs(source);
     *source = (struct source){0};
@@ -259,6 +264,9 @@ void source_refresh(struct source *source, struct model *model)
     read_again(source, model);
     read_highlight(source, model);
     model_take_launcher(model, hive_process_is_alive(source->launcher));
+    const struct load_figures load =
+        model->has_launcher ? load_read(source->load_path) : (struct load_figures){0};
+    model_take_load(model, &load);
     for (size_t i = 0; i < model->node_count; i++) {
         struct node *node = model->nodes[i];
         bool is_suspect = node->is_stopped || node->failures > 0 || node->state == HIVE_NODE_PAUSED;

@@ -15,7 +15,9 @@ struct source {
     /* Owned. */
     char *cluster_file_path;
     /* Owned; NULL: there is no launcher. */
-    char *control_socket, *highlight_path;
+    char *control_socket, *highlight_path, *load_path, *links_path;
+    /* The launcher applies the faults of links, not the nodes. */
+    bool has_relay;
     /* Of the cluster state file, when it was read. */
     struct stat last;
     struct hive_process launcher;

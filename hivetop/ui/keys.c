@@ -315,15 +315,30 @@ static unsigned ask_pause(struct ui *ui, const struct model *model, int argument
 }
 
 /* Does no harm, so it does not ask. */
-static unsigned toggle_slow(struct ui *ui, const struct model *model, int argument)
+static unsigned act_at_once(struct ui *ui, const struct model *model, enum action_kind kind)
 {
-    (void)argument;
     if (ui->no_actions) {
         ui_set_status(ui, model, EVENT_WARNING, "%s", ui->no_actions);
         return REACTION_NONE;
     }
-    ui->action = (struct action){.kind = model->slow ? ACTION_SPEED_UP : ACTION_SLOW_DOWN};
+    ui->action = (struct action){.kind = kind};
     return REACTION_ACT;
+}
+
+static unsigned toggle_slow(struct ui *ui, const struct model *model, int argument)
+{
+    (void)argument;
+    return act_at_once(ui, model, model->slow ? ACTION_SPEED_UP : ACTION_SLOW_DOWN);
+}
+
+static unsigned next_load(struct ui *ui, const struct model *model, int argument)
+{
+    (void)argument;
+    int64_t rate = model->load.rate;
+    return act_at_once(ui, model,
+                       !rate               ? ACTION_LOAD_LIGHT
+                       : rate < LOAD_HEAVY ? ACTION_LOAD_HEAVY
+                                           : ACTION_LOAD_OFF);
 }
 
 static unsigned ask_link(struct ui *ui, const struct model *model, int argument)
@@ -479,6 +494,7 @@ const struct key keys_table[] = {
     {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, ask_drain, 0},
     {{'A'},         "A",     "Add",       "add a node to the cluster", CHANGE, open_menu, MENU_ADD},
     {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, toggle_slow, 0},
+    {{'O'},         "O",     "Load",      "traffic from a client: light, heavy, off", CHANGE, next_load, 0},
 
     {{'p'},         "p",     "Problem",   "select the next node that is not well", LOOK, go_to_problem, 0},
     {{'f', F(4)},   "f F4",  "Filter",    "only nodes that are not well (on/off)", LOOK, filter, 0},

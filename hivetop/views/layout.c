@@ -150,6 +150,10 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     panels->alert = (struct area){0, 1, columns, 1};
     panels->footer = (struct area){0, rows - content->has_footer, columns, content->has_footer};
     struct area body = {0, 2, columns, rows - 2 - content->has_footer};
+    if (content->has_load && body.rows > 2 * PANEL_ROWS) {
+        body.rows--;
+        panels->load = (struct area){0, body.row + body.rows, columns, 1};
+    }
     bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
     if (content->has_all_events)
         panels->events = body;
@@ -226,6 +230,7 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
         .drones = (int)(model->node_count - model->queen_count),
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
         .lacks_drones = !ui->sys->is_native,
+        .has_load = model->load.rate > 0,
         .has_footer = !ui->is_print_out,
         .has_details = ui_shows_details(ui) && !ui->is_print_out,
         .has_all_events = ui->has_all_events,
@@ -250,9 +255,10 @@ static void draw_panels(const struct view *view, struct cells *cells, const stru
     else
         view_header(view, cells, panels->header);
     view_alert(view, cells, panels->alert);
+    view_load(view, cells, panels->load);
     if (view->ui->picture && !panels->is_line) {
         int row = panels->alert.row + panels->alert.rows;
-        struct area body = {0, row, cells->columns, panels->footer.row - row};
+        struct area body = {0, row, cells->columns, panels->footer.row - panels->load.rows - row};
         if (view->ui->picture == UI_PICTURE_LOG)
             view_raft_log(view, cells, body);
         else

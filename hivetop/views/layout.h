@@ -24,6 +24,8 @@ struct panels {
     struct area details;
     /* The last messages of the selected node. */
     struct area messages;
+    /* What a client sees. */
+    struct area load;
     /* The keys. */
     struct area footer;
 };
@@ -40,7 +42,7 @@ struct panels_content {
     bool has_details;
     /* The events have the whole screen. */
     bool has_all_events;
-    bool has_messages, has_tasks;
+    bool has_messages, has_tasks, has_load;
 };
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels);

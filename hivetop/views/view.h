@@ -53,6 +53,7 @@ void view_details(const struct view *view, struct cells *cells, struct area area
 int view_details_lines(const struct view *view, int columns);
 void view_newest_tasks(const struct view *view, struct cells *cells, struct area area);
 void view_messages_tail(const struct view *view, struct cells *cells, struct area area);
+void view_load(const struct view *view, struct cells *cells, struct area area);
 void view_footer(const struct view *view, struct cells *cells, struct area area);
 /* Replaces all panels on a very small screen. */
 void view_line(const struct view *view, struct cells *cells, struct area area);

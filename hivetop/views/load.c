@@ -1,0 +1,15 @@
+/* The line with what the launcher's own client sees. */
+#include "views/view.h"
+
+void view_load(const struct view *view, struct cells *cells, struct area area)
+{
+    const struct load_figures *load = &view->model->load;
+    struct hive_buffer text = {0};
+    if (area.rows < 1)
+        return;
+    load_describe(load, &text);
+    int used = cells_put(cells, area.column, area.row, area.columns, STYLE_HEADING, " CLIENT  ");
+    cells_put(cells, area.column + used, area.row, area.columns - used,
+              load_is_stalled(load) ? STYLE_WARNING : STYLE_NORMAL, text.data);
+    hive_buffer_finish(&text);
+}
