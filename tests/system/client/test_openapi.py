@@ -234,6 +234,7 @@ def keys(api, queen):
     api.call(queen, "GET", "/kv?prefix=a&limit=1&after=0&values=0&forward=0&consistency=stale")
     api.call(queen, "GET", "/kv?limit=1")
     api.call(queen, "GET", "/kv")
+    api.call(queen, "GET", "/kv?preview=1")
     api.call(queen, "PUT", "/kv/%FF%FF", b"", status=201)
     api.call(queen, "GET", "/kv?prefix=%FF&limit=1")
     api.call(queen, "DELETE", "/kv/%FF%FF")
