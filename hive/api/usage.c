@@ -1,10 +1,10 @@
 /* A timer takes the readings, so that a rate covers the same time however often it is requested. */
 #include "api/usage.h"
 
-#include <time.h>
-
 #include "drone/drone.h"
+#include "hive/clock.h"
 #include "hive/memory.h"
+#include "internal/cpu_time.h"
 #include "io/disk_thread.h"
 #include "queen/queen.h"
 
@@ -19,9 +19,7 @@ struct node_usage {
 
 double node_usage_cpu_s(void)
 {
-    struct timespec time = {0};
-    clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time);
-    return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
+    return (double)hive_clock_process_us() / 1e6;
 }
 
 int64_t node_usage_memory_bytes(void)
@@ -34,7 +32,7 @@ int64_t node_usage_memory_bytes(void)
 static void measure(uv_timer_t *timer)
 {
     struct node_usage *usage = timer->data;
-    hive_meter_take(&usage->cpu, 100 * node_usage_cpu_s(), (double)uv_hrtime() / 1e9);
+    hive_meter_take(&usage->cpu, 100 * node_usage_cpu_s(), (double)hive_clock_monotonic_us() / 1e6);
     usage->memory_bytes = node_usage_memory_bytes();
     if (usage->node->queen) {
         const struct sync_times *times = queen_sync_times(usage->node->queen);

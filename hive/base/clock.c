@@ -4,6 +4,8 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+#include "internal/cpu_time.h"
+
 #define JUMP_MS 1000 /* smaller changes of the wall clock are corrections by NTP */
 
 static int64_t read_us(clockid_t id)
@@ -31,6 +33,16 @@ int64_t hive_clock_boot_ms(void)
 int64_t hive_clock_unix_ms(void)
 {
     return read_us(CLOCK_REALTIME) / 1000;
+}
+
+int64_t hive_clock_process_us(void)
+{
+    return read_us(CLOCK_PROCESS_CPUTIME_ID);
+}
+
+int64_t hive_clock_thread_us(void)
+{
+    return read_us(CLOCK_THREAD_CPUTIME_ID);
 }
 
 int64_t hive_clock_offset_ms(void)

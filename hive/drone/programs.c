@@ -16,7 +16,6 @@
 #include <sys/pidfd.h>
 #include <sys/queue.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "drone/leftovers.h"
@@ -25,6 +24,7 @@
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "internal/cpu_time.h"
 #include "internal/drone_features.h"
 #include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
@@ -179,13 +179,6 @@ static void look_for_ending(struct program *program)
         is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
 
-static int64_t thread_time_us(void)
-{
-    struct timespec time = {0};
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
-    return (int64_t)time.tv_sec * 1000000 + time.tv_nsec / 1000;
-}
-
 /* `count` programs share the time for this. Those that end at once cost none. */
 static void measure_if_due(struct programs *programs, struct program *program, size_t count)
 {
@@ -193,9 +186,9 @@ static void measure_if_due(struct programs *programs, struct program *program, s
     if (now_ms < program->measure_ms || now_ms < program->began_ms + LOOK_MS)
         return;
     struct measurement measurement = program->measurement;
-    int64_t before_us = thread_time_us();
+    int64_t before_us = hive_clock_thread_us();
     measure_program(&measurement, program->supervisor, program->directory);
-    int64_t pause_ms = (thread_time_us() - before_us) * (int64_t)count * MEASURE_SHARE / 1000;
+    int64_t pause_ms = (hive_clock_thread_us() - before_us) * (int64_t)count * MEASURE_SHARE / 1000;
     pause_ms = pause_ms < HIVE_USAGE_MS ? HIVE_USAGE_MS : pause_ms;
     if (measurement.cpu.has_reading && !measurement.cpu.has_rate)
         pause_ms = HIVE_USAGE_MS / 4;

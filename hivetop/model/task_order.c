@@ -1,4 +1,4 @@
-/* The figures come from the drones, which are polled anyway. So the leader is not asked while tasks only run. */
+/* The figures come from the drones, which are polled anyway: the leader is not asked for them. */
 #include "model/task_order.h"
 
 #include "hive/memory.h"

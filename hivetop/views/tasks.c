@@ -283,7 +283,8 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
         usage_format(USAGE_MEMORY, task->usage.has_memory ? (double)task->usage.memory_bytes : -1, word);
         break;
     default:
-        task_describe(task, unix_ms, text, bytes);
+        snprintf(text, bytes, "%s", task->is_nested ? INDENT : "");
+        task_describe(task, unix_ms, text + strlen(text), bytes - strlen(text));
         return;
     }
     snprintf(text, bytes, "%s", word);
@@ -311,7 +312,7 @@ static void draw_row(const struct tasks *tasks, const struct task *task, bool is
         cells_put(cells, area.column, area.row, 1, STYLE_NORMAL, ">");
     bool has_progress =
         task->state == TASK_SERVICE && task->running >= 0 && places[RESULT].width && places[DRONE].width;
-    bool is_former = task->is_nested && task->state == TASK_STOPPED;
+    bool is_former = task->service && task->state == TASK_STOPPED;
     if (has_progress)
         draw_progress(task, cells, area.column + 1 + places[RESULT].start, area.row,
                       places[RESULT].width + 1 + places[DRONE].width);
@@ -360,21 +361,31 @@ static int longest_drone(const struct tasks *tasks)
     return longest < columns[DRONE].max ? longest : columns[DRONE].max;
 }
 
+static bool do_drones_measure(const struct model *model)
+{
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        if (model->nodes[i]->usage.history.count)
+            return true;
+    }
+    return false;
+}
+
 static void fit_columns(const struct tasks *tasks, int width, struct place places[TABLE_COLUMNS])
 {
     struct column fitted[TABLE_COLUMNS];
-    bool has_usage = false;
+    bool has_programs = false;
     size_t longest = 0; /* without its end, an id would be useless */
     memcpy(fitted, columns, sizeof columns);
     for (size_t i = 0; i < tasks->shown_count; i++) {
         const struct task *task = tasks->shown[i];
         size_t length = strlen(task->id) + (task->is_nested ? strlen(INDENT) : 0);
         longest = length > longest ? length : longest;
-        has_usage |= task->usage.has_cpu;
+        has_programs |= task->usage.has_cpu ||
+                        (task_filter_fits(TASKS_AT_WORK, task->state) && strcmp(task->kind, "text") != 0);
     }
     fitted[ID].min = fitted[ID].max = (int)longest;
     fitted[DRONE].max = longest_drone(tasks);
-    if (has_usage) {
+    if (has_programs && do_drones_measure(tasks->model)) { /* the first figure must not move the columns */
         fitted[TEXT].min = TEXT_COLUMNS;
         fitted[AGE].rank = fitted[TOOK].rank++;
     } else {

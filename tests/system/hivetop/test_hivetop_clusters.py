@@ -44,7 +44,7 @@ def test_kill_the_leader_and_watch_the_election(start_local, open_terminal):
 
     terminal.press("R")  # needs no question
     terminal.await_text(rf"{leader} is up again \(pid \d+\)")
-    await_(lambda: re.search(r"follower( +\d+){4}  +[ ─C]", terminal.row(leader)), "it follows and has caught up")
+    await_(lambda: re.search(r"follower( +\d+){3} +\d+% ", terminal.row(leader)), "it follows and has caught up")
     terminal.press("q")
     terminal.await_prompt()
 

@@ -399,7 +399,8 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
         assert hive("run", "--name", name, "--", *program, environment=cluster.environment).returncode == 0
 
     def line(text):
-        return next((line for line in terminal.lines() if text in line), "")
+        """Without CPU and MEM, which come from the drone."""
+        return next((re.sub(rf"( +\S+){{2}} {text}", "", line) for line in terminal.lines() if text in line), "")
 
     run("old", "sleep", "500")
     terminal.start()
@@ -589,7 +590,6 @@ def test_the_output_of_a_failing_service_is_one_key_away(start_local, open_termi
     terminal.await_queens(1)
     terminal.press("t")
     terminal.await_text("next attempt in")
-    terminal.press("G")
     terminal.await_text(r"^>task-\d+ +service")
     terminal.press("o")
     terminal.await_text(" no database$")
