@@ -83,18 +83,12 @@ static void find_holders(struct key_call *call)
     call->is_done = true;
 }
 
-static bool is_refusal(int code)
-{
-    return code == ETCD_INVALID_ARGUMENT || (code >= ETCD_NOT_FOUND && code <= ETCD_FAILED_PRECONDITION) ||
-           code == ETCD_UNAUTHENTICATED;
-}
-
 static void take_reply(const struct etcd_reply *reply, void *context)
 {
     struct key_call *call = context;
     if (reply->code) {
         snprintf(call->problem, sizeof call->problem, "%s", reply->message);
-        call->is_unknown = reply->was_sent && !is_refusal(reply->code);
+        call->is_unknown = etcd_is_in_doubt(reply);
         call->is_done = true;
         return;
     }
