@@ -394,7 +394,7 @@ static void take_named_nodes(struct model *model, const struct node *node, bool 
         drop_former_nodes(model, node, !is_new_leader || health->drone_count);
         arrange(model);
     }
-    if (leads || !model->cluster[0])
+    if ((leads && model_system(model)->is_native) || !model->cluster[0])
         add_named_nodes(model, health);
 }
 

@@ -5,6 +5,7 @@
 #include <math.h>
 
 #include "hive/clock.h"
+#include "internal/parse.h"
 #include "systems/etcd/state.h"
 
 #define MEMBERS_MS 2000
@@ -159,6 +160,25 @@ static void take_vars(struct hive_http_response *response, void *context)
     request_members(probe);
 }
 
+/* A new member is listed with the address for its peers, where it answers gRPC, too. That must not take the
+ * place of its address for clients. */
+static bool is_for_peers(const struct etcd_state *state, uint64_t id, const char *address)
+{
+    for (const struct etcd_endpoint *other = state->endpoints; other; other = other->next) {
+        const cJSON *url;
+        cJSON_ArrayForEach(url, cJSON_GetObjectItem(etcd_find_member(other->members, id), "peerURLs")) {
+            struct hive_address parsed;
+            char text[HIVE_ADDRESS_BYTES];
+            if (!cJSON_IsString(url) || hive_parse_address(url->valuestring, &parsed, NULL))
+                continue;
+            hive_address_format(&parsed, text);
+            if (strcmp(text, address) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 static void take_status(const struct etcd_reply *reply, void *context)
 {
     struct probe *probe = context;
@@ -170,7 +190,9 @@ static void take_status(const struct etcd_reply *reply, void *context)
         set_failure(probe, reply->code < 0 ? reply->code : -EPERM, reply->message);
     else if (!id)
         set_failure(probe, -EPROTO, "the answer is not etcd's");
-    if (!id && reply->code <= 0) {
+    else if (!endpoint->id && is_for_peers(probe->job.session->state, id, endpoint->address))
+        set_failure(probe, -ECONNREFUSED, "it has no address for clients yet");
+    if (probe->response.error_number && reply->code <= 0) {
         end_probe(probe);
         return;
     }

@@ -19,7 +19,7 @@ static const cJSON *first_of(const cJSON *object, const char *list)
     return cJSON_GetArrayItem(cJSON_GetObjectItem(object, list), 0);
 }
 
-static const cJSON *find_member(const cJSON *members, uint64_t id)
+const cJSON *etcd_find_member(const cJSON *members, uint64_t id)
 {
     const cJSON *member = cJSON_GetArrayItem(members, 0);
     while (member && etcd_number(member, "ID") != id)
@@ -58,7 +58,7 @@ static void find_address(const struct report *report, uint64_t id, char text[HIV
             return;
         }
     }
-    const cJSON *member = find_member(report->members, id);
+    const cJSON *member = etcd_find_member(report->members, id);
     struct hive_address client, peer;
     bool has_client = choose_url(report, first_of(member, "clientURLs"), &client);
     bool has_peer = choose_url(report, first_of(member, "peerURLs"), &peer);
@@ -96,7 +96,7 @@ static void add_role(const struct report *report)
     const char *state = etcd_text(own->raft, "raftState");
     uint64_t leader = own->raft ? etcd_raft_id(own->raft, "lead") : etcd_number(own->status, "leader");
     bool is_learner =
-        etcd_number(own->status ? own->status : find_member(report->members, own->id), "isLearner");
+        etcd_number(own->status ? own->status : etcd_find_member(report->members, own->id), "isLearner");
     bool is_pre_voting = strcmp(state, "StatePreCandidate") == 0;
     const char *role = is_learner ? "LEARNER" : "FOLLOWER", *standing = is_learner ? "learner" : "voter";
     if (leader == own->id)
@@ -173,7 +173,7 @@ static void add_alarms(const struct report *report)
             continue;
         alarm += strlen("alarm:");
         const cJSON *member =
-            id ? find_member(report->members, strtoull(id + strlen("memberID:"), NULL, 10)) : NULL;
+            id ? etcd_find_member(report->members, strtoull(id + strlen("memberID:"), NULL, 10)) : NULL;
         char detail[128];
         snprintf(detail, sizeof detail, "alarm %.*s%s%.63s", (int)strcspn(alarm, " "), alarm,
                  member ? " on " : "", etcd_text(member, "name"));
@@ -203,7 +203,7 @@ char *etcd_report(const struct hive_session *session, const struct etcd_endpoint
                             .members = endpoint->members,
                             .json = cJSON_CreateObject()};
     for (const struct etcd_endpoint *other = report.endpoints; other && !report.members; other = other->next)
-        if (other->answers && find_member(other->members, endpoint->id))
+        if (other->answers && etcd_find_member(other->members, endpoint->id))
             report.members = other->members;
     char text[32];
     snprintf(text, sizeof text, "%" PRIx64, endpoint->id);
@@ -213,7 +213,7 @@ char *etcd_report(const struct hive_session *session, const struct etcd_endpoint
     cJSON_AddStringToObject(report.json, "mode", "QUEEN");
     add_address(&report, report.json, "address", endpoint->id);
     cJSON_AddStringToObject(report.json, "name",
-                            etcd_text(find_member(report.members, endpoint->id), "name"));
+                            etcd_text(etcd_find_member(report.members, endpoint->id), "name"));
     add_role(&report);
     add_log(&report);
     add_peers(&report);

@@ -59,6 +59,9 @@ void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done);
 /* What is known of the endpoint's member, as a document of /healthz. The caller owns it. */
 char *etcd_report(const struct hive_session *session, const struct etcd_endpoint *endpoint);
 
+/* In a list of members, which may be NULL; or NULL. */
+const cJSON *etcd_find_member(const cJSON *members, uint64_t id);
+
 /* An id in "raft.status", where they are hexadecimal. */
 static inline uint64_t etcd_raft_id(const cJSON *raft, const char *name)
 {
