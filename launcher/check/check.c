@@ -49,7 +49,8 @@ const struct hive_option check_options[] = {
     {"keeps-state", 0, HIVE_OPTION_FLAG, AT(settings.keeps_state),
      .help = "The program stores its term, vote and log, so also restart it"},
     {"timeout", 0, HIVE_OPTION_MS, AT(settings.timeout_ms), .argument = "TIME", .min = 100, .max = 600000,
-     .help = "How long a replica may take to start, and a majority to answer; default 20s"},
+     .help = "How long a replica may take to start, and a majority to answer; default 20s. A busy machine "
+             "gets more"},
     {"json", 'j', HIVE_OPTION_FLAG, AT(is_json),
      .help = "Print the report as one JSON object, and the progress to standard error"},
     {"junit", 0, HIVE_OPTION_STRING, AT(junit), .argument = "FILE", .completion = "file",
@@ -156,7 +157,7 @@ static int attempt(const struct check *check, struct verdict *verdict, struct hi
         if (verdict_is_failure(verdict))
             keep_evidence(check, &trial, verdict);
         else
-            result = trial.was_disturbed;
+            result = trial.was_disturbed && check->current->is_delicate;
         trial_finish(&trial);
     }
     hive_file_remove_tree(verdict_is_failure(verdict) ? data : directory, NULL);

@@ -13,7 +13,7 @@
 #define REPLY_MS       500 /* before it tries another replica */
 #define NUDGE_MS       200
 #define MIX_CLIENTS    4
-#define FLOOD_CLIENTS  12
+#define FLOOD_CLIENTS  8
 #define FLOOD_MS       15000
 #define FLOOD_REPLY_MS 3000 /* early retries would bury a slow program */
 
@@ -160,7 +160,7 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
 
 void clients_require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side)
 {
-    if (!clients_try(trial, type, key, side, trial->settings->timeout_ms))
+    if (!clients_try(trial, type, key, side, trial_patience_ms(trial)))
         trial_give_up(trial, REPLICA_NONE, "no %s succeeded in %g s, although %s were connected",
                       type == PUT ? "put" : "get", (double)trial->settings->timeout_ms / 1000,
                       trial_names(side & trial->alive).text);
@@ -190,8 +190,9 @@ void clients_mix(struct trial *trial, unsigned side, int64_t ms)
 void clients_flood(struct trial *trial, unsigned side, int count)
 {
     struct client clients[FLOOD_CLIENTS] = {0};
-    int64_t before = trial->acknowledged, until_ms = trial->clock_ms + FLOOD_MS;
-    while (trial->acknowledged < before + count && trial_turn(trial, until_ms))
+    int64_t before = trial->acknowledged, until_ms = trial->turned_ms + FLOOD_MS;
+    while (trial->acknowledged < before + count && trial->turned_ms < until_ms &&
+           trial_turn(trial, INT64_MAX))
         for (int i = 0; i < FLOOD_CLIENTS; i++)
             if (is_done(trial, clients[i].number) || is_due(trial, clients[i], FLOOD_REPLY_MS))
                 clients[i] = send_request(trial, PUT, 1, next_target(trial, clients[i], side));

@@ -114,6 +114,7 @@ static void deposed_read(struct trial *trial)
     int old = trial->leader;
     clients_require(trial, PUT, 1, cut_off(trial, ONLY(old)));
     clients_send(trial, GET, 1, old, CHANCE_MS);
+    trial_wait(trial, SETTLE_MS); /* for the recording */
     trial_connect(trial, ALL);
 }
 
@@ -282,14 +283,20 @@ const struct scenario scenarios[] = {
     {"no-faults", "clients use all replicas", no_faults, .rule = &rule_of_reads},
     {"leader-killed", "two leaders are killed in turn", leader_killed, .rule = &rule_of_safety},
     {"deposed-read", "a get at a leader that was replaced", deposed_read, .rule = &rule_of_reads},
-    {"isolated-write", "a put at a leader in the minority", isolated_write, .rule = &rule_of_conflicts},
-    {"stale-follower", "a follower that lacks puts tries to lead", stale_follower, .rule = &rule_of_logs},
+    {"isolated-write", "a put at a leader in the minority", isolated_write, .rule = &rule_of_conflicts,
+     .is_delicate = true},
+    {"stale-follower", "a follower that lacks puts tries to lead", stale_follower, .rule = &rule_of_logs,
+     .is_delicate = true},
     {"killed-after-ok", "the leader is killed right after its ok", put_and_kill_leader,
      .rule = &rule_of_new_leaders},
-    {"duplicates", "messages are repeated and reordered", duplicates, .rule = &rule_of_copies},
-    {"late-message", "an old heartbeat arrives after a put", late_message, .rule = &rule_of_copies},
-    {"duplicate-votes", "votes are repeated in a minority", duplicate_votes, .rule = &rule_of_votes},
-    {"two-candidates", "two candidates ask the same voters", two_candidates, .rule = &rule_of_votes},
+    {"duplicates", "messages are repeated and reordered", duplicates, .rule = &rule_of_copies,
+     .is_delicate = true},
+    {"late-message", "an old heartbeat arrives after a put", late_message, .rule = &rule_of_copies,
+     .is_delicate = true},
+    {"duplicate-votes", "votes are repeated in a minority", duplicate_votes, .rule = &rule_of_votes,
+     .is_delicate = true},
+    {"two-candidates", "two candidates ask the same voters", two_candidates, .rule = &rule_of_votes,
+     .is_delicate = true},
     {"backlog", "a follower is up to 1000 puts behind", backlog, .rule = &rule_of_repair},
     {"restart", "all replicas are killed and started again", restart, .rule = &rule_of_storage,
      .needs_state = true},

@@ -17,6 +17,8 @@ struct scenario {
     /* What a wrong answer suggests. */
     const struct rule *rule;
     bool needs_state;
+    /* An unplanned election can hide the bug that it looks for. */
+    bool is_delicate;
 };
 
 /* Ends with a zeroed one. */

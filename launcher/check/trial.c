@@ -6,12 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include "hive/clock.h"
 #include "hive/splitmix.h"
 
-#define TICK_MS  25
-#define STALL_MS 400
+#define TICK_MS      25
+#define STALL_MS     400
+#define BUSY_LOAD    3 /* of each processor, for which the timeout is added once more */
+#define PATIENCE_MAX 4
 /* For each link. Without a limit, replicas that answer every message would multiply the copies. */
 #define COPIES_PER_TICK 4
 
@@ -33,6 +36,14 @@ struct trial_names trial_names(unsigned replicas)
 int64_t trial_now_us(const struct trial *trial)
 {
     return hive_clock_monotonic_us() - trial->began_us;
+}
+
+int64_t trial_patience_ms(const struct trial *trial)
+{
+    double loads[3];
+    uv_loadavg(loads);
+    int64_t factor = 1 + (int64_t)loads[0] / (BUSY_LOAD * sysconf(_SC_NPROCESSORS_ONLN));
+    return trial->settings->timeout_ms * (factor < PATIENCE_MAX ? factor : PATIENCE_MAX);
 }
 
 bool trial_is_over(const struct trial *trial)
@@ -82,7 +93,7 @@ bool trial_turn(struct trial *trial, int64_t until_ms)
     uv_run(&trial->loop, UV_RUN_ONCE);
     int64_t passed_ms = trial_now_us(trial) / 1000 - trial->turned_ms;
     trial->turned_ms += passed_ms;
-    trial->clock_ms += passed_ms < STALL_MS ? passed_ms : STALL_MS;
+    trial->clock_ms += passed_ms < TICK_MS ? passed_ms : TICK_MS;
     trial->was_disturbed |= passed_ms >= STALL_MS && trial->acknowledged;
     return true;
 }
@@ -232,7 +243,7 @@ void trial_start(struct trial *trial, unsigned replicas)
         if (replicas & ONLY(i) && network_start(trial->network, i, &error))
             trial_give_up(trial, i, "%s", error.message);
     trial->turned_ms = trial_now_us(trial) / 1000;
-    int64_t until_ms = trial->clock_ms + trial->settings->timeout_ms;
+    int64_t until_ms = trial->clock_ms + trial_patience_ms(trial);
     for (int i = 0; i < REPLICAS; i++)
         while (replicas & ONLY(i) && !trial_is_over(trial) && !network_replica(trial->network, i).is_ready)
             if (!trial_turn(trial, until_ms))

@@ -54,9 +54,9 @@ struct trial {
     struct network *network;
     uint64_t random;
 
-    /* Waits are measured by `clock_ms`, which leaves out the times in which this process did not run. */
+    /* Waits are measured by `clock_ms`, which leaves out the delays of a busy machine. */
     int64_t began_us, turned_ms, clock_ms;
-    /* One of those times was long enough to start an election that the scenario did not plan. */
+    /* One such delay was long enough to start an election that the scenario did not plan. */
     bool was_disturbed;
 
     /* The replicas that were not killed, and those that each can send to. */
@@ -97,6 +97,8 @@ void trial_finish(struct trial *trial);
 
 /* Real time since trial_init. */
 int64_t trial_now_us(const struct trial *trial);
+/* The timeout of the settings, or more if the replicas have to compete for the processors. */
+int64_t trial_patience_ms(const struct trial *trial);
 bool trial_is_over(const struct trial *trial);
 /* Ends the trial, unless it is over. */
 void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
