@@ -2,6 +2,7 @@
 #ifndef SYSTEMS_ETCD_STATE_H
 #define SYSTEMS_ETCD_STATE_H
 
+#include <stdlib.h>
 #include <sys/queue.h>
 
 #include "systems/etcd/client.h"
