@@ -258,7 +258,7 @@ void checks_take(struct checks *checks, int64_t unix_ms, const char *name, const
     bool is_first = member->answer == 0;
     member->answer = ++checks->answers;
     snprintf(member->name, sizeof member->name, "%.*s", HIVE_NAME_BYTES - 1, name);
-    if (!is_first)
+    if (!is_first && (!checks->is_guessed || is_same_process(member, now)))
         check_monotony(checks, unix_ms, member, now);
     check_applied(checks, unix_ms, member, now);
     remember(member, now);
@@ -271,12 +271,13 @@ void checks_take(struct checks *checks, int64_t unix_ms, const char *name, const
 
 bool checks_is_broken(const struct checks *checks)
 {
-    return checks->finding_count > 0;
+    return checks->finding_count > 0 && !checks->is_guessed;
 }
 
 bool checks_holds(const struct checks *checks)
 {
-    return (checks->lacks_hashes ? checks->leaders : checks->compared) > 0 && !checks_is_broken(checks);
+    return (checks->lacks_hashes ? checks->leaders : checks->compared) > 0 && !checks_is_broken(checks) &&
+           !checks->is_guessed;
 }
 
 void checks_line(const struct checks *checks, char *text, size_t bytes)
@@ -287,6 +288,9 @@ void checks_line(const struct checks *checks, char *text, size_t bytes)
         if (checks_holds(checks))
             snprintf(text, bytes, "safety checks passed (%" PRIu64 ")",
                      checks->lacks_hashes ? checks->answers : checks->compared);
+        else if (checks->is_guessed)
+            snprintf(text, bytes, "%s",
+                     checks->finding_count ? "hints of a bug: c shows them" : "no hint of a bug");
         else if (checks->has_missed_hashes && !checks->has_seen_hashes && !checks->lacks_hashes)
             snprintf(text, bytes, "logs not compared: no valid token");
         else

@@ -82,6 +82,8 @@ struct checks {
     bool has_seen_hashes, has_missed_hashes;
     /* The system has none, so the other checks are all that can pass. */
     bool lacks_hashes;
+    /* Roles and terms may be guesses, so findings are only hints. */
+    bool is_guessed;
     /* Hashes that a further queen reported as well, and that were equal. */
     uint64_t compared;
     /* Terms with a leader. */

@@ -424,10 +424,11 @@ static void check(struct model *model, const struct node *node)
 {
     size_t known = model->checks.finding_count;
     model->checks.lacks_hashes = !model_system(model)->is_native;
+    bool is_guessed = model->checks.is_guessed = model_system(model)->is_relayed;
     checks_take(&model->checks, model->unix_ms, node->name, &node->health);
     for (size_t i = known; i < model->checks.finding_count; i++)
-        events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL, "SAFETY VIOLATION: %s",
-                   model->checks.findings[i].text);
+        events_add(&model->events, model->unix_ms, is_guessed ? EVENT_WARNING : EVENT_BAD, EVENT_OTHER, NULL,
+                   "%s: %s", is_guessed ? "hint" : "SAFETY VIOLATION", model->checks.findings[i].text);
 }
 
 /* For a node that does not answer, the last answer counts. */

@@ -108,6 +108,7 @@ void network_health(const struct network *network, int replica, struct hive_heal
         .term = copy->hints.term,
         .standing = "voter",
         .last_heartbeat_ms = copy->heartbeat_ms,
+        .log_group = "0000000000000001", /* only leaders of one group are compared */
         .log_last = copy->hints.last,
         .log_commit = copy->hints.commit,
         .log_applied = copy->hints.applied,

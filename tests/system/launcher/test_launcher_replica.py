@@ -11,7 +11,7 @@ import pytest
 from cluster import ROOT, await_
 from processes import is_alive, is_stopped
 from replicas import Replicas
-from terminal import Terminal
+from terminal import Terminal, run_hivetop
 
 RAFT = f"{sys.executable} {ROOT}/tests/lib/raft_replica.py"
 
@@ -83,6 +83,12 @@ def test_messages_are_relayed_with_faults(state, tmp_path):
     do(cluster, "r1", "send('0002', 'large', text='x' * 65000)")
     cluster.await_log("r2", "got large")
     assert "faulty" not in cluster.log("r2")
+
+    for name in "r1", "r2":
+        do(cluster, name, "send('FFFF', 'hive_status', role='leader', term=4)")
+        await_(lambda name=name: cluster.health(name)["term"] == 4, "its status is known")
+    frame = run_hivetop("--once", environment=state.environment)
+    assert frame.returncode == 0 and re.search("hint: r. and r. have both led term 4", str(frame.stdout))
 
 
 def test_floods_are_bounded_and_a_crash_shows_its_output(state, tmp_path):
