@@ -346,10 +346,11 @@ int add_run(const struct hive_command *command, int argc, char **argv)
     int status;
     if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
         const char *role = verb.words.items[0], *number = verb.words.count > 1 ? verb.words.items[1] : "1";
-        static const char *const roles[] = {"queen", "queens", "member", "members", "drone", "drones", NULL};
+        static const char *const roles[] = {"queen",    "queens", "member", "members", "replica",
+                                            "replicas", "drone",  "drones", NULL};
         int index = hive_parse_choice(role, roles);
         struct control_request request = {.verb = CONTROL_ADD,
-                                          .role = index < 4 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE};
+                                          .role = index < 6 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE};
         if (index < 0) {
             hive_error_set(&error, -EINVAL, "'%.40s' is %s", role,
                            hive_system_of(&verb.cluster_file)->is_native ? "neither 'queen' nor 'drone'"
