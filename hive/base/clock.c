@@ -6,6 +6,8 @@
 
 #include "internal/cpu_time.h"
 
+#include "internal/precise_clock.h"
+
 #define JUMP_MS 1000 /* smaller changes of the wall clock are corrections by NTP */
 
 static int64_t read_us(clockid_t id)
@@ -28,6 +30,11 @@ int64_t hive_clock_monotonic_ms(void)
 int64_t hive_clock_boot_ms(void)
 {
     return read_us(CLOCK_BOOTTIME) / 1000;
+}
+
+int64_t hive_clock_unix_us(void)
+{
+    return read_us(CLOCK_REALTIME);
 }
 
 int64_t hive_clock_unix_ms(void)

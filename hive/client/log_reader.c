@@ -56,14 +56,26 @@ static struct hive_log_head parse_zap(const char *line, size_t bytes, size_t at)
     return (struct hive_log_head){.time_ms = time_ms, .level = time_ms ? level : -1, .is_json = time_ms != 0};
 }
 
+/* Reads a time in UTC with three or six decimals, and returns its length. */
+static size_t parse_time(const char *text, size_t bytes, struct hive_log_head *head)
+{
+    const size_t longer = HIVE_CLOCK_TEXT_LENGTH + 3;
+    size_t at = HIVE_CLOCK_TEXT_LENGTH - 1;
+    for (; at < bytes && at < longer - 1 && isdigit((unsigned char)text[at]); at++)
+        head->microseconds = 10 * head->microseconds + text[at] - '0';
+    bool is_longer = at == longer - 1 && skip(text, bytes, &at, "Z");
+    head->time_ms = is_longer ? parse_zoned(text, longer) : hive_clock_parse(text, bytes);
+    return is_longer ? longer : HIVE_CLOCK_TEXT_LENGTH;
+}
+
 struct hive_log_head hive_log_head_parse(const char *line, size_t bytes)
 {
     size_t at = 0;
     if (skip(line, bytes, &at, "{\"level\":\""))
         return parse_zap(line, bytes, at);
     struct hive_log_head head = {.is_json = skip(line, bytes, &at, "{\"time\":\"")};
-    head.time_ms = hive_clock_parse(line + at, bytes - at);
-    at += HIVE_CLOCK_TEXT_LENGTH;
+    size_t time_bytes = parse_time(line + at, bytes - at, &head);
+    at += time_bytes;
     if (!head.time_ms || !skip(line, bytes, &at, head.is_json ? "\"" : " "))
         return (struct hive_log_head){.level = -1};
     if (head.is_json)
@@ -73,7 +85,7 @@ struct hive_log_head hive_log_head_parse(const char *line, size_t bytes)
         return head;
     if (head.level >= 0 && skip(line, bytes, &at, hive_log_level_names[head.level]))
         skip(line, bytes, &at, " ");
-    head.time_bytes = HIVE_CLOCK_TEXT_LENGTH;
+    head.time_bytes = time_bytes;
     head.text_at = at;
     return head;
 }

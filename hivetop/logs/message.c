@@ -102,7 +102,7 @@ struct message *message_parse(const char *data, size_t bytes, bool is_plain)
     drop_control(&text);
     expand_tabs(&text);
     struct message *line = hive_malloc(sizeof *line + text.size + 1);
-    *line = (struct message){.time_ms = head.time_ms, .level = head.level};
+    *line = (struct message){.time_ms = head.time_ms, .microseconds = head.microseconds, .level = head.level};
     memcpy(line->text, text.data ? text.data : "", text.size + 1);
     hive_buffer_finish(&text);
     return line;

@@ -15,6 +15,7 @@ struct message {
     int64_t time_ms;
     /* The time by which lines are sorted; never decreases within a file. */
     int64_t order_ms;
+    int microseconds;
     /* enum hive_log_level, or -1 if the line has none. */
     int level;
     /* The serial of the filter that `is_match` is the result of. */

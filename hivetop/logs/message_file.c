@@ -78,6 +78,12 @@ static void set_order(struct message_file *file, size_t from)
         if (i < file->last)
             file->lines[i++]->order_ms = order_ms;
     }
+    for (size_t i = from > file->first ? from : from + 1; i < file->last; i++) {
+        const struct message *before = file->lines[i - 1];
+        if (before->order_ms == file->lines[i]->order_ms &&
+            before->microseconds > file->lines[i]->microseconds)
+            file->lines[i]->microseconds = before->microseconds;
+    }
 }
 
 /* `read_ms` is the time of a line that has none of its own. */

@@ -15,6 +15,8 @@ static int message_compare(const struct message *a, const struct message *b)
 {
     int order = compare_numbers(a->order_ms, b->order_ms);
     if (!order)
+        order = compare_numbers(a->microseconds, b->microseconds);
+    if (!order)
         order = compare_numbers(a->file->place, b->file->place);
     return order ? order : compare_numbers(a->serial, b->serial);
 }

@@ -432,6 +432,8 @@ static int compare(const struct message *line, const struct messages_place *plac
 {
     if (line->order_ms != place->order_ms)
         return line->order_ms < place->order_ms ? -1 : 1;
+    if (line->microseconds != place->microseconds)
+        return line->microseconds < place->microseconds ? -1 : 1;
     if (line->file->place != place->place)
         return line->file->place < place->place ? -1 : 1;
     return (line->serial > place->serial) - (line->serial < place->serial);
@@ -439,7 +441,8 @@ static int compare(const struct message *line, const struct messages_place *plac
 
 static struct messages_place place_of(const struct message *line, int below)
 {
-    return (struct messages_place){line->order_ms, line->serial, line->file->place, below};
+    return (struct messages_place){line->order_ms, line->serial, line->file->place, below,
+                                   line->microseconds};
 }
 
 bool messages_is_found(const struct messages *messages, const struct message *line)

@@ -37,6 +37,7 @@ struct messages_place {
     int place;
     /* Rows of the line that are below the screen. */
     int below;
+    int microseconds;
 };
 
 struct messages {

@@ -19,6 +19,8 @@ struct hive_log_head {
     bool is_json;
     /* Unless it is JSON: the length of the time, and where the text after time and level begins. */
     size_t time_bytes, text_at;
+    /* The last three decimals of a time that has six. */
+    int microseconds;
 };
 
 /* The line needs no NUL. Pure. */

@@ -10,6 +10,7 @@
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "internal/precise_clock.h"
 
 #define PENDING_BYTES 65536
 
@@ -38,8 +39,12 @@ void journal_add(struct journal *journal, int level, const char *text, size_t by
     size_t kept = bytes < JOURNAL_LINE_BYTES ? bytes : JOURNAL_LINE_BYTES;
     if (!hive_clock_parse(text, bytes)) {
         char time[HIVE_CLOCK_TEXT_BYTES];
-        hive_clock_format(hive_clock_unix_ms(), time);
-        hive_buffer_format(pending, "%s ", time);
+        int64_t now_us = hive_clock_unix_us();
+        hive_clock_format(now_us / 1000, time);
+        if (journal->is_precise)
+            hive_buffer_format(pending, "%.*s%03dZ ", HIVE_CLOCK_TEXT_LENGTH - 1, time, (int)(now_us % 1000));
+        else
+            hive_buffer_format(pending, "%s ", time);
     }
     if (level >= 0)
         hive_buffer_format(pending, "%s ", hive_log_level_names[level]);

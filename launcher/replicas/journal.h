@@ -2,6 +2,8 @@
 #ifndef REPLICAS_JOURNAL_H
 #define REPLICAS_JOURNAL_H
 
+#include <stdbool.h>
+
 #include "hive/buffer.h"
 #include "hive/error.h"
 
@@ -14,6 +16,8 @@ struct journal {
     int file;
     size_t bytes;
     struct hive_buffer pending;
+    /* Times have microseconds, so that a reply is listed after its request. */
+    bool is_precise;
 };
 
 /* Owns `path` from now on. 0, or a negative errno and a message. */

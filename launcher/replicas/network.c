@@ -160,6 +160,7 @@ static int open_logs(struct copy *copy, struct hive_error *error)
         result = journal_open(&copy->output_log, hive_format("%s/%s.log", logs, copy->name), error);
     if (!result)
         result = journal_open(&copy->message_log, hive_format("%s/%s.messages", logs, copy->name), error);
+    copy->message_log.is_precise = true;
     free(logs);
     return result;
 }
