@@ -211,7 +211,7 @@ static void wait_for_events(struct event_loop *loop, int64_t due_ms)
     take_signals(loop);
     for (unsigned i = 0; i < ports->count; i++)
         if (descriptors[OWN + i].revents)
-            peer_ports_accept(ports, loop->nodes.cluster_file, i);
+            peer_ports_accept(ports, &loop->nodes, i);
     if (descriptors[2].revents && detach_is_abandoned(detach) && !loop->nodes.is_ending)
         nodes_end(&loop->nodes);
     if (descriptors[3].revents) {

@@ -26,6 +26,24 @@ static void take_outcome(void *context, enum hive_exit status, const char *text)
     }
 }
 
+static bool can_reach(const struct nodes *nodes, size_t from, size_t to)
+{
+    const char *a = nodes->cluster_file->nodes[from].name, *b = nodes->cluster_file->nodes[to].name;
+    const struct link *there = links_find(&nodes->links, a, b), *back = links_find(&nodes->links, b, a);
+    return nodes->items[to]->plan.actual == RUN_RUNNING && !(there && there->is_cut) &&
+           !(back && back->is_cut);
+}
+
+bool joining_may_connect(struct nodes *nodes, size_t from, size_t to)
+{
+    struct joining *joining = &nodes->items[from]->joining;
+    if (!nodes->cluster_file->nodes[from].is_wiping)
+        return true;
+    if (joining->sponsor == nodes->cluster_file->nodes[to].peer_port)
+        joining->sponsor = 0;
+    return !joining->sponsor && can_reach(nodes, from, to);
+}
+
 /* The voters take turns, since any of them may be cut off. */
 static void request(struct nodes *nodes, size_t i, enum hive_change_kind kind, int64_t now_ms)
 {
@@ -36,11 +54,12 @@ static void request(struct nodes *nodes, size_t i, enum hive_change_kind kind, i
     joining->again_ms = now_ms + CHANGE_AGAIN_MS;
     for (size_t tried = 0; tried < file->node_count; tried++, joining->turn++) {
         size_t at = joining->turn % file->node_count;
-        if (nodes->items[at]->readiness != READINESS_JOINED)
+        if (nodes->items[at]->readiness != READINESS_JOINED || !can_reach(nodes, i, at))
             continue;
         joining->change = (struct hive_change){
             .kind = kind, .timeout_ms = CHANGE_TIMEOUT_MS, .done = take_outcome, .context = nodes->items[i]};
         hive_change_address(&joining->change, &file->nodes[i], file->nodes[at].address);
+        joining->sponsor = kind == HIVE_CHANGE_ADMIT ? file->nodes[at].peer_port : 0;
         joining->is_pending = true;
         nodes->sys->change(&nodes->session, &joining->change);
         return;
@@ -90,5 +109,6 @@ void joining_finish(struct node *node)
 {
     hive_session_forget(&node->nodes->session, &node->joining.change);
     free(node->joining.admission);
-    node->joining = (struct joining){.failures = node->joining.failures, .turn = node->joining.turn};
+    node->joining.admission = NULL;
+    node->joining.is_pending = node->joining.is_learner = false;
 }

@@ -12,9 +12,13 @@ bool joining_may_start(struct nodes *nodes, size_t i, int64_t now_ms, int64_t *d
 /* Promotes the node if it is a learner. The polls of its health set the pace. */
 void joining_promote(struct nodes *nodes, size_t i, int64_t now_ms);
 
-/* The node has ended by itself. True: it was joining, and gets another attempt. It may have got the list of
- * members from one that had not applied the admission yet. */
+/* The node has ended by itself. True: it was joining, and gets another attempt. The member that has
+ * admitted it may have failed meanwhile. */
 bool joining_retries(struct nodes *nodes, size_t i);
+
+/* False: the relay must refuse this connection. A joining member takes the list of members from the first
+ * that answers, however old it is, and waits long for each that does not. */
+bool joining_may_connect(struct nodes *nodes, size_t from, size_t to);
 
 /* Abandons the admission, and the request that is under way. */
 void joining_finish(struct node *node);

@@ -80,6 +80,8 @@ struct joining {
     struct hive_change change;
     bool is_pending, is_learner;
     char *admission; /* owned; for the next start, or NULL */
+    /* The peer port of the member that has admitted it, until it connects there; or 0. */
+    int sponsor;
     size_t turn;
     int failures;
     int64_t again_ms; /* monotonic */

@@ -8,6 +8,7 @@
 #include <netinet/tcp.h>
 #include <unistd.h>
 
+#include "daemon/joining.h"
 #include "hive/file.h"
 #include "relay/link_relay.h"
 #include "relay/socket_owner.h"
@@ -41,14 +42,15 @@ static int connect_to(int port)
     return -1;
 }
 
-void peer_ports_accept(const struct peer_ports *ports, const struct hive_cluster_file *file, unsigned i)
+void peer_ports_accept(const struct peer_ports *ports, struct nodes *nodes, unsigned i)
 {
+    const struct hive_cluster_file *file = nodes->cluster_file;
     int sockets[2] = {accept4(ports->listeners[i].fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK), -1};
     if (sockets[0] < 0)
         return;
     const struct hive_cluster_file_node *to = member_at(file, ports->numbers[i]);
     const struct hive_cluster_file_node *from = to && to->process.pid ? find_sender(file, sockets[0]) : NULL;
-    if (from)
+    if (from && joining_may_connect(nodes, (size_t)(from - file->nodes), (size_t)(to - file->nodes)))
         sockets[1] = connect_to(to->peer_port + 1);
     if (sockets[1] < 0) {
         close(sockets[0]);

@@ -21,7 +21,7 @@ struct peer_ports {
 int peer_ports_update(struct peer_ports *ports, struct nodes *nodes, struct hive_error *error);
 
 /* Takes a connection from the listener of this index. */
-void peer_ports_accept(const struct peer_ports *ports, const struct hive_cluster_file *file, unsigned i);
+void peer_ports_accept(const struct peer_ports *ports, struct nodes *nodes, unsigned i);
 
 void peer_ports_finish(struct peer_ports *ports);
 

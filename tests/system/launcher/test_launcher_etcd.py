@@ -79,6 +79,16 @@ def test_a_named_cluster_continues_even_if_a_member_has_lost_its_data(state):
 
 
 @needs_etcd
+@pytest.mark.slow
+def test_a_member_joins_while_the_first_is_cut_off(state):
+    start(state, 3, "--queen-args=--pre-vote")
+    etcdctl(state, "put", "a", "kept")
+    state.order("partition", "e1")
+    state.run("add", "member")  # on a busy machine, it may return before the end
+    assert etcdctl(state, "get", "a", at=state.node("e4")["address"]) == "a\nkept\n"
+
+
+@needs_etcd
 def test_verbs_use_its_words_or_say_why_they_cannot_work(state):
     state.environment["TZ"] = "America/St_Johns"
     said = start(state, 1) + "".join(state.order(*words.split()) for words in ("pause e1", "status", "resume e1", "events"))
