@@ -290,7 +290,11 @@ def tasks(api, cluster, queen):
     piped = api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["true"], "pipe": True}}).json()["id"]
     api.call(cluster.node_at(cluster.await_task(piped)["drone"]), "GET", f"/tasks/{piped}/output?stderr=1&hold=1")
     api.call(queen, "POST", f"/tasks/{running}/restart")
-    service = api.call(queen, "POST", "/submit_task", {"exec": program, "replicas": 1}).json()["id"]
+    published = program | {"publish": {"http": free_port()}}
+    service = api.call(queen, "POST", "/submit_task", {"exec": published, "replicas": 1}).json()["id"]
+    await_(lambda: "usage" in api.call(queen, "GET", f"/tasks/{service}").json(), "it is measured")
+    await_(lambda: any("usage" in task for task in api.call(queen, "GET", "/tasks").json()["tasks"]), "the list has that, too")
+    await_(lambda: any("programs" in api.call(node, "GET", "/healthz").json()["usage"] for node in cluster.drones), "so has a drone")
     await_(lambda: api.call(queen, "GET", "/services/prometheus").json(), "an instance is ready")
     api.call(queen, "GET", "/services/traefik?port=http")
     api.call(queen, "GET", f"/services?name={service}")
