@@ -1,5 +1,5 @@
-/* The output of a program or a service, which is fetched from the drones into a file in memory. The screen with the
- * messages shows that file like a log. Never blocks; one thread. */
+/* The output of a program or a service, which is fetched from the drones into a file in memory. The screen
+ * with the messages shows that file like a log. Never blocks; one thread. */
 #ifndef UI_PROGRAM_OUTPUT_H
 #define UI_PROGRAM_OUTPUT_H
 

@@ -266,7 +266,8 @@ static bool find_leader(struct tasks *tasks)
     return address[0];
 }
 
-/* Why a task waits can change without an entry in the log, as when a drone answers again. So can the phase of a service. */
+/* Why a task waits can change without an entry in the log, as when a drone answers again. So can the phase
+ * of a service. */
 static bool are_reasons_due(const struct tasks *tasks)
 {
     for (size_t i = 0; tasks->model->now_ms - tasks->begun_ms >= TASKS_REASONS_MS && i < tasks->list.count;

@@ -63,7 +63,7 @@ struct tasks {
     /* Why the last request failed; empty: it did not. */
     char problem[HIVE_ERROR_BYTES];
 
-    /* A listing has ended, which tasks_report_services has not seen yet; and, if `is_unfinished`, its state. */
+    /* For tasks_report_services: a listing has ended; and, if `is_unfinished`, what it has seen. */
     bool has_new_listing;
     struct service_events services;
     /* Monotonic: when the tasks have got their usage. */
