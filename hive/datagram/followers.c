@@ -7,6 +7,8 @@
  * PATIENCE_TRIES. */
 #define PATIENCE_MS    3
 #define PATIENCE_TRIES 8
+/* A slower reply counts as this, so that a paused server does not spoil the average. */
+#define SLOW_REPLY_MS 300
 /* A vote request is sent this many times at most. After that, the next election is near. */
 #define VOTE_TRIES 5
 /* The same for a heartbeat. */
@@ -60,6 +62,14 @@ void followers_reply(struct followers *followers, const struct raft_message *rep
     struct follower *follower = find(followers, reply->from);
     if (!follower)
         return;
+    /* A reply to a needless repetition must not release the next request: each would cause another. */
+    if (reply->type == RAFT_APPEND_ENTRIES_REPLY && reply->append_entries_reply.success &&
+        (follower->tries == 0 || reply->append_entries_reply.match_index < follower->awaited)) {
+        add_to_average(&followers->reply_time, follower->slow_reply_ms);
+        return;
+    }
+    int64_t waited_ms = now_ms - follower->first_sent_ms;
+    follower->slow_reply_ms = waited_ms < SLOW_REPLY_MS ? waited_ms : SLOW_REPLY_MS;
     if (follower->tries == 1) {
         add_to_average(&followers->reply_time, now_ms - follower->sent_ms);
         add_to_average(&followers->loss, 0);
@@ -86,6 +96,8 @@ static bool is_waiting(const struct followers *followers, const struct follower 
 
 static void sent(struct followers *followers, struct follower *follower, int64_t now_ms)
 {
+    if (follower->tries == 0)
+        follower->first_sent_ms = now_ms;
     if (!is_waiting(followers, follower, now_ms)) {
         if (follower->tries == 1)
             add_to_average(&followers->loss, 1);
@@ -197,6 +209,8 @@ static void fill(struct follower *follower, const struct raft *raft, struct raft
         append->entry_count++;
     }
     follower->lacks_more = prev + append->entry_count < last;
+    if (follower->tries == 0 || prev + append->entry_count < follower->awaited)
+        follower->awaited = prev + append->entry_count;
 }
 
 static bool next_append(struct followers *followers, const struct raft *raft, int64_t now_ms,

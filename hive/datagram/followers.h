@@ -24,7 +24,11 @@ struct follower {
     /* Requests without a reply. Those that were sent while a reply could still arrive in time count as
      * one. */
     unsigned tries;
-    int64_t sent_ms;
+    int64_t first_sent_ms, sent_ms;
+    /* The least that a reply to one of them confirms. */
+    raft_index awaited;
+    /* How long the last reply took if it was for the first try. Only a further reply shows that it was. */
+    int64_t slow_reply_ms;
     /* The last datagram had no room for all entries that the server lacks. */
     bool lacks_more;
 };

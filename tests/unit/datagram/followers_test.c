@@ -9,6 +9,9 @@ static struct followers followers;
 /* The last message to each server, without its entries. */
 static struct raft_message sent[RAFT_NETWORK_NODES + 1];
 
+/* Time that has passed without the core, which would send heartbeats. */
+static int64_t extra_ms;
+
 /* Passes on what the core sends, and returns the ids of those who get a datagram: "23". */
 static const char *datagrams(void)
 {
@@ -22,7 +25,7 @@ static const char *datagrams(void)
                 message = take((enum raft_message_type)type, id);
                 followers_request(&followers, &message);
             }
-    while (followers_next(&followers, node(1)->raft, node(1)->clock_ms, &message)) {
+    while (followers_next(&followers, node(1)->raft, node(1)->clock_ms + extra_ms, &message)) {
         assert_true(count + 1 < sizeof ids);
         ids[count++] = (char)('0' + message.to);
         sent[message.to] = message;
@@ -31,16 +34,25 @@ static const char *datagrams(void)
     return ids;
 }
 
-/* The server has all that was sent to it. */
-static void reply(raft_id id)
+static raft_index last_sent(raft_id id)
 {
-    const struct raft_append_entries *append = &sent[id].append_entries;
-    matched(id, append->prev_log_index + append->entry_count);
+    return sent[id].append_entries.prev_log_index + sent[id].append_entries.entry_count;
+}
+
+static void reply_up_to(raft_id id, raft_index index)
+{
+    matched(id, index);
     followers_reply(&followers,
                     &(struct raft_message){.type = RAFT_APPEND_ENTRIES_REPLY,
                                            .from = id,
-                                           .append_entries_reply = {.success = true}},
-                    node(1)->clock_ms);
+                                           .append_entries_reply = {.success = true, .match_index = index}},
+                    node(1)->clock_ms + extra_ms);
+}
+
+/* The server has all that was sent to it. */
+static void reply(raft_id id)
+{
+    reply_up_to(id, last_sent(id));
 }
 
 static void heartbeat(void)
@@ -194,4 +206,27 @@ TEST(vote_requests_are_repeated_a_few_times_in_each_election)
         }
         assert_in_range(repeated, 2, 8);
     }
+}
+
+TEST(slow_replies_do_not_multiply_the_messages)
+{
+    enum { TRIP_MS = 100, TRIPS = 20, COUNTED_TRIPS = 5 };
+    raft_index under_way[TRIP_MS][6] = {0};
+    int count = 0;
+    begin_leader();
+    for (int ms = 0; ms < TRIPS * TRIP_MS; ms++, extra_ms++) {
+        raft_index *replies = under_way[ms % TRIP_MS];
+        for (raft_id id = 2; id <= 5; replies[id++] = 0)
+            if (replies[id])
+                reply_up_to(id, replies[id]);
+        if (ms % (TRIP_MS / 5) == 0)
+            propose(1);
+        for (const char *id = datagrams(); *id; id++) {
+            replies[*id - '0'] = last_sent((raft_id)(*id - '0'));
+            count += ms >= (TRIPS - COUNTED_TRIPS) * TRIP_MS;
+        }
+    }
+    extra_ms = 0;
+    assert_in_range(count, 2 * COUNTED_TRIPS, 4 * COUNTED_TRIPS);
+    assert_true(commit_of(1) + 10 >= last_of(1));
 }
