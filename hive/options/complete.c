@@ -152,7 +152,7 @@ void options_print_candidates(const struct hive_command *command, char **words, 
         is_literal ? NULL : option_named(command, before, strcspn(before, "="));
     if (option && option->type != HIVE_OPTION_FLAG) {
         for (int i = 0; option->choices && option->choices[i]; i++)
-            printf("%s%s\t\n", prefix, option->choices[i]);
+            printf("%s%.*s\t\n", prefix, (int)strcspn(option->choices[i], "="), option->choices[i]);
         if (option->completion)
             offer(top, option->completion, strlen(option->completion), prefix, before);
     } else if (word[0] == '-' && !is_literal) {

@@ -137,11 +137,20 @@ static int check_next_word(const struct parser *parser, const struct hive_option
         option->name, option->name, value);
 }
 
+/* The `choices` of an INT are names for numbers: "heavy=1000". Other texts stay as they are. */
+static const char *resolve_name(const struct hive_option *option, const char *text)
+{
+    for (const char *const *at = option->choices; option->type == HIVE_OPTION_INT && at && *at; at++)
+        if (strncmp(*at, text, strlen(text)) == 0 && (*at)[strlen(text)] == '=')
+            return *at + strlen(text) + 1;
+    return text;
+}
+
 static int set_value(struct parser *parser, const struct hive_option *option, const char *text, void *field)
 {
     if (options_timers_defer(&parser->timers, option, text))
         return 0;
-    int result = options_set_value(option, text, field, parser->error);
+    int result = options_set_value(option, resolve_name(option, text), field, parser->error);
     if (strcmp(option->name, "json") == 0)
         options_wants_json = result || option->type != HIVE_OPTION_FLAG || *(bool *)field;
     return result;
@@ -177,7 +186,7 @@ static int take_value(struct parser *parser, const struct hive_option *option, c
     /* "-" is often a file, and "-5" a number: they are values. */
     const char *word = parser->next < parser->argc ? parser->argv[parser->next] : NULL;
     bool is_option = word && word[0] == '-' && word[1] && !isdigit((unsigned char)word[1]);
-    if (option->implied && !(word && isdigit((unsigned char)*word))) {
+    if (option->implied && !(word && isdigit((unsigned char)*resolve_name(option, word)))) {
         *(int64_t *)field = option->implied;
         return 0;
     }

@@ -17,6 +17,9 @@
 #define SYSTEMS   "Other systems"
 #define HOSTS     "Other hosts"
 
+static const char *const load_levels[] = {"off=0", "light=20", "heavy=1000", NULL};
+_Static_assert(LOAD_LIGHT == 20 && LOAD_HEAVY == 1000, "the levels and the help have these numbers");
+
 const struct hive_option start_options[] = {
     {"queens", 'q', HIVE_OPTION_INT, AT(queens), .argument = "N", .min = 1, .max = HIVE_QUEENS,
      .help = "Number of queens (the Raft servers); default 5"},
@@ -72,8 +75,9 @@ const struct hive_option start_options[] = {
      .help = "Slow motion once the cluster is ready: elections take seconds, and heartbeats can be counted; "
              "default 20 times as slow. See also 'launcher slow'"},
     {"load", 0, HIVE_OPTION_INT, AT(load_rate), .argument = "[RATE]", .min = 0, .max = LOAD_MAX,
-     .implied = LOAD_LIGHT,
-     .help = "Write to the cluster, RATE times a second; default 20. See also 'launcher load'"},
+     .implied = LOAD_LIGHT, .choices = load_levels,
+     .help = "Write to the cluster, RATE times a second, or light (20, the default) or heavy (1000). See "
+             "also 'launcher load'"},
     {"no-faults", 0, HIVE_OPTION_FLAG, AT(has_no_faults), .group = NODES,
      .help = "Start the nodes without --enable-faults: their links then cannot be cut. Needed for old "
              "versions that lack that option"},
