@@ -19,7 +19,7 @@ struct client_op {
     char idempotency_key[HIVE_IDEMPOTENCY_KEY_BYTES];
     /* For each attempt, > 0; and how long to look for a leader, or 0 to try each address once. */
     int64_t attempt_ms, timeout_ms;
-    /* The answer must reveal a change of the leader: by its term or, without one, by coming from the leader. */
+    /* The answer must reveal a change of the leader: by its term, or else by coming from the leader. */
     bool names_leader;
     void (*done)(struct client_op *op);
     void *context;

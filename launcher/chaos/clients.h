@@ -13,7 +13,7 @@
 struct chaos_clients;
 
 /* `target` must outlive them. In runs of more than an hour they do less in the same time, because the whole
- * history must fit into memory. With `has_stale_reads`, readers take what any node has, and record it as if it were linearizable. */
+ * history must fit into memory. With `has_stale_reads`, readers take what any node has. */
 struct chaos_clients *chaos_clients_start(const struct hive_system *sys, const struct hive_target *target,
                                           uint64_t seed, int64_t for_ms, bool has_stale_reads);
 

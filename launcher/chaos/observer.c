@@ -250,7 +250,7 @@ static void take_health(struct observer *observer, const struct query *query,
         observer->first_term = health->term;
     if (health->term > observer->last_term)
         observer->last_term = health->term;
-    /* If it does not report when it was elected, the leader of the first term was there from the beginning. */
+    /* If it does not report when it was elected, the leader of the first term was always there. */
     bool is_first =
         !health->transition_count && !observer->leadership.count && health->term == observer->first_term;
     leadership_take(&observer->leadership, query->queen, health, is_first ? 1 : hive_clock_monotonic_ms());

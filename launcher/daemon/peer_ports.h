@@ -1,4 +1,4 @@
-/* For members that cannot apply faults themselves: listens on the ports that they advertise to each other, and
+/* For members that cannot apply faults themselves: listens on the ports that they advertise, and
  * passes their connections through a relay. The event loop's thread only. */
 #ifndef DAEMON_PEER_PORTS_H
 #define DAEMON_PEER_PORTS_H

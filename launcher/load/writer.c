@@ -42,6 +42,7 @@ struct writer {
     int64_t waiting_since_us;
     /* Of the newest write that was acknowledged. */
     uint64_t number, term, index;
+    int64_t latency_us;
     char address[HIVE_ADDRESS_BYTES];
     /* The sum of all latencies, and the last two measurements. */
     int64_t total_us;
@@ -101,8 +102,10 @@ static void take_outcome(struct client_op *op)
     } else {
         writer->figures.acknowledged++;
         writer->total_us += now_us - write->began_us;
-        if (op->request.number > writer->number)
+        if (op->request.number > writer->number) {
+            writer->latency_us = now_us - write->began_us;
             take_newest(writer, op, now_us);
+        }
     }
     hive_target_finish(&write->target);
     write->writer = NULL;
@@ -112,9 +115,14 @@ static void choose_order(const struct writer *writer, int64_t now_us, struct hiv
 {
     const struct hive_cluster_file *file = writer->config.cluster_file;
     size_t count = 0, first = writer->sent;
+    bool is_answering = waiting_us(writer, now_us) < PROBE_US + 2 * writer->latency_us;
     for (; count < file->node_count && file->nodes[count].role == HIVE_ROLE_QUEEN; count++)
-        if (waiting_us(writer, now_us) < PROBE_US && strcmp(file->nodes[count].address, writer->address) == 0)
+        if (is_answering && strcmp(file->nodes[count].address, writer->address) == 0)
             first = count;
+    /* Or a slow moment would look as if a paused follower lost writes. */
+    for (size_t i = 0; !is_answering && i < count && file->nodes[first % count].state == HIVE_NODE_PAUSED;
+         i++)
+        first++;
     *target =
         (struct hive_target){.addresses = hive_calloc(count, sizeof *target->addresses), .count = count};
     snprintf(target->token, sizeof target->token, "%s", writer->config.token);
