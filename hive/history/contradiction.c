@@ -1,7 +1,7 @@
 /* Every put has its own value, so no search is needed (Gibbons and Korach, "Testing shared memories"). In a
  * valid order, a put and the reads of its value form a group with nothing between them. A group must come
- * before another if one of its operations ended before one of the other began. There is an order unless a read
- * precedes its put, or two groups must each come before the other. */
+ * before another if one of its operations ended before one of the other began. There is an order unless a
+ * read precedes its put, or two groups must each come before the other. */
 #include "internal/contradiction.h"
 
 #include <assert.h>
@@ -103,7 +103,7 @@ struct contradiction contradiction_find(const struct hive_history *history, unsi
         return found;
     struct group *groups = hive_calloc(history->count + 1, sizeof *groups);
     size_t count = make_groups(history, key, groups);
-    /* Only the earlier group that lasts longest matters: two that outlast `next` would conflict themselves. */
+    /* Only the earlier group that lasts longest matters: two that outlast `next` would conflict. */
     for (const struct group *old = groups, *next = groups + 1; next < groups + count && !found.kind; next++) {
         if (old->first_ended->returned < next->last_invoked &&
             next->first_ended->returned < old->last_invoked) {

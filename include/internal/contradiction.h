@@ -1,4 +1,4 @@
-/* Checks linearizability without indexes, for histories of reads and unconditional puts. Pure, thread-safe. */
+/* Checks linearizability without indexes, for reads and unconditional puts. Pure, thread-safe. */
 #ifndef INTERNAL_CONTRADICTION_H
 #define INTERNAL_CONTRADICTION_H
 
@@ -19,8 +19,8 @@ struct contradiction {
     size_t count;
 };
 
-/* Checks one key, which does not exist at first. It always decides, in O(n log n) for n operations. `seen` of a
- * read may be any number. */
+/* Checks one key, which does not exist at first. It always decides, in O(n log n) for n operations. `seen`
+ * of a read may be any number. */
 struct contradiction contradiction_find(const struct hive_history *history, unsigned key);
 
 #endif

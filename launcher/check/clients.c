@@ -32,13 +32,13 @@ static bool is_done(const struct trial *trial, uint64_t number)
 static int guess_leader(const struct trial *trial, const struct trial_request *request)
 {
     int leader = request->leader == REPLICA_NONE ? request->from : request->leader;
-    uint64_t term = network_replica(trial->network, leader).term;
+    struct network_replica best = network_replica(trial->network, leader);
     for (int i = 0; i < REPLICAS && request->leader == REPLICA_NONE; i++) {
         struct network_replica replica = network_replica(trial->network, i);
         if (trial_reach(trial, ONLY(request->from)) & ONLY(i) && replica.role == HIVE_RAFT_LEADER &&
-            replica.term >= term) {
+            replica.term >= best.term + (best.role == HIVE_RAFT_LEADER)) {
             leader = i;
-            term = replica.term;
+            best = replica;
         }
     }
     return trial->alive & ONLY(leader) ? leader : request->from;
@@ -160,7 +160,7 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
 
 void clients_require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side)
 {
-    if (!clients_try(trial, type, key, side, trial_patience_ms(trial)))
+    if (!clients_try(trial, type, key, side, trial_patience_ms(trial->settings->timeout_ms)))
         trial_give_up(trial, REPLICA_NONE, "no %s succeeded in %g s, although %s were connected",
                       type == PUT ? "put" : "get", (double)trial->settings->timeout_ms / 1000,
                       trial_names(side & trial->alive).text);
@@ -200,11 +200,11 @@ void clients_flood(struct trial *trial, unsigned side, int count)
     trial_step(trial, "%" PRId64 " puts were acknowledged", trial->acknowledged - before);
 }
 
-void clients_await_broadcast(struct trial *trial, unsigned replicas, int count)
+void clients_await_broadcast(struct trial *trial, unsigned replicas)
 {
     int64_t nudged_ms = trial->clock_ms, until_ms = trial->clock_ms + trial->settings->timeout_ms;
     trial_capture(trial, replicas);
-    while (trial_captured(trial) < count && trial_turn(trial, until_ms))
+    while (!trial_has_captured(trial) && trial_turn(trial, until_ms))
         nudge(trial, GET, replicas, &nudged_ms);
     trial_capture(trial, 0);
 }

@@ -1,5 +1,5 @@
-/* The clients of a trial. No request is sent twice: each attempt is an operation of its own, and the value of a
- * put is its number. `side` is the set of replicas that may get the requests. */
+/* The clients of a trial. No request is sent twice: each attempt is an operation of its own, and the value
+ * of a put is its number. `side` is the set of replicas that may get the requests. */
 #ifndef CHECK_CLIENTS_H
 #define CHECK_CLIENTS_H
 
@@ -30,8 +30,8 @@ void clients_mix(struct trial *trial, unsigned side, int64_t ms);
 /* Writes `count` times as fast as the replicas can, but for at most 15 s. */
 void clients_flood(struct trial *trial, unsigned side, int count);
 
-/* Captures a message from `count` of `replicas` to all others: heartbeats of a leader, or the vote requests of a
+/* Captures a message from each of `replicas` to all others: heartbeats of a leader, or the vote requests of a
  * follower that is cut off. After the timeout, the scenario continues with what there is. */
-void clients_await_broadcast(struct trial *trial, unsigned replicas, int count);
+void clients_await_broadcast(struct trial *trial, unsigned replicas);
 
 #endif

@@ -113,7 +113,7 @@ static void deposed_read(struct trial *trial)
 {
     int old = trial->leader;
     clients_require(trial, PUT, 1, cut_off(trial, ONLY(old)));
-    clients_send(trial, GET, 1, old, CHANCE_MS);
+    clients_send(trial, GET, 1, old, trial_patience_ms(CHANCE_MS));
     trial_wait(trial, SETTLE_MS); /* for the recording */
     trial_connect(trial, ALL);
 }
@@ -122,7 +122,7 @@ static void isolated_write(struct trial *trial)
 {
     int old = trial->leader;
     unsigned minority = ONLY(old) | ONLY(follower(trial, 1)), majority = cut_off(trial, minority);
-    clients_send(trial, PUT, 1, old, CHANCE_MS);
+    clients_send(trial, PUT, 1, old, trial_patience_ms(CHANCE_MS));
     clients_require(trial, PUT, 2, majority);
     /* The next commits need the repaired logs of the minority. */
     unsigned side = minority | ONLY(majority & ONLY(trial->leader) ? trial->leader : __builtin_ctz(majority));
@@ -140,7 +140,7 @@ static void stale_follower(struct trial *trial)
     unsigned star[REPLICAS] = {0};
     clients_require_all(trial, PUT, cut_off(trial, ONLY(candidate)));
     int64_t began_ms = trial->clock_ms;
-    clients_await_broadcast(trial, ONLY(candidate), 1);
+    clients_await_broadcast(trial, ONLY(candidate));
     int64_t election_ms = trial->clock_ms - began_ms;
     trial_kill(trial, ONLY(trial->leader));
     for (int i = 0, count = 0; i < REPLICAS; i++)
@@ -148,7 +148,7 @@ static void stale_follower(struct trial *trial)
             star[count++] = ONLY(candidate) | ONLY(i);
     trial_connect_groups(trial, star);
     trial_deliver(trial, candidate, ALL);
-    clients_try(trial, GET, 1, ONLY(candidate), election_ms + CHANCE_MS);
+    clients_try(trial, GET, 1, ONLY(candidate), election_ms + trial_patience_ms(CHANCE_MS));
     trial_connect(trial, ALL);
     clients_require(trial, PUT, 2, ALL);
 }
@@ -156,7 +156,7 @@ static void stale_follower(struct trial *trial)
 static void late_message(struct trial *trial)
 {
     int old = trial->leader;
-    clients_await_broadcast(trial, ONLY(old), 1);
+    clients_await_broadcast(trial, ONLY(old));
     put_and_kill_leader(trial);
     trial_deliver(trial, old, ALL);
     clients_require(trial, PUT, 2, ALL);
@@ -166,7 +166,7 @@ static void duplicates(struct trial *trial)
 {
     duplicate(trial, ALL);
     cut_off(trial, ONLY(trial->leader) | ONLY(follower(trial, 1)));
-    clients_send(trial, PUT, 0, trial->leader, CHANCE_MS);
+    clients_send(trial, PUT, 0, trial->leader, trial_patience_ms(CHANCE_MS));
     trial_connect(trial, ALL);
     trial_wait(trial, SETTLE_MS);
     clients_require(trial, PUT, 2, ALL);
@@ -180,17 +180,26 @@ static void duplicates(struct trial *trial)
     clients_require(trial, PUT, 2, ALL);
 }
 
-/* If the pair elects a leader, that one has the higher term, and overwrites what the others have committed. */
+/* Cuts off followers, each alone and with the whole log, and captures their requests for votes. */
+static void await_candidates(struct trial *trial, unsigned one, unsigned other)
+{
+    trial_wait(trial, SETTLE_MS);
+    clients_await_broadcast(trial, ONLY(trial->leader));
+    trial_connect(trial, ALL & ~one & ~other, one, other);
+    clients_await_broadcast(trial, one | other);
+}
+
+/* A leader of the pair has the higher term, and overwrites what the others have committed. */
 static void duplicate_votes(struct trial *trial)
 {
-    unsigned pair = ONLY(follower(trial, 1)) | ONLY(follower(trial, 2));
-    trial_wait(trial, SETTLE_MS);
+    int candidate = follower(trial, 1);
+    unsigned pair = ONLY(candidate) | ONLY(follower(trial, 2));
+    await_candidates(trial, ONLY(candidate), 0);
     unsigned majority = cut_off(trial, pair);
     duplicate(trial, pair);
+    trial_deliver(trial, candidate, pair);
     clients_require_all(trial, PUT, majority);
-    clients_await_broadcast(trial, pair, 1);
-    trial_wait(trial, SETTLE_MS);
-    clients_await_broadcast(trial, pair, 1); /* a heartbeat, or another election after a split vote */
+    clients_await_broadcast(trial, ONLY(candidate)); /* a heartbeat, or its next election */
     trial_wait(trial, SETTLE_MS);
     duplicate(trial, 0);
     trial_kill(trial, ONLY(trial->leader));
@@ -203,15 +212,15 @@ static void two_candidates(struct trial *trial)
 {
     int old = trial->leader, one = follower(trial, 1), other = follower(trial, 2);
     unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair & ~ONLY(old);
-    trial_wait(trial, SETTLE_MS);
-    trial_connect(trial, ONLY(one), ONLY(other), ALL & ~pair);
-    clients_await_broadcast(trial, pair, 2);
+    await_candidates(trial, ONLY(one), ONLY(other));
+    trial->was_disturbed |=
+        network_replica(trial->network, one).term != network_replica(trial->network, other).term;
     trial_kill(trial, ONLY(old));
     trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
     trial_deliver(trial, one, voters);
     trial_deliver(trial, other, voters);
-    if (clients_try(trial, PUT, 1, pair, 2 * CHANCE_MS))
-        clients_try(trial, GET, 1, pair & ~ONLY(trial->leader), CHANCE_MS);
+    if (clients_try(trial, PUT, 1, pair, 2 * trial_patience_ms(CHANCE_MS)))
+        clients_try(trial, GET, 1, pair & ~ONLY(trial->leader), trial_patience_ms(CHANCE_MS));
     trial_connect(trial, ALL);
     clients_require(trial, PUT, 2, ALL);
 }
@@ -225,7 +234,9 @@ static void backlog(struct trial *trial)
         spare &= spare - 1;
     trial_kill(trial, spare); /* the next commit needs the one that is behind */
     trial_connect(trial, ALL);
-    require_repair(trial, ALL);
+    /* A leader that goes back one entry at a time is slow, but correct. */
+    if (!clients_try(trial, PUT, 2, ALL, 2 * trial->settings->timeout_ms))
+        require_repair(trial, ALL);
 }
 
 static void restart(struct trial *trial)

@@ -38,12 +38,12 @@ int64_t trial_now_us(const struct trial *trial)
     return hive_clock_monotonic_us() - trial->began_us;
 }
 
-int64_t trial_patience_ms(const struct trial *trial)
+int64_t trial_patience_ms(int64_t ms)
 {
     double loads[3];
     uv_loadavg(loads);
     int64_t factor = 1 + (int64_t)loads[0] / (BUSY_LOAD * sysconf(_SC_NPROCESSORS_ONLN));
-    return trial->settings->timeout_ms * (factor < PATIENCE_MAX ? factor : PATIENCE_MAX);
+    return ms * (factor < PATIENCE_MAX ? factor : PATIENCE_MAX);
 }
 
 bool trial_is_over(const struct trial *trial)
@@ -195,14 +195,14 @@ void trial_capture(struct trial *trial, unsigned replicas)
             hive_buffer_finish(&trial->captured[from][to]);
 }
 
-int trial_captured(const struct trial *trial)
+bool trial_has_captured(const struct trial *trial)
 {
     unsigned complete = trial->capturing;
     for (int from = 0; from < REPLICAS; from++)
         for (int to = 0; to < REPLICAS; to++)
             if (from != to && !trial->captured[from][to].size)
                 complete &= ~ONLY(from);
-    return __builtin_popcount(complete);
+    return complete == trial->capturing;
 }
 
 void trial_deliver(struct trial *trial, int from, unsigned receivers)
@@ -243,7 +243,7 @@ void trial_start(struct trial *trial, unsigned replicas)
         if (replicas & ONLY(i) && network_start(trial->network, i, &error))
             trial_give_up(trial, i, "%s", error.message);
     trial->turned_ms = trial_now_us(trial) / 1000;
-    int64_t until_ms = trial->clock_ms + trial_patience_ms(trial);
+    int64_t until_ms = trial->clock_ms + trial_patience_ms(trial->settings->timeout_ms);
     for (int i = 0; i < REPLICAS; i++)
         while (replicas & ONLY(i) && !trial_is_over(trial) && !network_replica(trial->network, i).is_ready)
             if (!trial_turn(trial, until_ms))

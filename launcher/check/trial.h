@@ -56,7 +56,7 @@ struct trial {
 
     /* Waits are measured by `clock_ms`, which leaves out the delays of a busy machine. */
     int64_t began_us, turned_ms, clock_ms;
-    /* One such delay was long enough to start an election that the scenario did not plan. */
+    /* There may have been an election that the scenario did not plan, as after a long delay. */
     bool was_disturbed;
 
     /* The replicas that were not killed, and those that each can send to. */
@@ -97,8 +97,8 @@ void trial_finish(struct trial *trial);
 
 /* Real time since trial_init. */
 int64_t trial_now_us(const struct trial *trial);
-/* The timeout of the settings, or more if the replicas have to compete for the processors. */
-int64_t trial_patience_ms(const struct trial *trial);
+/* `ms`, or more if the replicas have to compete for the processors. */
+int64_t trial_patience_ms(int64_t ms);
 bool trial_is_over(const struct trial *trial);
 /* Ends the trial, unless it is over. */
 void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
@@ -125,8 +125,8 @@ unsigned trial_reach(const struct trial *trial, unsigned replicas);
 
 /* Forgets the captured messages of these replicas, and captures new ones. 0 ends the capture. */
 void trial_capture(struct trial *trial, unsigned replicas);
-/* How many replicas of the capture have sent a message to all others. */
-int trial_captured(const struct trial *trial);
+/* True if each replica of the capture has sent a message to all others. */
+bool trial_has_captured(const struct trial *trial);
 /* Delivers the captured messages from `from` to `receivers`, whatever the links are. */
 void trial_deliver(struct trial *trial, int from, unsigned receivers);
 
