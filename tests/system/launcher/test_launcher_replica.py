@@ -161,3 +161,19 @@ def test_hivetop_shows_messages_and_output_live_and_in_recordings(state, tmp_pat
         look()
     finally:
         terminal.close()
+
+
+def test_a_reply_is_listed_after_its_request(state, tmp_path):
+    lines = [{"type": "header", "format": "hive-trace", "version": 1, "system": "replica", "start_unix_ms": 9000}]
+    for name, text in ("r1", "900Z info reply"), ("r2", "100Z info request"):
+        lines.append({"type": "node", "node": name, "role": "queen"})
+        lines.append({"type": "log", "file": f"{name}.messages", "text": f"1970-01-01T00:00:01.000{text}\n"})
+    (tmp_path / "recording").write_text("".join(json.dumps({**line, "time_ms": 0}) + "\n" for line in lines))
+    terminal = Terminal(state.environment)
+    try:
+        terminal.start("--replay", f"{tmp_path}/recording")
+        terminal.await_text("REPLICAS")
+        terminal.press("M")
+        terminal.await_text("request\n.*reply")
+    finally:
+        terminal.close()
