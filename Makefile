@@ -116,7 +116,7 @@ $(OBJ)/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
 $(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
-$(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
+$(OBJ)/tests/fuzz/launcher_%.o $(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/fuzz/value_rows_fuzz.o $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
 # linked with gold if it is there, which takes half as long.
