@@ -39,8 +39,6 @@ static const int timeouts[CONNECTION_PHASES] = {
 /* A connection that has no answer after this time is suspended. To suspend and resume it takes three system
  * calls, which is a fifth of a leader's time for a small write. */
 #define HELD_MS 50
-/* One write can wake thousands of streams. Sending to all of them in one turn would delay heartbeats. */
-#define WOKEN_AT_ONCE 512
 
 void connections_init(struct connections *connections, int limit, int64_t progress_timeout_ms)
 {
@@ -160,15 +158,6 @@ void connection_resume(struct connection *connection)
     connection->is_suspended = false;
     connection->due_ms = INT64_MAX;
     server_run_soon(connection->server);
-}
-
-void connection_wake(struct connection *connection)
-{
-    struct connections *connections = &connection->server->connections;
-    if (!connection->is_suspended || !connection->request->is_sending || connections->woken++ < WOKEN_AT_ONCE)
-        connection_resume(connection);
-    else
-        connections->next_due_ms = connection->due_ms = 0;
 }
 
 int connections_count(const struct connections *connections)
@@ -317,6 +306,11 @@ void connections_check(struct connections *connections, int64_t now_ms)
     struct connection *held = TAILQ_FIRST(&connections->phases[CONNECTION_HANDLED]);
     if (held && now_ms - held->since_ms >= HELD_MS)
         server_run_soon(held->server); /* which calls connection_is_held */
+    struct connection *parked;
+    while ((parked = TAILQ_FIRST(&connections->phases[CONNECTION_PARKED])) && parked->due_ms <= now_ms) {
+        connection_enter(parked, CONNECTION_WOKEN);
+        server_run_soon(parked->server);
+    }
     if (now_ms < connections->next_due_ms)
         return;
     connections->next_due_ms = INT64_MAX;
@@ -324,7 +318,7 @@ void connections_check(struct connections *connections, int64_t now_ms)
     for (struct connection *each = TAILQ_FIRST(&connections->phases[CONNECTION_WAITING]); each; each = next) {
         next = TAILQ_NEXT(each, link);
         if (each->due_ms <= now_ms)
-            connection_wake(each);
+            connection_resume(each);
         else if (each->due_ms < connections->next_due_ms)
             connections->next_due_ms = each->due_ms;
     }
@@ -332,7 +326,10 @@ void connections_check(struct connections *connections, int64_t now_ms)
 
 int64_t connections_next_check_ms(const struct connections *connections)
 {
+    const struct connection *parked = TAILQ_FIRST(&connections->phases[CONNECTION_PARKED]);
     int64_t next_ms = connections->next_due_ms;
+    if (parked && parked->due_ms < next_ms)
+        next_ms = parked->due_ms;
     const struct connection *held = TAILQ_FIRST(&connections->phases[CONNECTION_HANDLED]);
     if (held && held->since_ms + HELD_MS < next_ms)
         next_ms = held->since_ms + HELD_MS;
@@ -350,6 +347,9 @@ int64_t connections_next_check_ms(const struct connections *connections)
 void connections_resume_answered(struct connections *connections)
 {
     struct connection *next;
+    while ((next = TAILQ_FIRST(&connections->phases[CONNECTION_PARKED])) ||
+           (next = TAILQ_FIRST(&connections->phases[CONNECTION_WOKEN])))
+        connection_resume(next);
     for (struct connection *each = TAILQ_FIRST(&connections->phases[CONNECTION_WAITING]); each; each = next) {
         next = TAILQ_NEXT(each, link);
         if (request_is_ready(each->request))

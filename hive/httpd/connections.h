@@ -25,6 +25,8 @@ enum connection_phase {
     CONNECTION_HANDLED,   /* the handler has returned, and there is no answer yet: see connection_hold */
     CONNECTION_SENDING,   /* the answer is being sent */
     CONNECTION_WAITING,   /* suspended: there has been no answer for long, or a stream has no data */
+    CONNECTION_PARKED,    /* suspended until its stream is woken or due: see streams_send_woken */
+    CONNECTION_WOKEN,     /* still suspended, and queued for that function */
     CONNECTION_UPGRADED,  /* used by another protocol: see hive_request_upgrade */
     CONNECTION_CLOSING,   /* shut down; libmicrohttpd frees it in its next run */
     CONNECTION_PHASES
@@ -89,8 +91,6 @@ struct connections {
     int limit;
     /* Those that do not count either: see request_exempt. */
     int exempt;
-    /* Those that connection_wake has resumed since libmicrohttpd last ran. */
-    int woken;
     /* Current requests of clients, and their maximum. The remaining connections are for
      * other nodes and health checks. */
     struct budget clients;
@@ -121,8 +121,6 @@ bool connection_is_held(struct connection *connection);
 void connection_suspend(struct connection *connection, int64_t due_ms, bool is_watched);
 /* Does nothing if the connection is neither suspended nor held. */
 void connection_resume(struct connection *connection);
-/* The same, but in a later turn if this one has many already. */
-void connection_wake(struct connection *connection);
 
 /* Number of connections, without those that are closing or exempt. */
 int connections_count(const struct connections *connections);

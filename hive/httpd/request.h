@@ -119,6 +119,8 @@ void request_hold(struct hive_request *request, size_t bytes);
 
 /* Closes the source of a stream, and frees the stream. NULL is allowed. */
 void stream_destroy(struct hive_stream *stream);
+/* Serves some of the connections in CONNECTION_WOKEN, and requests a turn for the others. */
+void streams_send_woken(struct hive_server *server);
 
 /* Frees it. Calls its callback if the connection was never handed over. NULL is allowed. */
 void upgrade_destroy(struct hive_upgrade *upgrade);

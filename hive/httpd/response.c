@@ -5,11 +5,16 @@
  * within the source is remembered, because the connection is not suspended yet. Wake-ups from other threads
  * arrive through the mailbox, which never delivers them at that moment.
  *
+ * To resume one connection, libmicrohttpd visits all that are suspended, and exempt streams can be thousands.
+ * So these are parked: they stay suspended, and their chunks are written to the socket here as long as it has
+ * room. libmicrohttpd has no unsent data then, since it asks for a chunk only after it has sent the last one.
+ *
  * Sources may call hive_stream_wake while they hold their own locks, so no lock is held
  * here when a source is called. */
 #include <assert.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <strings.h>
 #include <sys/param.h>
@@ -24,7 +29,13 @@
 #define BLOCK_BYTES (64 * 1024)
 /* Block size of the others. It is only used for clients of HTTP/1.0. */
 #define SMALL_BLOCK_BYTES 128
-/* Streams are polled in this many groups per interval: finding those that are due visits all of them. */
+/* Limits for parked streams in one turn, so that heartbeats are not delayed. A writable socket has room for
+ * such a chunk. */
+#define WOKEN_AT_ONCE  256
+#define WOKEN_NS       ((uint64_t)5 * 1000 * 1000)
+#define CHUNKS_AT_ONCE 8
+#define CHUNK_BYTES    2048
+/* Streams are polled in this many groups per interval, which saves turns of the loop. */
 #define POLL_GROUPS 10
 
 void hive_request_set_header(struct hive_request *request, const char *name, const char *value)
@@ -125,6 +136,8 @@ struct hive_stream {
     struct hive_cipher *cipher;
     /* With a cipher: the number of bytes that the source has written. */
     uint64_t plain_bytes;
+    /* How it has ended while it was parked: HIVE_STREAM_END or HIVE_STREAM_BROKEN; 0: it has not. */
+    ssize_t end;
 };
 
 /* Calls the source's `read`. An end before the announced length is an error. */
@@ -171,6 +184,33 @@ static ssize_t close_stream(struct hive_stream *stream, ssize_t result)
     return result;
 }
 
+static ssize_t read_next(struct hive_stream *stream, char *data, size_t bytes)
+{
+    const struct hive_request *request = stream->request;
+    stream->is_woken = false;
+    uint64_t start_ns = uv_hrtime();
+    ssize_t count = request->connection->is_abandoned ? HIVE_STREAM_BROKEN
+                    : stream->end                     ? stream->end
+                    : stream->cipher                  ? read_encrypted(stream, data, bytes)
+                                                      : read_source(stream, data, bytes);
+    server_spend(request->server, start_ns, request->is_anonymous);
+    return count;
+}
+
+static void await_data(struct hive_stream *stream, bool may_park)
+{
+    struct connection *connection = stream->request->connection;
+    int64_t poll_ms = stream->source.poll_ms, group_ms = poll_ms / POLL_GROUPS;
+    int64_t again_ms = poll_ms > 0 ? server_now_ms(connection->server) + poll_ms : INT64_MAX;
+    if (group_ms > 0)
+        again_ms += group_ms - again_ms % group_ms;
+    connection_suspend(connection, again_ms, stream->source.bytes == HIVE_STREAM_OPEN_ENDED);
+    if (stream->is_woken)
+        connection_resume(connection);
+    else if (may_park)
+        connection_enter(connection, CONNECTION_PARKED);
+}
+
 static ssize_t read_stream(void *context, uint64_t position, char *data, size_t bytes)
 {
     struct hive_stream *stream = context;
@@ -178,7 +218,6 @@ static ssize_t read_stream(void *context, uint64_t position, char *data, size_t 
     struct hive_server *server = stream->request->server;
     const struct hive_stream_source *source = &stream->source;
     bool is_open_ended = source->bytes == HIVE_STREAM_OPEN_ENDED;
-    (void)position;
     server->was_called = true;
     if (connection->phase == CONNECTION_CLOSING)
         return close_stream(stream, MHD_CONTENT_READER_END_WITH_ERROR);
@@ -186,27 +225,57 @@ static ssize_t read_stream(void *context, uint64_t position, char *data, size_t 
         connection_suspend(connection, server_now_ms(server), is_open_ended);
         return 0;
     }
-    stream->is_woken = false;
-    uint64_t start_ns = uv_hrtime();
-    ssize_t count = connection->is_abandoned ? HIVE_STREAM_BROKEN
-                    : stream->cipher         ? read_encrypted(stream, data, bytes)
-                                             : read_source(stream, data, bytes);
-    server_spend(server, start_ns, stream->request->is_anonymous);
+    ssize_t count = read_next(stream, data, bytes);
     if (count > 0)
         return count;
     if (count == HIVE_STREAM_WAIT) {
-        int64_t again_ms = source->poll_ms > 0 ? server_now_ms(server) + source->poll_ms : INT64_MAX;
-        if (source->poll_ms >= POLL_GROUPS)
-            again_ms += source->poll_ms / POLL_GROUPS - again_ms % (source->poll_ms / POLL_GROUPS);
-        connection_suspend(connection, again_ms, is_open_ended);
-        if (stream->is_woken)
-            connection_resume(connection);
+        await_data(stream, stream->request->is_exempt && stream->is_chunked && position > 0);
         return 0;
     }
     if (count != HIVE_STREAM_END)
         return close_stream(stream, MHD_CONTENT_READER_END_WITH_ERROR);
     return stream->is_chunked ? MHD_CONTENT_READER_END_OF_STREAM
                               : close_stream(stream, MHD_CONTENT_READER_END_OF_STREAM);
+}
+
+static bool send_chunk(int socket, char *data, size_t bytes)
+{
+    char head[24], tail[] = "\r\n";
+    size_t head_bytes = (size_t)snprintf(head, sizeof head, "%zX\r\n", bytes);
+    struct iovec parts[] = {{head, head_bytes}, {data, bytes}, {tail, 2}};
+    struct msghdr message = {.msg_iov = parts, .msg_iovlen = 3};
+    return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)(head_bytes + bytes + 2);
+}
+
+/* Parks the stream again, or leaves it to libmicrohttpd: its end, much data, or a slow client. */
+static void send_parked(struct hive_stream *stream)
+{
+    struct connection *connection = stream->request->connection;
+    struct pollfd room = {.fd = connection->socket, .events = POLLOUT};
+    char data[CHUNK_BYTES];
+    assert(connection->is_suspended);
+    for (int i = 0; i < CHUNKS_AT_ONCE && !stream->end && poll(&room, 1, 0) > 0; i++) {
+        ssize_t count = read_next(stream, data, sizeof data);
+        if (count == HIVE_STREAM_WAIT && connection->is_suspended) {
+            await_data(stream, true);
+            return;
+        }
+        if (count > 0 && !send_chunk(connection->socket, data, (size_t)count))
+            stream->end = HIVE_STREAM_BROKEN;
+        else if (count == HIVE_STREAM_END || count == HIVE_STREAM_BROKEN)
+            stream->end = count;
+    }
+    connection_resume(connection);
+}
+
+void streams_send_woken(struct hive_server *server)
+{
+    struct connection_list *woken = &server->connections.phases[CONNECTION_WOKEN];
+    uint64_t spent_ns = server->spent_ns;
+    for (int i = 0; i < WOKEN_AT_ONCE && !TAILQ_EMPTY(woken) && server->spent_ns - spent_ns < WOKEN_NS; i++)
+        send_parked(TAILQ_FIRST(woken)->request->stream);
+    if (!TAILQ_EMPTY(woken))
+        server_run_soon(server);
 }
 
 bool hive_stream_has_room(struct hive_stream *stream, size_t bytes)
@@ -226,8 +295,15 @@ static void wake_stream(void *context)
 {
     struct hive_stream *stream = context;
     stream->is_woken = true;
-    if (stream->request->is_sending) /* otherwise the connection is suspended for another reason */
-        connection_wake(stream->request->connection);
+    struct connection *connection = stream->request->connection;
+    if (!stream->request->is_sending) /* the connection is suspended for another reason */
+        return;
+    if (connection->phase == CONNECTION_PARKED) {
+        connection_enter(connection, CONNECTION_WOKEN);
+        server_run_soon(connection->server);
+    } else if (connection->phase != CONNECTION_WOKEN) {
+        connection_resume(connection);
+    }
 }
 
 void hive_stream_wake(struct hive_stream *stream)

@@ -327,8 +327,8 @@ static void run_daemon(uv_idle_t *run_soon)
     server->spent_ns = server->anonymous_ns = 0;
     server->turn_bytes = server->anonymous_bytes = 0;
     server->was_called = false;
-    server->connections.woken = 0;
     MHD_run(server->daemon);
+    streams_send_woken(server);
     /* It always wants to run again at once while a connection is held. That would keep a processor busy, so
      * then it runs again only if it has made progress. */
     bool is_holding = server->connections.counts[CONNECTION_HANDLED] > 0;

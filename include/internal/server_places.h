@@ -5,7 +5,8 @@
 #include "hive/server.h"
 
 /* Until this request of a client ends, neither it nor its connection counts against the server's limits. The
- * caller must know that there are descriptors for it. Thread: the server's loop. */
+ * caller must know that there are descriptors for it. The streams of all such requests must have the same
+ * `poll_ms`. Thread: the server's loop. */
 void request_exempt(struct hive_request *request);
 
 #endif

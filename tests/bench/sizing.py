@@ -139,7 +139,7 @@ def watchers(options, directory):
     with three_queens(directory) as hive, contextlib.ExitStack() as stack:
         leader, first_term, clients = hive.await_leader(), term(hive), []
 
-        def write_us(key, count=5000):
+        def write_us(key, count=2000):
             before = cpu_seconds(leader)
             hive.fill(itertools.repeat((key, b"v"), count))
             return f"{(cpu_seconds(leader) - before) / count * 1e6:.0f} us"
