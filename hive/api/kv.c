@@ -196,7 +196,7 @@ struct page {
     /* The next page starts after this key. */
     struct hive_buffer last_key;
     int64_t left;
-    bool has_more, has_values, has_previews;
+    bool has_more, has_values, has_changes, has_previews;
 };
 
 static bool add_entry(const struct fsm_kv *entry, void *context)
@@ -221,8 +221,10 @@ static bool add_entry(const struct fsm_kv *entry, void *context)
         hive_buffer_append_text(&page->json, ",");
         answer_append_stored(&page->json, "value", entry->value);
     }
-    hive_buffer_format(&page->json, ",\"index\":%" PRIu64 ",\"changes\":%" PRIu64 ",\"version\":%" PRIu64,
-                       entry->modified_index, entry->version, entry->version);
+    hive_buffer_format(&page->json, ",\"index\":%" PRIu64, entry->modified_index);
+    if (page->has_changes)
+        hive_buffer_format(&page->json, ",\"changes\":%" PRIu64 ",\"version\":%" PRIu64, entry->version,
+                           entry->version);
     if (entry->lease)
         hive_buffer_format(&page->json, ",\"lease\":%" PRIu64, entry->lease);
     hive_buffer_append_text(&page->json, "}");
@@ -240,9 +242,10 @@ static struct fsm_bytes query_bytes(struct hive_request *request, const char *na
 static void on_list(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
-    struct page page = {.has_values = true};
+    struct page page = {.has_values = true, .has_changes = true};
     struct hive_buffer after = {0};
     if (answer_unless_done(request, answer) || !answer_limit(request, &page.left) ||
+        !answer_flag(request, "changes", &page.has_changes) ||
         !answer_flag(request, "values", &page.has_values) ||
         !answer_flag(request, "preview", &page.has_previews) || !answer_after(request, &after)) {
         hive_buffer_finish(&after);

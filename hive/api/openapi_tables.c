@@ -146,8 +146,8 @@ const struct api_document api_documents[] = {
     {"PrometheusTargets", .fields = "targets [text], labels {text}"},
 
     {"KeyChanged", .fields = KEY "key_base64? text, index int"},
-    {"KeyEntry", .fields = KEY "value? text, value_encoding? Encoding, index int, changes int, lease? int, "
-                               "version int, key_base64? text, value_base64? text, value_bytes? int, "
+    {"KeyEntry", .fields = KEY "value? text, value_encoding? Encoding, index int, changes? int, lease? int, "
+                               "version? int, key_base64? text, value_base64? text, value_bytes? int, "
                                "preview? text, preview_encoding? Encoding"},
     {"KeyPage", .fields = "entries [KeyEntry], next text|null, next_base64? text"},
     {"KeysDeleted", .fields = "count int, index int, spared [SparedLock], next text|null, next_base64? text"},
@@ -461,6 +461,7 @@ const struct api_parameter api_parameters[] = {
     {"after", "query", "text",
      "The \"next\" of the page before. For events and watches: a number, after which to begin"},
     {"preview", "query", "int", "1: with the size and the beginning of each value"},
+    {"changes", "query", "int", "0: without `changes` and `version`"},
     {"values", "query", "int", "0: without values"},
     {"consistency", "query", "text",
      "\"linearizable\" (default), or \"stale\": any queen answers from its own data"},
@@ -612,7 +613,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(publish), .body = "PortTable", .answer = "FormerTargets", .problems = "409 503"},
     {OPERATION(do_task), .body = "Order", .answer = "Outcome", .problems = "404 409 503"},
 
-    {OPERATION(list_keys), .parameters = "prefix values preview " PAGE, .answer = "KeyPage",
+    {OPERATION(list_keys), .parameters = "prefix values changes preview " PAGE, .answer = "KeyPage",
      .problems = READ_PROBLEMS},
     {OPERATION(delete_keys), .parameters = "prefix all after " WRITE, .answer = "KeysDeleted",
      .problems = "409 " WRITE_PROBLEMS},

@@ -160,8 +160,8 @@ static enum hive_exit list_keys(struct get *get)
 {
     enum hive_exit exit_status;
     char query[48];
-    snprintf(query, sizeof query, "%s%s", get->stale ? "consistency=stale&" : "",
-             get->keys_only ? "values=0&" : "");
+    snprintf(query, sizeof query, "%s%s%s", get->cli.json ? "" : "changes=0&",
+             get->stale ? "consistency=stale&" : "", get->keys_only ? "values=0&" : "");
     char *path = list_path(query, HIVE_LIST_ENTRIES, get->prefix);
     get->table = (struct cli_table)CLI_TABLE(columns);
     cJSON *json = get->cli.json ? cli_get_pages(&get->cli, path, "entries", &exit_status) : NULL;

@@ -34,7 +34,7 @@ const struct hive_command cli_verbs[] = {
     {VERB(del), .known_as = "delete rm unset", .completion = "key", .summary = "Remove keys from the store",
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "
-                    "--help'. With --prefix, up to 128 keys are removed in one step. If it cannot be "
+                    "--help'. With --prefix, up to 2048 keys are removed in one step. If it cannot be "
                     "finished, the exit status is 8. --if-match and --idempotency-key are for a single KEY."
                     "\n\n--prefix and --all spare the keys of 'hive lock' and 'hive elect' that are held, "
                     "and name them.",

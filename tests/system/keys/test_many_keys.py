@@ -28,6 +28,7 @@ def test_many_keys_are_deleted_with_few_entries_and_watchers_get_each(shared):
     keys = fill(shared, "old/", 5000)
     shared.put("older", b"stays")
     assert run(shared, "get", "--prefix", "old/", "--keys-only").split() == keys
+    assert set(shared.request("GET", "/kv?prefix=older&changes=0").json()["entries"][0]) == {"key", "value", "index"}
     with Watch(shared.followers()[0], prefix="old") as watch:
         watch.next("start")
         assert run(shared, "del", "--prefix", "old/") == "5000 deleted\n"
