@@ -15,7 +15,7 @@
 #include "replicas/routes.h"
 
 #define TICK_MS          250
-#define HELLO_TIMEOUT_MS 30000 /* the command may compile the program first */
+#define HELLO_TIMEOUT_MS 20000 /* the command may compile the program first */
 
 enum { DIRECTORY, NUMBER, ADDRESSES, PROTOCOL, ORIGIN, COMMAND, ARGUMENTS };
 
