@@ -140,6 +140,8 @@ def test_mistakes_are_explained(state):
 def test_hivetop_shows_messages_and_output_live_and_in_recordings(state, tmp_path):
     cluster = puppets(state, tmp_path, count=2)
     do(cluster, "r1", "send('0000', 'append', term=7, entries=['honey']); send('0000', 'other'); print('my own line')")
+    cluster.await_log("r1", "my own line")
+    cluster.await_log("r1", "r1>r2 other", "messages")
     terminal = Terminal(state.environment)
 
     def look():
@@ -150,6 +152,7 @@ def test_hivetop_shows_messages_and_output_live_and_in_recordings(state, tmp_pat
         await_(lambda: "r1>r2 other" in (text := terminal.text()) and "r1>r2 append" not in text, "the list is filtered")
         terminal.press("l")
         terminal.await_text("my own line")
+        await_(lambda: all(word in (tmp_path / "recording").read_text() for word in ("LEADER", "FOLLOWER")), "it is recorded")
         terminal.press("C-c")
         terminal.await_prompt()
 

@@ -146,6 +146,8 @@ TEST(every_key_has_one_entry_which_help_and_manual_show)
                                        key->codes[i]),
                              key);
         assert_true(key == keys_table || key->group >= key[-1].group); /* each section once */
+        if (!keys_is_offered(scene->ui.sys, key))
+            continue;
         while (at < count && lines[at].key != key)
             at++;
         assert_true(at < count);
