@@ -35,6 +35,7 @@ ELSEWHERE = {
     r"kubectl ": "test_kubernetes.py",
     r"launcher --hosts ": "test_launcher_hosts.py",
     r"launcher run .*patroni": "test_launcher_etcd.py",
+    r"launcher check (?!.*--only)": "test_check.py",
     r"launcher split-vote": "test_launcher_why.py",
     r"launcher --drone-args='--allow container'|hive run .*--image ": "test_containers.py",
     r"systemd-run ": "test_drone_resources.py",
@@ -73,6 +74,7 @@ REPLACED = {
 
 # What a page assumes before the command that begins like this.
 ASSUMED = {
+    "docs/your-raft.md": {"launcher check ./my-raft --only": f"$ cp {ROOT}/share/examples/replica.py my-raft"},
     "docs/keys.md": {
         "hive put greeting": "$ launcher --detach",
         "hive watch --key": "$ cp $(command -v cat) reload",
