@@ -24,6 +24,7 @@ struct baseline {
 struct wait {
     struct cli cli;
     int64_t queens, drones;
+    bool skips_drained;
     int64_t begun_ms; /* monotonic */
     bool is_slow;     /* see cli_survey_again */
     bool has_leader;  /* at the last check */
@@ -45,16 +46,21 @@ const struct hive_option cli_wait_options[] = {
      .help = "Until N drones have answered a new heartbeat of the leader, too: this takes about a second. "
              "Drained drones count",
      .max = HIVE_DRONES},
+    {.name = "undrained",
+     .type = HIVE_OPTION_FLAG,
+     .offset = offsetof(struct wait, skips_drained),
+     .help = "For --drones, count only those that can get tasks"},
     CLI_OPTIONS,
 };
 
 /* A drone that has died counts as healthy until it has missed several heartbeats. So only answers of the last
  * `age_ms` count. A leader of version 0.3.0 reports no age. */
-static int64_t count_live_drones(const struct hive_health *leader, int64_t age_ms)
+static int64_t count_live_drones(const struct hive_health *leader, int64_t age_ms, bool skips_drained)
 {
     int64_t count = 0;
     for (size_t i = 0; i < leader->drone_count; i++)
         count += leader->drones[i].state == HIVE_DRONE_HEALTHY &&
+                 !(skips_drained && leader->drones[i].is_draining) &&
                  hive_health_age_ms(leader, leader->drones[i].last_seen_ms) <= age_ms;
     return count;
 }
@@ -126,7 +132,7 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
         update_baseline(&wait->baseline, &leader->health);
     wait->has_leader = leader && has_majority(leader, &wait->baseline);
     int64_t ready = leader ? count_ready_queens(&status, leader, &wait->baseline) : 0;
-    int64_t healthy = leader ? count_live_drones(&leader->health, waited_ms) : 0;
+    int64_t healthy = leader ? count_live_drones(&leader->health, waited_ms, wait->skips_drained) : 0;
     cli_survey_explain(&status, why);
     if (!leader)
         hive_error_set(reason, 0, "there is no leader: %s", why);
@@ -137,8 +143,8 @@ static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason
         hive_error_set(reason, 0, "%lld of %lld queens are ready and have caught up with the leader",
                        (long long)ready, (long long)wait->queens);
     else if (healthy < wait->drones)
-        hive_error_set(reason, 0, "%lld of %lld drones have answered the leader since this command began",
-                       (long long)healthy, (long long)wait->drones);
+        hive_error_set(reason, 0, "%lld of %lld %sdrones have answered the leader since this command began",
+                       (long long)healthy, (long long)wait->drones, wait->skips_drained ? "undrained " : "");
     bool is_ready = wait->has_leader && ready >= wait->queens && healthy >= wait->drones;
     survey_finish(&status);
     hive_target_finish(&wait->cli.target);

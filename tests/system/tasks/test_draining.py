@@ -208,3 +208,13 @@ def test_drones_that_are_drained_together_share_the_timeout(cluster):
     timer.join()
     assert late.returncode == 9, late.stderr
     assert ended < freed[0] + timeout_s, "the second one got a timeout of its own"
+
+
+def test_wait_can_leave_out_drained_drones(start_cluster):
+    cluster = start_cluster(queens=1)
+    drone = start_drone(cluster)
+    cluster.await_drones()
+    assert verb(cluster, "wait", "--drones=1", "--undrained").returncode == 0
+    assert verb(cluster, "drain", drone.address).returncode == 0
+    assert verb(cluster, "wait", "--drones=1").returncode == 0
+    assert verb(cluster, "wait", "--drones=1", "--undrained", "--timeout=2s").returncode == 3
