@@ -274,8 +274,8 @@ static int read_check_port(struct draft *draft, const char *field, const cJSON *
 static int read_replicas(struct draft *draft, const char *field, const cJSON *node)
 {
     int64_t replicas;
-    if (hive_parse_int(node->valuestring, 1, HIVE_REPLICAS, &replicas))
-        return REFUSE("must be a number from 1 to %d", HIVE_REPLICAS);
+    if (hive_parse_int(node->valuestring, 0, HIVE_REPLICAS, &replicas))
+        return REFUSE("must be a number from 0 to %d", HIVE_REPLICAS);
     return set(draft->request, field, cJSON_CreateNumber((double)replicas));
 }
 

@@ -160,6 +160,13 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
         step->action = REPLACE;
     else if (step->differences->child)
         step->action = is_once ? REPLACE : UPDATE;
+    /* A service is created with its first instance. */
+    step->is_ready = entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
+    if (step->is_ready && (step->action == CREATE || step->action == REPLACE)) {
+        step->action = step->task ? STOP : KEEP;
+        cJSON_Delete(step->differences);
+        step->differences = NULL;
+    }
     return result;
 }
 
@@ -350,7 +357,7 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     if (!result && apply->must_prune)
         result = free_ports(apply, entry);
     if (!result && step->action != KEEP && !apply->is_dry)
-        result = change(apply, entry, step);
+        result = step->action == STOP ? stop(apply, step) : change(apply, entry, step);
     if (result)
         cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
     else

@@ -71,6 +71,18 @@ def test_only_differences_are_applied_and_secrets_are_not_shown(queens, file, tm
     assert task(queens, "web")["exec"]["env"] == {"HIVE_APPLICATION": "shop", "KEY": "other"}
 
 
+def test_a_service_can_have_no_replicas(queens, file):
+    def apply(replicas, *options):
+        write(file, services={"web": {**SLEEP, "replicas": replicas}})
+        return output(queens, "apply", file, *options)
+    assert apply(0, "--wait") == "web: unchanged\nshop is ready\n"
+    assert apply(2) == "web: created\n"
+    assert apply(0, "--wait") == "web: updated\n  ~ replicas: 2 -> 0\nshop is ready\n"
+    assert task(queens, "web")["replicas"] == 0
+    assert apply(0) == "web: unchanged\n"
+    assert apply(1) == "web: updated\n  ~ replicas: 0 -> 1\n"
+
+
 def test_keys_mean_what_the_options_mean(queens, file):
     write(file, services={"a": {
         "image": "box", "command": "serve 'a b' $PORT_z", "volumes": ["/a:/b"], "network_mode": "host", "user": 7,
