@@ -66,7 +66,7 @@ const struct api_document api_documents[] = {
     {"Allowed",
      .fields =
          "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text, "
-         "protocol? int, store? text, published? text"},
+         "protocol? int, store? text, published? text, unopened? text"},
     {"RunningTask", .fields = "id text, state TaskState"},
 
     {"Fault", .fields = "to text, cut flag, delay_ms int, jitter_ms int, loss_percent number"},
@@ -351,6 +351,7 @@ const struct api_meaning api_meanings[] = {
     {"pid", "Of the process"},
     {"programs", "What each running program uses, with all its processes"},
     {"published", "The digest of its table of published ports"},
+    {"unopened", "The published addresses at which it cannot listen, with spaces between them"},
     {"listeners", "The published ports"},
     {"backups", "HOST:PORT of programs whose drone is lost"},
     {"ports", "The number of each port that the program has asked for"},

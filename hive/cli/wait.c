@@ -219,8 +219,12 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             result = HIVE_EXIT_FAILED;
             is_over = true;
         }
-        if (is_over && result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED)
+        if (is_over && result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED) {
             warn_of_ports(cli, json);
+            if (strcmp(task.obstacle, "port") == 0)
+                result = cli_fail(HIVE_EXIT_INCOMPLETE, "%s: %s: free it, or publish another one",
+                                  *task.name ? task.name : id, task.progress);
+        }
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED)
             cli_print_json(json);
         else

@@ -123,6 +123,7 @@ static const struct hive_json_field allowed_feature_fields[] = {
     {"protocol", HIVE_JSON_INT,  HIVE_JSON_AT(struct drone_features, protocol)},
     {"store",    HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, store)},
     {"published", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, published)},
+    {"unopened", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, unopened)},
     {0},
 };
 

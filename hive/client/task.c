@@ -82,7 +82,7 @@ const struct hive_task_field hive_task_fields[] = {
     {"phase",           IF(has_progress, STRING, phase),
                         .meaning = "steady, starting, stopping, updating, rolling-back, draining, spreading"},
     {"obstacle",        IF(has_progress, STRING, obstacle), .is_nullable = true,
-                        .meaning = "What halts the service: room, drone, data or failing; or null"},
+                        .meaning = "What halts the service: room, drone, data, failing or port; or null"},
     {"progress",        IF(has_progress, STRING, progress),
                         .meaning = "The same for people. Only the leader reports these three"},
 

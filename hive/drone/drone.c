@@ -259,8 +259,8 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
     const char *store = drone->exec ? exec_data(drone->exec)->id : drone->hollow_store;
     if (drone->exec || drone->hollow)
         hive_buffer_format(json, ",\"protocol\":%d", DRONE_PROTOCOL);
-    if (drone->published && *published_digest(drone->published))
-        hive_buffer_format(json, ",\"published\":\"%s\"", published_digest(drone->published));
+    if (drone->published)
+        published_append(drone->published, json);
     if (*store)
         hive_buffer_format(json, ",\"store\":\"%.*s\"", DRONE_STORE_BYTES - 1, store);
     hive_buffer_append_text(json, "},\"warnings\":");

@@ -49,8 +49,9 @@ struct published {
     struct hive_mailbox *mailbox; /* NULL: there is no thread */
     struct hive_mail stop;
     pthread_t thread;
-    pthread_mutex_t lock; /* for `problem` */
+    pthread_mutex_t lock; /* for `problem` and `unopened` */
     struct hive_error problem;
+    struct hive_buffer unopened;
 
     /* ---- of the relays' thread ---- */
 
@@ -99,6 +100,12 @@ static void set_problem(struct published *published, const struct hive_error *pr
         hive_log_warning("a published port is not served", LOG_S("reason", problem->message));
     pthread_mutex_lock(&published->lock);
     published->problem = *problem;
+    struct hive_buffer *unopened = &published->unopened;
+    unopened->size = 0;
+    for (const struct port *port = published->ports; port; port = port->next)
+        if (port->is_listed && port->failed_steps > QUIET_STEPS &&
+            unopened->size + 1 + strlen(port->listen) < DRONE_UNOPENED_BYTES)
+            hive_buffer_format(unopened, "%s%s", unopened->size ? " " : "", port->listen);
     pthread_mutex_unlock(&published->lock);
 }
 
@@ -356,13 +363,21 @@ void published_destroy(struct published *published)
         close_loop(published);
     }
     pthread_mutex_destroy(&published->lock);
+    hive_buffer_finish(&published->unopened);
     free(published->directory);
     free(published);
 }
 
-const char *published_digest(const struct published *published)
+void published_append(struct published *published, struct hive_buffer *json)
 {
-    return published->version.digest;
+    if (*published->version.digest)
+        hive_buffer_format(json, ",\"published\":\"%s\"", published->version.digest);
+    pthread_mutex_lock(&published->lock);
+    if (published->unopened.size) {
+        hive_buffer_append_text(json, ",\"unopened\":");
+        hive_json_append_string(json, published->unopened.data, published->unopened.size);
+    }
+    pthread_mutex_unlock(&published->lock);
 }
 
 void published_problem(struct published *published, struct hive_error *problem)

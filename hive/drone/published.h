@@ -7,6 +7,7 @@
 
 #include <cjson/cJSON.h>
 
+#include "hive/buffer.h"
 #include "hive/error.h"
 
 struct published;
@@ -24,8 +25,8 @@ void published_destroy(struct published *published);
 int published_set(struct published *published, const cJSON *table, published_reply *reply, void *context,
                   struct hive_error *error);
 
-/* Of the last table; empty if it has no ports. */
-const char *published_digest(const struct published *published);
+/* Appends "published" and "unopened" of struct drone_features unless they are empty, each after a comma. */
+void published_append(struct published *published, struct hive_buffer *json);
 /* Why a port is not served; empty if all are. */
 void published_problem(struct published *published, struct hive_error *problem);
 

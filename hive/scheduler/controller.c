@@ -583,6 +583,7 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
             hive_usage_of_health(&response->body, &drone->usage);
         delete_data(controller, drone);
         publisher_seen(controller->publisher, drone, features.published);
+        memcpy(drone->table.unopened, features.unopened, sizeof features.unopened);
         run_by(controller, publisher_due_ms(controller->publisher));
         if (was_suspect)
             scheduler_wake(&controller->scheduler, drone);

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "internal/drone_features.h"
 #include "internal/usage.h"
 #include "state/services.h"
 
@@ -43,6 +44,8 @@ struct drone_table {
     char *draining;
     /* It may have ports open; its last request was answered. */
     bool has_ports, is_reachable;
+    /* Of its last heartbeat; see struct drone_features. */
+    char unopened[DRONE_UNOPENED_BYTES];
 };
 
 struct scheduler_item;

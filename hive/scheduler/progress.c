@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "scheduler/publisher.h"
 #include "scheduler/services.h"
 
 #define ID "task-%" PRIu64
@@ -79,6 +80,33 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
                                           : states[plan->instance->health]);
 }
 
+static bool has_word(const char *words, const char *word)
+{
+    size_t bytes = strlen(word);
+    for (const char *at = words; (at = strstr(at, word)); at++)
+        if ((at == words || at[-1] == ' ') && (!at[bytes] || at[bytes] == ' '))
+            return true;
+    return false;
+}
+
+/* True if a drone cannot open a published port of the service; appends which. */
+static bool describe_unopened(const struct drone_health *health, const struct fsm_task *service,
+                              struct hive_buffer *text)
+{
+    cJSON *publish = publisher_read_ports(service->spec);
+    bool is_found = false;
+    for (const cJSON *port = publish ? publish->child : NULL; port; port = port->next)
+        for (size_t i = 0; i < health->count && !is_found; i++) {
+            const struct live_drone *drone = health->drones[i];
+            is_found = !drone->is_suspect && has_word(drone->table.unopened, port->valuestring);
+            if (is_found)
+                hive_buffer_format(text, "; %s cannot open the published port %s", drone->name,
+                                   port->valuestring);
+        }
+    cJSON_Delete(publish);
+    return is_found;
+}
+
 static const char *phase_of(const struct fsm_task *service, const struct service_view *view,
                             const struct plan *plan, uint32_t up)
 {
@@ -113,6 +141,8 @@ void progress_of_service(struct scheduler *scheduler, const struct fsm_task *ser
         hive_buffer_format(&text, ", %" PRIu32 " running",
                            fsm_ready_instances(scheduler->fsm, service->number));
     describe_wait(scheduler, service, &plan, &text);
+    if (!plan.obstacle && up && !service->outdated && describe_unopened(scheduler->health, service, &text))
+        progress->obstacle = "port";
     snprintf(progress->text, sizeof progress->text, "%s", text.data);
     hive_buffer_finish(&text);
     services_finish(&view);

@@ -11,7 +11,7 @@ struct service_progress {
     /* "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the first of
      * these that applies. */
     const char *phase;
-    /* "room", "drone", "data", "failing", or NULL. */
+    /* "room", "drone", "data", "failing", "port", or NULL. */
     const char *obstacle;
     char text[HIVE_ERROR_BYTES];
 };

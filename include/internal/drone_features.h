@@ -9,6 +9,7 @@
 
 #define DRONE_STORE_BYTES     17 /* 16 hexadecimal digits */
 #define DRONE_PUBLISHED_BYTES 17
+#define DRONE_UNOPENED_BYTES  256
 
 struct drone_features {
     int protocol;
@@ -16,6 +17,8 @@ struct drone_features {
     char store[DRONE_STORE_BYTES];
     /* The digest of its table of published ports; empty: it has none. */
     char published[DRONE_PUBLISHED_BYTES];
+    /* The addresses in that table at which it cannot listen, as many as fit, with spaces between them. */
+    char unopened[DRONE_UNOPENED_BYTES];
 };
 
 /* hive_health_parse, which also fills `features`. */

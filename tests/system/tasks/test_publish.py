@@ -150,9 +150,13 @@ def test_a_port_in_use_is_reported_and_taken_once_it_is_free(start_cluster):
         echo = Echo(start_cluster, port=port)
         warning = f"cannot publish echo at 127.0.0.1:{port}: Address already in use".encode()
         await_(lambda: warning in verb(echo.cluster, "drones").stdout, "the drone warns")
-        assert warning in verb(echo.cluster, "scale", "--wait", "echo", "1").stderr
+        result = verb(echo.cluster, "scale", "--wait", "echo", "1")
+        assert result.returncode == 8 and warning in result.stderr
+        other = verb(echo.cluster, "run", "-w", "--replicas=1", f"--publish=a={free_port()}", "--", "sleep", "600")
+        assert other.returncode == 0
     await_(lambda: echo.reached() == echo.ports(), "the port is served")
     await_(lambda: warning not in verb(echo.cluster, "drones").stdout, "the warning ends")
+    await_(lambda: verb(echo.cluster, "scale", "--wait", "echo", "1").returncode == 0, "the wait succeeds")
 
 
 def test_a_second_task_cannot_publish_the_port_but_a_request_can_be_repeated(shared):
