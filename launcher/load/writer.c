@@ -17,7 +17,7 @@
 #define WRITES   256    /* under way */
 #define LATE_US  100000 /* writes that are later than this are left out */
 /* Of a system that keeps old values, between this many changes and twice as many are kept. */
-#define KEPT_CHANGES 10000
+#define KEPT_CHANGES 500000
 
 static_assert(WRITES > 2 * WINDOW + TIMEOUT_MS * 1000 / PROBE_US, "lost writes must leave room for new ones");
 

@@ -62,12 +62,12 @@ static struct load_figures run(struct writer *writer, int64_t rate, int64_t ms)
     return writer_measure(writer);
 }
 
-static void fail_over(int64_t rate, int64_t election_ms)
+static void fail_over(int64_t rate, int64_t election_ms, uint64_t index)
 {
     const struct hive_system sys = {.operate = operate, .compact = compact};
     struct hive_cluster_file_node nodes[] = {{.address = "a"}, {.address = "b"}, {.address = "c"}};
     const struct hive_cluster_file file = {.nodes = nodes, .node_count = 3};
-    world = (struct world){.now_ms = 1, .term = 1};
+    world = (struct world){.now_ms = 1, .term = 1, .index = index};
     struct writer *writer = writer_create(&(struct writer_config){&sys, NULL, &file, "", now_us});
     struct load_figures figures = run(writer, rate, 1000);
     assert_int_equal(figures.writes_per_s, rate);
@@ -81,7 +81,7 @@ static void fail_over(int64_t rate, int64_t election_ms)
     figures = run(writer, rate, 40000);
     assert_int_equal(figures.failovers, 1);
     assert_in_range(figures.gap_ms, election_ms, election_ms + 100);
-    assert_int_equal(figures.acknowledged, world.index);
+    assert_int_equal(figures.acknowledged, world.index - index);
     assert_true(figures.acknowledged > 40 * rate && figures.unknown > 0);
     writer_destroy(writer);
 }
@@ -89,16 +89,18 @@ static void fail_over(int64_t rate, int64_t election_ms)
 static void writes_resume_with_the_new_leader(void **state)
 {
     (void)state;
-    fail_over(LOAD_LIGHT, 300);
-    fail_over(LOAD_HEAVY, 300);
-    fail_over(LOAD_HEAVY, 9000);
+    fail_over(LOAD_LIGHT, 300, 0);
+    fail_over(LOAD_HEAVY, 300, 0);
+    fail_over(LOAD_HEAVY, 9000, 0);
 }
 
 static void old_values_are_discarded(void **state)
 {
     (void)state;
-    fail_over(LOAD_HEAVY, 300);
-    assert_in_range(world.index - world.compacted, 10000, 20000);
+    fail_over(LOAD_HEAVY, 300, 0);
+    assert_int_equal(world.compacted, 0);
+    fail_over(LOAD_HEAVY, 300, 999000);
+    assert_int_equal(world.compacted, 500000);
 }
 
 int main(void)
