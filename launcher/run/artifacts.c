@@ -132,6 +132,8 @@ static void print_place(const char *directory, int64_t seed)
     char *recording = hive_format("%s/" RECORDING_NAME, directory);
     words_append_quoted(&quoted, recording);
     fprintf(stderr, "launcher: the logs are kept in %s\n", directory);
+    if (seed >= 0)
+        fprintf(stderr, "launcher: chaos.log there lists the faults, with their times in UTC\n");
     if (access(recording, F_OK) == 0)
         fprintf(stderr, "launcher: to watch the run: hivetop --replay %s\n", quoted.data);
     if (seed >= 0)

@@ -83,6 +83,7 @@ def test_chaos_is_repeated_by_its_seed_and_writes_no_keys(state):
         seed = (kept(result) / "seed").read_text().strip()
         assert f"--seed {seed}\n" in result.stderr and re.search("[1-9].* injected", result.stderr)
         assert result.stdout == ""
+        assert "chaos.log" in result.stderr
         return seed, re.search("delay.*", (kept(result) / "chaos.log").read_text())[0]
 
     seed, fault = first_fault()
