@@ -360,12 +360,25 @@ static bool forget_removed(struct model *model, const struct node *leader)
     return has_forgotten;
 }
 
+/* Until a member of the launcher has run, the others know only its address for peers. */
+static bool is_peer_address(const struct model *model, const char *address)
+{
+    for (size_t i = 0; i < model->queen_count; i++) {
+        char own[32];
+        snprintf(own, sizeof own, "127.0.0.1:%d", model->nodes[i]->peer_port);
+        if (strcmp(own, address) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Adds the nodes that this one names. */
 static void add_named_nodes(struct model *model, const struct hive_health *health)
 {
     size_t added = 0;
     for (size_t i = 0; i < health->peer_count; i++)
-        added += add(model, HIVE_ROLE_QUEEN, health->peers[i].address);
+        if (!is_peer_address(model, health->peers[i].address))
+            added += add(model, HIVE_ROLE_QUEEN, health->peers[i].address);
     for (size_t i = 0; i < health->drone_count; i++)
         added += add(model, HIVE_ROLE_DRONE, health->drones[i].address);
     added += add(model, HIVE_ROLE_QUEEN, health->queen);
@@ -394,7 +407,7 @@ static void take_named_nodes(struct model *model, const struct node *node, bool 
         drop_former_nodes(model, node, !is_new_leader || health->drone_count);
         arrange(model);
     }
-    if ((leads && model_system(model)->is_native) || !model->cluster[0])
+    if (leads || !model->cluster[0])
         add_named_nodes(model, health);
 }
 
@@ -689,6 +702,7 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
     node->role = entry->role;
     node->is_supervised = true;
     node->is_remote = entry->host != NULL;
+    node->peer_port = entry->peer_port;
     node->state = entry->state;
     node->process = entry->process;
     node->exit_status = entry->exit_status;

@@ -49,6 +49,7 @@ struct node {
     bool is_supervised;
     /* It runs on another host, so `process` only stands for it. */
     bool is_remote;
+    int peer_port; /* or 0 */
     enum hive_node_state state;
     struct hive_process process;
     int exit_status;

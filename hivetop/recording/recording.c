@@ -96,6 +96,7 @@ static const struct hive_json_field listed_fields[] = {
     {"role",        HIVE_JSON_CHOICE, LISTED(role), .is_required = true, .names = hive_role_names},
     {"state",       HIVE_JSON_CHOICE, LISTED(state), .is_required = true, .names = hive_node_state_names},
     {"address",     HIVE_JSON_TEXT,   LISTED(address), .is_required = true},
+    {"peer_port",   HIVE_JSON_INT,    LISTED(peer_port)},
     {"pid",         HIVE_JSON_INT,    LISTED(process.pid)},
     {"started_at",  HIVE_JSON_NUMBER, LISTED(process.started_at)},
     {"exit_status", HIVE_JSON_INT,    LISTED(exit_status)},
@@ -698,6 +699,7 @@ static void write_nodes(struct recording_writer *writer, const struct model *mod
             continue;
         struct hive_cluster_file_node *listed = &file.nodes[file.node_count++];
         listed->role = node->role;
+        listed->peer_port = node->peer_port;
         listed->state = node->state;
         listed->process = node->process;
         listed->exit_status = node->exit_status;
