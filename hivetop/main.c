@@ -319,6 +319,7 @@ int main(int argc, char **argv)
     command.description = manual.data;
 
     int result = hive_options_parse(&command, argc, argv, &app_options, &arguments, &error);
+    access_hide_password(&app_options.access);
     for (size_t i = 0; result == 0 && i < arguments.count; i++)
         hive_strings_append(&app_options.connect, arguments.items[i], strlen(arguments.items[i]));
     if (result == 0 && app_options.interval)
@@ -334,6 +335,7 @@ int main(int argc, char **argv)
     }
 
     hive_strings_finish(&app_options.connect);
+    access_options_finish(&app_options.access);
     hive_strings_finish(&arguments);
     hive_buffer_finish(&manual);
     return status;

@@ -445,8 +445,11 @@ static void set_foreign_options(struct exchange *exchange, const char *url,
     assert(!exchange->signing);
     exchange->is_safe = foreign->is_safe;
     if (strncmp(url, "https:", 6) == 0) {
+        const char *authorities = getenv("SSL_CERT_FILE"); /* libcurl does not read it */
         if (foreign->files.ca)
             set_certificates(exchange, &foreign->files, true);
+        else if (authorities && *authorities)
+            curl_easy_setopt(easy, CURLOPT_CAINFO, authorities);
         curl_easy_setopt(easy, CURLOPT_SSLCERT, foreign->files.certificate);
         curl_easy_setopt(easy, CURLOPT_SSLKEY, foreign->files.key);
         curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, exchange->tls_failure);

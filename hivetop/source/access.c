@@ -47,6 +47,8 @@ static int read_urls(struct access *access, const struct hive_strings *urls, str
             return hive_error_prefix(error, -EINVAL, "--connect");
         hive_address_format(&address, text);
         access_trust(access, text);
+        given->names_localhost |=
+            hive_address_text_is_loopback(text) && strcasestr(urls->items[i], "localhost");
         given->uses_tls |=
             strcasestr(urls->items[i], "https://") || (has_setting && !strcasestr(urls->items[i], "http://"));
     }
@@ -100,6 +102,28 @@ int access_read(struct access *access, const struct access_options *options, con
     if (!result && access->is_foreign)
         result = check_files(&given->files, error);
     return result ? result : read_user(access, options, error);
+}
+
+/* `from` points into `*option`, or is NULL. */
+static char *hide(const char **option, const char *from)
+{
+    char *copy = hive_strdup(*option);
+    if (from)
+        memset((char *)from, 0, strlen(from));
+    *option = copy;
+    return copy;
+}
+
+void access_hide_password(struct access_options *options)
+{
+    options->copies[0] = hide(&options->user, options->user ? strchr(options->user, ':') : NULL);
+    options->copies[1] = hide(&options->password, options->password);
+}
+
+void access_options_finish(struct access_options *options)
+{
+    free(options->copies[0]);
+    free(options->copies[1]);
 }
 
 void access_finish(struct access *access)

@@ -10,7 +10,12 @@
 struct access_options {
     const char *cacert, *cert, *key, *user, *password;
     bool skips_verification;
+    char *copies[2]; /* owned */
 };
+
+/* Moves the password out of the command line, which all users of the machine can read. */
+void access_hide_password(struct access_options *options);
+void access_options_finish(struct access_options *options);
 
 struct access {
     struct hive_credentials given;

@@ -73,6 +73,10 @@ static void take_failure(struct poller *poller, struct node *node, int error_num
                  access->uses_tls ? "check --cert and --key" : "if it requires TLS, add --cacert");
         failure = text;
         error_number = -EIO;
+    } else if (error_number == -EIO && !node->has_health && poller->source->access.is_foreign &&
+               access->uses_tls && !access->files.ca && !access->is_unverified) {
+        snprintf(text, sizeof text, "%.80s; see --cacert, or HIVE_TLS_CA for Hive", failure);
+        failure = text;
     }
     model_take_failure(poller->model, node, error_number, failure);
     /* Check at once whether the process is stopped, so that it is not shown as silent first. */

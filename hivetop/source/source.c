@@ -190,11 +190,13 @@ static int open_addresses(struct source *source, const struct hive_strings *conn
     if (result || access->is_foreign)
         return result;
     result = open_hive(source, connect, cluster, model, error);
-    /* "https://" without an authority of Hive, but with the variables of another system. */
-    access->is_foreign =
-        result && !cluster && access->given.uses_tls &&
-        (access->given.files.ca || access->given.files.certificate || access->given.is_unverified);
-    return access->is_foreign ? 0 : result;
+    const char *own_authority = getenv("HIVE_TLS_CA");
+    if (!result || cluster || !access->given.uses_tls || (own_authority && *own_authority))
+        return result;
+    /* TLS without an authority of Hive can only be for another system. */
+    access_finish(access);
+    access->is_foreign = true;
+    return access_read(access, options, connect, error);
 }
 
 int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,

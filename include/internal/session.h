@@ -10,6 +10,8 @@
 /* How to get into a cluster that does not take Hive's token. Owns nothing. */
 struct hive_credentials {
     bool uses_tls, is_unverified;
+    /* The user has written "localhost", so certificates at 127.0.0.1 must have that name. */
+    bool names_localhost;
     struct hive_tls_files files;
     /* Both, or both NULL. */
     const char *user, *password;

@@ -23,8 +23,9 @@ class Authority:
     def options(self, name="node", hosts=("127.0.0.1",), unit=None, days=10, environment=None, key=KEY, extension=""):
         """The options of a node with a new certificate for these IP addresses. `environment`: see wrong_clock.py."""
         base = os.path.join(self.directory, f"{self.name}-{name}")
+        names = [("DNS:" if host == "localhost" else "IP:") + host for host in hosts]
         with open(base + ".ext", "w", encoding="ascii") as extensions:
-            extensions.write("subjectAltName=" + ",".join("IP:" + host for host in hosts) + "\nauthorityKeyIdentifier=keyid\n")
+            extensions.write("subjectAltName=" + ",".join(names) + "\nauthorityKeyIdentifier=keyid\n")
             extensions.write(extension)
         subject = f"/CN={name}" + (f"/OU={unit}" if unit else "")
         _openssl("req", *key, "-keyout", base + "-key.pem", "-out", base + ".csr", "-subj", subject)

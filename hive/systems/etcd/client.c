@@ -99,8 +99,12 @@ static void start(struct etcd_job *job, struct hive_http_request request, struct
                   hive_http_done *done)
 {
     const struct hive_credentials *access = &job->session->access;
-    char *url =
-        hive_format("http%s://%s%s", access->uses_tls ? "s" : "", job->endpoint->address, request.url);
+    const char *address = job->endpoint->address;
+    /* The name also leads to ::1, where another user can listen, so it is used only if it is verified. */
+    bool is_named = access->names_localhost && access->uses_tls && !access->is_unverified &&
+                    strstr(address, "127.0.0.1:") == address;
+    char *url = is_named ? hive_format("https://localhost%s%s", strchr(address, ':'), request.url)
+                         : hive_format("http%s://%s%s", access->uses_tls ? "s" : "", address, request.url);
     request.url = url;
     request.timeout_ms = job->timeout_ms;
     request.is_unverified = access->is_unverified;

@@ -13,9 +13,9 @@ import subprocess
 import pytest
 
 from certificates import Authority
-from cluster import PATIENCE_S, await_, free_port
+from cluster import PATIENCE_S, await_, free_port, free_ports
 from strangers import Stranger, serve
-from terminal import run_hivetop
+from terminal import HIVETOP, run_hivetop
 
 WORDS_OF_HIVE = re.compile("queen|drone|task", re.IGNORECASE)
 
@@ -23,7 +23,7 @@ WORDS_OF_HIVE = re.compile("queen|drone|task", re.IGNORECASE)
 class Etcd:
     """Members m1, m2, … Their processes end with the test."""
 
-    def __init__(self, directory, count=1, options=(), scheme="http", access=()):
+    def __init__(self, directory, count=1, options=(), scheme="http", access=(), host="127.0.0.1"):
         if not (shutil.which("etcd") and shutil.which("etcdctl")):
             pytest.skip("needs etcd and etcdctl")
         self.directory, self.options, self.scheme, self.access = directory, options, scheme, list(access)
@@ -32,7 +32,7 @@ class Etcd:
             self.plan(f"m{i + 1}")
         for name in self.addresses:
             self.start(name)
-        self.address = self.addresses["m1"]
+        self.address = self.addresses["m1"].replace("127.0.0.1", host)
         self.control("put", "greeting", "hello")
 
     def plan(self, name):
@@ -183,6 +183,43 @@ def test_client_certificates(tmp_path):
     await_(lambda: "--cert" in refusal("--cacert", ca), "the missing certificate is named")
     await_(lambda: "--cacert" in refusal(), "TLS is suggested")
     assert "given together" in refusal("--cert", cert)
+
+
+def test_the_authorities_of_the_machine_verify_the_name_that_was_given(tmp_path):
+    cert, key, ca = Authority(tmp_path).options(hosts=["localhost"])[1::2]
+    options = ["--cert-file", cert, "--key-file", key]
+    etcd = Etcd(tmp_path, options=options, scheme="https", access=["--cacert", ca], host="localhost")
+    assert watch(f"https://{etcd.address}", SSL_CERT_FILE=ca)["leader_name"] == "m1"
+    assert watch(etcd.address, ETCDCTL_CACERT=ca)["leader_name"] == "m1"
+
+    def refusal(*arguments):
+        return run_hivetop("--once", "--timeout=0.5", *arguments).stderr.decode()
+
+    await_(lambda: "--cacert, or HIVE_TLS_CA" in refusal(f"https://{etcd.address}"), "the authority is unknown")
+    await_(lambda: "another address" in refusal(etcd.addresses["m1"], "--cacert", ca), "the number is not the name")
+
+
+@pytest.mark.parametrize("options", [["--user=root:sesame"], ["--user", "root", "--password", "sesame"]])
+def test_the_password_leaves_the_command_line(options):
+    with serve(Stranger) as address:
+        with subprocess.Popen([HIVETOP, "--json", "-n", "999", "--timeout=0", address, *options], stdout=subprocess.PIPE) as top:
+            top.stdout.readline()
+            with open(f"/proc/{top.pid}/cmdline", encoding="utf-8") as file:
+                command = file.read()
+            top.kill()
+    assert "root" in command and "sesame" not in command
+
+
+@pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="needs etcd and etcdctl")
+def test_a_member_that_the_launcher_has_not_added_is_shown(state):
+    state.order("--system", "etcd", "--detach", "--queens", "1", "--port-queens", str(free_ports(3)))
+    own, other = state.node("e1")["address"], f"127.0.0.1:{free_port()}"
+
+    def is_shown():
+        state.run("--endpoints", own, "member", "add", "x", "--learner", f"--peer-urls=http://{other}", program="etcdctl")
+        return {member["address"] for member in json.loads(state.run("--json", program=HIVETOP).stdout)["queens"]} == {own, other}
+
+    await_(is_shown, "it has a row")
 
 
 def test_an_alarm_is_the_headline(tmp_path, open_terminal):
