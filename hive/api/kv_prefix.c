@@ -33,6 +33,20 @@ static void on_deleted(const struct queen_answer *answer, void *context)
     hive_request_reply_json(request, 200, &json);
 }
 
+static bool has_other_parameter(const struct hive_request *request)
+{
+    static const char *const known[] = {"prefix", "all", "after", "forward", ""};
+    for (const char *at = strchr(hive_request_target(request), '?'); at; at = strchr(at, '&')) {
+        size_t bytes = strcspn(++at, "=&");
+        bool is_known = false;
+        for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+            is_known |= strlen(known[i]) == bytes && strncmp(known[i], at, bytes) == 0;
+        if (!is_known)
+            return true;
+    }
+    return false;
+}
+
 /* NULL if the request is valid. What would restrict another request is refused: ignoring it would delete more
  * than was meant. */
 static const char *find_mistake(struct hive_request *request, const char *prefix, bool all,
@@ -42,9 +56,9 @@ static const char *find_mistake(struct hive_request *request, const char *prefix
         return "give either a prefix that is not empty, or all=1 to delete all keys";
     if ((prefix && strlen(prefix) > HIVE_KEY_BYTES) || after_bytes > HIVE_KEY_BYTES)
         return "prefix and after cannot be longer than a key";
-    if (hive_request_query(request, "limit") || hive_request_header(request, "If-Match") ||
+    if (has_other_parameter(request) || hive_request_header(request, "If-Match") ||
         hive_request_header(request, "If-None-Match"))
-        return "deleting by prefix takes no limit and no condition: use POST /txn";
+        return "deleting by prefix takes only prefix, all and after; for conditions, use POST /txn";
     return NULL;
 }
 
