@@ -336,9 +336,9 @@ def tasks(api, cluster, queen):
     listener = {"address": f"127.0.0.1:{free_port()}", "name": "web", "targets": [drone.address], "backups": [drone.address]}
     table = {"cluster": health["cluster"], "term": term, "index": 1, "digest": "ab", "listeners": [listener], "detail": ""}
     api.call(drone, "POST", "/publish", table)
-    published = {"argv": ["sleep", "600"], "cpus": 1000000, "ports": ["http"], "publish": {"http": free_port()}}
+    published = {"argv": ["sleep", "600"], "cpus": 1000000, "ports": ["http"], "publish": {"http": drone.address}}
     api.call(queen, "POST", "/submit_task", {"exec": published})
-    await_(lambda: api.call(drone, "GET", "/healthz").json()["allow"].get("published"), "it has the table")
+    await_(lambda: api.call(drone, "GET", "/healthz").json()["allow"].get("unopened"), "it finds the port in use")
     leaders = {**order, **terms, "id": "task-4712", "cluster": health["cluster"], "term": term}
     api.call(drone, "POST", "/do_task", {**leaders, "exec": {"argv": ["sleep", "600"], "check": "false"}})
     api.call(drone, "GET", "/healthz")
