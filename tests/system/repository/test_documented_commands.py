@@ -74,7 +74,7 @@ REPLACED = {
 
 # What a page assumes before the command that begins like this.
 ASSUMED = {
-    "docs/your-raft.md": {"launcher check ./my-raft --only": f"$ cp {ROOT}/share/examples/replica.py my-raft"},
+    "docs/your-raft.md": {"launcher check ./my-raft --only": f"$ ln -s {ROOT}/tests/lib/raft_replica.py my-raft"},
     "docs/keys.md": {
         "hive put greeting": "$ launcher --detach",
         "hive watch --key": "$ cp $(command -v cat) reload",
