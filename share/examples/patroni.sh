@@ -83,13 +83,13 @@ await is_standby 1
 started=$(sql 0 'select pg_postmaster_start_time()')
 echo "pg0 is the primary, and pg1 its standby"
 
-launcher kill --quiet leader
+await launcher kill --quiet leader # there is none during an election
 await has_renewed $(($(renewals) + 3))
 is_primary 0
 [ "$(sql 0 'select pg_postmaster_start_time()')" = "$started" ] # a demotion restarts it
 echo "etcd's leader was killed: pg0 is still the primary"
 
-launcher kill --quiet leader
+await launcher kill --quiet leader
 await is_standby 0
 await is_standby 1
 echo "etcd has lost its majority: pg0 is demoted"
