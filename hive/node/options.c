@@ -691,10 +691,11 @@ const struct hive_option cli_node_options[] = {
      .help = "Take a snapshot and discard the log before it after this many entries (0, which is never)",
      .max = INT64_C(1) << 50},
     {OPTION("snapshot-bytes", INT, snapshot_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
-     .help = "The same, after this many bytes of commands (67108864, which is 64 MiB; 0: never)",
+     .help = "The same, after this many bytes of commands (67108864, which is 64 MiB; 0: never), or "
+             "from 4 MiB on once writes have paused",
      .max = INT64_C(1) << 50},
     {OPTION("snapshot-interval", MS, snapshot_interval_ms, "TIME"), .group = QUEENS,
-     .help = "The same, after this time (10m). In any case, the log must have reached a quarter of the last "
+     .help = "The same, after this time (10m). Under load, the log must have reached a quarter of the last "
              "snapshot's size, so that a few changes do not rewrite a large state; unless half of the data "
              "was deleted",
      .min = 1000, .max = 366 * (int64_t)DAY_MS},

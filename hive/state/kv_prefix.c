@@ -1,5 +1,5 @@
-/* Deletes the keys with a prefix, one page with each command, so that none delays a heartbeat. All queens must
- * end a page at the same key: a change of these limits needs a new format. */
+/* Deletes the keys with a prefix, one page with each command, so that none delays a heartbeat. All queens
+ * must end a page at the same key: a change of these limits needs a new format. */
 #include <assert.h>
 
 #include "internal/lock_keys.h"

@@ -3,6 +3,8 @@
 #ifndef INTERNAL_BLOCKS_H
 #define INTERNAL_BLOCKS_H
 
+#include <stdlib.h>
+
 #include "hive/memory.h"
 
 #define BLOCKS_BYTES ((size_t)128 * 1024)

@@ -105,7 +105,7 @@ TEST(large_values_make_a_page_short)
 {
     static const char value[HIVE_VALUE_BYTES];
     begin();
-    for (char key = 'a'; key < 'g'; key++)
-        apply((struct fsm_command){.type = FSM_KV_PUT, .key = {&key, 1}, .value = {value, sizeof value}});
+    for (const char *key = "abcdef"; *key; key++)
+        apply((struct fsm_command){.type = FSM_KV_PUT, .key = {key, 1}, .value = {value, sizeof value}});
     assert_int_equal(apply((struct fsm_command){.type = FSM_KV_DELETE_PREFIX}).attempt, 4);
 }
