@@ -191,9 +191,10 @@ def test_the_authorities_of_the_machine_verify_the_name_that_was_given(tmp_path)
     etcd = Etcd(tmp_path, options=options, scheme="https", access=["--cacert", ca], host="localhost")
     assert watch(f"https://{etcd.address}", SSL_CERT_FILE=ca)["leader_name"] == "m1"
     assert watch(etcd.address, ETCDCTL_CACERT=ca)["leader_name"] == "m1"
+    environment = os.environ | {"SSL_CERT_FILE": Authority(tmp_path, "other").path}
 
     def refusal(*arguments):
-        return run_hivetop("--once", "--timeout=0.5", *arguments).stderr.decode()
+        return run_hivetop("--once", "--timeout=0.5", *arguments, environment=environment).stderr.decode()
 
     await_(lambda: "--cacert, or HIVE_TLS_CA" in refusal(f"https://{etcd.address}"), "the authority is unknown")
     await_(lambda: "another address" in refusal(etcd.addresses["m1"], "--cacert", ca), "the number is not the name")
