@@ -93,7 +93,8 @@ static struct hive_process ended_process(void)
 static void the_format_of_the_file_is_stable(void **state)
 {
     static const char expected[] =
-        "{\"version\":1,\"name\":\"alpha\",\"keep\":true,\"created_at_ms\":1790000000000,\"founded\":true,"
+        "{\"version\":1,\"name\":\"alpha\",\"system\":\"hive\",\"keep\":true,\"created_at_ms\":1790000000000,"
+        "\"founded\":true,"
         "\"can_fault\":true,\"slow\":0,\"launcher\":{\"pid\":4700,\"started_at\":42},\"supervisor\":null,"
         "\"nodes\":[{\"name\":"
         "\"q1\","
@@ -101,12 +102,13 @@ static void the_format_of_the_file_is_stable(void **state)
         "\"queen\",\"state\":\"running\",\"address\":\"127.0.0.1:8080\",\"pid\":4711,\"started_at\":"
         "123456789012,"
         "\"exit_status\":0,\"starts\":2,\"changed_at_ms\":1790000000001,\"changed_monotonic_ms\":5,"
-        "\"wiping\":false,\"data_directory\":\"/old/data/\\\"q1\\\"\",\"log_path\":\"/old/"
+        "\"wiping\":false,\"peer_port\":0,\"data_directory\":\"/old/data/\\\"q1\\\"\",\"log_path\":\"/old/"
         "q1.log\",\"program\":\"/old/"
         "hive\",\"host\":null},"
         "{\"name\":\"d1\",\"role\":\"drone\",\"state\":\"dead\",\"address\":\"[::1]:5001\",\"pid\":0,"
         "\"started_at\":0,\"exit_status\":139,\"starts\":0,\"changed_at_ms\":0,\"changed_monotonic_ms\":0,"
-        "\"wiping\":false,\"data_directory\":null,\"log_path\":null,\"program\":null,\"host\":null}]}";
+        "\"wiping\":false,\"peer_port\":0,\"data_directory\":null,\"log_path\":null,\"program\":null,"
+        "\"host\":null}]}";
     (void)state;
     char data_directory[] = "/old/data/\"q1\"", log_path[] = "/old/q1.log", program[] = "/old/hive";
     struct hive_cluster_file_node nodes[] = {
