@@ -265,7 +265,10 @@ static void print_change(const struct cli *cli, cJSON *json, const char *done)
         return;
     }
     hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
-    printf("%s at index %lld\n", done, (long long)index);
+    if (index)
+        printf("%s at index %lld\n", done, (long long)index);
+    else
+        puts(done);
     cJSON_Delete(json);
 }
 

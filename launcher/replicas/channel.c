@@ -35,14 +35,16 @@ static void end(struct channel *channel)
 static bool read_datagram(struct channel *channel)
 {
     char data[READ_BYTES];
-    struct sockaddr_in from;
+    struct sockaddr_in from = {0};
     socklen_t from_bytes = sizeof from;
     ssize_t bytes = recvfrom(channel->file, data, sizeof data, 0, (struct sockaddr *)&from, &from_bytes);
     if (bytes < 0)
         return false;
     if (!channel->peer.sin_port)
         channel->peer = from;
-    channel->take(channel->context, data, (size_t)bytes);
+    bool is_peer =
+        from.sin_port == channel->peer.sin_port && from.sin_addr.s_addr == channel->peer.sin_addr.s_addr;
+    channel->take(channel->context, is_peer ? data : NULL, (size_t)bytes);
     return true;
 }
 

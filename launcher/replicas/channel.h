@@ -9,7 +9,8 @@
 /* Of one message, and of all that wait to be written. A longer message arrives in pieces. */
 #define CHANNEL_BYTES ((size_t)4 * 1024 * 1024)
 
-/* Instead of a separator: a UDP socket. It writes to the sender of the first datagram. */
+/* Instead of a separator: a UDP socket. Its peer is the sender of the first datagram. For a datagram of
+ * anyone else, `take` gets NULL. */
 #define CHANNEL_DATAGRAMS (-1)
 
 /* Gets a message without its separator, and may close the channel. */

@@ -1,4 +1,5 @@
-/* The links in a replica's directory do not help with paths that lead upwards, so those become absolute. */
+/* Paths that lead upwards do not work in a replica's directory, so they become absolute. So does an
+ * interpreter's script, which may import by such paths. */
 #include "replicas/command.h"
 
 #include <errno.h>
@@ -24,6 +25,12 @@ static int check_file(const char *directory, const char *name)
     return code;
 }
 
+static bool is_file(const char *directory, const char *name)
+{
+    int code = check_file(directory, name);
+    return code == 0 || code == EACCES;
+}
+
 static bool is_in_path(const char *name)
 {
     char *list = hive_strdup(getenv("PATH") ? getenv("PATH") : "/usr/bin:/bin"), *rest = list;
@@ -32,6 +39,12 @@ static bool is_in_path(const char *name)
         is_found = check_file(strsep(&rest, ":"), name) == 0;
     free(list);
     return is_found;
+}
+
+/* A word without a dot may be a verb, as in "make run". */
+static bool is_script(const char *program, const char *word, const char *origin)
+{
+    return !strchr(program, '/') && is_in_path(program) && strchr(word, '.') && is_file(origin, word);
 }
 
 static int add_program(const char *name, const char *origin, struct words *words, struct hive_error *error)
@@ -52,7 +65,7 @@ static int add_program(const char *name, const char *origin, struct words *words
 int replica_command_parse(const char *line, const char *origin, struct words *words, struct hive_error *error)
 {
     struct hive_strings typed = {0};
-    if (check_file(origin, line) == 0) /* its path may have spaces */
+    if (is_file(origin, line)) /* its path may have spaces */
         return add_program(line, origin, words, error);
     int result = words_split(line, &typed, error);
     if (!result && typed.count == 0)
@@ -61,8 +74,10 @@ int replica_command_parse(const char *line, const char *origin, struct words *wo
         const char *word = typed.items[i];
         if (i == 0)
             result = add_program(word, origin, words, error);
+        else if (strncmp(word, "../", 3) == 0 || (i == 1 && is_script(typed.items[0], word, origin)))
+            words_add(words, absolute(origin, word));
         else
-            words_add(words, strncmp(word, "../", 3) == 0 ? absolute(origin, word) : hive_strdup(word));
+            words_copy(words, word);
     }
     hive_strings_finish(&typed);
     return result;

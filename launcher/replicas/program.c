@@ -2,7 +2,6 @@
  * pass on SIGKILL and SIGSTOP, and gets SIGUSR1 and SIGTSTP for them. */
 #include "replicas/program.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -13,29 +12,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hive/file.h"
-#include "hive/memory.h"
 #include "process/children.h"
+#include "replicas/workspace.h"
 
 #define KILL_ROUNDS 1000 /* a process of another user cannot be killed */
-
-static int link_entries(const char *origin, const char *directory, struct hive_error *error)
-{
-    int result = 0;
-    DIR *entries = opendir(origin);
-    if (!entries)
-        return 0; /* the program could not read it either */
-    for (const struct dirent *entry; !result && (entry = readdir(entries));) {
-        char *target = hive_format("%s/%s", origin, entry->d_name);
-        char *link = hive_format("%s/%s", directory, entry->d_name);
-        if (symlink(target, link) < 0 && errno != EEXIST)
-            result = hive_error_set(error, -errno, "cannot create %s: %s", link, strerror(errno));
-        free(target);
-        free(link);
-    }
-    closedir(entries);
-    return result;
-}
 
 int program_start(char *const *command, const char *origin, const char *directory, const int streams[3],
                   struct hive_process *guard, struct hive_error *error)
@@ -46,9 +26,7 @@ int program_start(char *const *command, const char *origin, const char *director
     words_copy_all(&words, (const char *const *)command);
     struct spawn spawn = {.argv = words.items, .log_path = "/dev/null", .death_signal = SIGUSR1};
     memcpy(spawn.streams, streams, sizeof spawn.streams);
-    int result = hive_file_make_directories(directory, 0700, error);
-    if (!result)
-        result = link_entries(origin, directory, error);
+    int result = workspace_prepare(origin, directory, error);
     if (!result)
         result = spawn_start(&spawn, guard, error);
     words_free(words.items);

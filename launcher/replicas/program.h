@@ -8,8 +8,7 @@
 
 #define PROGRAM_GUARD "--replica-guard"
 
-/* Runs `command` in `directory`, which is created with a link to everything in `origin`. So relative paths
- * work, also in scripts, and new files are the replica's own. `streams` are those of struct spawn. */
+/* Runs `command` in `directory`, a workspace made from `origin`. `streams` are those of struct spawn. */
 int program_start(char *const *command, const char *origin, const char *directory, const int streams[3],
                   struct hive_process *guard, struct hive_error *error);
 

@@ -219,6 +219,11 @@ void routing_take(void *context, const char *data, size_t bytes)
     struct hive_error error;
     if (!copy->is_running || bytes == 0)
         return;
+    if (!data) {
+        hive_error_set(&error, -EPERM, "not from the socket that sent \"hello\"");
+        reject(copy, &error, "ignored", strlen("ignored"));
+        return;
+    }
     if (packet_parse(config->protocol, config->count, data, bytes, &packet, &error) ||
         (packet.kind == PACKET_STATUS && hints_take_status(&copy->hints, &packet, &error))) {
         reject(copy, &error, data, bytes);

@@ -91,6 +91,33 @@ def test_messages_are_relayed_with_faults(state, tmp_path):
     assert frame.returncode == 0 and re.search("hint: r. and r. have both led term 4", str(frame.stdout))
 
 
+def test_only_the_socket_of_the_replica_is_heard(state, tmp_path):
+    cluster = puppets(state, tmp_path, count=1)
+    do(cluster, "r1", "own, net = net, socket.socket(type=socket.SOCK_DGRAM); net.connect(own.getpeername())\n"
+                      "send(me, 'foreign'); net = own; send(me, 'own')")  # fmt: skip
+    cluster.await_log("r1", "not from the socket")
+    cluster.await_log("r1", "got own")
+    assert "foreign" not in cluster.log("r1")
+
+
+def test_existing_files_are_not_shared_and_edits_arrive_with_a_restart(state, tmp_path):
+    (tmp_path / "data").mkdir()
+    for name in "vote", "data/log", "data/code":
+        (tmp_path / name).write_text("old")
+    (tmp_path / "large").write_bytes(bytes(5 << 20))
+    cluster = puppets(state, tmp_path, count=2)
+    do(cluster, "r1", "for name in 'vote', 'data/log', 'data/new': open(name, 'a').write('+r1')\nprint('written')")
+    cluster.await_log("r1", "written")
+    (tmp_path / "data/code").write_text("edited")
+    state.order("restart", "r1")
+    await_(lambda: cluster.log("r1").count("pid") == 4, "it runs again")
+    first, second = (pathlib.Path(state.path("hive-a", "data", name)) for name in cluster.names)
+    assert [(first / name).read_text() for name in ("vote", "data/log", "data/code")] == ["old+r1", "old+r1", "edited"]
+    for other in second, tmp_path:
+        assert (other / "vote").read_text() == (other / "data/log").read_text() == "old" and not (other / "data/new").exists()
+    assert (first / "large").is_symlink()
+
+
 def test_floods_are_bounded_and_a_crash_shows_its_output(state, tmp_path):
     cluster = puppets(state, tmp_path, count=1)
     do(cluster, "r1", "for _ in range(9000): send(me, 'storm', text='x' * 999); print('y' * 999)\n"
@@ -127,9 +154,10 @@ def test_a_cluster_without_a_leader_starts(state):
     assert start["body"] == {"type": "init", "msg_id": 1, "node_id": "n1", "node_ids": ["n1"]}
 
 
-def test_mistakes_are_explained(state):
+def test_mistakes_are_explained(state, tmp_path):
+    (tmp_path / "my raft").touch()
     assert "cannot run ./absent: No such file" in state.refused("--replica", "./absent -x")
-    assert "chmod +x" in state.refused("--replica", f"{ROOT}/README.md")
+    assert "chmod +x" in state.refused("--replica", f"{tmp_path}/my raft")
     assert "--replica COMMAND" in state.refused("--protocol", "udp", status=2)
     assert "udp or maelstrom" in state.refused("--replica", "true", "--protocol", "tcp", status=2)
     assert "its own options" in state.refused("--replica", "true", "--heartbeat", "5ms", status=2)
