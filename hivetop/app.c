@@ -150,6 +150,7 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
     start_polling(app, interval_ms);
     listen_to_model(app);
     app->playback.speed = options->speed_factor;
+    app->playback.is_running &= !options->is_frozen;
     if (replay)
         playback_go(&app->playback, &app->ui, RECORDING_START_MS + (options->at_ms > 0 ? options->at_ms : 0));
     return 0;

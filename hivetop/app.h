@@ -73,6 +73,7 @@ struct app_options {
     double speed_factor;
     /* Where a replay starts; -1: not given. */
     int64_t at_ms;
+    bool is_frozen;
     /* NULL: the default file. */
     const char *config;
     bool has_no_config;

@@ -90,6 +90,10 @@ static const struct hive_option options[] = {
              "(default: the end)",
      .min = 0,
      .max = INT64_C(100000000000)},
+    {.name = "frozen",
+     .type = HIVE_OPTION_FLAG,
+     .offset = OPTION(is_frozen),
+     .help = "Open the recording without playing it; Space plays it"},
     {.name = "config",
      .type = HIVE_OPTION_STRING,
      .offset = OPTION(config),
@@ -252,6 +256,8 @@ static int check(struct app_options *given, struct hive_error *error)
         return hive_error_set(error, -EINVAL, "--replay cannot be combined with %s", other);
     if (!given->replay && (given->speed || given->at_ms >= 0))
         return hive_error_set(error, -EINVAL, "%s needs --replay", given->speed ? "--speed" : "--at");
+    if (!given->replay && given->is_frozen)
+        return hive_error_set(error, -EINVAL, "--frozen needs --replay");
     bool has_screen = !given->replay && !given->connect.count && !given->is_once && !given->is_json;
     if (given->ends_cluster && !has_screen)
         return hive_error_set(error, -EINVAL,

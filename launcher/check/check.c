@@ -132,12 +132,13 @@ static void keep_evidence(const struct check *check, struct trial *trial, struct
     char *recording = hive_format("%s/" RECORDING_NAME, trial->config.directory);
     verdict->repeat = repeat_command(check);
     verdict->logs = hive_format("%s/logs", trial->config.directory);
+    int64_t at_ms = network_note_at(trial->network, verdict->at_us / 1000 + 1, verdict->reason);
     if (network_save_recording(trial->network, recording, &error)) {
         hive_options_print_error(&error);
         free(recording);
         return;
     }
-    hive_buffer_format(&watch, "hivetop --at %" PRId64 "ms --replay", verdict->at_us / 1000);
+    hive_buffer_format(&watch, "hivetop --frozen --at %" PRId64 "ms --replay", at_ms);
     words_append_quoted(&watch, recording);
     verdict->recording = recording;
     verdict->watch = hive_buffer_take(&watch);
@@ -218,7 +219,7 @@ static int run(struct check *check)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
-    sigaction(SIGTERM, &action, NULL);
+    signal(SIGTERM, on_interrupt); /* timeout(1) sends it twice */
     hive_buffer_format(&text, "checking %d copies of %s, seed %" PRId64 "\n", REPLICAS,
                        check->settings.command, check->settings.seed);
     print(check->is_json ? stderr : stdout, &text);

@@ -60,7 +60,6 @@ void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
     vsnprintf(trial->trouble, sizeof trial->trouble, format, arguments);
     va_end(arguments);
     trial->culprit = culprit;
-    network_note(trial->network, trial->trouble);
 }
 
 void trial_step(struct trial *trial, const char *format, ...)
@@ -136,6 +135,7 @@ static void apply_links(struct trial *trial)
                 network_set_link(trial->network, from, to, &link);
         }
     }
+    network_record(trial->network);
     extend_reach(trial, 0, 0);
 }
 

@@ -101,8 +101,8 @@ static void add_hints(struct verdict *verdict, const struct trial *trial)
         add_hint(verdict,
                  hive_format("messages were dropped because there were too many (%" PRId64 ")", overflowed));
     if (!is_any_ready && !trial->history.count)
-        add_hint(verdict,
-                 hive_format("the program was started for --protocol %s", trial->settings->protocol->name));
+        add_hint(verdict, hive_format("no replica sent \"%s\"; they were started for --protocol %s",
+                                      trial->settings->protocol->hello, trial->settings->protocol->name));
     if (verdict->kind == VERDICT_BROKEN && *trial->trouble)
         add_hint(verdict, hive_format("later, %s", trial->trouble));
 }

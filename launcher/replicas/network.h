@@ -106,6 +106,10 @@ void network_motion(const struct network *network, int replica, struct hive_moti
 
 /* Adds a line to the events of the recording. Kills, pauses and faults on links are recorded anyway. */
 void network_note(struct network *network, const char *text);
+/* Adds a note at an earlier time. Returns that time, or the present if it has not come yet. */
+int64_t network_note_at(struct network *network, int64_t time_ms, const char *text);
+/* Records the roles and links now, instead of with the next tick. */
+void network_record(struct network *network);
 
 /* Writes a recording for hivetop, with messages and output, that begins at network_create. */
 int network_save_recording(struct network *network, const char *path, struct hive_error *error);

@@ -41,6 +41,7 @@ void observe_role(struct copy *copy)
     all[count] =
         (struct hive_transition){.time_ms = hive_clock_unix_ms(), .term = hints->term, .state = hints->role};
     copy->transition_count = count + 1;
+    record_health(copy);
     if (hints->role == HIVE_RAFT_LEADER)
         observe_leader(copy->network, copy->number, hints->term);
 }

@@ -1,11 +1,13 @@
 /* Writes what a hivetop would have recorded of the network: see hivetop/recording/recording.h. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/health_changes.h"
+#include "hive/memory.h"
 #include "hive/version.h"
 #include "replicas/network_private.h"
 
@@ -85,6 +87,32 @@ void network_note(struct network *network, const char *text)
 {
     if (is_recorded(network))
         end_with_text(begin_line(network, "event"), text, strlen(text));
+}
+
+int64_t network_note_at(struct network *network, int64_t time_ms, const char *text)
+{
+    static const char field[] = "\"time_ms\":";
+    struct hive_buffer *lines = &network->recording;
+    int64_t now_ms = hive_clock_monotonic_ms() - network->created_ms;
+    time_ms = time_ms < now_ms ? time_ms : now_ms;
+    const char *line = strchr(lines->data, '\n') + 1; /* the header has no time */
+    while (*line && strtoll(strchr(line, ',') + 1 + strlen(field), NULL, 10) <= time_ms)
+        line = strchr(line, '\n') + 1;
+    char *later = hive_strdup(line);
+    lines->size = (size_t)(line - lines->data);
+    hive_buffer_format(lines, "{\"type\":\"note\",%s%" PRId64 ",\"unix_ms\":%" PRId64 ",", field, time_ms,
+                       hive_clock_unix_ms() - (now_ms - time_ms));
+    end_with_text(lines, text, strlen(text));
+    hive_buffer_append_text(lines, later);
+    free(later);
+    return time_ms;
+}
+
+void network_record(struct network *network)
+{
+    for (int i = 0; i < network->config.count; i++)
+        if (network->copies[i].state == HIVE_NODE_RUNNING && network->copies[i].is_running)
+            record_health(&network->copies[i]);
 }
 
 static void record_log(struct network *network, struct journal *journal)

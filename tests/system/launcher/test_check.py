@@ -16,6 +16,7 @@ from cluster import ROOT, SLOWNESS, await_
 from launched import LAUNCHER
 from processes import processes_with
 from raft_replica import BUGS
+from terminal import Terminal
 
 BIN = os.path.dirname(LAUNCHER)
 PYTHON = shlex.join([sys.executable, "-SB"])
@@ -81,7 +82,10 @@ def test_each_bug_is_found_by_its_scenario(state, protocol):
     def find(finding):
         bug, scenario, result, rule = finding
         patience = [f"--timeout={8 * SLOWNESS}s"] if result == "no_progress" else []
-        found = check(state, f"{REPLICA} --keep --bug={bug}", scenario, "--keeps-state", "--protocol", protocol, *patience)
+        for _ in range(3):  # an election that the scenario did not plan can hide a bug, or show it in another way
+            found = check(state, f"{REPLICA} --keep --bug={bug}", scenario, "--keeps-state", "--protocol", protocol, *patience)
+            if found["result"] == result and rule in (found["rule"] or "") and found["acknowledged"]:
+                break
         assert found["result"] == result and rule in found["rule"] and found["acknowledged"], f"{bug}: {found}"
         assert os.path.exists(f"{ROOT}/share/lessons/{found['lesson']}.lesson")
 
@@ -99,14 +103,23 @@ def test_a_correct_replica_passes_and_leaves_nothing(state, program, protocol):
 
 
 def test_a_failure_is_explained_with_commands_that_work(state):
-    result = run(state, "launcher", "check", "--only", "deposed-read", "--artifacts", "my runs", "--junit=junit.xml", f"{REPLICA} --bug=local-reads")
+    result = run(state, "launcher", "check", "--only", "deposed-read", "--artifacts", os.path.abspath("my runs"), "--junit=junit.xml",
+                 f"{REPLICA} --bug=local-reads")
     story = r"put key 1 = (\d+) .*splits into \[(r\d)\].*put key 1 = .*get key 1 at \2: \1 .*section 8 .*launcher lesson stale-leader"
     assert result.returncode == 7 and re.search(story, result.stdout, re.DOTALL), result
     assert xml.etree.ElementTree.parse("junit.xml").find(".//testcase/failure").text in result.stdout
     parts = dict(re.findall(r"^  (repeat|watch|logs) +(.*)", result.stdout, re.MULTILINE))
     assert any("leads in term" in log.read_text() for log in pathlib.Path(parts["logs"]).glob("*.log"))
     screen = run(state, *shlex.split(parts["watch"]), "--once").stdout
-    assert screen.count("LEADER") == 2 and "the network splits" in screen and "heals" not in screen, screen
+    assert screen.count("LEADER") == 2 and "not linearizable" in screen and "heals" not in screen, screen
+    terminal = Terminal(state.environment)
+    try:
+        terminal.start(parts["watch"].removeprefix("hivetop"))
+        terminal.await_text("FROZEN")
+        terminal.await_text("not linearizable")
+        assert "heals" not in terminal.text()
+    finally:
+        terminal.close()
     assert run(state, *shlex.split(parts["repeat"])).returncode == 7
 
 
