@@ -290,7 +290,7 @@ void checks_line(const struct checks *checks, char *text, size_t bytes)
                      checks->lacks_hashes ? checks->answers : checks->compared);
         else if (checks->is_guessed)
             snprintf(text, bytes, "%s",
-                     checks->finding_count ? "hints of a bug: c shows them" : "no hint of a bug");
+                     checks->finding_count ? "hints of a bug: c shows them" : "roles and terms look right");
         else if (checks->has_missed_hashes && !checks->has_seen_hashes && !checks->lacks_hashes)
             snprintf(text, bytes, "logs not compared: no valid token");
         else

@@ -106,9 +106,10 @@ void view_fill_number(const struct node *node, uint64_t number, int width, struc
 /* The usual one: a number that changes with each poll would draw the eye to nothing. */
 void view_fill_round_trip(const struct view *view, const struct node *node, int width, struct field *field)
 {
-    (void)view, (void)width;
+    (void)width;
     char text[FORMAT_BYTES] = "-";
-    if (node->condition == CONDITION_UP && node->failures == 0)
+    bool is_measured = node->usual_trip_us || !model_system(view->model)->is_relayed;
+    if (node->condition == CONDITION_UP && node->failures == 0 && is_measured)
         format_round_trip(node->usual_trip_us, text);
     snprintf(field->text, sizeof field->text, "%s", text);
 }
