@@ -52,7 +52,8 @@ static bool has_other_parameter(const struct hive_request *request)
 static const char *find_mistake(struct hive_request *request, const char *prefix, bool all,
                                 size_t after_bytes)
 {
-    if (all ? prefix != NULL : !prefix || !*prefix)
+    /* An empty value may be a variable that a script has not set. */
+    if (all ? prefix || !*hive_request_query(request, "all") : !prefix || !*prefix)
         return "give either a prefix that is not empty, or all=1 to delete all keys";
     if ((prefix && strlen(prefix) > HIVE_KEY_BYTES) || after_bytes > HIVE_KEY_BYTES)
         return "prefix and after cannot be longer than a key";

@@ -51,7 +51,7 @@ def test_a_repeated_request_deletes_no_newer_key(shared):
 def test_a_doubtful_request_deletes_nothing(shared):
     shared.put("kept", b"1")
     for query in ("", "prefix=", "prefx=k", "all=0", "all=1&prefix=x", "prefix=k&limit=1", "prefix=" + "k" * 513,
-                  "all=1&prefx=x", "prefix=k&dry_run"):
+                  "all=1&prefx=x", "prefix=k&dry_run", "all="):
         assert shared.request("DELETE", f"/kv?{query}").problem == "bad-request", query
     assert shared.request("DELETE", "/kv?prefix=k", headers={"If-Match": '"1"'}).status == 400
     assert shared.get("kept") == b"1"
