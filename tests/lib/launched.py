@@ -1,5 +1,6 @@
 """The launcher for tests: a single one and its output, several in one state directory, and whole clusters."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -11,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import uuid
 
 from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, await_
 from processes import free_ports, is_alive
@@ -247,6 +249,28 @@ class Local:
         path = os.path.join(self.environment["XDG_STATE_HOME"], "hive", "hive-a", "cluster.json")
         with open(path, encoding="utf-8") as file:
             return {node["name"]: node for node in json.load(file)["nodes"]}
+
+    def request(self, method, path, body=None):
+        """The body of the leader's answer. A write is applied once, also during an election."""
+        with open(os.path.join(self.environment["XDG_STATE_HOME"], "hive", "hive-a", "token"), encoding="ascii") as file:
+            headers = {"Authorization": f"Bearer {file.read().strip()}"}
+        if method != "GET":
+            headers["Idempotency-Key"] = uuid.uuid4().hex
+        if isinstance(body, dict):
+            body, headers["Content-Type"] = json.dumps(body), "application/json"
+
+        def attempt():
+            for address in (node["address"] for name, node in self.nodes().items() if name.startswith("q")):
+                with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE_S)) as connection:
+                    connection.request(method, path, body, headers)
+                    answer = connection.getresponse()
+                    if answer.status not in (307, 503, 504):
+                        return answer.status, answer.read()
+            return None
+
+        status, data = await_(attempt, "a leader answers")
+        assert status // 100 == 2, data
+        return data
 
     def signal(self, name, number):
         os.kill(self.nodes()[name]["pid"], number)

@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import http.client
-import json
 import os
 import re
 import signal
@@ -25,7 +24,7 @@ def test_logs_are_merged_followed_filtered_searched_and_saved(start_local, open_
     terminal = open_terminal(cluster.environment, columns=120, rows=40)
     terminal.start()
     terminal.await_queens(3)
-    leader = terminal.leader()[0]
+    leader = await_(terminal.leader, "a leader shows")[0]
     terminal.select(leader)
     terminal.press("l")
     terminal.await_text(f"MESSAGES {leader} .* following")
@@ -64,7 +63,7 @@ def test_logs_are_merged_followed_filtered_searched_and_saved(start_local, open_
     terminal.await_text(r"(?<!not )following")
     terminal.press("Escape", "Escape")
     terminal.await_text("WHAT HAPPENED")
-    assert not [link for link in open_files(terminal.program()) if link.endswith(".log")]
+    await_(lambda: not any(link.endswith(".log") for link in open_files(terminal.program())), "the logs are closed")
     terminal.press("q")
     terminal.await_prompt()
 
@@ -135,7 +134,7 @@ def test_a_large_screen_has_the_end_of_the_selected_nodes_log(start_local, open_
 
 def test_a_large_screen_has_the_newest_tasks_even_if_they_are_old(start_local, open_terminal):
     cluster = start_local(queens=1, drones=1)
-    submit(cluster, "q1", 1)
+    submit(cluster, 1)
     connection = http.client.HTTPConnection(cluster.nodes()["q1"]["address"], timeout=PATIENCE_S)
     for number in range(600):
         connection.request("PUT", f"/kv/{number}", b"")
@@ -165,7 +164,7 @@ def test_thousands_of_tasks_are_listed_and_a_lost_leader_is_reported(start_local
     terminal.press("t")
     terminal.await_text("There are no tasks")
     count = 1200  # more than two pages
-    submit(cluster, terminal.leader()[0], count)
+    submit(cluster, count)
     terminal.await_text(rf"TASKS {count} ")
     await_(lambda: len(re.findall("succeeded", terminal.text())) > 10, "they are done")
     assert f"text {count - 1}." in terminal.lines()[4]
@@ -180,30 +179,18 @@ def test_thousands_of_tasks_are_listed_and_a_lost_leader_is_reported(start_local
     terminal.await_text(rf"TASKS waiting: \d+ of {count}")
     terminal.press("Escape")
 
-    for name in ("q1", "q2", "q3"):
-        if name != terminal.leader()[0]:
-            cluster.signal(name, signal.SIGKILL)
+    for name in ("q1", "q2"):
+        cluster.signal(name, signal.SIGKILL)
     terminal.await_text("NO LEADER, list is from", 15 * SLOWNESS)
     assert "succeeded" in terminal.text()
     terminal.press("q", "q")  # the screen, the dashboard
     terminal.await_prompt()
 
 
-def submit(cluster, queen, count):
-    node = cluster.nodes()[queen]
-    path = os.path.join(cluster.environment["XDG_STATE_HOME"], "hive", "hive-a", "token")
-    with open(path, encoding="ascii") as file:
-        headers = {"Content-Type": "application/json", "Authorization": f"Bearer {file.read().strip()}"}
-
-    def send(numbers):
-        connection = http.client.HTTPConnection(node["address"], timeout=PATIENCE_S)
-        for i in numbers:
-            connection.request("POST", "/submit_task", json.dumps({"text": f"text {i}."}), headers)
-            answer = connection.getresponse()
-            assert answer.status == 200, answer.read()
-            answer.read()
-        connection.close()
+def submit(cluster, count):
+    def send(number):
+        cluster.request("POST", "/submit_task", {"text": f"text {number}."})
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        list(pool.map(send, [range(first, count - 1, 8) for first in range(8)]))
-    send([count - 1])
+        list(pool.map(send, range(count - 1)))
+    send(count - 1)
