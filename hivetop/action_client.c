@@ -230,7 +230,7 @@ void action_client_act(struct action_client *client, const struct action *action
     if (action_is_on_key(action)) {
         const struct node *node = find_leader(client);
         if (node)
-            store_write(client->ui->store, action, node->address);
+            store_send_change(client->ui->store, action, node->address);
         return;
     }
     bool is_for_queens =

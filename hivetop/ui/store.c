@@ -125,17 +125,34 @@ static void take_typed_key(struct store *store)
     store->input[0] = '\0';
     if (!entry)
         return;
-    store->write.lease = entry->lease;
     entry = whole ? whole : entry;
     value_line(&entry->value, UI_INPUT_BYTES, offered, sizeof offered);
     if (entry->size > 0 && (int64_t)strlen(offered) == entry->size && strcmp(offered, entry->value.data) == 0)
         memcpy(store->input, offered, (size_t)entry->size + 1);
 }
 
-void store_write(struct store *store, const struct action *action, const char *leader)
+/* A put first looks the key up, so that it keeps its lease. */
+void store_send_change(struct store *store, const struct action *action, const char *leader)
 {
+    struct key_call *write = &store->write;
     store->action = *action;
-    browser_send(&store->browser, &store->write, leader);
+    if (write->verb == KEY_PUT) {
+        write->verb = KEY_NAMES;
+        write->limit = 1;
+        key_after(&write->end, &write->key);
+    }
+    browser_send(&store->browser, write, leader);
+}
+
+static void put_with_lease(struct store *store)
+{
+    struct key_call lookup = store->write;
+    store->write =
+        (struct key_call){.verb = KEY_PUT, .lease = lookup.found.count ? lookup.found.items->lease : 0};
+    key_copy(&store->write.key, &lookup.key);
+    key_copy(&store->write.value, &lookup.value);
+    browser_send(&store->browser, &store->write, lookup.address);
+    key_call_finish(&lookup);
 }
 
 static void report_write(struct store *store, struct ui *ui, struct model *model)
@@ -144,7 +161,8 @@ static void report_write(struct store *store, struct ui *ui, struct model *model
     struct window *window = &store->browser.window;
     char text[2 * HIVE_ERROR_BYTES];
     if (write->problem[0]) {
-        action_failure(&store->action, write->is_unknown, write->problem, text, sizeof text);
+        action_failure(&store->action, write->is_unknown && write->verb != KEY_NAMES, write->problem, text,
+                       sizeof text);
         model_take_event(model, EVENT_BAD, "%s", text);
         ui_set_status(ui, model, EVENT_BAD, "%s", text);
         return;
@@ -159,6 +177,8 @@ static void report_write(struct store *store, struct ui *ui, struct model *model
 
 void store_turn(struct store *store, struct ui *ui, struct model *model)
 {
+    if (store->write.is_done && store->write.verb == KEY_NAMES && !store->write.problem[0])
+        put_with_lease(store);
     if (store->write.is_done) {
         report_write(store, ui, model);
         key_call_finish(&store->write);

@@ -50,6 +50,6 @@ unsigned store_toggle(struct ui *ui, const struct model *model, int argument);
 unsigned store_ask(struct ui *ui, const struct model *model, int kind);
 
 /* Sends the write that the user has confirmed. */
-void store_write(struct store *store, const struct action *action, const char *leader);
+void store_send_change(struct store *store, const struct action *action, const char *leader);
 
 #endif

@@ -120,8 +120,8 @@ static void start(struct key_call *call)
     const struct hive_http_request request = {.method = change ? change : "GET",
                                               .url = url.data,
                                               .token = call->token,
-                                              .body = call->value.data,
-                                              .body_bytes = call->value.size,
+                                              .body = change ? call->value.data : NULL,
+                                              .body_bytes = change ? call->value.size : 0,
                                               .timeout_ms = KEY_CALL_TIMEOUT_MS};
     hive_http_client_start(call->session->client, &request, take_answer, call);
     hive_buffer_finish(&url);

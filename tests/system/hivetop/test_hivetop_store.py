@@ -6,7 +6,7 @@ import re
 import signal
 import urllib.request
 
-from cluster import PATIENCE_S, free_ports
+from cluster import PATIENCE_S, await_, free_ports
 
 
 def send(address, method, path, body=None):
@@ -45,7 +45,7 @@ def browse(terminal):
 
 
 def change(terminal):
-    """Replaces the open value, and deletes another key."""
+    """Replaces the open value, deletes another key, and writes one that is not on the screen."""
     terminal.press("P", "Enter", "C-u")
     terminal.type("sesame 2")
     terminal.press("Enter")
@@ -53,6 +53,14 @@ def change(terminal):
     choose_prefix(terminal, "user/007")
     terminal.press("D")
     confirm(terminal, "Delete the key user/007?", "No key starts with this prefix")
+    terminal.press("P", "C-u")
+    terminal.type("config")
+    terminal.press("Enter", "3", "Enter")
+    confirm(terminal, "Put the key config?", "the key config written")
+    choose_prefix(terminal, "config")
+    terminal.await_text(r"^>. config +1 +\d+ +\w+ +3$")
+    terminal.press("Enter")
+    terminal.await_text("its lease ends in 2h")
 
 
 def test_keys_of_hive_are_browsed_changed_and_compared(start_local, open_terminal, tmp_path):
@@ -60,26 +68,22 @@ def test_keys_of_hive_are_browsed_changed_and_compared(start_local, open_termina
     terminal = open_terminal(cluster.environment)
     terminal.start("--record", str(tmp_path / "recording"))
     terminal.await_queens(3)
-    leader = terminal.leader()[0]
-    address = cluster.nodes()[leader]["address"]
-    send(address, "PUT", "/kv/bin/%FF%1B%5B2J", b"\0\1\xff")
-    send(address, "PUT", "/kv/config?ttl_s=9000", {"password": "sesame"})
-    send(address, "PUT", "/kv/lock/job?ttl_s=9000", b"builder" + b"." * 999)
+    cluster.request("PUT", "/kv/bin/%FF%1B%5B2J", b"\0\1\xff")
+    cluster.request("PUT", "/kv/config?ttl_s=9000", {"password": "sesame"})
+    cluster.request("PUT", "/kv/lock/job?ttl_s=9000", b"builder" + b"." * 999)
     for first in range(0, 300, 50):
         puts = [{"op": "put", "key": f"user/{number:03}", "value": "x"} for number in range(first, first + 50)]
-        send(address, "POST", "/txn", {"success": puts})
-    (entry,) = json.loads(send(address, "GET", "/kv?prefix=lock/&values=0&preview=1"))["entries"]
+        cluster.request("POST", "/txn", {"success": puts})
+    (entry,) = json.loads(cluster.request("GET", "/kv?prefix=lock/&values=0&preview=1"))["entries"]
     assert (entry["value_bytes"], entry["preview"]) == (1006, "builder".ljust(256, "."))
     browse(terminal)
 
+    leader = await_(terminal.leader, "a leader shows")[0]
     stale, other = sorted(set(cluster.nodes()) - {leader})
     terminal.await_text(rf"^. +{stale} .*password")
     cluster.launcher("partition", stale)
     change(terminal)
-    choose_prefix(terminal, "config")
-    terminal.press("Enter")
     terminal.await_text(rf'^ ! {stale} .* STALE: {{"password"')
-    terminal.await_text("its lease ends in 2h")
 
     cluster.signal(leader, signal.SIGSTOP)
     cluster.signal(other, signal.SIGKILL)
@@ -103,10 +107,10 @@ def test_keys_of_etcd_are_browsed_without_writing_to_its_log(state, open_termina
 
     state.start("--system", "etcd", "--queens", "1", "--port-queens", str(free_ports(9))).await_text("ready in")
     call("kv/put", pair(b"bin/\xff\033[2J", b"\0\1\xff"))
-    call("kv/put", pair(b"config", b'{"password": "sesame"}'))
     for lease in (0xBB, 0xAA):
         call("lease/grant", {"ID": lease, "TTL": 9000})
         call("kv/put", {**pair(b"job/%x" % lease, b""), "lease": lease})
+    call("kv/put", {**pair(b"config", b'{"password": "sesame"}'), "lease": 0xAA})
     for first in range(0, 300, 100):
         call("kv/txn", {"success": [{"request_put": pair(b"user/%03d" % (first + i), b"x")} for i in range(100)]})
     terminal = open_terminal(state.environment)
