@@ -346,8 +346,8 @@ struct shown_key {
 /* clang-format off */
 static const struct shown_key looking[] = {
     {'?', NULL, NULL}, {'M', NULL, NULL},
-    {'/', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {'t', NULL, NULL},
-    {'b', NULL, NULL}, {'e', NULL, NULL}, {'v', NULL, NULL}, {'[', "[ ]", NULL}, {'p', NULL, NULL}, {'f', NULL, NULL},
+    {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {'t', NULL, NULL}, {'b', NULL, NULL},
+    {'/', NULL, NULL}, {'e', NULL, NULL}, {'v', NULL, NULL}, {'[', "[ ]", NULL}, {'p', NULL, NULL}, {'f', NULL, NULL},
     {'z', NULL, NULL}, {':', NULL, NULL}, {'C', NULL, NULL}, {0}};
 static const struct shown_key in_a_picture[] = {
     {'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL},
