@@ -1,6 +1,7 @@
 /* Actions on the cluster: questions and what counts as yes, what is refused, menus and the mouse. */
 #include "hivetop/ui/menus.h"
 #include "hivetop/ui/tasks.h"
+#include "ui/store.h"
 #include "unit/hivetop/fixture.h"
 
 /* q1 changes as the launcher reports it. */
@@ -74,20 +75,24 @@ TEST(p_resumes_a_paused_node)
 
 static void expect_refusals(struct scene *scene, const char *reason)
 {
+    static struct store store;
     size_t count = 0;
+    scene->ui.store = &store;
     ui_mark(&scene->ui, scene->model.nodes[0]);
     ui_mark(&scene->ui, scene->model.nodes[1]);
     for (const struct key *key = keys_table; key->name; key++) {
         if (!key->changes)
             continue;
         count++;
-        scene->ui.screen = key->group == KEYS_TASKS ? UI_SCREEN_TASKS : UI_SCREEN_MAIN;
+        scene->ui.screen = key->group == KEYS_TASKS   ? UI_SCREEN_TASKS
+                           : key->group == KEYS_STORE ? UI_SCREEN_STORE
+                                                      : UI_SCREEN_MAIN;
         assert_int_equal(press_key(scene, key->codes[0]), REACTION_NONE);
         assert_int_equal(scene->ui.mode, UI_TABLES);
         assert_non_null(strstr(scene->ui.status, reason));
     }
     scene->ui.screen = UI_SCREEN_MAIN;
-    assert_int_equal(count, strlen("SPRKTX|LAW") + 1 + strlen("TR")); /* F9, and those for tasks */
+    assert_int_equal(count, strlen("SPRKTX|LAWOD") + 1 + strlen("TR#UPD")); /* F9; for tasks and keys */
 }
 
 TEST(neither_the_past_nor_a_read_only_dashboard_can_change_anything)
