@@ -102,6 +102,7 @@ static void fill_service(struct hive_task *document, const struct fsm *fsm, cons
     document->running = (int)fsm_ready_instances(fsm, task->number);
     document->order = policy.is_start_first && fsm_format(fsm) >= 4 ? "start-first" : "stop-first";
     document->has_stopped_first = task->has_made_room;
+    document->is_restarted = fsm_service_is_restarted(task);
     document->rolled_back_from = (int)task->rolled_back_from;
 }
 

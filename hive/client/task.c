@@ -75,6 +75,8 @@ const struct hive_task_field hive_task_fields[] = {
                         .meaning = "How instances are replaced: start-first or stop-first"},
     {"stopped_first",   SERVICE(FLAG, has_stopped_first),
                         .meaning = "The last update had no room for a spare, and fell back to stop-first"},
+    {"restarted",       SERVICE(FLAG, is_restarted),
+                        .meaning = "The last change was a restart: its revision repeats the one before"},
     {"rolled_back_from", SERVICE(INT, rolled_back_from),
                         .meaning = "The revision that the last change has undone; 0: it was no rollback"},
     {"revision",        IF(has_revision, INT, revision),

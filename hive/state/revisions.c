@@ -96,6 +96,18 @@ static bool are_alike(const struct fsm_revision *a, const struct fsm_revision *b
     return fsm_bytes_compare(a->kind, b->kind) == 0 && fsm_bytes_compare(a->spec, b->spec) == 0;
 }
 
+bool fsm_service_is_restarted(const struct fsm_task *service)
+{
+    struct fsm_revisions revisions;
+    fsm_revisions_of(service, &revisions);
+    for (size_t i = revisions.count - 1; !service->rolled_back_from && i-- > 0;) {
+        const struct fsm_revision *older = &revisions.items[i];
+        if (older->state == FSM_REVISION_GOOD || older->state == FSM_REVISION_NEW)
+            return are_alike(older, &revisions.items[revisions.count - 1]);
+    }
+    return false;
+}
+
 /* Drops one that a restart has repeated, so that restarts push out no other descriptions; else the oldest. */
 static void make_room(struct fsm_revisions *revisions, uint32_t good)
 {

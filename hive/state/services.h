@@ -34,6 +34,9 @@ struct fsm_revisions {
 
 void fsm_revisions_of(const struct fsm_task *service, struct fsm_revisions *revisions);
 
+/* Its last change has repeated the description that it had. */
+bool fsm_service_is_restarted(const struct fsm_task *service);
+
 #define FSM_DATA_NAME_BYTES (HIVE_NAME_BYTES + 12)
 #define FSM_DIRECTORY_BYTES (FSM_DATA_NAME_BYTES + 21)
 #define FSM_STORE_BYTES     33

@@ -23,7 +23,9 @@ static void report(const struct seen_service *before, const struct task *service
                      service->rolled_back_from != before->rolled_back_from ||
                      (is_changing && !before->is_changing);
     task_label(service, name);
-    if (service->revision)
+    if (service->is_restarted)
+        snprintf(change, sizeof change, "restart");
+    else if (service->revision)
         snprintf(change, sizeof change, "%s to revision %d", is_rollback ? "rollback" : "update",
                  service->revision);
     if (service->replicas != before->replicas)

@@ -165,6 +165,7 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .is_superseded = document.is_superseded,
         .is_halted = *document.obstacle,
         .revision = document.revision,
+        .is_restarted = document.is_restarted,
         .rolled_back_from = document.rolled_back_from,
         .progress = copy_text(document.progress, text_bytes),
         .published = list_addresses(document.publish),
@@ -449,7 +450,11 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
     if (task->state == TASK_SERVICE && task->running < 0)
         snprintf(text, bytes, "%d instance%s", task->replicas, task->replicas == 1 ? "" : "s");
     else if (task_is_changing(task) && task->phase[0])
-        snprintf(text, bytes, "%s, %s", task->rolled_back_from ? "rolling back" : "updating", task->progress);
+        snprintf(text, bytes, "%s, %s",
+                 task->rolled_back_from ? "rolling back"
+                 : task->is_restarted   ? "restarting"
+                                        : "updating",
+                 task->progress);
     else if (task->state == TASK_SERVICE && task->outdated)
         snprintf(text, bytes, "%d outdated, %d of %d instances run", task->outdated, task->running,
                  task->replicas);

@@ -68,7 +68,7 @@ struct task {
     int outdated;
     uint64_t service;
     /* As in the task's document. `is_halted`: it has an obstacle. */
-    bool is_service, is_superseded, is_halted;
+    bool is_service, is_superseded, is_halted, is_restarted;
     int revision, rolled_back_from;
     char phase[16];
     /* Owned; may be empty. `published` has addresses. */

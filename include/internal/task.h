@@ -27,7 +27,7 @@ struct hive_task {
     bool is_service;
     int replicas, instances, outdated, running, rolled_back_from;
     const char *order;
-    bool has_stopped_first;
+    bool has_stopped_first, is_restarted;
 
     bool has_revision;
     int revision;

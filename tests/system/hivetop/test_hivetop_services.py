@@ -40,6 +40,8 @@ def test_a_service_is_watched_and_steered(start_local, open_terminal, tmp_path):
     terminal.await_text("0/0 ready")
     terminal.press("q")
     terminal.await_text("web: scaled from 1 to 0")
+    verb("restart", "web")
+    terminal.await_text("web: restart (began|is complete)")
     terminal.select("d1")
     confirm(terminal, r"Drain d1\?", "D")
     terminal.await_text("d1 is drained")
