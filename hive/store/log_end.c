@@ -118,7 +118,12 @@ static int replace_record(const struct disk *disk, const char *path, raft_id id,
     for (size_t i = 0; i < 2; i++)
         is_valid[i] = decode(content + i * SECTOR_BYTES, &owner, &records[i]);
     file->sector = is_valid[0] && (!is_valid[1] || records[0].number > records[1].number);
-    int result = got < 0 ? (int)got : log_end_write(disk, file, id, end);
+    /* The other record may be only in the page cache. After a failed sync, only a write gets it to disk. */
+    int result = got < 0 ? (int)got : disk_write_bytes(disk, file->file, content, (size_t)got, 0);
+    if (result == 0)
+        result = disk_sync(disk, file->file);
+    if (result == 0)
+        result = log_end_write(disk, file, id, end);
     return result < 0 ? result : log_end_sync(disk, file);
 }
 

@@ -1,6 +1,7 @@
 /* A queen's disk goes through a sequence of steps with snapshots, installations and removed segments. At each
  * single call, the process ends, the call fails, or the power is lost. The next start must find the state
  * before or after the current step. */
+#include "store/log_end.h"
 #include "unit/store/fixture.h"
 
 static int append_to(struct model *after, raft_index last)
@@ -199,4 +200,27 @@ TEST(a_start_without_space_loses_nothing)
             for (uint64_t at = 1; start_without_space(at, steps, round, &successes);)
                 at++;
     assert_true(successes > 3); /* the record of the log's end is written again */
+}
+
+/* Without room for a new file, a record is replaced. The other one may be only in the page cache. */
+TEST(a_power_loss_during_a_start_on_a_full_disk_leaves_a_record_of_the_end)
+{
+    for (uint64_t seed = 0; seed < 2000; seed++) {
+        struct sim_disk *own = sim_disk_create(sim_random_stream(seed, 0));
+        struct log_end_file file;
+        struct log_end end = {.number = 1};
+        assert_int_equal(log_end_open(&own->disk, "/queen", 7, &end, &file, NULL), 0);
+        end.number++;
+        assert_int_equal(log_end_write(&own->disk, &file, 7, &end), 0);
+        sim_disk_kill(own);
+        sim_disk_revive(own);
+        own->capacity = sim_disk_used(own);
+        sim_disk_crash_after(own, 1 + seed % 10);
+        log_end_open(&own->disk, "/queen", 7, &end, &file, NULL);
+        sim_disk_kill(own);
+        sim_disk_lose_power(own);
+        sim_disk_revive(own);
+        assert_int_equal(log_end_read(&own->disk, "/queen", 7, &end, NULL), 0);
+        sim_disk_destroy(own);
+    }
 }
