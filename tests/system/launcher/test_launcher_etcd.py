@@ -138,6 +138,6 @@ def test_env_and_transfer_also_work_with_hive(state):
 @pytest.mark.slow
 def test_patroni_keeps_its_primary_until_the_majority_is_lost(state):
     state.environment["PATH"] = f"{os.path.dirname(LAUNCHER)}:{os.environ['PATH']}"
-    command = [LAUNCHER, "run", *ETCD, "--queens", "3", f"{ROOT}/share/examples/patroni.sh", str(free_ports(4))]
+    command = [LAUNCHER, "run", *ETCD, "--queens", "3", f"{ROOT}/share/examples/patroni/failover.sh", str(free_ports(4))]
     result = subprocess.run(command, env=state.environment, capture_output=True, text=True, timeout=8 * PATIENCE_S)
     assert result.returncode == 0 and "a primary again" in result.stdout, result.stdout + result.stderr

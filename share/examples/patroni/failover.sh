@@ -2,7 +2,7 @@
 # Two Patroni nodes with PostgreSQL on a failing etcd. They must keep their primary when etcd's leader is killed,
 # demote it when the majority is lost, and have one again afterwards. They use four ports from PORT on.
 #
-#     launcher run --system etcd --queens 3 -- share/examples/patroni.sh [PORT]
+#     launcher run --system etcd --queens 3 -- share/examples/patroni/failover.sh [PORT]
 #
 # Debian's packages: patroni python3-etcd postgresql
 set -eu
