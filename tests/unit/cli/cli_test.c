@@ -137,7 +137,7 @@ static void get_lists_all_pages(void **state)
         "{\"entries\":[{\"key\":\"p/3\",\"value\":\"three\",\"index\":5,\"version\":2}],\"next\":null}";
     assert_int_equal(RUN("get", "--prefix", "p&", "--stale"), HIVE_EXIT_OK);
     assert_string_equal(asked.target.data,
-                        "GET /kv?consistency=stale&limit=1000&prefix=p%26&after=base64%3AcAH/");
+                        "GET /kv?changes=0&consistency=stale&limit=1000&prefix=p%26&after=base64%3AcAH/");
     assert_string_equal(out.data, "KEY        INDEX  VALUE\n"
                                   "p/1            3  one\n"
                                   "p\\x01\\xff     14  \\x01\n"
