@@ -147,11 +147,27 @@ out:
     return result;
 }
 
+/* Whether the list begins with a node of the cluster in HIVE_CLUSTER, as after 'launcher env'. */
+static bool is_of_named_cluster(const char *addresses)
+{
+    struct hive_cluster_file cluster_file = {0};
+    if (!getenv("HIVE_CLUSTER") || hive_cluster_file_find_running(NULL, &cluster_file, NULL))
+        return false;
+    char *first = hive_parse_item(&addresses);
+    bool is_found = false;
+    for (size_t i = 0; first && i < cluster_file.node_count; i++)
+        is_found |= strcmp(cluster_file.nodes[i].address, first) == 0;
+    free(first);
+    hive_cluster_file_finish(&cluster_file);
+    return is_found;
+}
+
 static int open_hive(struct source *source, const struct hive_strings *connect, const char *cluster,
                      struct model *model, struct hive_error *error)
 {
     const char *environment = getenv("HIVE_CONNECT");
-    if (connect->count == 0 && (cluster || !environment || !environment[0])) {
+    if (connect->count == 0 &&
+        (cluster || !environment || !environment[0] || is_of_named_cluster(environment))) {
         int result = open_cluster_file(source, cluster, model, error);
         if (result != -ENOENT || cluster)
             return result; /* otherwise, this machine may belong to a cluster on several machines */

@@ -42,6 +42,12 @@ def test_the_command_uses_its_own_cluster_and_nothing_is_left(state):
     assert state.clusters() == ["hive-a"] and os.listdir(state.home) == ["hive"]
 
 
+def test_hivetop_in_the_command_knows_the_launcher_unless_it_is_sent_elsewhere(state):
+    assert " q1 " in run(state, "hivetop --once").stdout
+    state.cluster(1)
+    assert " q1 " not in run(state, f"HIVE_CONNECT={state.node('q1')['address']} hivetop --once").stdout
+
+
 def test_twenty_at_once_do_not_disturb_each_other(state):
     script = 'hive put key "$0"; echo waiting; read -r go; test "$(hive get key)" = "$0"'
     runs = [state.start(*SMALL, "sh", "-ec", script, str(number)) for number in range(20)]
