@@ -36,7 +36,7 @@
 /* For what is left of a task whose supervisor was killed: a container engine can hang. */
 #define CLEAN_UP_MS 10000
 
-/* Many processes are measured less often, so that this takes about one part in so many of a core. */
+/* Many processes are measured less often, so that this takes about 1/MEASURE_SHARE of a core. */
 #define MEASURE_SHARE   500
 #define MEASURE_MOST_MS 30000
 

@@ -5,7 +5,7 @@
 #include "model/model.h"
 #include "model/tasks.h"
 
-/* So many ended instances stay under their service. Earlier ones follow all other tasks. */
+/* The number of ended instances that stay under their service. Earlier ones follow all other tasks. */
 #define TASK_ORDER_ENDED 3
 
 enum task_order { TASKS_BY_AGE, TASKS_BY_CPU, TASKS_BY_MEMORY, TASK_ORDERS };
