@@ -319,6 +319,7 @@ def test_a_drone_and_a_queen_work_on_a_file_system_that_reports_no_size(start_cl
         cluster.await_drones()
         assert verb(cluster, "run", "--wait", "--", "echo", "a").stdout == b"a\n"
         assert not drone.health().get("warnings") and not cluster.queens[0].health()["warnings"]
+        assert cluster.stop()
     finally:
         subprocess.run(["umount", "--lazy", ram], check=True)
 
