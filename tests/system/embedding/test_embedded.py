@@ -156,7 +156,8 @@ def start_embedded(prefix, directory, *options, **environment):
 def test_the_locale_of_the_program_does_not_matter(prefix, tmp_path):
     """Turkish has a decimal comma, and its lower case of I is not i."""
     subprocess.run(["localedef", "-i", "tr_TR", "-f", "ISO-8859-9", tmp_path / "tr_TR"], check=True)
-    queen = start_embedded(prefix, tmp_path, LOCPATH=str(tmp_path), LC_ALL="tr_TR")
+    (tmp_path / "leaks").write_text("leak:argz_add_sep\n")  # glibc does not free its copy of LOCPATH
+    queen = start_embedded(prefix, tmp_path, LOCPATH=str(tmp_path), LC_ALL="tr_TR", LSAN_OPTIONS=f"suppressions={tmp_path}/leaks")
     assert queen.call("PUT", "/kv/a", b"2", headers={"if-match": '"999"'}, token=None).status == 412
     assert queen.call("PUT", "/kv/b?ttl_s=60.5", b"2", token=None).status == 201
     lease = queen.call("POST", "/leases", {"ttl_s": 60.5}, token=None).json()["lease"]
