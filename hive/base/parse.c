@@ -67,10 +67,14 @@ static double read_number(const char *text, char **end)
     return number;
 }
 
-/* Returns the length of the number, or 0. Only a copy goes to strtod, which would take "0x1d" and "inf". */
+/* Returns the length of the number, or 0. Before a final "s" or "ms", it can have any form of C, as in the
+ * lessons of 1.0.0. Otherwise only a copy goes to strtod, which would take "0x1d" and "inf". */
 static size_t scan_number(const char *text, double *number)
 {
     char copy[NUMBER_BYTES + 1] = "", *end;
+    *number = read_number(text, &end);
+    if (*number > 0 && (strcmp(end, "s") == 0 || strcmp(end, "ms") == 0))
+        return (size_t)(end - text);
     size_t bytes = strspn(text, DIGITS ".,eE+-"), whole = strspn(text, DIGITS);
     if (bytes > NUMBER_BYTES || *text == '-')
         return 0;

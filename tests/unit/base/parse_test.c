@@ -55,7 +55,8 @@ TEST(forms_of_one_value_agree)
         const char *forms[16];
     } cases[] = {
         {duration,  90000,   {"90", "90s", " 90 S\r", "1.5m", "1,5 min", "1m30s", "1 Minute 30 seconds"}},
-        {duration,  125,     {"0,125", ".125s", "125MS", "125\u00a0ms"}},
+        {duration,  125,     {"0,125", ".125s", "125MS", "125\u00a0ms", "0x7dms", "0x.2s"}},
+        {duration,  REFUSED, {"infs", "nans", "-0x1s"}},
         {duration,  REFUSED, {"", "1,500", "1 500ms", "1M", "1:30", "1h30", "0x1d", "inf", "-1", "1e99", "1y"}},
         {megabytes, 512,     {"512", "512M", "512m", "512 MB", "512Mi", "0.5G", "0,5 GiB", "536870912b"}},
         {megabytes, 103,     {"0.1G"}},
