@@ -160,7 +160,11 @@ static void take_result(struct call *call, const struct fsm_result *result)
 {
     struct fsm_command command;
     call->answer.result = *result;
-    call->answer.result.details = (struct fsm_bytes){0};
+    call->answer.result.details = call->answer.result.deleted_keys = (struct fsm_bytes){0};
+    if (result->type == FSM_KV_DELETE_PREFIX && result->status == FSM_OK && !result->attempt) {
+        call->answer.result.status = FSM_NOT_FOUND;
+        call->answer.result.index = 0;
+    }
     if (result->type == FSM_TXN && result->status == FSM_OK &&
         fsm_command_decode(call->bytes.data, call->bytes.size, &command, NULL) == 0)
         fsm_txn_each(&command, result, take_step, &call->answer.result);

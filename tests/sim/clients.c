@@ -38,6 +38,8 @@ struct client {
     bool is_submission, is_keyed, is_final;
     /* The write is sent as a transaction, with its condition as a comparison. */
     bool is_txn;
+    /* The key is deleted as a prefix. No other key begins with it. */
+    bool is_prefix;
     /* An earlier try had no answer. */
     bool may_have_happened;
     unsigned retries;
@@ -80,6 +82,7 @@ static void choose_write(struct client *client, struct hive_history_op *op)
 
     op->type = draw < 80 ? HIVE_HISTORY_PUT : HIVE_HISTORY_DELETE;
     draw = sim_random_below(random, 100);
+    client->is_prefix = op->type == HIVE_HISTORY_DELETE && !client->is_txn && draw < 20;
     if (draw < 50)
         return;
     op->condition = draw < 85   ? HIVE_HISTORY_IF_INDEX
@@ -272,6 +275,7 @@ static void on_write(struct client *client, const struct sim_answer *answer)
     if (result->replayed && !client->may_have_happened)
         world_fail(world, "the first try of client %u was taken for a repetition", client->number);
     world->coverage.counts[COVER_WRITES]++;
+    world->coverage.counts[COVER_PREFIXES] += result->type == FSM_KV_DELETE_PREFIX && result->attempt;
     world->coverage.counts[COVER_REPLAYS] += result->replayed;
     record_end(client, &done, result->task);
 }
@@ -329,6 +333,8 @@ static void send_request(struct world *world, void *context)
     };
     if (client->is_submission)
         command.type = FSM_TASK_SUBMIT;
+    else if (client->is_prefix)
+        command = (struct fsm_command){.type = FSM_KV_DELETE_PREFIX, .key = key};
     if (client->is_keyed) {
         int size = snprintf(name, sizeof name, "%s-%" PRIu64, client->is_submission ? "task" : "write",
                             client->op.number);
@@ -355,7 +361,7 @@ struct clients *clients_create(struct world *world)
     clients->keyed_per_mille = keyed[sim_random_below(random, 4)];
     clients->write_per_mille = writes[sim_random_below(random, 3)];
     for (unsigned i = 0; i < clients->key_count; i++)
-        snprintf(clients->key_names[i], sizeof *clients->key_names, "key-%hu", (unsigned short)i);
+        snprintf(clients->key_names[i], sizeof *clients->key_names, "key-%x", i % MAX_KEYS);
     for (unsigned i = 0; i < clients->client_count; i++) {
         struct client *client = &clients->clients[i];
         client->clients = clients;

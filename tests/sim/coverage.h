@@ -47,6 +47,7 @@
     X(WRITES, "writes of clients", 50000)                                                                    \
     X(READS, "reads of clients", 20000)                                                                      \
     X(UNKNOWN, "requests with an unknown outcome", 1000)                                                     \
+    X(PREFIXES, "keys deleted by prefix", 1000)                                                              \
     X(REPLAYS, "repeated writes with the result of the first", 100)                                          \
     X(RENEWALS, "leases renewed", 5000)                                                                      \
     X(LEASES_ENDED, "leases that ended before they were renewed", 500)                                       \
