@@ -5,6 +5,7 @@
 #include "api/task_fields.h"
 #include "hive/address.h"
 #include "hive/memory.h"
+#include "scheduler/publisher.h"
 
 struct listing {
     const struct fsm *fsm;
@@ -80,14 +81,13 @@ static bool add_service(const struct fsm_task *task, void *context)
     if (!matches(listing->name, task->name) && !matches(listing->name, id))
         return true;
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
-    cJSON *service = append_object(listing->services);
-    const cJSON *port, *publish = field(spec, "publish");
+    cJSON *service = append_object(listing->services), *publish = publisher_read_ports(task->spec);
+    const cJSON *port;
     cJSON_AddStringToObject(service, "id", id);
     cJSON_AddStringToObject(service, "name", *task->name ? task->name : id);
     cJSON_AddNumberToObject(service, "replicas", task->replicas);
     cJSON_AddNumberToObject(service, "running", fsm_ready_instances(listing->fsm, task->number));
-    cJSON_AddItemToObject(service, "publish",
-                          cJSON_IsObject(publish) ? cJSON_Duplicate(publish, true) : cJSON_CreateObject());
+    cJSON_AddItemToObject(service, "publish", publish ? publish : cJSON_CreateObject());
     listing->ports = cJSON_AddObjectToObject(service, "endpoints");
     cJSON_ArrayForEach(port, field(spec, "ports")) {
         if (cJSON_IsString(port) && matches(listing->port, port->valuestring))

@@ -140,7 +140,7 @@ const struct api_document api_documents[] = {
     {"ServiceEndpoint", .fields = "address text, task text"},
     {"Service",
      .fields =
-         "id text, name text, replicas int, running int, publish {text|int}, endpoints {[ServiceEndpoint]}"},
+         "id text, name text, replicas int, running int, publish {text}, endpoints {[ServiceEndpoint]}"},
     {"Services", .fields = "services [Service]"},
     {"TraefikServices", .fields = "http? {{{{[{text}]}}}}"},
     {"PrometheusTargets", .fields = "targets [text], labels {text}"},
@@ -204,7 +204,7 @@ const struct api_meaning api_meanings[] = {
     {"PrometheusTargets.labels", "service, __meta_hive_port and __meta_hive_task"},
     {"targets", "HOST:PORT of programs"},
     {"Service.endpoints", "The ready instances, by the name of the port"},
-    {"Service.publish", "The published ports, by name"},
+    {"Service.publish", "The published ports as IP:PORT, by name"},
     {"ServiceEndpoint.address", "HOST:PORT of a ready instance"},
     {"Services.services", "Those that were not stopped"},
     {"TraefikServices.http", "Has services.SERVICE-PORT.loadBalancer.servers, each with a url"},

@@ -46,10 +46,7 @@ static void add_port(struct cli_table *table, const cJSON *service, const cJSON 
         hive_buffer_format(&addresses, "%s%s", addresses.size ? " " : "", text_of(endpoint, "address"));
     }
     cli_table_add(table, "%s", cli_or_dash(name));
-    if (cJSON_IsNumber(published))
-        cli_table_add(table, "%.0f", cJSON_GetNumberValue(published));
-    else
-        cli_table_add(table, "%s", cli_or_dash(cJSON_GetStringValue(published)));
+    cli_table_add(table, "%s", cli_or_dash(cJSON_GetStringValue(published)));
     cli_table_add(table, "%s", cli_or_dash(addresses.data));
     hive_buffer_finish(&addresses);
 }

@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from cluster import await_
 from programs import instances_of, run, start_drone, verb
 
@@ -39,7 +40,10 @@ def test_only_ready_instances_are_listed_in_every_format(start_cluster):
     assert get("/services/prometheus") == [] and verb(cluster, "services", "web").returncode == 5
 
 
-def test_published_ports_are_shown(start_cluster):
+@pytest.mark.parametrize("port", [8000, "8000", "127.0.0.1:8000"])
+def test_published_ports_are_shown_in_one_form(start_cluster, port):
     cluster = start_cluster(queens=1)  # without a drone, nothing listens
-    run(cluster, "-n", "web", "--replicas", "1", "--publish", "http=127.0.0.1:8000", "--", "serve", "$PORT_http")
+    program = {"argv": ["serve"], "ports": ["http"], "publish": {"http": port}}
+    assert cluster.request("POST", "/submit_task", {"name": "web", "replicas": 1, "exec": program}).json()["id"]
+    assert cluster.request("GET", "/services").json()["services"][0]["publish"] == {"http": "127.0.0.1:8000"}
     assert verb(cluster, "services").stdout.split()[5:] == [b"web", b"0/1", b"http", b"127.0.0.1:8000", b"-"]
