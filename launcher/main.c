@@ -228,7 +228,7 @@ static const struct hive_command verbs[] = {
      .description =
          "A queen is first removed from the cluster's members, which needs a majority. This is refused if it "
          "would cost the majority. Then the node is stopped, and its data and log are deleted; on another "
-         "host (--hosts), its data remains. " TARGETS,
+         "host (--hosts), its data remains. A local drone with data of services needs --force. " TARGETS,
      .options = force_options,
      .arguments_min = 1,
      .arguments_max = 1,

@@ -3,6 +3,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "internal/drone_features.h"
 
 const struct hive_option cli_data_options[] = {CLI_KEY_OPTION, CLI_OPTIONS};
 
@@ -24,7 +25,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%s", text_of(entry, "name"));
     cli_table_add(table, "%s", is_deleting ? "(deleting)" : text_of(entry, "task"));
     cli_table_add(table, "%s", hive_drone_label(text_of(entry, "drone_name"), text_of(entry, "drone")));
-    cli_table_add(table, "service-data/%s/files", text_of(entry, "directory"));
+    cli_table_add(table, DRONE_STORE_FOLDER "/%s/files", text_of(entry, "directory"));
     return result;
 }
 

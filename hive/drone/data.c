@@ -67,7 +67,7 @@ static int find_id(struct data_store *store, struct hive_error *error)
 
 int data_store_open(struct data_store *store, const char *drone_directory, struct hive_error *error)
 {
-    char *path = hive_format("%s/service-data", drone_directory);
+    char *path = hive_format("%s/" DRONE_STORE_FOLDER, drone_directory);
     int result = hive_file_make_directories(path, 0700, error);
     *store = (struct data_store){.directory = result ? NULL : realpath(path, NULL)};
     if (store->directory) {

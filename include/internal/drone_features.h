@@ -7,6 +7,9 @@
 /* The version of the leader's orders and of the answers to them. Version 1.0.0 sends none. */
 #define DRONE_PROTOCOL 2
 
+/* In its data directory. Each entry whose name begins with no dot is the data of an instance. */
+#define DRONE_STORE_FOLDER "service-data"
+
 #define DRONE_STORE_BYTES     17 /* 16 hexadecimal digits */
 #define DRONE_PUBLISHED_BYTES 17
 #define DRONE_UNOPENED_BYTES  256

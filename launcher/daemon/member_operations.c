@@ -1,5 +1,6 @@
 /* Add, remove and wipe. Members are added and removed by the queens, not by the launcher: a queen that is
  * removed leaves the cluster first, then its process is ended. */
+#include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "hive/buffer.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "internal/drone_features.h"
 
 #define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
@@ -278,6 +280,27 @@ static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
                        operation->removal_failure);
 }
 
+/* The data of services has no other copy. The disk is asked, since the queens may be down. */
+static void remove_drone(struct operation *operation, size_t i)
+{
+    const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
+    char *path = hive_format("%s/" DRONE_STORE_FOLDER, node->data_directory);
+    DIR *store = operation->request->is_forced ? NULL : opendir(path);
+    const struct dirent *entry = NULL;
+    while (store && (entry = readdir(store)) && entry->d_name[0] == '.')
+        continue;
+    if (entry)
+        answer_problem(
+            operation, 409, "conflict",
+            "%s has data of services (see 'hive data'). To delete that, too, use --force; it is in %s",
+            node->name, path);
+    else
+        end_process(operation, i);
+    if (store)
+        closedir(store);
+    free(path);
+}
+
 void advance_remove(struct operation *operation, int64_t now_ms)
 {
     size_t i;
@@ -292,7 +315,7 @@ void advance_remove(struct operation *operation, int64_t now_ms)
     else if (operation->phase == PHASE_ENDING)
         await_process(operation, i);
     else if (cluster_file->nodes[i].role == HIVE_ROLE_DRONE)
-        end_process(operation, i);
+        remove_drone(operation, i);
     else if (layout_count(cluster_file, HIVE_ROLE_QUEEN) == 1)
         answer_problem(operation, 409, "last-voter",
                        "%s is the last queen: 'launcher stop' ends the whole cluster", name);

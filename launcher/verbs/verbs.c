@@ -44,7 +44,7 @@ const struct hive_option verb_options[] = {CLUSTER(""), QUIET, {0}};
 
 const struct hive_option force_options[] = {
     {"force", 'f', HIVE_OPTION_FLAG, AT(is_forced),
-     .help = "Do it even if the queens lose their majority, or have already lost it"},
+     .help = "Do it even if the queens lose or lack their majority, or services lose data"},
     CLUSTER(""),
     QUIET,
     {0},

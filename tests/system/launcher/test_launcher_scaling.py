@@ -430,3 +430,16 @@ def test_members_are_known_by_the_names_that_status_prints(state):
     leader = json.loads(run(state, "status", "--json"))["leader_name"]
     other = "q2" if leader == "q1" else "q1"
     assert state.node(other)["address"] in run(state, "members", "transfer", other)
+
+
+def test_a_drone_with_data_of_services_is_removed_only_by_force(state):
+    state.cluster(1, 1)
+    script = 'echo precious > "$HIVE_DATA/file"; exec sleep 600'
+    assert state.run("run", "-n", "db", "--data", "--replicas", "1", "--", "sh", "-c", script, program=HIVE).returncode == 0
+    store = pathlib.Path(state.node("d1")["data_directory"], "service-data")
+    [file] = await_(lambda: list(store.glob("*/files/file")), "the service has written")
+    assert str(store) in state.order("remove", "d1", status=6)
+    state.order("kill", "all")
+    assert "--force" in state.order("remove", "d1", status=6) and file.exists()
+    state.order("remove", "d1", "--force")
+    assert not store.exists()
