@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "internal/drone_features.h"
 #include "scheduler/publisher.h"
 #include "scheduler/services.h"
 
@@ -23,8 +24,8 @@ const char *progress_explain_pending(struct scheduler *scheduler, const struct f
     if (!drone_health_explain(scheduler->health, &policy.needs))
         return NULL;
     snprintf(text, HIVE_ERROR_BYTES,
-             "its data is on %s, which is away, drained or has no room for it; to start without the data, "
-             "use 'hive data abandon %s'",
+             "its data is on %s, which is away, drained, full or without its old folder " DRONE_STORE_FOLDER
+             "; to start without the data, use 'hive data abandon %s'",
              data->drone_name, data->name);
     return text;
 }
