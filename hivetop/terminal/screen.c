@@ -165,6 +165,7 @@ static void stop(int signal_number)
     sigaddset(&own, signal_number);
     sigprocmask(SIG_UNBLOCK, &own, NULL);
     raise(signal_number); /* stops here until SIGCONT, because of SA_RESETHAND */
+    was_continued = 1;    /* even if it was not stopped, as without a shell */
     sigprocmask(SIG_SETMASK, &old, NULL);
     catch_signal(signal_number, stop, SA_RESETHAND | SA_NODEFER);
     errno = old_errno;

@@ -76,9 +76,14 @@ def test_the_terminal_no_longer_marks_pasted_text_after(way):
         else:
             os.kill(terminal.pid, getattr(signal, "SIG" + way))
         terminal.await_output(b"\033[?2004l")
-        if way == "TSTP":
-            os.kill(terminal.pid, signal.SIGCONT)
-            terminal.await_output(b"\033[?2004h")
+
+
+def test_the_screen_returns_if_the_signal_to_stop_has_no_effect():
+    """Without a shell, the process group is orphaned, and the kernel does not stop it."""
+    with RawTerminal("--connect", "127.0.0.1:1") as terminal:
+        terminal.await_output(b"\033[?2004h")
+        os.kill(terminal.pid, signal.SIGTSTP)
+        terminal.await_output(b"\033[?2004h")
 
 
 def test_stopping_and_going_on(open_terminal):
