@@ -8,7 +8,7 @@
 static const struct {
     const char *text;
     /* Minimum in 1,000 runs. */
-    uint64_t floor;
+    double floor;
 } events[COVER_COUNT] = {
 #define X(name, text, floor) [COVER_##name] = {text, floor},
     SIM_COVERAGE(X)
@@ -25,7 +25,7 @@ bool coverage_print(const struct coverage *coverage, uint64_t runs)
 {
     bool is_enough = true;
     for (size_t i = 0; i < COVER_COUNT; i++) {
-        uint64_t floor = runs < FLOOR_RUNS ? 0 : events[i].floor * runs / 1000;
+        uint64_t floor = runs < FLOOR_RUNS ? 0 : (uint64_t)(events[i].floor * (double)runs / 1000);
         bool is_missed = coverage->counts[i] < floor;
         printf("  %12" PRIu64 "  %s", coverage->counts[i], events[i].text);
         if (is_missed)

@@ -14,7 +14,7 @@
     X(COMMITS, "entries committed", 100000)                                                                  \
     X(TRUNCATIONS, "logs truncated", 100)                                                                    \
     X(INSTALLS, "snapshots installed", 200)                                                                  \
-    X(INSTALLS_KEEPING, "… with a log that already agreed", 1)                                               \
+    X(INSTALLS_KEEPING, "… with a log that already agreed", 0.2)                                             \
     X(SNAPSHOTS, "snapshots taken", 2000)                                                                    \
     X(SNAPSHOTS_FAILED, "snapshots failed", 5)                                                               \
     X(STREAMS_BROKEN, "snapshot transfers interrupted", 50)                                                  \
