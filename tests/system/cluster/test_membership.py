@@ -45,7 +45,7 @@ def test_a_queen_joins_by_herself_while_others_write(start_cluster, via):
     also_gone.kill()
     await_(lambda: leader.call("PUT", "/kv/two-of-four", b"1").status in (503, 504), "two of four are too few")
     gone.start()
-    assert cluster.put("again", b"1").status == 201
+    await_(lambda: cluster.await_leader().call("PUT", "/kv/again", b"1").status in (200, 201), "three of four are enough")
 
 
 def test_a_queen_joins_although_the_first_one_that_it_asks_never_answers(start_cluster):

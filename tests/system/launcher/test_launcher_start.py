@@ -11,7 +11,7 @@ import stat
 import subprocess
 
 import pytest
-from cluster import HIVE, PATIENCE_S, hive
+from cluster import HIVE, PATIENCE_S, VARIANT, hive
 from launched import LAUNCHER
 from processes import free_ports, is_alive, listener
 
@@ -35,6 +35,7 @@ def test_the_default_cluster_and_its_file(state):
     assert launcher.end() == 0
 
 
+@pytest.mark.skipif(VARIANT == "tsan", reason="the commands use the default timers")
 def test_thirty_two_queens_elect_a_leader(state):
     result = state.run("--detach", "--queens", "32", "--drones", "0")
     try:

@@ -596,6 +596,12 @@ static void answers_to_many_requests_at_once_have_a_limit_in_bytes(void **state)
         wire_message_finish(&head);
     }
     getrusage(RUSAGE_SELF, &after);
+    /* A slow server finds the first answers stalled, and drops them instead. */
+    for (int i = 0; i < MANY && !refused; i++) {
+        ssize_t rest = 8L * MEBIBYTE - (ssize_t)wires[i].in.size;
+        char *place = hive_buffer_reserve(&wires[i].in, (size_t)rest);
+        refused += recv(wires[i].socket, place, (size_t)rest, MSG_WAITALL) < rest;
+    }
     assert_true(refused > 0);
     assert_in_range(after.ru_maxrss - before.ru_maxrss, 0, OVERHEAD * 3L * HIVE_ANSWERS_BYTES / 2 / 1024);
     for (int i = 0; i < MANY; i++)
