@@ -7,6 +7,21 @@ import shlex
 import subprocess
 
 from cluster import PATIENCE_S, SLOWNESS, await_, call
+from processes import free_ports
+
+# The instance of "store" appends a line to its data at each start, and prints all of it.
+APPLICATION = """
+name: shop
+services:
+  store:
+    command: [sh, store.sh]
+    files: [store.sh]
+    data: true
+    publish: {{http: {port}}}
+jobs:
+  leap-day: {{command: ["true"], schedule: "0 3 29 2 *"}}
+"""
+STORE = 'echo started >> "$HIVE_DATA/starts"; cat "$HIVE_DATA/starts"; exec sleep 600\n'
 
 
 class Lab:
@@ -26,6 +41,10 @@ class Lab:
 
     def stop(self):
         assert self.launcher.end() == 0, self.launcher.text
+
+    def write_application(self):
+        (self.home / "hive.yaml").write_text(APPLICATION.format(port=free_ports(1)), encoding="utf-8")
+        (self.home / "store.sh").write_text(STORE, encoding="utf-8")
 
     def run(self, line):
         program, *arguments = shlex.split(line)

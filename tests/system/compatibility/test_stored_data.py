@@ -10,7 +10,7 @@ from cluster import BUILD, await_, call
 from lab import Lab
 from launched import State
 from processes import releasing_ports
-from releases import RELEASES, V0_3, V1_0
+from releases import RELEASES, V0_3, V1_0, V1_1
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
 
@@ -39,8 +39,19 @@ def write_each_kind(lab, release, name):
     if release >= V1_0:
         lines += [f"put --ttl 1h {name}/leased 1", f"txn put {name}/a 1 put {name}/b 2", f"append PUT {name}/entry 1",
                   f"run --wait --name job-{name} -- echo {name}"]
+    if release >= V1_1:
+        lines += ["put gone/1 1", "del --prefix gone/", "apply --wait", f"update store --wait --env PART={name}",
+                  "rollback store --wait"]
     for line in lines:
         lab.do(f"hive {line}")
+
+
+def application(request):
+    """What does not depend on the instances."""
+    store, job = (request("GET", f"/tasks?name={name}").json()["tasks"][0]["id"] for name in ("store", "leap-day"))
+    store, job = (request("GET", f"/tasks/{task}").json() for task in (store, job))
+    return {"store": {name: store[name] for name in ("revision", "revisions", "rolled_back_from")},
+            "schedule": job["schedule"], "data": [entry["name"] for entry in request("GET", "/data").json()["directories"]]}
 
 
 def contents(request, release):
@@ -48,6 +59,7 @@ def contents(request, release):
     tasks = [task["id"] for task in request("GET", "/tasks").json()["tasks"] if task["state"] == "succeeded"]
     return {"keys": request("GET", "/kv?limit=1000").json(),
             "tasks": [request("GET", f"/tasks/{task}").json() for task in tasks],
+            "application": application(request) if release >= V1_1 else None,
             "leases": request("GET", "/leases").json() if release >= V1_0 else None}
 
 
@@ -57,6 +69,7 @@ def stored(request):
     release = request.param
     with releasing_ports(), contextlib.closing(State()) as state:
         lab = Lab(state, release.build()).start("--queens", "1", "--drones", "1", "--queen-args", "--snapshot-entries 100")
+        lab.write_application()
         write_each_kind(lab, release, "early")
         queen = lab.address("q1")
         for number in range(100):
@@ -96,6 +109,8 @@ def test_a_named_cluster_continues_with_its_data_directories(stored):
         assert lab.do("hive logs job-early") == "early\n"
         await_(lambda: lab.json("hive tasks web")["running"] == 2, "the service runs again")
         await_(lambda: "blue" in lab.run("hive logs web").stdout, "it has its variable")
+    if stored.release >= V1_1:
+        await_(lambda: lab.run("hive logs store").stdout == "started\n" * 6, "it has the data of five earlier starts")
     lab.stop()
 
 
@@ -107,7 +122,7 @@ def test_a_backup_or_a_data_directory_is_restored(stored, start_cluster, source)
         backup = stored.new.home / "rescued"
         stored.new.do("hive snapshot save rescued --data-dir data")
     cluster = start_cluster(queens=1, queen_options=["--restore", str(backup)])
-    assert_whole(cluster.request, stored, "drone_name")  # a restored cluster has none of the old drones
+    assert_whole(cluster.request, stored, "cluster", "drone_name")  # it has a new id, and none of the old drones
     if stored.release >= V1_0:
         assert cluster.request("GET", "/tasks?name=web").json()["tasks"][0]["replicas"] == 2
 

@@ -7,7 +7,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, connect, hive
 from history import check
 from programs import alive, instances_of, run, start_drone, verb
-from releases import RELEASES, V0_3, each_release
+from releases import V0_3, V1_0, each_release
 from turmoil import Turmoil
 
 TIMERS = ["--election-timeout", f"{300 * SLOWNESS}-{600 * SLOWNESS}ms", "--snapshot-entries", "100"]
@@ -79,9 +79,10 @@ def test_the_status_says_why_an_old_drone_gets_no_tasks(start_cluster):
 
 @pytest.mark.slow
 @pytest.mark.xdist_group("releases")
-def test_services_keep_running_in_an_upgrade(start_cluster):
+@each_release(since=V1_0)
+def test_services_keep_running_in_an_upgrade(start_cluster, release):
     patient = ["--drone-suspect", "30s", "--drone-lost", "60s"]
-    cluster = start_cluster(queens=3, queen_options=[*TIMERS, *patient], program=RELEASES[-1].program())
+    cluster = start_cluster(queens=3, queen_options=[*TIMERS, *patient], program=release.program())
     crashed, drained = start_drone(cluster), start_drone(cluster)
     cluster.await_drones()
     service, mark = run(cluster, "--name", "web", "--replicas", "2", "--port", "http", "--check", "true", "sleep", "600")

@@ -12,12 +12,12 @@ import re
 from cluster import await_
 from lab import Lab
 from launched import State, control
-from releases import V0_3, V1_0
+from releases import V0_3, V1_0, V1_1
 
 TYPES = {bool: "flag", int: "number", float: "number", str: "text", list: "list", dict: "object"}
 HEADERS = {"etag", "allow", "hive-data-age-ms", "idempotency-replayed"}
 # Their values depend on the course of the last election, and may be null.
-SOMETIMES_NULL = {"voted_for", "note", "reason", "last_ack_ms"}
+SOMETIMES_NULL = {"voted_for", "note", "reason", "reason_code", "last_ack_ms"}
 
 
 def fields(value, path=""):
@@ -176,6 +176,51 @@ def programs(tour):
     tour.seen["environment of a task"].update(re.findall(r"(?m)^(HIVE_\w+|PORT\w*)=", variables))
 
 
+def applications(tour):
+    tour.lab.write_application()
+    tour.commands("""
+        hive apply --check
+        hive apply --dry-run --json
+        hive apply --wait --json
+        hive tasks leap-day --json
+        hive update store --env A=1 --wait --json
+        hive rollback store --to 99
+        hive rollback store --wait --json
+        hive tasks store --json
+        hive logs store --all --json
+        hive services --json
+        hive data --json
+        hive data delete store.1
+    """)
+    for path in "/services", "/services/traefik", "/services/prometheus", "/data":
+        tour.request(f"GET {path}")
+    metrics(tour)
+    tour.commands("""
+        hive down --json
+        hive data delete store.1 --json
+    """)
+
+
+def prefixes(tour):
+    tour.request("PUT /kv/p/1", b"1")
+    tour.request("GET /kv?prefix=p/&preview=1&changes=0")
+    tour.request("DELETE /kv?prefix=p/")
+
+
+def testing(tour):
+    tour.names["hive"] = tour.lab.build / "bin/hive"
+    tour.commands("""
+        launcher env --json
+        launcher load light
+        launcher load off
+        launcher run --queens 1 --drones 0 -- sh -c 'exit 42'
+        launcher check --only no-faults --json -- {hive} replica
+        launcher check --only no-faults --json -- false
+    """)
+    variables = tour.lab.do("launcher run --queens 1 --drones 0 -- env")
+    tour.seen["environment of launcher run"].update(re.findall(r"(?m)^(HIVE_\w+)=", variables))
+
+
 def elections(tour):
     for line in "launcher why --json", "launcher events --json":
         tour.command(line)
@@ -233,7 +278,8 @@ def members(tour):
 
 # In this order, each with the first release that has its features.
 PARTS = [(keys, V0_3), (texts, V0_3), (observation, V0_3), (metrics, V1_0), (elections, V1_0),
-         (leases_and_entries, V1_0), (programs, V1_0), (faults, V0_3), (chaos, V0_3), (members, V0_3)]
+         (leases_and_entries, V1_0), (programs, V1_0), (applications, V1_1), (prefixes, V1_1), (testing, V1_1),
+         (faults, V0_3), (chaos, V0_3), (members, V0_3)]
 
 
 def behaviour(build, release):
