@@ -41,7 +41,7 @@ endif
 OPTIMIZE  := -O2 -g -fno-semantic-interposition
 HARDEN    := -fPIC -fstack-protector-strong
 FORTIFY   := $(if $(SANITIZE)$(filter -O0,$(CFLAGS))$(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
-INCLUDES  := -Iinclude -include include/hive/banned.h
+INCLUDES  := -Iinclude -Ihive/common -include include/hive/banned.h
 
 COMPILE = $(CC) -D_GNU_SOURCE $(INCLUDES) $(PACKAGE_FLAGS) -std=c17 $(OPTIMIZE) $(FORTIFY) $(HARDEN) \
           -fno-omit-frame-pointer $(WARNINGS) $(SANITIZE) -pthread $(CPPFLAGS) $(CFLAGS)
@@ -59,11 +59,11 @@ VERSION       = $(call once,VERSION,sed -n 's/.*HIVE_VERSION "\(.*\)"/\1/p' incl
 # "CC file" instead of the whole command, unless V=1: $(call show,CC,file)
 show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
 
-# The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ alone.
-COMMON_SOURCES   := $(wildcard $(foreach m,base options security client httpd history relay,hive/$(m)/*.c))
+# The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ and hive/common/.
+COMMON_SOURCES   := $(filter-out hive/common/systems/%,$(wildcard hive/common/*/*.c))
 EMBED_SOURCES    := hive/node/embedded.c
-SYSTEMS_SOURCES  := $(wildcard hive/systems/*.c hive/systems/*/*.c)
-CORE_SOURCES     := $(filter-out $(COMMON_SOURCES) $(SYSTEMS_SOURCES) $(EMBED_SOURCES),$(wildcard hive/*/*.c))
+SYSTEMS_SOURCES  := $(wildcard hive/common/systems/*.c hive/common/systems/*/*.c)
+CORE_SOURCES     := $(filter-out hive/common/% $(EMBED_SOURCES),$(wildcard hive/*/*.c hive/*/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
 LAUNCHER_SOURCES := $(wildcard launcher/*.c launcher/*/*.c)
 UNIT_SOURCES     := $(wildcard tests/unit/*/*.c)
@@ -111,7 +111,7 @@ run: all ## Build, launch 5 queens and 3 drones, and open hivetop on them
 
 # ---- compiling ----
 
-$(OBJ)/hive/%.o: INCLUDES += -Ihive -include include/internal/c_locale.h
+$(OBJ)/hive/%.o: INCLUDES += -Ihive -include hive/common/base/c_locale.h
 $(OBJ)/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.

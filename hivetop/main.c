@@ -3,13 +3,13 @@
 #include <unistd.h>
 
 #include "app.h"
+#include "base/parse.h"
+#include "base/user_locale.h"
 #include "export/export.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
 #include "hive/options.h"
 #include "hive/process.h"
-#include "internal/parse.h"
-#include "internal/user_locale.h"
 #include "model/format.h"
 #include "ui/keys.h"
 

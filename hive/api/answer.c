@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "api/node.h"
+#include "base/parse.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -13,7 +14,6 @@
 #include "hive/memory.h"
 #include "hive/server.h"
 #include "hive/tls.h"
-#include "internal/parse.h"
 #include "queen/queen.h"
 
 bool answer_redirect(struct hive_request *request, const struct queen_answer *answer)

@@ -1,10 +1,10 @@
 /* A timer takes the readings, so that a rate covers the same time however often it is requested. */
 #include "api/usage.h"
 
+#include "base/cpu_time.h"
 #include "drone/drone.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
-#include "internal/cpu_time.h"
 #include "io/disk_thread.h"
 #include "queen/queen.h"
 

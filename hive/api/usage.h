@@ -3,7 +3,7 @@
 #define API_USAGE_H
 
 #include "api/node.h"
-#include "internal/usage.h"
+#include "base/usage.h"
 
 /* Measures until node_usage_stop, which is also allowed without a start. */
 void node_usage_start(struct node *node);

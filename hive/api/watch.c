@@ -15,7 +15,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/tls.h"
-#include "internal/server_places.h"
+#include "httpd/server_places.h"
 #include "queen/watch.h"
 
 /* A keep-alive is sent after this many milliseconds without an event. */

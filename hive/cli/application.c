@@ -3,13 +3,13 @@
 
 #include <errno.h>
 
+#include "base/nearest.h"
+#include "base/text.h"
 #include "cli/cli.h"
 #include "cli/yaml_tree.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
-#include "internal/nearest.h"
-#include "internal/relay.h"
-#include "internal/text.h"
+#include "relay/relay.h"
 #include "state/state_machine.h"
 
 int application_locate(const struct application *application, const cJSON *node, struct hive_error *error)

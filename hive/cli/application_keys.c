@@ -2,16 +2,16 @@
  * after each key, so that an error gets the line of the key that has caused it. */
 #include <errno.h>
 
+#include "base/assignments.h"
+#include "base/cron.h"
+#include "base/nearest.h"
+#include "base/parse.h"
 #include "cli/application.h"
 #include "cli/files.h"
 #include "drone/drivers.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
-#include "internal/assignments.h"
-#include "internal/cron.h"
-#include "internal/nearest.h"
-#include "internal/parse.h"
-#include "internal/words.h"
+#include "options/words.h"
 
 #define DIGITS          "0123456789"
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS

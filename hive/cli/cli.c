@@ -8,6 +8,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "cli/progress.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -18,7 +19,6 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "hive/terminal.h"
-#include "internal/text.h"
 
 /* The message was about the command line. */
 static bool is_usage_error;

@@ -1,9 +1,9 @@
 /* hive data: list, delete and abandon the lasting directories of services. */
 #include "cli/cli.h"
+#include "client/drone_features.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "internal/drone_features.h"
 
 const struct hive_option cli_data_options[] = {CLI_KEY_OPTION, CLI_OPTIONS};
 

@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <fts.h>
 
+#include "base/task_files.h"
 #include "hive/encoding.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "internal/task_files.h"
 
 /* Text stays readable, unless its escapes need more room than base64. */
 static void add_content(cJSON *file, const struct hive_buffer *content)

@@ -1,4 +1,4 @@
-/* Reads local files into the description of a program (internal/task_files.h). Thread: main. */
+/* Reads local files into the description of a program (base/task_files.h). Thread: main. */
 #ifndef CLI_FILES_H
 #define CLI_FILES_H
 

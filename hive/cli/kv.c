@@ -2,12 +2,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/lock_keys.h"
 #include "cli/cli.h"
 #include "cli/progress.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
-#include "internal/lock_keys.h"
 
 /* ---- get ---- */
 

@@ -4,12 +4,12 @@
 
 #include <inttypes.h>
 
+#include "base/lock_keys.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/signature.h"
-#include "internal/lock_keys.h"
 
 #define DIGITS        20
 #define TICKET_TTL_MS 10000

@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 
+#include "base/assignments.h"
+#include "base/parse.h"
 #include "cli/files.h"
 #include "cli/schedule.h"
 #include "cli/wait.h"
@@ -10,9 +12,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "internal/assignments.h"
-#include "internal/parse.h"
-#include "internal/relay.h"
+#include "relay/relay.h"
 
 #define TIMEOUT_MAX_MS ((int64_t)366 * 24 * 3600 * 1000)
 #define GRACE_MAX_MS   (24 * 3600 * 1000)

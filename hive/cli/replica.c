@@ -3,8 +3,8 @@
 
 #include <stddef.h>
 
+#include "base/parse.h"
 #include "cli/cli.h"
-#include "internal/parse.h"
 
 struct replica_options {
     const char *data_directory;

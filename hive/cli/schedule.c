@@ -1,10 +1,10 @@
 /* The options that make a task a schedule, and the table of its runs. */
 #include "cli/schedule.h"
 
+#include "base/cron.h"
 #include "cli/task.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
-#include "internal/cron.h"
 
 #define SHOWN_RUNS 10
 

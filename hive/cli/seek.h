@@ -3,7 +3,7 @@
 #define CLI_SEEK_H
 
 #include "cli/cli.h"
-#include "internal/survey.h"
+#include "client/survey.h"
 
 #define CLI_REASON_BYTES 512
 

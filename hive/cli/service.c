@@ -2,12 +2,12 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/parse.h"
 #include "cli/program.h"
 #include "cli/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "internal/parse.h"
 
 /* ---- update ---- */
 

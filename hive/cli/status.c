@@ -3,11 +3,11 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "client/survey.h"
 #include "hive/buffer.h"
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
-#include "internal/survey.h"
 
 #define STATUS_TIMEOUT_MS 2000 /* shorter than for other verbs, which need an answer */
 #define SILENCE_MS        5000 /* in slow motion, a queen answers the leader every few seconds */

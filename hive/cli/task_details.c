@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "base/usage.h"
 #include "cli/schedule.h"
 #include "cli/task.h"
 #include "hive/clock.h"
@@ -9,7 +10,6 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
-#include "internal/usage.h"
 
 static void print_line(const char *name, const char *text)
 {

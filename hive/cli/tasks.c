@@ -2,11 +2,11 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/usage.h"
 #include "cli/task.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "internal/usage.h"
 #include "state/state_machine.h"
 
 struct tasks {

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/parse.h"
 #include "cli/cli.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
 
 struct txn {
     struct cli cli;

@@ -12,12 +12,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/task_files.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "internal/task_files.h"
 #include "supervisor/exec_spec.h"
 #include "supervisor/supervisor.h"
 #include "supervisor/task_directory.h"

@@ -8,8 +8,8 @@
 #ifndef DRONE_DATA_H
 #define DRONE_DATA_H
 
+#include "client/drone_features.h"
 #include "hive/error.h"
-#include "internal/drone_features.h"
 
 struct data_store {
     char *directory;            /* absolute; NULL: it is not open */

@@ -3,8 +3,8 @@
 #ifndef DRONE_MEASURE_H
 #define DRONE_MEASURE_H
 
+#include "base/usage.h"
 #include "hive/process.h"
-#include "internal/usage.h"
 
 /* Starts zeroed. The figures are valid once `cpu` has a rate, in percent. */
 struct measurement {

@@ -18,14 +18,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/cpu_time.h"
+#include "client/drone_features.h"
 #include "drone/leftovers.h"
 #include "drone/measure.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "internal/cpu_time.h"
-#include "internal/drone_features.h"
 #include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
 

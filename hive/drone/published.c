@@ -6,14 +6,14 @@
 #include <sys/param.h>
 #include <sys/resource.h>
 
+#include "client/drone_features.h"
 #include "drone/shared_port.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/log.h"
 #include "hive/mailbox.h"
 #include "hive/memory.h"
-#include "internal/drone_features.h"
-#include "internal/relay.h"
+#include "relay/relay.h"
 #include "supervisor/task_directory.h"
 
 #define TABLE_FILE "published"

@@ -8,13 +8,13 @@
 
 #include "api/node.h"
 #include "api/openapi.h"
+#include "base/parse.h"
 #include "hive/encoding.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/options.h"
 #include "hive/process.h"
-#include "internal/parse.h"
 #include "security/token.h"
 #include "supervisor/cgroup.h"
 

@@ -14,12 +14,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/survey.h"
 #include "hive/api.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
-#include "internal/survey.h"
 #include "queen/recover.h"
 #include "raft/configuration.h"
 #include "replica/replica.h"

@@ -2,10 +2,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "client/task.h"
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/tls.h"
-#include "internal/task.h"
 #include "queen/status.h"
 #include "raft/configuration.h"
 

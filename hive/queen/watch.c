@@ -7,8 +7,8 @@
 #include <bsd/sys/tree.h>
 #include <errno.h>
 
+#include "base/blocks.h"
 #include "hive/memory.h"
-#include "internal/blocks.h"
 #include "state/bytes.h"
 
 /* Maximum number of events that one read examines. */

@@ -2,7 +2,7 @@
 #ifndef RAFT_LOG_H
 #define RAFT_LOG_H
 
-#include "internal/blocks.h"
+#include "base/blocks.h"
 #include "raft/raft.h"
 
 struct raft_log {

@@ -41,8 +41,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/reason.h"
 #include "hive/limits.h"
-#include "internal/reason.h"
 
 typedef uint64_t raft_id;    /* of a server; never 0 */
 typedef uint64_t raft_term;  /* 0 before the first election */

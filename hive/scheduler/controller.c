@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <sys/queue.h>
 
+#include "client/drone_features.h"
 #include "faults/faults.h"
 #include "hive/api.h"
 #include "hive/clock.h"
@@ -13,7 +14,6 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "internal/drone_features.h"
 #include "scheduler/drone_health.h"
 #include "scheduler/publisher.h"
 #include "scheduler/services.h"

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "internal/drone_features.h"
-#include "internal/usage.h"
+#include "base/usage.h"
+#include "client/drone_features.h"
 #include "state/services.h"
 
 /* What a program needs of its drone, and what a drone offers. */

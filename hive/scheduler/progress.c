@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "internal/drone_features.h"
+#include "client/drone_features.h"
 #include "scheduler/publisher.h"
 #include "scheduler/services.h"
 

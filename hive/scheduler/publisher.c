@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "client/drone_features.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "internal/drone_features.h"
-#include "internal/relay.h"
+#include "relay/relay.h"
 #include "scheduler/policy.h"
 
 /* The longest delay of a stop: some connections never end. */

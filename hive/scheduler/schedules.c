@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <sys/param.h>
 
-#include "internal/cron.h"
+#include "base/cron.h"
 
 /* A client's command has no time of the wall clock, since a repetition must have the same bytes. */
 static int64_t served_ms(const struct fsm_schedule *schedule, struct schedules_clock clock)

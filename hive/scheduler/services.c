@@ -4,8 +4,8 @@
 
 #include <assert.h>
 
+#include "client/task.h"
 #include "hive/memory.h"
-#include "internal/task.h"
 
 /* Clients of 1.0.0 find a failed update by polling its instances, so they must be able to see it. */
 #define FAILURE_SHOWN_MS 1200

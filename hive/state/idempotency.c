@@ -8,8 +8,8 @@
  * If the values that transactions have read take too much memory, only new transactions are rejected. */
 #include <bsd/sys/queue.h>
 
+#include "base/blocks.h"
 #include "hive/memory.h"
-#include "internal/blocks.h"
 #include "state/command.h"
 #include "state/tables.h"
 

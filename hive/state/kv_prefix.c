@@ -2,7 +2,7 @@
  * must end a page at the same key: a change of these limits needs a new format. */
 #include <assert.h>
 
-#include "internal/lock_keys.h"
+#include "base/lock_keys.h"
 #include "state/tables.h"
 
 #define PAGE_KEYS  2048

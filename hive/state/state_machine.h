@@ -404,7 +404,7 @@ struct fsm_drone {
 #define FSM_CRON_BYTES 256
 
 struct fsm_schedule {
-    /* For internal/cron.h; not interpreted here, as the time zones of two queens can differ. */
+    /* For base/cron.h; not interpreted here, as the time zones of two queens can differ. */
     char cron[FSM_CRON_BYTES], zone[HIVE_NAME_BYTES];
     /* When these were set. */
     int64_t changed_at_ms;

@@ -5,12 +5,12 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/task_files.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
-#include "internal/relay.h"
-#include "internal/task_files.h"
+#include "relay/relay.h"
 
 #define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
 #define GRACE_MS    10000

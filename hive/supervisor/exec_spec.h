@@ -52,7 +52,7 @@ struct exec_spec {
     int64_t grace_ms;
     /* The names of ports that the drone chooses, as an array; or NULL. */
     const cJSON *ports;
-    /* For its own directory (internal/task_files.h); or NULL. */
+    /* For its own directory (base/task_files.h); or NULL. */
     const cJSON *files;
     struct check_spec check;
     /* Its output is a terminal; or a client sends its input, and its errors are kept apart. */

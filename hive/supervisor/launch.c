@@ -15,8 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/task_files.h"
 #include "hive/memory.h"
-#include "internal/task_files.h"
 #include "supervisor/cgroup.h"
 #include "supervisor/data_access.h"
 

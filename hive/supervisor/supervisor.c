@@ -21,10 +21,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/drone_features.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "internal/drone_features.h"
 #include "supervisor/cgroup.h"
 #include "supervisor/check.h"
 #include "supervisor/engine.h"

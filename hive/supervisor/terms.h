@@ -6,7 +6,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "internal/drone_features.h"
+#include "client/drone_features.h"
 #include "supervisor/task_directory.h"
 
 #define TASK_DATA_NAME_BYTES 96

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "client/log_reader.h"
 #include "hive/buffer.h"
 #include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "internal/log_reader.h"
 
 /* "task-12: ...", as drones print the output of tasks. */
 static bool is_output(const char *data, size_t bytes)

@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/log_reader.h"
 #include "hive/buffer.h"
 #include "hive/limits.h"
-#include "internal/log_reader.h"
 #include "logs/message.h"
 
 #define MESSAGE_FILE_CHUNK_BYTES (256 * 1024)

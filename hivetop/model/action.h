@@ -2,11 +2,11 @@
 #ifndef MODEL_ACTION_H
 #define MODEL_ACTION_H
 
+#include "client/control.h"
 #include "hive/buffer.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/process.h"
-#include "internal/control.h"
 
 enum action_kind {
     ACTION_NONE,

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "internal/reason.h"
+#include "base/reason.h"
 #include "model/action.h"
 #include "model/format.h"
 #include "model/model.h"

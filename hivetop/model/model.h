@@ -8,16 +8,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/load.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/events.h"
-#include "internal/load.h"
-#include "internal/system.h"
 #include "model/action.h"
 #include "model/checks.h"
 #include "model/events.h"
 #include "model/timeline.h"
 #include "model/usage.h"
+#include "systems/system.h"
 
 /* Failed polls in a row until a node counts as silent: a single one may be a hiccup. */
 #define MODEL_SILENT_AFTER    2

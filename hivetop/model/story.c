@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "internal/reason.h"
+#include "base/reason.h"
 #include "model/model_private.h"
 
 /* How an event is shown; without a row, it is a step of an election. */

@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/reason.h"
 #include "hive/buffer.h"
 #include "hive/json.h"
-#include "internal/reason.h"
 #include "model/timeline.h"
 
 /* A leader receives replies from each follower several times a second. After this time without one, the

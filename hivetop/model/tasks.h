@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/usage.h"
 #include "hive/error.h"
 #include "hive/limits.h"
-#include "internal/usage.h"
 
 #define TASK_LIST_MOST  20000 /* tasks that are kept */
 #define TASK_TEXT_BYTES 512   /* of a text that are kept; the details have all of it */

@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/reason.h"
 #include "hive/api.h"
 #include "hive/memory.h"
-#include "internal/reason.h"
 
 #define COMMIT_GAP_MS      250   /* between samples */
 #define COMMIT_PATIENCE_MS 10000 /* longer gaps are not interpolated */

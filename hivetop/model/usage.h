@@ -2,7 +2,7 @@
 #ifndef MODEL_USAGE_H
 #define MODEL_USAGE_H
 
-#include "internal/usage.h"
+#include "base/usage.h"
 
 #define USAGE_SAMPLES 30
 

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/parse.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 const char *access_variable(const char *name)
 {

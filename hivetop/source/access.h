@@ -3,8 +3,8 @@
 #ifndef SOURCE_ACCESS_H
 #define SOURCE_ACCESS_H
 
+#include "client/session.h"
 #include "hive/options.h"
-#include "internal/session.h"
 
 /* NULL: not given. */
 struct access_options {

@@ -7,12 +7,12 @@
 #include <sys/statvfs.h>
 #include <sys/wait.h>
 
+#include "base/parse.h"
+#include "client/log_reader.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "internal/log_reader.h"
-#include "internal/parse.h"
 
 static void forget_logs(struct source *source)
 {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "internal/session.h"
+#include "client/session.h"
 #include "model/summary.h"
 
 #define REST_FACTOR  4

@@ -2,7 +2,7 @@
 #ifndef STORE_WALK_H
 #define STORE_WALK_H
 
-#include "internal/key_call.h"
+#include "systems/key_call.h"
 
 /* A zeroed one is idle. The buffers are owned, and an empty end is behind all keys. */
 struct walk {

@@ -11,13 +11,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/assignments.h"
+#include "base/nearest.h"
+#include "base/parse.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "internal/assignments.h"
-#include "internal/nearest.h"
-#include "internal/parse.h"
 #include "model/format.h"
 #include "terminal/palette.h"
 #include "ui/ui.h"

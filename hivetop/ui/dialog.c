@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "internal/parse.h"
+#include "base/parse.h"
 #include "model/action.h"
 #include "model/model.h"
 #include "model/summary.h"

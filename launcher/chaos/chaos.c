@@ -25,8 +25,8 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
-#include "internal/system.h"
 #include "session/temporary_cluster.h"
+#include "systems/system.h"
 
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
 #define FOR_DEFAULT    60000

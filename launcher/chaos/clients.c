@@ -16,7 +16,7 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/splitmix.h"
-#include "internal/client_op.h"
+#include "systems/client_op.h"
 
 #define WRITERS    4
 #define READERS    4

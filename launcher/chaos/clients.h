@@ -8,7 +8,7 @@
 
 #include "hive/api.h"
 #include "hive/history.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 struct chaos_clients;
 

@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/control.h"
 #include "control/transfer.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/process.h"
-#include "internal/control.h"
 
 #define POLL_MS         50
 #define WIPE_TIMEOUT_MS 60000 /* for a wiped queen to become a voter again */

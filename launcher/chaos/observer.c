@@ -14,7 +14,7 @@
 #include "hive/http_client.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 /* ---- leaders over time ---- */
 

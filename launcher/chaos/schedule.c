@@ -8,7 +8,7 @@
 #include "hive/api.h"
 #include "hive/memory.h"
 #include "hive/random.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 #define ALL_KINDS  ((1U << CHAOS_KINDS) - 1)
 #define LINK_KINDS (1U << CHAOS_CUT | 1U << CHAOS_DELAY | 1U << CHAOS_LOSE)

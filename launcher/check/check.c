@@ -13,7 +13,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/random.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "run/artifacts.h"
 #include "run/recorder.h"
 

@@ -4,8 +4,8 @@
 #define CHECK_VERDICT_H
 
 #include "check/scenarios.h"
+#include "history/contradiction.h"
 #include "hive/options.h"
-#include "internal/contradiction.h"
 
 enum verdict_kind {
     VERDICT_PASSED,

@@ -11,8 +11,8 @@
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/options.h"
-#include "internal/system.h"
 #include "process/report.h"
+#include "systems/system.h"
 
 struct cluster {
     struct hive_cluster_file cluster_file;

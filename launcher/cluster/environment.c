@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "hive/memory.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 static void add_native(const struct hive_cluster_file *cluster_file, const struct hive_target *target,
                        const char *addresses, struct words *variables)

@@ -13,8 +13,8 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/random.h"
-#include "internal/system.h"
 #include "process/children.h"
+#include "systems/system.h"
 
 #define QUEENS_DEFAULT     5
 #define DRONES_DEFAULT     3

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "hive/api.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 #define STATUS_TIMEOUT_MS 1000
 

@@ -8,10 +8,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "client/survey.h"
 #include "hive/cluster_file.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
-#include "internal/survey.h"
 
 /* GET /healthz of a node, without its list of drones. `token` may be NULL; the hashes of the log need it. */
 void cluster_status_get_health(struct hive_http_client *client, const char *address, const char *token,

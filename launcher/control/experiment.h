@@ -2,7 +2,7 @@
 #ifndef CONTROL_EXPERIMENT_H
 #define CONTROL_EXPERIMENT_H
 
-#include "internal/control.h"
+#include "client/control.h"
 
 /* 0, or -EBUSY and a message if a link between two queens has a fault. */
 int control_check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error);

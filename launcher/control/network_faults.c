@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -17,7 +18,6 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
 
 /* What a node has to know of a rule, besides the address that it is for. */
 #define EFFECTS                                                                                              \

@@ -7,12 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/control.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/limits.h"
-#include "internal/control.h"
 
 /* Enough for all links between 64 queens and 60 drones. */
 #define LINKS_MAX 8192

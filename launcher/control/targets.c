@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "control/cluster_status.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 /* From QUEENS on, a word means several nodes. */
 enum word { NAME, LEADER, FOLLOWER, RANDOM, QUEENS, DRONES, OTHERS, ALL };

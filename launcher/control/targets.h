@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/control.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/limits.h"
-#include "internal/control.h"
 
 struct survey;
 

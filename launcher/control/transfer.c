@@ -6,7 +6,7 @@
 
 #include "hive/api.h"
 #include "hive/memory.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 struct outcome {
     bool is_known;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/drone_features.h"
 #include "control/cluster_status.h"
 #include "control/targets.h"
 #include "daemon/experiments.h"
@@ -14,7 +15,6 @@
 #include "hive/buffer.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "internal/drone_features.h"
 
 #define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */

@@ -6,7 +6,7 @@
 
 #include "hive/memory.h"
 #include "hosts/remote.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 /* The default timeouts are long enough for up to twice as many queens on one machine. */

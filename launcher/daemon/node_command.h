@@ -8,7 +8,7 @@
 
 #include "hive/cluster_file.h"
 #include "hive/options.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 /* Options for all nodes. */
 struct node_command_options {

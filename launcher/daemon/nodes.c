@@ -18,7 +18,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/process.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 /* ---- what to do with a node ---- */

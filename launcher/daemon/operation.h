@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/survey.h"
 #include "daemon/operations.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
-#include "internal/survey.h"
 
 /* Until a request is answered, even if its outcome is unknown. */
 #define NODE_TIMEOUT_MS   (NODES_GRACE_MS + 5000)

@@ -2,8 +2,8 @@
 #ifndef DAEMON_SERVER_H
 #define DAEMON_SERVER_H
 
+#include "client/control.h"
 #include "hive/server.h"
-#include "internal/control.h"
 
 /* A request that was received. */
 struct control_call {

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/parse.h"
+#include "base/text.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
-#include "internal/text.h"
 
 #define FILE_BYTES ((size_t)1024 * 1024)
 

@@ -24,7 +24,7 @@
 #include "hive/memory.h"
 #include "hosts/host_names.h"
 #include "hosts/remote.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 /* Interval at which the keeper gets a byte, and the time after which it gives up without one. */

@@ -22,7 +22,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "hosts/keeper.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 static int fail(const char *what, const struct hive_error *error)

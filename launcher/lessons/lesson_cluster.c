@@ -9,14 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/survey.h"
 #include "hive/api.h"
 #include "hive/file.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
-#include "internal/survey.h"
-#include "internal/system.h"
+#include "systems/system.h"
 
 #define POLL_MS       400  /* healthy nodes answer within a few milliseconds */
 #define WRITE_MS      1500 /* to one node only, which may be disconnected and never answer */

@@ -10,14 +10,14 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/parse.h"
+#include "base/text.h"
 #include "hive/api.h"
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/options.h"
-#include "internal/parse.h"
-#include "internal/text.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 #define FILE_BYTES (256 * 1024) /* far more than a lesson needs */

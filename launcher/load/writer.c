@@ -7,7 +7,7 @@
 #include <inttypes.h>
 
 #include "hive/memory.h"
-#include "internal/client_op.h"
+#include "systems/client_op.h"
 
 #define KEYS       100
 #define TIMEOUT_MS 2000

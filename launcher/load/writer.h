@@ -3,8 +3,8 @@
 #ifndef LOAD_WRITER_H
 #define LOAD_WRITER_H
 
-#include "internal/load.h"
-#include "internal/system.h"
+#include "client/load.h"
+#include "systems/system.h"
 
 /* All of it must outlive the writer. The nodes may change. */
 struct writer_config {

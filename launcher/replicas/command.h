@@ -2,7 +2,7 @@
 #ifndef REPLICAS_COMMAND_H
 #define REPLICAS_COMMAND_H
 
-#include "internal/words.h"
+#include "options/words.h"
 
 /* Appends the words of `line`, which was typed in the directory `origin`, so that they can be run by
  * program_start. 0, or a negative errno and advice if the program cannot be run. */

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/precise_clock.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "internal/precise_clock.h"
 
 #define PENDING_BYTES 65536
 

@@ -5,7 +5,7 @@
 #include <sys/queue.h>
 
 #include "hive/cluster_file.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "replicas/channel.h"
 #include "replicas/hints.h"
 #include "replicas/journal.h"

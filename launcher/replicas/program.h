@@ -4,7 +4,7 @@
 #define REPLICAS_PROGRAM_H
 
 #include "hive/process.h"
-#include "internal/words.h"
+#include "options/words.h"
 
 #define PROGRAM_GUARD "--replica-guard"
 

@@ -16,7 +16,7 @@
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "run/recorder.h"
 
 #define RUNS_KEPT   100 /* in the default directory */

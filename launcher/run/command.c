@@ -16,7 +16,7 @@
 #include "cluster/environment.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 #define EXIT_CANNOT_RUN 126

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 #define TIMEOUT_MS  10000

@@ -15,7 +15,7 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 #define POLL_MS  50

@@ -16,7 +16,7 @@
 #include "hive/error.h"
 #include "hive/memory.h"
 #include "hive/options.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "process/children.h"
 
 /* ---- commands ---- */

@@ -10,7 +10,7 @@
 #include "hive/buffer.h"
 #include "hive/file.h"
 #include "hive/memory.h"
-#include "internal/words.h"
+#include "options/words.h"
 
 #define FILE_NAME  "options"
 #define FILE_BYTES ((size_t)16 * 1024 * 1024)

@@ -5,10 +5,10 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "client/control.h"
+#include "client/load.h"
 #include "hive/log.h"
-#include "internal/control.h"
-#include "internal/load.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "start/kept_options.h"
 #include "start/system_options.h"
 

@@ -7,8 +7,8 @@
 
 #include "daemon/node_command.h"
 #include "hive/options.h"
-#include "internal/system.h"
-#include "internal/words.h"
+#include "options/words.h"
+#include "systems/system.h"
 
 #define NOT_GIVEN (-1)
 

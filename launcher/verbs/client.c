@@ -13,14 +13,14 @@
 #include <string.h>
 #include <time.h>
 
+#include "client/control.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
-#include "internal/client_op.h"
-#include "internal/control.h"
+#include "systems/client_op.h"
 #include "verbs/verbs.h"
 
 struct options {

@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/control.h"
 #include "cluster/cluster.h"
 #include "cluster/machine.h"
 #include "control/cluster_status.h"
@@ -21,7 +22,6 @@
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "hosts/hosts.h"
-#include "internal/control.h"
 #include "verbs/load_verb.h"
 #include "verbs/verbs.h"
 

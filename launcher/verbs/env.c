@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cluster/environment.h"
-#include "internal/words.h"
+#include "options/words.h"
 #include "verbs/verbs.h"
 
 static void print_variables(char **variables, bool is_json)

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "internal/control.h"
-#include "internal/parse.h"
+#include "base/parse.h"
+#include "client/control.h"
 #include "verbs/verbs.h"
 
 struct load_figures load_of(const struct hive_cluster_file *cluster_file)

@@ -2,9 +2,9 @@
 #ifndef VERBS_LOAD_VERB_H
 #define VERBS_LOAD_VERB_H
 
+#include "client/load.h"
 #include "hive/cluster_file.h"
 #include "hive/options.h"
-#include "internal/load.h"
 
 int load_run(const struct hive_command *command, int argc, char **argv);
 

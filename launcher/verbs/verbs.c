@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/parse.h"
 #include "cluster/layout.h"
 #include "control/experiment.h"
 #include "control/network_faults.h"
@@ -18,9 +19,8 @@
 #include "hive/cluster_file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
-#include "internal/system.h"
 #include "process/children.h"
+#include "systems/system.h"
 
 /* ---- command lines ---- */
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "control/cluster_status.h"
 #include "control/experiment.h"
 #include "hive/api.h"
@@ -19,8 +20,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
-#include "internal/parse.h"
-#include "internal/system.h"
+#include "systems/system.h"
 #include "verbs/verbs.h"
 
 #define TIMEOUT_MS   1000

@@ -1,9 +1,9 @@
 /* Fuzzes schedules and the files of time zones. */
 #include <stdlib.h>
 
+#include "base/cron.h"
+#include "base/timezone.h"
 #include "hive/memory.h"
-#include "internal/cron.h"
-#include "internal/timezone.h"
 
 #define NOW_S INT64_C(1800000000)
 

@@ -1,9 +1,9 @@
 /* Fuzzes the readers of text files: decoding, and then assignments, hosts and JSON. */
 #include <assert.h>
 
+#include "base/assignments.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
-#include "internal/assignments.h"
 #include "launcher/hosts/host_names.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

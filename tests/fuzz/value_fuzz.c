@@ -1,9 +1,9 @@
 /* Fuzzes the parsers of values: what they accept is in its range, and can be printed and read again. */
 #include <assert.h>
 
+#include "base/parse.h"
 #include "hive/memory.h"
-#include "internal/parse.h"
-#include "internal/relay.h"
+#include "relay/relay.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

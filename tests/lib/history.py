@@ -1,4 +1,4 @@
-"""What clients have done, as they saw it, and whether it is linearizable: build/tests/check_history decides (hive/history/).
+"""What clients have done, as they saw it, and whether it is linearizable: build/tests/check_history decides (hive/common/history/).
 
     problem = check(operations, path)    # None, or what is wrong; `path` keeps the history
 """

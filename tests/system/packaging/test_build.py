@@ -32,14 +32,14 @@ def test_programs_are_hardened(program):
 
 
 def test_flags_of_the_caller_are_added():
-    source, target = "hive/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/base/buffer.o"), ROOT)
+    source, target = "hive/common/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/common/base/buffer.o"), ROOT)
     command = make("-n", "-W", source, "V=1", "CPPFLAGS=-DEXTRA", "CFLAGS=-O1", target)
     assert "-Iinclude" in command and "-std=c17" in command, "the project's own flags are still there"
     assert "-DEXTRA" in command and command.index("-O2") < command.index("-O1")
 
 
 def test_a_file_is_one_short_line():
-    source, target = "hive/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/base/buffer.o"), ROOT)
+    source, target = "hive/common/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/common/base/buffer.o"), ROOT)
     assert "-Iinclude" in make("-n", "-W", source, "V=1", target)
     assert "CC" in make("-n", "-W", source, target).split("mkdir", 1)[1].split(";")[0]
 

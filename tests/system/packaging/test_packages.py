@@ -37,7 +37,7 @@ def test_the_archive_has_every_file_that_the_build_reads(tmp_path):
     assert {name for name in read - uncommitted - removed if not (unpacked / name).exists()} == set()
 
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "MFLAGS", "VARIANT")}
-    subprocess.run(["make", "build/obj/hive/base/buffer.o"], cwd=unpacked, env=environment, capture_output=True, check=True)
+    subprocess.run(["make", "build/obj/hive/common/base/buffer.o"], cwd=unpacked, env=environment, capture_output=True, check=True)
 
 
 @pytest.mark.slow

@@ -1,7 +1,6 @@
 """The structure of the sources: modules include only modules of the layers below them, the consensus core and the state machine
 are pure, headers compile alone, and each source file starts with its purpose."""
 
-import glob
 import os
 import re
 import subprocess
@@ -78,9 +77,7 @@ for _program, _folders in FOLDERS_BELOW.items():
 # Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
     "node": {"queen.h"},
-    "systems": {"system.h", "client_op.h", "key_call.h"},
-    "httpd": {"server_places.h"},
-    "client": {"api.h", "drone_features.h", "health_changes.h", "session.h", "foreign_http.h"},
+    "client": {"api.h", "health_changes.h"},
 }
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.
@@ -131,21 +128,27 @@ def includes_of(path):
 
 def module_of(path):
     parts = shown(path).split(os.sep)
+    if parts[:2] == ["hive", "common"]:
+        return parts[2]
     if parts[0] == "hive":
         return parts[1] if len(parts) > 2 else "main"
     if parts[0] == "include":
         name = parts[-1]
         owners = [module for module, names in PUBLIC.items() if name in names]
-        owners += [module for module in sorted(COMMON) if os.path.exists(f"{ROOT}/hive/{module}/{name[:-1]}c")]
+        owners += [module for module in sorted(COMMON) if os.path.exists(f"{ROOT}/hive/common/{module}/{name[:-1]}c")]
         return owners[0] if owners else "base"
     return "/".join(parts[:-1][:2])
+
+
+def folder_of(module):
+    return f"hive/common/{module}" if module in COMMON else f"hive/{module}"
 
 
 def included_file(path, name):
     """The file of this repository that `#include "name"` in `path` means, or None."""
     program = shown(path).split(os.sep)[0]
-    for folder in (os.path.join(ROOT, program), os.path.join(ROOT, "include"), os.path.join(ROOT, "hive")):
-        candidate = os.path.normpath(os.path.join(folder, name))
+    for folder in ("include", "hive/common", program, "hive"):
+        candidate = os.path.normpath(os.path.join(ROOT, folder, name))
         if os.path.isfile(candidate):
             return candidate
     return None
@@ -183,24 +186,24 @@ def test_headers_do_not_include_each_other():
         check(path, [])
 
 
-def test_hivetop_and_launcher_see_public_headers_only():
+def test_hivetop_and_launcher_see_no_header_of_the_daemon():
     wrong = []
     for path in sources("hivetop", "launcher"):
         for is_system, name in includes_of(path):
             target = None if is_system else included_file(path, name)
-            if target and shown(target).startswith("hive" + os.sep):
+            if target and re.match("hive/(?!common/)", shown(target)):
                 wrong.append(f'{shown(path)}: "{name}"')
     assert not wrong, "\n".join(wrong)
 
 
 def test_pure_modules_include_pure_headers_only():
     wrong = []
-    for path in sources(*(f"hive/{module}" for module in PURE_MODULES)):
+    for path in sources(*map(folder_of, PURE_MODULES)):
         for is_system, name in includes_of(path):
             if is_system:
                 is_pure = name in PURE_SYSTEM_HEADERS
             else:
-                is_pure = not name.startswith(("hive/", "internal/")) or os.path.basename(name) in PURE_PUBLIC_HEADERS
+                is_pure = not name.startswith(("hive/", "base/")) or os.path.basename(name) in PURE_PUBLIC_HEADERS
             if not is_pure:
                 wrong.append(f"{shown(path)}: {name}")
     assert not wrong, "\n".join(wrong)
@@ -215,7 +218,7 @@ def symbols(objects, *options):
 def test_pure_modules_call_pure_functions_only(module):
     objects = [
         os.path.join(BUILD, "obj", os.path.splitext(shown(path))[0] + ".o")
-        for path in sources(*(f"hive/{name}" for name in {module} | BELOW[module] - BASE), suffixes=(".c",))
+        for path in sources(*map(folder_of, {module} | BELOW[module] - BASE), suffixes=(".c",))
     ]
     needed = symbols(objects, "-u") - symbols(objects, "--defined-only")
     impure = sorted(name for name in needed if not PURE_SYMBOLS.fullmatch(name.split("@")[0]))
@@ -226,7 +229,7 @@ def test_one_file_reads_the_clocks():
     """Times of one kind then are on one scale, and a test can replace them all."""
     clocks = re.compile(r"\b(clock_gettime|gettimeofday|time|timespec_get)\((?!\))")
     wrong = [shown(path) for path in sources("hive", "hivetop", "launcher", suffixes=(".c",))
-             if shown(path) != "hive/base/clock.c" and clocks.search(re.sub(r"/\*.*?\*/", "", text_of(path), flags=re.DOTALL))]
+             if shown(path) != "hive/common/base/clock.c" and clocks.search(re.sub(r"/\*.*?\*/", "", text_of(path), flags=re.DOTALL))]
     assert not wrong, "these read a clock: " + ", ".join(wrong)
 
 
@@ -248,7 +251,7 @@ def test_each_header_compiles_alone():
             continue
         run = subprocess.run(
             [*CC, "-std=c17", "-D_GNU_SOURCE", "-Wall", "-Wextra", "-Werror", "-fsyntax-only", "-x", "c",
-             "-I", os.path.join(ROOT, "include"), "-I", os.path.join(ROOT, "hive"),
+             "-I", os.path.join(ROOT, "include"), "-I", os.path.join(ROOT, "hive", "common"),
              "-I", os.path.join(ROOT, shown(path).split(os.sep)[0]), "-"],
             input=f'#include "{path}"\nint main(void);\n', capture_output=True, text=True, check=False)  # fmt: skip
         if run.returncode:
@@ -270,7 +273,7 @@ def test_comments_have_at_most_110_columns():
 
 
 def test_the_list_of_modules_is_complete():
-    modules = {os.path.basename(path.rstrip(os.sep)) for path in glob.glob(os.path.join(ROOT, "hive", "*", ""))}
+    modules = {module_of(path) for path in sources("hive")} - {"main"}
     assert modules == {module for module in BELOW if module.split("/")[0] not in ("main", *FOLDERS_BELOW)}
 
 

@@ -13,8 +13,8 @@
 
 #include "api/answer.h"
 #include "api/watch_feed.h"
+#include "client/event_stream.h"
 #include "hive/memory.h"
-#include "internal/event_stream.h"
 
 enum { KEYS = 9, CHANGES = 4, LOG = 300, QUEENS = 2, CLIENTS = 3, RUNS = 1000 };
 

@@ -1,11 +1,11 @@
 /* Due times of schedules, and time zones, for which the C library is the reference. */
-#include "internal/cron.h"
+#include "base/cron.h"
 
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/timezone.h"
 #include "hive/file.h"
-#include "internal/timezone.h"
 #include "lib/unit.h"
 
 static const char *const zones[] = {

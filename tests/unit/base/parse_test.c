@@ -2,10 +2,10 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/parse.h"
 #include "hive/memory.h"
 #include "hive/options.h"
 #include "hive/splitmix.h"
-#include "internal/parse.h"
 #include "lib/unit.h"
 
 #define REFUSED (-1)

@@ -2,10 +2,10 @@
 #include <errno.h>
 #include <iconv.h>
 
+#include "base/assignments.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
-#include "internal/assignments.h"
 #include "lib/unit.h"
 
 static uint64_t seed = 1;

@@ -6,9 +6,9 @@
 
 #include <cmocka.h>
 
+#include "client/event_stream.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
-#include "internal/event_stream.h"
 
 /* What was seen, as text: "name|data|id\n". */
 struct log {

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/log_reader.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
-#include "internal/log_reader.h"
 
 #define AT    "2026-01-31T12:00:00.123Z"
 #define AT_MS 1769860800123

@@ -8,10 +8,10 @@
 
 #include <string.h>
 
+#include "base/reason.h"
 #include "hive/api.h"
 #include "hive/health_changes.h"
 #include "hive/memory.h"
-#include "internal/reason.h"
 
 static void parse(const char *fields, struct hive_health *health)
 {

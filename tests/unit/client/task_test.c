@@ -9,10 +9,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "client/task.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
-#include "internal/task.h"
 
 static char *print(const struct hive_task *task)
 {

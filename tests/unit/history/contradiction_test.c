@@ -1,5 +1,5 @@
 /* The checker without indexes, compared with a search through all orders. */
-#include "internal/contradiction.h"
+#include "history/contradiction.h"
 
 #include "hive/splitmix.h"
 #include "lib/unit.h"

@@ -1,7 +1,7 @@
 /* What the second line of the screen says, in each situation that a user should recognize at a glance. */
+#include "base/reason.h"
 #include "hivetop/model/diagnosis.h"
 #include "hivetop/model/format.h"
-#include "internal/reason.h"
 #include "unit/hivetop/fixture.h"
 
 static void fail_nodes(struct model *model, const char *names)

@@ -1,9 +1,9 @@
 /* The window of keys on a simulated store, values as rows, and their screen. */
 #include "ui/store.h"
 
+#include "client/session.h"
 #include "fixture.h"
 #include "hive/splitmix.h"
-#include "internal/session.h"
 
 #define HEIGHT 10
 

@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "hive/buffer.h"
-#include "internal/words.h"
 #include "launcher/daemon/node_command.h"
+#include "options/words.h"
 
 static char directory[] = "/state/lab", data[] = "/state/lab/data/q1", log_path[] = "/log";
 

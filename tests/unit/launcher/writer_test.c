@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "internal/client_op.h"
 #include "launcher/load/writer.h"
+#include "systems/client_op.h"
 
 #define PENDING 256
 

@@ -1,5 +1,5 @@
 /* The relay between sockets on loopback, and its parser. */
-#include "internal/relay.h"
+#include "relay/relay.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -1,0 +1,121 @@
+/* The syntax is what .env files, systemd's environment files and INI files have in common. */
+#include "base/assignments.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "hive/encoding.h"
+#include "hive/json.h"
+
+#define ENV_FILE_BYTES  ((size_t)1024 * 1024)
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+/* Skips blanks, but not the end of the line. */
+static const char *skip_blanks(const char *at)
+{
+    size_t bytes = hive_text_blanks(at);
+    const char *newline = memchr(at, '\n', bytes);
+    return newline ? newline : at + bytes;
+}
+
+static bool is_line_end(const char *at)
+{
+    return !*at || *at == '\n';
+}
+
+/* The end of a value without quotes. `at` follows the '='. */
+static const char *find_plain_end(const char *at)
+{
+    for (const char *word; !is_line_end(word = skip_blanks(at)) && (*word != '#' || word == at);)
+        at = word + hive_text_word(word, "");
+    return at;
+}
+
+/* Appends the value that begins with a quote. Returns its end, or NULL if it has none. */
+static const char *take_quoted(const char *at, struct hive_buffer *value)
+{
+    static const char escapes[] = "nrt\"$\\", meanings[] = "\n\r\t\"$\\";
+    char quote = *at++;
+    while (*at && *at != quote) {
+        const char *escape = quote == '"' && *at == '\\' && at[1] ? strchr(escapes, at[1]) : NULL;
+        hive_buffer_append(value, escape ? &meanings[escape - escapes] : at, 1);
+        at += escape ? 2 : 1;
+    }
+    return *at ? at + 1 : NULL;
+}
+
+/* Appends the value to the line's buffer. Messages do not quote it, since it may be a secret. */
+static int take_value(struct hive_lines *lines, const char *at, struct hive_assignment *assignment,
+                      struct hive_error *error)
+{
+    const char *start = skip_blanks(at);
+    if (*start != '"' && *start != '\'') {
+        assignment->end = find_plain_end(at);
+        assignment->start = assignment->end == at ? at : start;
+        hive_buffer_append(&lines->line, assignment->start, (size_t)(assignment->end - assignment->start));
+        return 0;
+    }
+    assignment->start = start;
+    assignment->end = take_quoted(start, &lines->line);
+    if (!assignment->end)
+        return hive_error_set(error, -EINVAL, "the value has no closing quote");
+    const char *rest = skip_blanks(assignment->end);
+    if (!is_line_end(rest) && *rest != '#')
+        return hive_error_set(error, -EINVAL, "the quotes must enclose the whole value");
+    for (at = start; at < rest; at++)
+        lines->number += *at == '\n';
+    rest += strcspn(rest, "\n");
+    lines->rest = rest + (*rest == '\n');
+    return 0;
+}
+
+int hive_assignments_next(struct hive_lines *lines, struct hive_assignment *assignment,
+                          struct hive_error *error)
+{
+    const char *line = hive_lines_next(lines);
+    while (line && *line == ';')
+        line = hive_lines_next(lines);
+    if (!line)
+        return 0;
+    const char *name = lines->start, *second = skip_blanks(name + hive_text_word(name, ""));
+    if (strncmp(name, "export", 6) == 0 && hive_text_blanks(name + 6) && hive_text_word(second, "=:"))
+        name = second;
+    size_t name_bytes = strcspn(name, "=:\n");
+    if (!name_bytes || is_line_end(name + name_bytes))
+        return hive_lines_locate(lines, hive_error_set(error, -EINVAL, "write NAME=VALUE"), error);
+
+    hive_buffer_clear(&lines->line);
+    hive_buffer_append(&lines->line, name, name_bytes);
+    hive_buffer_append(&lines->line, "", 1);
+    if (take_value(lines, name + name_bytes + 1, assignment, error))
+        return hive_lines_locate(lines, -EINVAL, error);
+    assignment->name = hive_text_trim(lines->line.data);
+    assignment->value = lines->line.data + name_bytes + 1;
+    return 1;
+}
+
+static int add_variable(const struct hive_assignment *variable, cJSON *variables, struct hive_error *error)
+{
+    if (variable->name[strspn(variable->name, NAME_CHARACTERS)])
+        return hive_error_set(error, -EINVAL,
+                              "the name of a variable can have only letters, digits and _ . -");
+    if (!hive_is_utf8(variable->value, strlen(variable->value)))
+        return hive_error_set(error, -EINVAL, "the value of %.80s is not UTF-8: save the file as UTF-8",
+                              variable->name);
+    cJSON_DeleteItemFromObjectCaseSensitive(variables, variable->name);
+    cJSON_AddStringToObject(variables, variable->name, variable->value);
+    return 0;
+}
+
+int hive_env_file_read(const char *path, cJSON *variables, struct hive_error *error)
+{
+    struct hive_buffer text = {0};
+    struct hive_assignment variable = {.name = "", .value = ""};
+    int result = hive_text_read(path, ENV_FILE_BYTES, &text, error);
+    struct hive_lines lines = {.name = path, .rest = text.data};
+    while (!result && (result = hive_assignments_next(&lines, &variable, error)) > 0)
+        result = add_variable(&variable, variables, error) ? hive_lines_locate(&lines, -EINVAL, error) : 0;
+    hive_lines_finish(&lines);
+    hive_buffer_finish(&text);
+    return result;
+}

@@ -1,0 +1,106 @@
+/* The document of a task in GET /tasks and GET /tasks/ID. One table writes, reads and describes it: a new
+ * field is a member here and a row in hive/common/client/task.c. Pure. */
+#ifndef INTERNAL_TASK_H
+#define INTERNAL_TASK_H
+
+#include "hive/json.h"
+
+#define HIVE_TASK_MANY_RESTARTS   3     /* in a row: the program keeps failing */
+#define HIVE_TASK_LONG_WAITING_MS 60000 /* for a drone: the task needs attention */
+
+/* The table explains the members. They own nothing: texts and objects belong to the document that was read,
+ * or to the writer. After reading, no text is NULL. Times are Unix times. */
+struct hive_task {
+    const char *id, *name, *kind, *text, *state, *drone, *drone_name, *detail;
+    int attempt;
+    int64_t submitted_at_ms, assigned_at_ms, finished_at_ms;
+
+    /* The first flag of each group says whether the document has its fields. */
+    bool is_program;
+    int exit_code, signal; /* -1 and 0: none */
+    const char *restart, *last_outcome;
+    bool is_stopping, has_lost_output, has_started, is_unreachable;
+    int64_t started_at_ms, restart_at_ms;
+    int restarts;
+    const cJSON *ports;
+
+    bool is_service;
+    int replicas, instances, outdated, running, rolled_back_from;
+    const char *order;
+    bool has_stopped_first, is_restarted;
+
+    bool has_revision;
+    int revision;
+
+    bool has_progress;
+    const char *phase, *obstacle, *progress;
+
+    bool is_instance;
+    const char *service, *data;
+    bool is_superseded;
+
+    bool is_schedule;
+    const char *schedule, *timezone, *last_run, *last_run_state;
+    int64_t next_run_at_ms;
+
+    bool is_run;
+    const char *scheduled_by;
+
+    bool has_up, is_up;
+
+    bool has_usage, has_publish;
+    const cJSON *usage, *publish;
+
+    bool has_waiting_for;
+    const char *waiting_for;
+};
+
+/* An entry of "events". */
+struct hive_task_event {
+    int64_t time_ms;
+    const char *state, *drone, *drone_name, *detail;
+    int attempt, exit_code, signal;
+};
+
+struct hive_task_field {
+    const char *name;
+    /* STRING (const char *), FLAG, INT, NUMBER, or OBJECT (const cJSON *). */
+    enum hive_json_type type;
+    size_t offset;
+    /* The offset of the flag of its group; 0: every document has it. */
+    size_t group;
+    /* For OpenAPI. `schema` is a TYPE of struct api_document; NULL: that of `type`. */
+    const char *meaning, *schema;
+    /* Readers reject a document without it. */
+    bool is_required;
+    /* An empty text, or an INT that is `none`, is written as null. */
+    bool is_nullable;
+    /* The value of an INT that is null or missing. */
+    int none;
+};
+
+/* Each ends with a zeroed row, or NULL. */
+extern const struct hive_task_field hive_task_fields[], hive_task_event_fields[];
+extern const char *const hive_task_restart_names[]; /* in the order of enum fsm_restart */
+
+/* Append the fields to the object at the end of `json`, without the closing brace. */
+void hive_task_append(struct hive_buffer *json, const struct hive_task *task);
+void hive_task_event_append(struct hive_buffer *json, const struct hive_task_event *event);
+
+/* Return 0, or -EINVAL naming the first wrong field; all others are read even then. `json` may be NULL. */
+int hive_task_read(const cJSON *json, struct hive_task *task, struct hive_error *error);
+int hive_task_event_read(const cJSON *json, struct hive_task_event *event, struct hive_error *error);
+
+/* The valid fields of `json`, for callers that search a list. */
+struct hive_task hive_task_of(const cJSON *json);
+
+bool hive_task_is(const struct hive_task *task, const char *state);
+
+/* It will never run again. */
+bool hive_task_is_finished(const struct hive_task *task);
+
+/* It should run, has ended by itself many times in a row, and has not run for long since. `now_ms` is on the
+ * clock of `started_at_ms`. */
+bool hive_task_keeps_failing(const struct hive_task *task, int64_t now_ms);
+
+#endif

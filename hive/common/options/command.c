@@ -1,0 +1,95 @@
+/* Looks up verbs and options in the tables that describe a command line. */
+#include "options/command.h"
+
+#include <errno.h>
+
+#include "base/nearest.h"
+
+static const char *const shells[] = {"bash", "zsh", "fish", NULL};
+
+const struct hive_option options_common[] = {
+    {"help", 'h', HIVE_OPTION_FLAG, offsetof(struct options_common, help), .help = "Show this help and exit"},
+    {"version", 'V', HIVE_OPTION_FLAG, offsetof(struct options_common, version),
+     .help = "Show the version and exit"},
+    {"generate-man", 0, HIVE_OPTION_FLAG, offsetof(struct options_common, generate_man), .group = NULL},
+    {"generate-completion", 0, HIVE_OPTION_CHOICE, offsetof(struct options_common, generate_completion),
+     .choices = shells},
+    {0},
+};
+
+const struct hive_command *options_program;
+
+const char *options_full_name(const struct hive_command *command)
+{
+    static char name[64];
+    bool is_verb = false;
+    for (const struct hive_command *verb = options_program ? options_program->verbs : NULL;
+         verb && verb->name; verb++)
+        is_verb = is_verb || verb == command;
+    snprintf(name, sizeof name, "%s%s%s", is_verb ? options_program->name : "", is_verb ? " " : "",
+             command->name);
+    return name;
+}
+
+const struct hive_option *options_at(const struct hive_command *command, size_t index)
+{
+    size_t own = 0;
+    while (command->options && command->options[own].name)
+        own++;
+    return index < own ? &command->options[index] : &options_common[index - own];
+}
+
+const char *options_join_choices(const struct hive_option *option, const char *separator)
+{
+    static char text[256];
+    size_t used = 0;
+    for (size_t i = 0; option->choices[i] && used < sizeof text; i++)
+        used +=
+            (size_t)snprintf(text + used, sizeof text - used, "%s%s", i ? separator : "", option->choices[i]);
+    return text;
+}
+
+const char *options_value_form(const struct hive_option *option)
+{
+    static const char *const usual[] = {
+        [HIVE_OPTION_FLAG] = "",      [HIVE_OPTION_STRING] = "TEXT",      [HIVE_OPTION_LIST] = "ITEM",
+        [HIVE_OPTION_WORDS] = "ITEM", [HIVE_OPTION_TEXTS] = "TEXT",       [HIVE_OPTION_INT] = "NUMBER",
+        [HIVE_OPTION_MS] = "TIME",    [HIVE_OPTION_RANGE_MS] = "MIN-MAX",
+    };
+    static char text[256];
+    const char *form = option->argument                     ? option->argument
+                       : option->type == HIVE_OPTION_CHOICE ? options_join_choices(option, "|")
+                                                            : usual[option->type];
+    snprintf(text, sizeof text, "%s%s", form, option->type == HIVE_OPTION_WORDS ? "..." : "");
+    return text;
+}
+
+static bool has_word(const char *words, const char *word)
+{
+    size_t bytes = strlen(word);
+    while (strcspn(words, " ") != bytes || strncmp(words, word, bytes) != 0) {
+        words = strchr(words, ' ');
+        if (!words)
+            return false;
+        words++;
+    }
+    return true;
+}
+
+const struct hive_command *hive_options_find_verb(const struct hive_command *command, const char *name,
+                                                  struct hive_error *error)
+{
+    struct hive_nearest nearest = {.typed = name};
+    options_program = command;
+    for (const struct hive_command *verb = command->verbs; verb && verb->name; verb++) {
+        if (strcmp(verb->name, name) == 0)
+            return verb;
+        if (verb->known_as && has_word(verb->known_as, name))
+            nearest = (struct hive_nearest){.typed = name, .name = verb->name}; /* none is nearer */
+        hive_nearest_consider(&nearest, verb->name);
+    }
+    hive_error_set(error, -EINVAL,
+                   nearest.name ? "unknown verb '%s': did you mean '%s'?" : "unknown verb '%s'", name,
+                   nearest.name);
+    return NULL;
+}

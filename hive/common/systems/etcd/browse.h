@@ -1,0 +1,9 @@
+/* The entry of the table of systems for browsing keys. */
+#ifndef SYSTEMS_ETCD_BROWSE_H
+#define SYSTEMS_ETCD_BROWSE_H
+
+#include "systems/key_call.h"
+
+extern const struct key_store etcd_key_store;
+
+#endif

@@ -1,0 +1,372 @@
+/* Chooses the way to a member, and logs in.
+ *
+ * With TLS, gRPC comes first, since the gateway cannot take the user from a certificate. Without TLS, the
+ * gateway does, since its connections can be kept. A login adds an entry to etcd's log, so there is none
+ * until etcd refuses a call, and all calls share it. */
+#include "systems/etcd/client.h"
+
+#include <assert.h>
+#include <errno.h>
+
+#include "client/foreign_http.h"
+#include "hive/memory.h"
+#include "systems/etcd/state.h"
+
+#define LOGIN_MS 5000 /* etcd hashes the password slowly */
+
+struct call {
+    struct etcd_job job;
+    enum etcd_method method;
+    etcd_done *done;
+    bool uses_grpc, has_switched, has_token, has_waited;
+    /* The session's count when it was sent. */
+    unsigned logins;
+    /* Why the first way has failed. */
+    int first_code;
+    struct hive_error first_failure;
+    char json[];
+};
+
+/* ---- the session ---- */
+
+static void forget(struct hive_session *session, const void *context)
+{
+    struct etcd_state *state = session->state;
+    for (struct etcd_job *job = LIST_FIRST(&state->jobs); job; job = LIST_NEXT(job, link))
+        job->is_forgotten |= job->context == context;
+}
+
+static void finish(struct hive_session *session)
+{
+    struct etcd_state *state = session->state;
+    for (struct etcd_job *job = LIST_FIRST(&state->jobs), *next; job; job = next) {
+        next = LIST_NEXT(job, link);
+        hive_http_client_forget(session->client, job);
+        free(job);
+    }
+    for (struct etcd_endpoint *endpoint = state->endpoints, *next; endpoint; endpoint = next) {
+        next = endpoint->next;
+        cJSON_Delete(endpoint->status);
+        cJSON_Delete(endpoint->raft);
+        cJSON_Delete(endpoint->members);
+        free(endpoint);
+    }
+    free(state->authorization);
+    free(state);
+}
+
+static struct etcd_endpoint *endpoint_at(struct hive_session *session, const char *address)
+{
+    struct etcd_endpoint **link = &((struct etcd_state *)session->state)->endpoints;
+    while (*link && strcmp((*link)->address, address) != 0)
+        link = &(*link)->next;
+    if (!*link) {
+        *link = hive_calloc(1, sizeof **link);
+        snprintf((*link)->address, sizeof(*link)->address, "%s", address);
+        (*link)->uses_grpc = session->access.uses_tls;
+    }
+    return *link;
+}
+
+void *etcd_job_create(struct hive_session *session, size_t bytes, const char *address, int64_t timeout_ms,
+                      void *context)
+{
+    if (!session->state) {
+        session->state = hive_calloc(1, sizeof(struct etcd_state));
+        session->forget = forget;
+        session->finish = finish;
+    }
+    struct etcd_state *state = session->state;
+    struct etcd_job *job = hive_calloc(1, bytes);
+    *job = (struct etcd_job){.session = session,
+                             .endpoint = endpoint_at(session, address),
+                             .timeout_ms = timeout_ms,
+                             .context = context};
+    LIST_INSERT_HEAD(&state->jobs, job, link);
+    return job;
+}
+
+void etcd_job_destroy(struct etcd_job *job)
+{
+    LIST_REMOVE(job, link);
+    free(job);
+}
+
+/* ---- sending ---- */
+
+/* The URL of the request is only its path. */
+static void start(struct etcd_job *job, struct hive_http_request request, struct hive_foreign_request foreign,
+                  hive_http_done *done)
+{
+    const struct hive_credentials *access = &job->session->access;
+    const char *address = job->endpoint->address;
+    /* The name also leads to ::1, where another user can listen, so it is used only if it is verified. */
+    bool is_named = access->names_localhost && access->uses_tls && !access->is_unverified &&
+                    strstr(address, "127.0.0.1:") == address;
+    char *url = is_named ? hive_format("https://localhost%s%s", strchr(address, ':'), request.url)
+                         : hive_format("http%s://%s%s", access->uses_tls ? "s" : "", address, request.url);
+    request.url = url;
+    request.timeout_ms = job->timeout_ms;
+    request.is_unverified = access->is_unverified;
+    foreign.files = access->files;
+    hive_http_client_start_foreign(job->session->client, &request, &foreign, done, job);
+    free(url);
+}
+
+void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done)
+{
+    start(job, (struct hive_http_request){.method = "GET", .url = path, .response_bytes = HIVE_HEALTH_BYTES},
+          (struct hive_foreign_request){.is_safe = true}, done);
+}
+
+/* Without verified TLS, anybody on the way may have added an address to the list of members. */
+static bool is_trusted(const struct hive_credentials *access, const struct etcd_endpoint *endpoint)
+{
+    for (size_t i = 0; i < access->named_count; i++)
+        if (strcmp(access->named[i], endpoint->address) == 0)
+            return true;
+    return access->uses_tls && !access->is_unverified;
+}
+
+static hive_http_done take_response;
+
+static void send_call(struct call *call)
+{
+    const struct etcd_state *state = call->job.session->state;
+    const struct etcd_route *route = &etcd_routes[call->method];
+    bool may_have_secret = is_trusted(&call->job.session->access, call->job.endpoint);
+    assert(may_have_secret || call->method != ETCD_AUTHENTICATE);
+    call->has_token = may_have_secret && state->authorization && call->method != ETCD_AUTHENTICATE;
+    call->logins = state->logins;
+
+    struct hive_buffer body = {0};
+    char path[64];
+    if (call->uses_grpc) {
+        cJSON *json = cJSON_Parse(call->json);
+        assert(json);
+        etcd_encode(route->request, json, &body);
+        cJSON_Delete(json);
+        snprintf(path, sizeof path, "/etcdserverpb.%s", route->grpc);
+    } else {
+        hive_buffer_append_text(&body, call->json);
+        snprintf(path, sizeof path, "/v3/%s", route->gateway);
+    }
+    const char *headers[] = {call->has_token ? state->authorization : NULL, NULL};
+    start(
+        &call->job,
+        (struct hive_http_request){.method = "POST",
+                                   .url = path,
+                                   .content_type = call->uses_grpc ? "application/grpc" : "application/json",
+                                   .headers = headers,
+                                   .body = body.data,
+                                   .body_bytes = body.size},
+        (struct hive_foreign_request){.is_safe = route->is_read, .is_grpc = call->uses_grpc}, take_response);
+    hive_buffer_finish(&body);
+}
+
+void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
+               int64_t timeout_ms, etcd_done *done, void *context)
+{
+    size_t bytes = strlen(json) + 1;
+    struct call *call = etcd_job_create(session, sizeof *call + bytes, address, timeout_ms, context);
+    call->method = method;
+    call->done = done;
+    call->uses_grpc = call->job.endpoint->uses_grpc;
+    memcpy(call->json, json, bytes);
+    send_call(call);
+}
+
+static void end_call(struct call *call, const struct etcd_reply *reply)
+{
+    if (!call->job.is_forgotten)
+        call->done(reply, call->job.context);
+    etcd_job_destroy(&call->job);
+}
+
+/* ---- logging in ---- */
+
+static void take_login(const struct etcd_reply *reply, void *context)
+{
+    struct etcd_state *state = context;
+    const char *token = etcd_text(reply->json, "token");
+    struct etcd_reply failure = {.code = reply->code, .message = reply->message};
+    state->is_logging_in = false;
+    if (!reply->code) {
+        free(state->authorization);
+        state->authorization = hive_format("Authorization: %.*s", (int)strcspn(token, "\r\n"), token);
+        state->logins++;
+    } else if (reply->code == ETCD_INVALID_ARGUMENT) {
+        failure.code = hive_error_set(&state->rejection, ETCD_UNAUTHENTICATED, "%s", reply->message);
+    }
+    for (struct etcd_job *job = LIST_FIRST(&state->jobs), *next; job; job = next) {
+        next = LIST_NEXT(job, link);
+        if (!job->is_waiting)
+            continue;
+        job->is_waiting = false;
+        if (reply->code)
+            end_call((struct call *)job, &failure);
+        else
+            send_call((struct call *)job);
+    }
+}
+
+static void wait_for_login(struct call *call)
+{
+    struct hive_session *session = call->job.session;
+    struct etcd_state *state = session->state;
+    call->job.is_waiting = call->has_waited = true;
+    if (state->is_logging_in)
+        return;
+    state->is_logging_in = true;
+    cJSON *login = cJSON_CreateObject();
+    cJSON_AddStringToObject(login, "name", session->access.user);
+    cJSON_AddStringToObject(login, "password", session->access.password);
+    char *json = hive_json_print_and_delete(login);
+    etcd_call(session, call->job.endpoint->address, ETCD_AUTHENTICATE, json, LOGIN_MS, take_login, state);
+    free(json);
+}
+
+/* These two errors have no codes of their own: etcd's client knows them by their texts, too. */
+static bool needs_login(const struct call *call, const struct etcd_reply *reply)
+{
+    if (reply->code <= 0 || call->method == ETCD_AUTHENTICATE || call->has_waited)
+        return false;
+    return reply->code == ETCD_UNAUTHENTICATED ||
+           (reply->code == ETCD_PERMISSION_DENIED && !call->has_token && call->job.session->access.user) ||
+           strcmp(reply->message, "etcdserver: user name is empty") == 0 ||
+           strcmp(reply->message, "etcdserver: revision of auth store is old") == 0;
+}
+
+/* The call's own endpoint, or another one if any member can serve the call; or NULL. */
+static struct etcd_endpoint *find_trusted(const struct call *call)
+{
+    const struct hive_session *session = call->job.session;
+    if (is_trusted(&session->access, call->job.endpoint))
+        return call->job.endpoint;
+    if (call->method == ETCD_STATUS || call->method == ETCD_MOVE_LEADER)
+        return NULL;
+    struct etcd_endpoint *other = ((struct etcd_state *)session->state)->endpoints;
+    while (other && !(other->answers && is_trusted(&session->access, other)))
+        other = other->next;
+    return other;
+}
+
+static void repeat_as_user(struct call *call)
+{
+    const struct etcd_state *state = call->job.session->state;
+    struct etcd_endpoint *trusted = find_trusted(call);
+    struct etcd_reply refusal = {.code = ETCD_UNAUTHENTICATED, .message = state->rejection.message};
+    if (!call->job.session->access.user)
+        refusal.message = "etcd requires a user: add --user NAME";
+    else if (!trusted)
+        refusal.message = "without verified TLS, only the addresses of --connect get the password";
+    if (!trusted || refusal.message[0]) {
+        end_call(call, &refusal);
+        return;
+    }
+    call->job.endpoint = trusted;
+    call->uses_grpc = trusted->uses_grpc;
+    if (state->authorization && (!call->has_token || call->logins != state->logins))
+        send_call(call);
+    else
+        wait_for_login(call);
+}
+
+/* ---- replies ---- */
+
+bool etcd_is_in_doubt(const struct etcd_reply *reply)
+{
+    int code = reply->code;
+    bool is_refusal = code == ETCD_INVALID_ARGUMENT ||
+                      (code >= ETCD_NOT_FOUND && code <= ETCD_FAILED_PRECONDITION) ||
+                      code == ETCD_UNAUTHENTICATED;
+    return code && reply->was_sent && !is_refusal;
+}
+
+/* Returns the document that the reply points into, or NULL. */
+static cJSON *read_reply(const struct call *call, const struct hive_http_response *response,
+                         struct etcd_reply *reply)
+{
+    const struct hive_buffer *body = &response->body;
+    *reply = (struct etcd_reply){.code = response->error_number,
+                                 .message = response->failure,
+                                 .was_sent = response->status || response->was_sent,
+                                 .round_trip_us = response->round_trip_us};
+    if (!response->status || reply->code > 0)
+        return NULL;
+    cJSON *json = call->uses_grpc ? etcd_decode(etcd_routes[call->method].reply, body->data, body->size)
+                                  : hive_json_parse_object(body->size ? body->data : "", body->size, NULL);
+    uint64_t code = etcd_number(json, "code");
+    if (json && response->status == 200 && !reply->code) {
+        reply->json = json;
+    } else if (code > 0 && code <= ETCD_UNAUTHENTICATED) {
+        reply->code = (int)code;
+        reply->message = etcd_text(json, "message");
+    } else {
+        reply->code = -EPROTO;
+        reply->message = "the answer is not etcd's";
+    }
+    return json;
+}
+
+/* A change is repeated only if it was certainly not made. */
+static bool may_switch(const struct call *call, int status, int code)
+{
+    bool is_misunderstood = code == -EPROTO || code == -EIO || code == -ECONNRESET;
+    return is_misunderstood && !call->has_switched && (etcd_routes[call->method].is_read || status == 404);
+}
+
+static void take_response(struct hive_http_response *response, void *context)
+{
+    struct call *call = context;
+    struct etcd_reply reply;
+    cJSON *json = read_reply(call, response, &reply);
+    call->job.endpoint->answers = reply.code >= 0;
+    if (reply.code >= 0)
+        call->job.endpoint->uses_grpc = call->uses_grpc;
+    if (may_switch(call, response->status, reply.code)) {
+        call->first_code = hive_error_set(&call->first_failure, reply.code, "%s", reply.message);
+        call->has_switched = true;
+        call->uses_grpc = !call->uses_grpc;
+        send_call(call);
+    } else if (needs_login(call, &reply)) {
+        repeat_as_user(call);
+    } else {
+        if (call->has_switched && (reply.code == -EIO || reply.code == -ECONNRESET)) {
+            reply.code = call->first_code;
+            reply.message = call->first_failure.message;
+        }
+        end_call(call, &reply);
+    }
+    cJSON_Delete(json);
+}
+
+/* ---- one call ---- */
+
+struct result {
+    int code;
+    cJSON **json;
+    struct hive_error *error;
+};
+
+static void keep_reply(const struct etcd_reply *reply, void *context)
+{
+    struct result *result = context;
+    if (reply->code)
+        result->code = hive_error_set(result->error, reply->code, "%s", reply->message);
+    if (result->json)
+        *result->json = cJSON_Duplicate(reply->json, true);
+}
+
+int etcd_call_and_wait(const char *address, enum etcd_method method, const char *json, int64_t timeout_ms,
+                       cJSON **reply, struct hive_error *error)
+{
+    struct hive_session session = {.client = hive_http_client_create()};
+    struct result result = {.json = reply, .error = error};
+    etcd_call(&session, address, method, json, timeout_ms, keep_reply, &result);
+    while (hive_http_client_pending(session.client))
+        hive_http_client_wait(session.client, NULL, 0, 1000);
+    hive_session_finish(&session);
+    hive_http_client_destroy(session.client);
+    return result.code;
+}

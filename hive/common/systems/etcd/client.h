@@ -1,0 +1,48 @@
+/* Calls to the members of an etcd cluster, by its JSON gateway or by gRPC, whichever works. */
+#ifndef SYSTEMS_ETCD_CLIENT_H
+#define SYSTEMS_ETCD_CLIENT_H
+
+#include "client/session.h"
+#include "systems/etcd/messages.h"
+
+/* Status codes of gRPC. */
+enum {
+    ETCD_INVALID_ARGUMENT = 3,
+    ETCD_NOT_FOUND = 5,
+    ETCD_PERMISSION_DENIED = 7,
+    ETCD_FAILED_PRECONDITION = 9,
+    ETCD_UNAVAILABLE = 14,
+    ETCD_UNAUTHENTICATED = 16,
+};
+
+/* Valid until the callback returns. */
+struct etcd_reply {
+    /* 0; a code of gRPC; or a negative errno if etcd has not answered: -EPROTO if another server has. */
+    int code;
+    /* Unless `code` is 0: why, and whether the member may have received the request. */
+    const char *message;
+    bool was_sent;
+    /* If `code` is 0. See messages.h. */
+    const cJSON *json;
+    int64_t round_trip_us;
+};
+
+/* The call has failed, but its change may have been made. */
+bool etcd_is_in_doubt(const struct etcd_reply *reply);
+
+typedef void etcd_done(const struct etcd_reply *reply, void *context);
+
+/* Sends the request `json`, which is copied. The session's client calls `done` once, never from here. If
+ * etcd demands a user, the session logs in and repeats the request; the timeout is for each attempt. */
+void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
+               int64_t timeout_ms, etcd_done *done, void *context);
+
+/* The same without TLS or a user; blocks. Returns the code. The caller owns `*reply`; `reply` may be NULL. */
+int etcd_call_and_wait(const char *address, enum etcd_method method, const char *json, int64_t timeout_ms,
+                       cJSON **reply, struct hive_error *error);
+
+/* The state of a member, as if it had answered GET /healthz. Adds nothing to etcd's log. */
+void etcd_health(struct hive_session *session, const char *address, int64_t timeout_ms, hive_http_done *done,
+                 void *context);
+
+#endif

@@ -1,0 +1,218 @@
+/* Requests what a member reports, in turn: its status, /debug/vars, and less often the members and /metrics.
+ * A member answers these by itself, also without a majority. /health and the list of alarms are never
+ * requested, since each such request adds an entry to the log. */
+#include <errno.h>
+#include <math.h>
+
+#include "base/parse.h"
+#include "hive/clock.h"
+#include "systems/etcd/state.h"
+
+#define MEMBERS_MS 2000
+#define METRICS_MS 5000  /* 150 kB */
+#define MISSING_MS 30000 /* until a route that is off is tried again */
+#define SLACK_S    1.5   /* the reported start of a process moves when the clock is adjusted */
+
+struct probe {
+    struct etcd_job job;
+    hive_http_done *done;
+    /* With the failure of the status, if any. */
+    struct hive_http_response response;
+};
+
+static void replace(cJSON **kept, const cJSON *json)
+{
+    cJSON_Delete(*kept);
+    *kept = cJSON_Duplicate(json, true);
+}
+
+/* The process may be another one now. */
+static void expire(struct etcd_endpoint *endpoint)
+{
+    endpoint->raft_due_ms = endpoint->members_due_ms = endpoint->metrics_due_ms = endpoint->measured_ms = 0;
+    endpoint->started_s = 0;
+}
+
+static void end_probe(struct probe *probe)
+{
+    if (!probe->response.status)
+        expire(probe->job.endpoint);
+    if (!probe->job.is_forgotten)
+        probe->done(&probe->response, probe->job.context);
+    hive_http_response_finish(&probe->response);
+    etcd_job_destroy(&probe->job);
+}
+
+static void set_failure(struct probe *probe, int error_number, const char *text)
+{
+    probe->response.error_number = error_number;
+    snprintf(probe->response.failure, sizeof probe->response.failure, "%s", text);
+}
+
+static void report(struct probe *probe)
+{
+    char *text = etcd_report(probe->job.session, probe->job.endpoint);
+    set_failure(probe, 0, "");
+    probe->response.status = 200;
+    hive_buffer_append_text(&probe->response.body, text);
+    free(text);
+    end_probe(probe);
+}
+
+/* `start` is that of its line. 0 if it is missing or absurd. */
+static double metric(const struct hive_http_response *response, const char *start)
+{
+    const char *line =
+        response->status == 200 && response->body.size ? strstr(response->body.data, start) : NULL;
+    double value = line ? strtod(line + strlen(start), NULL) : 0;
+    return value > 0 && value < 1e13 ? value : 0;
+}
+
+static void take_metrics(struct hive_http_response *response, void *context)
+{
+    struct probe *probe = context;
+    struct etcd_endpoint *endpoint = probe->job.endpoint;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    double started_s = metric(response, "\nprocess_start_time_seconds ");
+    double cpu_s = metric(response, "\nprocess_cpu_seconds_total ");
+    bool is_same = fabs(started_s - endpoint->started_s) < SLACK_S && cpu_s >= endpoint->cpu_s;
+    endpoint->cpu_percent = -1;
+    if (is_same && endpoint->measured_ms && now_ms > endpoint->measured_ms)
+        endpoint->cpu_percent = (cpu_s - endpoint->cpu_s) * 1e5 / (double)(now_ms - endpoint->measured_ms);
+    if (!is_same && started_s > 0)
+        endpoint->started_s = started_s;
+    endpoint->cpu_s = cpu_s;
+    endpoint->memory_bytes = metric(response, "\nprocess_resident_memory_bytes ");
+    endpoint->measured_ms = started_s > 0 ? now_ms : 0;
+    endpoint->metrics_due_ms = now_ms + METRICS_MS;
+    report(probe);
+}
+
+static void request_metrics(struct probe *probe)
+{
+    if (hive_clock_monotonic_ms() >= probe->job.endpoint->metrics_due_ms)
+        etcd_job_get(&probe->job, "/metrics", take_metrics);
+    else
+        report(probe);
+}
+
+/* A learner refuses to list the members. */
+static void take_members(const struct etcd_reply *reply, void *context)
+{
+    struct probe *probe = context;
+    struct etcd_endpoint *endpoint = probe->job.endpoint;
+    if (reply->code < 0) {
+        set_failure(probe, reply->code, reply->message);
+        end_probe(probe);
+        return;
+    }
+    replace(&endpoint->members, cJSON_GetObjectItem(reply->json, "members"));
+    bool is_changing = false;
+    for (const cJSON *member = cJSON_GetArrayItem(endpoint->members, 0); member; member = member->next)
+        is_changing |= !etcd_text(member, "name")[0] || etcd_number(member, "isLearner");
+    endpoint->members_due_ms = is_changing ? 0 : hive_clock_monotonic_ms() + MEMBERS_MS;
+    request_metrics(probe);
+}
+
+static void request_members(struct probe *probe)
+{
+    const struct etcd_job *job = &probe->job;
+    const struct etcd_endpoint *endpoint = job->endpoint;
+    int led = cJSON_GetArraySize(cJSON_GetObjectItem(endpoint->raft, "progress"));
+    if (!endpoint->status && !endpoint->raft)
+        end_probe(probe);
+    else if (hive_clock_monotonic_ms() >= endpoint->members_due_ms ||
+             (led && led != cJSON_GetArraySize(endpoint->members)))
+        etcd_call(job->session, endpoint->address, ETCD_MEMBER_LIST, "{}", job->timeout_ms, take_members,
+                  probe);
+    else
+        request_metrics(probe);
+}
+
+/* Only a restart may do that, so /metrics must show whether there was one. */
+static bool went_back(const cJSON *before, const cJSON *now, const char *name)
+{
+    return etcd_number(now, name) < etcd_number(before, name);
+}
+
+static void take_vars(struct hive_http_response *response, void *context)
+{
+    struct probe *probe = context;
+    struct etcd_endpoint *endpoint = probe->job.endpoint;
+    if (!response->status && (endpoint->raft || response->error_number == -ETIMEDOUT)) {
+        replace(&endpoint->raft, NULL);
+        set_failure(probe, response->error_number, response->failure);
+        end_probe(probe);
+        return;
+    }
+    cJSON *vars = cJSON_ParseWithLength(response->body.data, response->body.size);
+    const cJSON *raft = cJSON_GetObjectItem(vars, "raft.status");
+    uint64_t id = etcd_raft_id(raft, "id");
+    if (!id || (endpoint->status && id != endpoint->id)) /* one process can contain several members */
+        raft = NULL;
+    else
+        endpoint->id = id;
+    if (went_back(endpoint->raft, raft, "term") || went_back(endpoint->raft, raft, "commit"))
+        expire(endpoint);
+    replace(&endpoint->raft, raft);
+    endpoint->raft_due_ms = raft ? 0 : hive_clock_monotonic_ms() + MISSING_MS;
+    cJSON_Delete(vars);
+    request_members(probe);
+}
+
+/* A new member is listed with the address for its peers, where it answers gRPC, too. That must not take the
+ * place of its address for clients. */
+static bool is_for_peers(const struct etcd_state *state, uint64_t id, const char *address)
+{
+    for (const struct etcd_endpoint *other = state->endpoints; other; other = other->next) {
+        const cJSON *url;
+        cJSON_ArrayForEach(url, cJSON_GetObjectItem(etcd_find_member(other->members, id), "peerURLs")) {
+            struct hive_address parsed;
+            char text[HIVE_ADDRESS_BYTES];
+            if (!cJSON_IsString(url) || hive_parse_address(url->valuestring, &parsed, NULL))
+                continue;
+            hive_address_format(&parsed, text);
+            if (strcmp(text, address) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+static void take_status(const struct etcd_reply *reply, void *context)
+{
+    struct probe *probe = context;
+    struct etcd_endpoint *endpoint = probe->job.endpoint;
+    const cJSON *header = cJSON_GetObjectItem(reply->json, "header");
+    uint64_t id = etcd_number(header, "member_id");
+    probe->response.round_trip_us = reply->round_trip_us;
+    if (reply->code)
+        set_failure(probe, reply->code < 0 ? reply->code : -EPERM, reply->message);
+    else if (!id)
+        set_failure(probe, -EPROTO, "the answer is not etcd's");
+    else if (!endpoint->id && is_for_peers(probe->job.session->state, id, endpoint->address))
+        set_failure(probe, -ECONNREFUSED, "it has no address for clients yet");
+    if (probe->response.error_number && reply->code <= 0) {
+        end_probe(probe);
+        return;
+    }
+    if ((id && id != endpoint->id) || went_back(endpoint->status, reply->json, "raftIndex") ||
+        went_back(endpoint->status, reply->json, "raftAppliedIndex"))
+        expire(endpoint);
+    endpoint->id = id ? id : endpoint->id;
+    endpoint->cluster = etcd_number(header, "cluster_id");
+    replace(&endpoint->status, reply->json);
+    if (hive_clock_monotonic_ms() >= endpoint->raft_due_ms)
+        etcd_job_get(&probe->job, "/debug/vars", take_vars);
+    else
+        request_members(probe);
+}
+
+void etcd_health(struct hive_session *session, const char *address, int64_t timeout_ms, hive_http_done *done,
+                 void *context)
+{
+    struct probe *probe = etcd_job_create(session, sizeof *probe, address, timeout_ms, context);
+    probe->done = done;
+    probe->response.retry_after_s = -1;
+    etcd_call(session, address, ETCD_STATUS, "{}", timeout_ms, take_status, probe);
+}

@@ -1,9 +1,0 @@
-/* The entry of the table of systems for browsing keys. */
-#ifndef SYSTEMS_ETCD_BROWSE_H
-#define SYSTEMS_ETCD_BROWSE_H
-
-#include "internal/key_call.h"
-
-extern const struct key_store etcd_key_store;
-
-#endif

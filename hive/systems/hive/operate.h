@@ -1,9 +1,0 @@
-/* A client's operations on /kv. */
-#ifndef SYSTEMS_HIVE_OPERATE_H
-#define SYSTEMS_HIVE_OPERATE_H
-
-#include "internal/client_op.h"
-
-void hive_operate(struct client_op *op);
-
-#endif
