@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/yaml_tree.h"
+#include "cli/applications/yaml_tree.h"
 #include "hive/memory.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

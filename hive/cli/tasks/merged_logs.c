@@ -1,10 +1,10 @@
 /* Each round lists the instances, and reads what is new of each. Output has no times, so the lines of
  * different instances are in the order in which they were read. */
-#include "cli/merged_logs.h"
+#include "cli/tasks/merged_logs.h"
 
 #include <errno.h>
 
-#include "cli/reader.h"
+#include "cli/tasks/reader.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 

@@ -2,7 +2,7 @@
 #ifndef CLI_WAIT_H
 #define CLI_WAIT_H
 
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 
 #define CLI_WAIT_LIMIT_HELP                                                                                  \
     "There is no limit unless --timeout is given: after that time, the exit status is 9"

@@ -13,8 +13,8 @@
 
 #include "cli/child.h"
 #include "cli/cli.h"
-#include "cli/key_watch.h"
-#include "cli/lock_queue.h"
+#include "cli/keys/key_watch.h"
+#include "cli/keys/lock_queue.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"

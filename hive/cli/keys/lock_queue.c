@@ -1,6 +1,6 @@
 /* Tickets are the keys hive/waiters/DIGEST/RANDOM, in the order of their leases, whose ids are log indexes.
  * DIGEST is that of the lock's key, which itself may have slashes and the greatest length of a key. */
-#include "cli/lock_queue.h"
+#include "cli/keys/lock_queue.h"
 
 #include <inttypes.h>
 

@@ -1,10 +1,10 @@
 /* Each request names the next byte, so a failed one can be repeated, and a gap is noticed. */
-#include "cli/reader.h"
+#include "cli/tasks/reader.h"
 
 #include <errno.h>
 #include <inttypes.h>
 
-#include "cli/attachment.h"
+#include "cli/tasks/attachment.h"
 #include "hive/encoding.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"

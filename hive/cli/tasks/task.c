@@ -1,5 +1,5 @@
 /* Finds, requests and awaits one task. */
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* Builds the tree from the events of libyaml, so that the limits hold while the text is read. No node is a
  * number, which leaves `valueint` free for the line. */
-#include "cli/yaml_tree.h"
+#include "cli/applications/yaml_tree.h"
 
 #include <errno.h>
 #include <yaml.h>

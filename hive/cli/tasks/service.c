@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "base/parse.h"
-#include "cli/program.h"
-#include "cli/wait.h"
+#include "cli/tasks/program.h"
+#include "cli/tasks/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"

@@ -2,7 +2,7 @@
 #ifndef CLI_SCHEDULE_H
 #define CLI_SCHEDULE_H
 
-#include "cli/program.h"
+#include "cli/tasks/program.h"
 
 /* Adds --schedule and --timezone to a request, and what an update keeps of the task `old`, which is NULL for
  * a new one. Returns what is wrong, which may be the message of `error`, or NULL. */

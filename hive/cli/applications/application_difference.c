@@ -1,5 +1,5 @@
 /* Describes how a task differs from its entry in an application file, without secrets. */
-#include "cli/application.h"
+#include "cli/applications/application.h"
 #include "hive/memory.h"
 
 static void add_line(cJSON *lines, char *line)

@@ -1,13 +1,13 @@
 /* The options of hive run and hive update, and the request that they describe. */
-#include "cli/program.h"
+#include "cli/tasks/program.h"
 
 #include <ctype.h>
 
 #include "base/assignments.h"
 #include "base/parse.h"
-#include "cli/files.h"
-#include "cli/schedule.h"
-#include "cli/wait.h"
+#include "cli/tasks/files.h"
+#include "cli/tasks/schedule.h"
+#include "cli/tasks/wait.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"

@@ -3,7 +3,7 @@
 #ifndef CLI_ATTACHMENT_H
 #define CLI_ATTACHMENT_H
 
-#include "cli/reader.h"
+#include "cli/tasks/reader.h"
 
 struct cli_attachment;
 

@@ -1,5 +1,5 @@
 /* One part of the input is under way at a time, and is repeated until the drone accepts it. */
-#include "cli/attachment.h"
+#include "cli/tasks/attachment.h"
 
 #include <errno.h>
 #include <inttypes.h>

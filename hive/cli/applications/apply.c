@@ -1,8 +1,8 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
  * its own, so the next run finishes one that was interrupted. */
-#include "cli/application.h"
-#include "cli/program.h"
-#include "cli/wait.h"
+#include "cli/applications/application.h"
+#include "cli/tasks/program.h"
+#include "cli/tasks/wait.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"

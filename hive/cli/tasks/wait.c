@@ -1,5 +1,5 @@
 /* Polls the leader until a change of a task or a service is complete, or cannot be completed any more. */
-#include "cli/wait.h"
+#include "cli/tasks/wait.h"
 
 #include <unistd.h>
 

@@ -1,7 +1,7 @@
 /* hive services: the addresses of the ready instances. */
 #include <errno.h>
 
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 #include "hive/memory.h"
 
 static const char *const formats[] = {"traefik", "prometheus", NULL};

@@ -2,7 +2,7 @@
 #ifndef CLI_READER_H
 #define CLI_READER_H
 
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 
 /* For output that is merged with that of other tasks: only whole lines are printed, each with a label. */
 struct reader_label {

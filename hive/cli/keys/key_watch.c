@@ -1,5 +1,5 @@
 /* Follows GET /watch for one key, at the next queen whenever the stream ends. */
-#include "cli/key_watch.h"
+#include "cli/keys/key_watch.h"
 
 #include <inttypes.h>
 #include <sys/signalfd.h>

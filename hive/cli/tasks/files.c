@@ -1,5 +1,5 @@
 /* The same files always give the same JSON, so that only a change of them is an update. */
-#include "cli/files.h"
+#include "cli/tasks/files.h"
 
 #include <errno.h>
 #include <fts.h>

@@ -1,12 +1,12 @@
 /* The outline of an application file: its name, its entries, and their order. */
-#include "cli/application.h"
+#include "cli/applications/application.h"
 
 #include <errno.h>
 
 #include "base/nearest.h"
 #include "base/text.h"
+#include "cli/applications/yaml_tree.h"
 #include "cli/cli.h"
-#include "cli/yaml_tree.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "relay/relay.h"

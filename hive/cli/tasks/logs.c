@@ -5,9 +5,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "cli/attachment.h"
-#include "cli/merged_logs.h"
-#include "cli/reader.h"
+#include "cli/tasks/attachment.h"
+#include "cli/tasks/merged_logs.h"
+#include "cli/tasks/reader.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"

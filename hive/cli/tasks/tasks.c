@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "base/usage.h"
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"

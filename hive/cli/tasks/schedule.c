@@ -1,8 +1,8 @@
 /* The options that make a task a schedule, and the table of its runs. */
-#include "cli/schedule.h"
+#include "cli/tasks/schedule.h"
 
 #include "base/cron.h"
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 

@@ -3,7 +3,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"

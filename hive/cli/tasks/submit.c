@@ -1,7 +1,7 @@
 /* hive submit: a text for a drone to print. */
 #include <unistd.h>
 
-#include "cli/task.h"
+#include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/json.h"

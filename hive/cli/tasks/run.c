@@ -4,8 +4,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "cli/program.h"
-#include "cli/wait.h"
+#include "cli/tasks/program.h"
+#include "cli/tasks/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 

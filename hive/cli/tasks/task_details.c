@@ -3,8 +3,8 @@
 #include <signal.h>
 
 #include "base/usage.h"
-#include "cli/schedule.h"
-#include "cli/task.h"
+#include "cli/tasks/schedule.h"
+#include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
