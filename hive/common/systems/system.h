@@ -1,4 +1,4 @@
-/* What differs between the systems that launcher runs and hivetop shows. Each has a folder in hive/common/systems/.
+/* What differs between the systems that launcher runs and hivetop shows. Each has a folder here.
  * What a system lacks is NULL or false. No function blocks: `done` is called by the session's HTTP client. */
 #ifndef INTERNAL_SYSTEM_H
 #define INTERNAL_SYSTEM_H

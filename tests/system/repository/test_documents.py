@@ -18,7 +18,7 @@ PAGES = [os.path.relpath(path, ROOT) for path in glob.glob(f"{ROOT}/*.md") + glo
 RULES = "docs/raft-rules.md"
 SOURCE = re.compile(r"`([\w./-]+\.(?:c|h|py|txt|lesson))(?::|`)")
 # Names of files in a page are relative to one of these.
-FOLDERS = ("", "hive", "hivetop", "launcher", "include", "tests", "tests/unit", "tests/system")
+FOLDERS = ("", "hive", "hive/common", "hivetop", "launcher", "include", "tests", "tests/unit", "tests/system")
 
 
 def text_of(path):
