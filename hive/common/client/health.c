@@ -1,12 +1,13 @@
 /* /healthz as a struct. The tables are the description of the document: pollers read it by them, and hivetop
  * writes the changes between two answers. Fields that an older node does not send stay zero; a field of the
  * wrong type is an error, since then the answer is not Hive's. */
+#include "client/health.h"
+
 #include <errno.h>
 #include <stddef.h>
 
 #include "base/reason.h"
 #include "base/usage.h"
-#include "client/drone_features.h"
 #include "hive/api.h"
 #include "hive/health_changes.h"
 #include "hive/json.h"
@@ -17,14 +18,17 @@ const char *const hive_raft_state_names[] = {"FOLLOWER", "CANDIDATE", "LEADER", 
 const char *const hive_drone_state_names[] = {"healthy", "suspect", "lost", NULL};
 static const char *const status_names[] = {"NOT_READY", "READY", NULL};
 
-#define HEALTH(member)     HIVE_JSON_AT(struct hive_health, member)
+_Static_assert(offsetof(struct health_report, health) == 0, "offsets in a health also hold in a report");
+
+#define REPORT(member)     HIVE_JSON_AT(struct health_report, member)
+#define HEALTH(member)     REPORT(health.member)
 #define LIST(list, number) HIVE_JSON_LIST_AT(struct hive_health, list, number)
 #define DIGEST(member)     HIVE_JSON_AT(struct hive_digest, member)
 #define FAULT(member)      HIVE_JSON_AT(struct hive_fault, member)
 #define PEER(member)       HIVE_JSON_AT(struct hive_peer_health, member)
 #define DRONE(member)      HIVE_JSON_AT(struct hive_drone_health, member)
 #define TRANSITION(member) HIVE_JSON_AT(struct hive_transition, member)
-#define WHOLE              .bytes = sizeof(struct hive_health)
+#define WHOLE              .bytes = sizeof(struct health_report)
 
 /* clang-format off */
 static const struct hive_json_field digest_fields[] = {
@@ -116,19 +120,10 @@ static const struct hive_json_field allow_fields[] = {
     {"cpus", HIVE_JSON_INT, HEALTH(cpus)},
     {"memory_mb", HIVE_JSON_NUMBER, HEALTH(memory_mb)},
     {"labels", HIVE_JSON_TEXT, HEALTH(labels)},
-    {0},
-};
-
-static const struct hive_json_field allowed_feature_fields[] = {
-    {"protocol", HIVE_JSON_INT,  HIVE_JSON_AT(struct drone_features, protocol)},
-    {"store",    HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, store)},
-    {"published", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, published)},
-    {"unopened", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_features, unopened)},
-    {0},
-};
-
-static const struct hive_json_field feature_fields[] = {
-    {"allow", HIVE_JSON_OBJECT, .bytes = sizeof(struct drone_features), .fields = allowed_feature_fields},
+    {"protocol", HIVE_JSON_INT, REPORT(features.protocol)},
+    {"store", HIVE_JSON_TEXT, REPORT(features.store)},
+    {"published", HIVE_JSON_TEXT, REPORT(features.published)},
+    {"unopened", HIVE_JSON_TEXT, REPORT(features.unopened)},
     {0},
 };
 
@@ -154,8 +149,8 @@ static const struct hive_json_field node_fields[] = {
 };
 
 /* What else a queen and a drone send. */
-static const struct hive_json_field mode_fields[][17] = {
-    [HIVE_MODE_QUEEN] = {
+static const struct hive_json_field *const mode_fields[] = {
+    [HIVE_MODE_QUEEN] = (const struct hive_json_field[]){
         {"raft_state",     HIVE_JSON_CHOICE, HEALTH(raft_state), .is_required = true,
                                              .names = hive_raft_state_names},
         {"term",           HIVE_JSON_NUMBER, HEALTH(term), .is_required = true},
@@ -174,8 +169,9 @@ static const struct hive_json_field mode_fields[][17] = {
         {"last_event",     HIVE_JSON_NUMBER, HEALTH(last_event)},
         {"peers",          HIVE_JSON_LIST,   LIST(peers, peer_count), .fields = peer_fields},
         {"drones",         HIVE_JSON_MAP,    LIST(drones, drone_count), .fields = drone_fields},
+        {0},
     },
-    [HIVE_MODE_DRONE] = {
+    [HIVE_MODE_DRONE] = (const struct hive_json_field[]){
         {"queen",    HIVE_JSON_TEXT,   HEALTH(queen)},
         {"cluster",  HIVE_JSON_TEXT,   HEALTH(cluster)},
         {"capacity", HIVE_JSON_INT,    HEALTH(capacity)},
@@ -185,6 +181,7 @@ static const struct hive_json_field mode_fields[][17] = {
         {"done",     HIVE_JSON_NUMBER, HEALTH(done)},
         {"failed",   HIVE_JSON_NUMBER, HEALTH(failed)},
         {"tasks",    HIVE_JSON_LIST,   LIST(running_tasks, running_task_count), .fields = running_fields},
+        {0},
     },
 };
 
@@ -256,11 +253,12 @@ static bool has_plain_addresses(const struct hive_health *health)
     return are_plain;
 }
 
-static int read_health(const cJSON *json, struct hive_health *health, struct hive_error *error)
+static int read_report(const cJSON *json, struct health_report *report, struct hive_error *error)
 {
-    int result = hive_json_read(json, node_fields, health, error);
+    const struct hive_health *health = &report->health;
+    int result = hive_json_read(json, node_fields, report, error);
     if (!result)
-        result = hive_json_read(json, mode_fields[health->mode], health, error);
+        result = hive_json_read(json, mode_fields[health->mode], report, error);
     if (!result && !has_plain_addresses(health))
         result = hive_error_set(error, -EINVAL, "an address has a character that HOST:PORT cannot have");
     return result;
@@ -275,18 +273,25 @@ int hive_health_parse(const char *json, size_t bytes, struct hive_health *health
 int health_parse_with_features(const char *json, size_t bytes, struct hive_health *health,
                                struct drone_features *features, struct hive_error *error)
 {
-    *features = (struct drone_features){0};
-    *health = (struct hive_health){0};
+    struct health_report report;
+    int result = health_report_parse(json, bytes, &report, error);
+    *health = report.health;
+    *features = report.features;
+    return result;
+}
+
+int health_report_parse(const char *json, size_t bytes, struct health_report *report,
+                        struct hive_error *error)
+{
+    *report = (struct health_report){0};
     if (bytes > HIVE_HEALTH_BYTES)
         return hive_error_set(error, -EINVAL, "/healthz: the answer is larger than %ld bytes",
                               HIVE_HEALTH_BYTES);
     cJSON *document = hive_json_parse_object(json, bytes, error);
-    int result = document ? read_health(document, health, error) : -EINVAL;
-    if (!result)
-        result = hive_json_read(document, feature_fields, features, error);
+    int result = document ? read_report(document, report, error) : -EINVAL;
     cJSON_Delete(document);
     if (result) {
-        hive_health_finish(health);
+        hive_health_finish(&report->health);
         hive_error_prefix(error, result, "/healthz");
     }
     return result;
@@ -306,8 +311,7 @@ static bool has_field(const struct hive_json_field *field, const char *path)
 bool hive_health_has_field(const char *path)
 {
     return has_field(node_fields, path) || has_field(mode_fields[HIVE_MODE_QUEEN], path) ||
-           has_field(mode_fields[HIVE_MODE_DRONE], path) || has_field(feature_fields, path) ||
-           has_field(usage_fields, path) ||
+           has_field(mode_fields[HIVE_MODE_DRONE], path) || has_field(usage_fields, path) ||
            strcmp(path, "allow.container_problem") == 0; /* clients do not read it */
 }
 
@@ -389,17 +393,38 @@ void hive_health_copy(const struct hive_health *health, struct hive_health *copy
     }
 }
 
-void hive_health_changes(const struct hive_health *before, const struct hive_health *now,
-                         struct hive_buffer *json)
+void health_report_copy(const struct health_report *report, struct health_report *copy)
+{
+    *copy = *report;
+    hive_health_copy(&report->health, &copy->health);
+}
+
+void health_report_changes(const struct health_report *before, const struct health_report *now,
+                           struct hive_buffer *json)
 {
     hive_buffer_append_text(json, "{");
     hive_json_append_fields(json, node_fields, before, now);
-    hive_json_append_fields(json, mode_fields[now->mode], before, now);
+    hive_json_append_fields(json, mode_fields[now->health.mode], before, now);
     hive_buffer_append_text(json, "}");
+}
+
+void hive_health_changes(const struct hive_health *before, const struct hive_health *now,
+                         struct hive_buffer *json)
+{
+    health_report_changes(before ? &(struct health_report){.health = *before} : NULL,
+                          &(struct health_report){.health = *now}, json);
+}
+
+int health_report_merge(const cJSON *changes, struct health_report *report, struct hive_error *error)
+{
+    int result = read_report(changes, report, error);
+    return result ? hive_error_prefix(error, result, "health") : 0;
 }
 
 int hive_health_merge(const cJSON *changes, struct hive_health *health, struct hive_error *error)
 {
-    int result = read_health(changes, health, error);
-    return result ? hive_error_prefix(error, result, "health") : 0;
+    struct health_report report = {.health = *health};
+    int result = health_report_merge(changes, &report, error);
+    *health = report.health;
+    return result;
 }

@@ -18,8 +18,8 @@ static void take_answer(struct hive_http_response *response, void *context)
     node->is_pending = false;
     if (!response->status) {
         snprintf(node->failure, sizeof node->failure, "%s", response->failure);
-    } else if (hive_health_parse(response->body.data ? response->body.data : "", response->body.size,
-                                 &node->health, &error)) {
+    } else if (health_report_parse(response->body.data ? response->body.data : "", response->body.size,
+                                   &node->report, &error)) {
         if (hive_problem_read(response, &problem)) /* such as a node that requires TLS */
             snprintf(node->failure, sizeof node->failure, "%.159s", problem.detail);
         else
@@ -27,7 +27,7 @@ static void take_answer(struct hive_http_response *response, void *context)
     } else if (node->pid && node->health.pid && node->health.pid != node->pid) {
         snprintf(node->failure, sizeof node->failure, "another process has answered");
         hive_health_finish(&node->health);
-        node->health = (struct hive_health){0};
+        node->report = (struct health_report){0};
     } else {
         node->is_answered = true;
         node->is_drone = node->health.mode == HIVE_MODE_DRONE;

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/health.h"
 #include "client/session.h"
 #include "hive/api.h"
 #include "hive/http_client.h"
@@ -17,10 +18,13 @@ struct survey_node {
     char name[HIVE_NAME_BYTES];
     pid_t pid;
     bool is_pending, is_answered;
-    bool is_drone;             /* a drone answered at this address */
-    struct hive_health health; /* zeroed unless it answered */
-    char *json;                /* owned: the same as text */
-    char failure[160];         /* if it did not */
+    bool is_drone; /* a drone answered at this address */
+    union {
+        struct health_report report; /* zeroed unless it answered */
+        struct hive_health health;   /* short for report.health */
+    };
+    char *json;        /* owned: the same as text */
+    char failure[160]; /* if it did not */
 };
 
 /* Set the first four members, and zero the rest. */
