@@ -128,16 +128,17 @@ static void add_fields(cJSON *document, const char *name, const char *fields)
 
 static void add_task_fields(cJSON *document, const struct api_document *row)
 {
-    for (const struct hive_task_field *field = row->task_fields; field->name; field++) {
+    for (const struct json_view_field *view = row->task_fields; view->field.name; view++) {
+        const struct hive_json_field *field = &view->field;
         const char *plain = field->type == HIVE_JSON_STRING ? "text"
                             : field->type == HIVE_JSON_FLAG ? "flag"
                                                             : "int";
         char type[TYPE_BYTES];
-        snprintf(type, sizeof type, "%s%s", field->schema ? field->schema : plain,
-                 field->is_nullable ? "|null" : "");
+        snprintf(type, sizeof type, "%s%s", view->schema ? view->schema : plain,
+                 view->is_nullable ? "|null" : "");
         cJSON *schema = schema_of(type);
-        add_text(schema, "description", field->meaning);
-        add_field(document, row->name, field->name, field->group != 0, schema);
+        add_text(schema, "description", view->meaning);
+        add_field(document, row->name, field->name, field->present != 0, schema);
     }
 }
 

@@ -24,7 +24,7 @@ struct api_document {
     const struct hive_json_field *table;
     bool is_whole;
     /* Of a task: the table of the fields that come before `fields`. */
-    const struct hive_task_field *task_fields;
+    const struct json_view_field *task_fields;
     /* The allowed texts. Ends with NULL. */
     const char *const *names;
 };

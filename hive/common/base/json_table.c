@@ -1,4 +1,6 @@
 /* Reads and writes structs as JSON, by tables of their fields. */
+#include "base/json_table.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -150,15 +152,25 @@ static int read_field(const cJSON *object, const struct hive_json_field *field, 
     return result;
 }
 
+/* Whether the result of reading the field is acceptable. Records that it is present. */
+static bool accept_field(const struct hive_json_field *field, int result, void *target)
+{
+    if (!result && field->present)
+        *((bool *)target + field->present) = true;
+    return !result || (result == -ENOENT && !field->is_required);
+}
+
+static bool is_absent(const struct hive_json_field *field, const void *source)
+{
+    return field->present && !*((const bool *)source + field->present);
+}
+
 int hive_json_read(const cJSON *object, const struct hive_json_field *fields, void *target,
                    struct hive_error *error)
 {
     for (const struct hive_json_field *field = fields; field->name; field++) {
-        int result = read_field(object, field, target, error);
-        if (result && (result != -ENOENT || field->is_required))
+        if (!accept_field(field, read_field(object, field, target, error), target))
             return -EINVAL;
-        if (!result && field->present)
-            *((bool *)target + field->present) = true;
     }
     return 0;
 }
@@ -318,7 +330,7 @@ void hive_json_append_fields(struct hive_buffer *json, const struct hive_json_fi
                              const void *before, const void *source)
 {
     for (const struct hive_json_field *field = fields; field->name; field++) {
-        if (field->present && !*((const bool *)source + field->present))
+        if (is_absent(field, source))
             continue;
         if (before && !field->is_required && !differs(field, before, source))
             continue;
@@ -328,5 +340,63 @@ void hive_json_append_fields(struct hive_buffer *json, const struct hive_json_fi
         }
         append_name(json, field->name);
         append_value(json, field, source);
+    }
+}
+
+/* ---- views ---- */
+
+static int read_view_field(const cJSON *object, const struct json_view_field *row, char *target,
+                           struct hive_error *error)
+{
+    const struct hive_json_field *field = &row->field;
+    void *member = target + field->offset;
+    if (field->type == HIVE_JSON_STRING) {
+        *(const char **)member = "";
+        return hive_json_string(object, field->name, member, error);
+    }
+    if (field->type == HIVE_JSON_OBJECT)
+        return hive_json_object(object, field->name, member, error);
+    if (field->type == HIVE_JSON_INT)
+        *(int *)member = row->none;
+    return read_field(object, field, target, error);
+}
+
+int json_view_read(const cJSON *object, const struct json_view_field *rows, void *target,
+                   struct hive_error *error)
+{
+    bool is_valid = true;
+    for (const struct json_view_field *row = rows; row->field.name; row++)
+        is_valid &=
+            accept_field(&row->field, read_view_field(object, row, target, is_valid ? error : NULL), target);
+    return is_valid ? 0 : -EINVAL;
+}
+
+static void append_view_value(struct hive_buffer *json, const struct json_view_field *row, const char *source)
+{
+    const struct hive_json_field *field = &row->field;
+    const void *member = source + field->offset;
+    const char *const *text = member;
+    if (field->type == HIVE_JSON_OBJECT) {
+        char *printed = cJSON_PrintUnformatted(*(const cJSON *const *)member);
+        hive_buffer_append_text(json, printed ? printed : "{}");
+        cJSON_free(printed);
+    } else if (field->type == HIVE_JSON_STRING && (!*text || !**text)) {
+        hive_buffer_append_text(json, row->is_nullable ? "null" : "\"\"");
+    } else if (field->type == HIVE_JSON_INT && row->is_nullable && *(const int *)member == row->none) {
+        hive_buffer_append_text(json, "null");
+    } else {
+        append_value(json, field, source);
+    }
+}
+
+void json_view_append(struct hive_buffer *json, const struct json_view_field *rows, const void *source)
+{
+    for (const struct json_view_field *row = rows; row->field.name; row++) {
+        if (is_absent(&row->field, source))
+            continue;
+        hive_buffer_append_text(json, json->data[json->size - 1] == '{' ? "\"" : ",\"");
+        hive_buffer_append_text(json, row->field.name);
+        hive_buffer_append_text(json, "\":");
+        append_view_value(json, row, source);
     }
 }

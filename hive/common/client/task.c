@@ -1,11 +1,7 @@
-/* The tables of the task document. Unlike those of hive/json.h, they copy nothing: a listing can have tens of
+/* The tables of the task document. They are views, which copy nothing: a listing can have tens of
  * thousands of tasks, and most readers only search it. */
 #include "client/task.h"
 
-#include <assert.h>
-#include <errno.h>
-#include <inttypes.h>
-#include <limits.h>
 #include <string.h>
 
 #include "base/released_texts.h"
@@ -13,210 +9,132 @@
 
 const char *const hive_task_restart_names[] = {"never", "on-failure", "always", NULL};
 
-#define TASK(type, member)  HIVE_JSON_##type, offsetof(struct hive_task, member), 0
-#define EVENT(type, member) HIVE_JSON_##type, offsetof(struct hive_task_event, member), 0
-#define IF(flag, type, member)                                                                               \
-    HIVE_JSON_##type, offsetof(struct hive_task, member), offsetof(struct hive_task, flag)
-#define PROGRAM(type, member)  IF(is_program, type, member)
-#define SERVICE(type, member)  IF(is_service, type, member)
-#define SCHEDULE(type, member) IF(is_schedule, type, member)
-#define INSTANCE(type, member) IF(is_instance, type, member)
+#define FIELD(owner, key, kind, member)                                                                      \
+    .field.name = (key), .field.type = HIVE_JSON_##kind, .field.offset = offsetof(struct owner, member)
+#define TASK(...)     FIELD(hive_task, __VA_ARGS__)
+#define EVENT(...)    FIELD(hive_task_event, __VA_ARGS__)
+#define IF(flag, ...) TASK(__VA_ARGS__), .field.present = offsetof(struct hive_task, flag)
+#define PROGRAM(...)  IF(is_program, __VA_ARGS__)
+#define SERVICE(...)  IF(is_service, __VA_ARGS__)
+#define SCHEDULE(...) IF(is_schedule, __VA_ARGS__)
+#define INSTANCE(...) IF(is_instance, __VA_ARGS__)
+#define REQUIRED      .field.is_required = true
 
 /* clang-format off */
-const struct hive_task_field hive_task_fields[] = {
-    {"id",              TASK(STRING, id), .meaning = "Such as task-12", .is_required = true},
-    {"name",            TASK(STRING, name), .meaning = "For people; may be empty"},
-    {"kind",            TASK(STRING, kind), .meaning = "What it is", .schema = "TaskKind"},
-    {"text",            TASK(STRING, text), .meaning = "What the task prints, or its command line"},
-    {"state",           TASK(STRING, state), .schema = "TaskState", .is_required = true,
-                        .meaning = "What it does now"},
-    {"drone",           TASK(STRING, drone), .meaning = "The address of its drone", .is_nullable = true},
-    {"drone_name",      TASK(STRING, drone_name), .is_nullable = true,
-                        .meaning = "The name of its drone, while that is registered"},
-    {"attempt",         TASK(INT, attempt), .meaning = "How often it was given to a drone"},
-    {"detail",          TASK(STRING, detail), .meaning = "One sentence for people"},
-    {"submitted_at_ms", TASK(NUMBER, submitted_at_ms), .meaning = "When it was submitted"},
-    {"assigned_at_ms",  TASK(NUMBER, assigned_at_ms), .meaning = "When a drone got it. 0: not yet"},
-    {"finished_at_ms",  TASK(NUMBER, finished_at_ms),
-                        .meaning = "When the leader got the report of its end. 0: not yet"},
+const struct json_view_field hive_task_fields[] = {
+    {TASK("id", STRING, id), .meaning = "Such as task-12", REQUIRED},
+    {TASK("name", STRING, name), .meaning = "For people; may be empty"},
+    {TASK("kind", STRING, kind), .meaning = "What it is", .schema = "TaskKind"},
+    {TASK("text", STRING, text), .meaning = "What the task prints, or its command line"},
+    {TASK("state", STRING, state), .schema = "TaskState", REQUIRED,
+        .meaning = "What it does now"},
+    {TASK("drone", STRING, drone), .meaning = "The address of its drone", .is_nullable = true},
+    {TASK("drone_name", STRING, drone_name), .is_nullable = true,
+        .meaning = "The name of its drone, while that is registered"},
+    {TASK("attempt", INT, attempt), .meaning = "How often it was given to a drone"},
+    {TASK("detail", STRING, detail), .meaning = "One sentence for people"},
+    {TASK("submitted_at_ms", NUMBER, submitted_at_ms), .meaning = "When it was submitted"},
+    {TASK("assigned_at_ms", NUMBER, assigned_at_ms), .meaning = "When a drone got it. 0: not yet"},
+    {TASK("finished_at_ms", NUMBER, finished_at_ms),
+        .meaning = "When the leader got the report of its end. 0: not yet"},
 
-    {"exit_code",       PROGRAM(INT, exit_code), .is_nullable = true, .none = -1,
-                        .meaning = "How the program has ended; null: by a signal, or not yet"},
-    {"signal",          PROGRAM(INT, signal), .is_nullable = true,
-                        .meaning = "The signal that has ended the program; or null"},
-    {"restart",         PROGRAM(STRING, restart), .schema = "Restart",
-                        .meaning = "When the program is run again after its end"},
-    {"stopping",        PROGRAM(FLAG, is_stopping), .meaning = "It is being stopped, perhaps to begin again"},
-    {"started_at_ms",   PROGRAM(NUMBER, started_at_ms),
-                        .meaning = "When it began, or its drone got it, if it ended at once. 0: not yet"},
-    {"restart_at_ms",   PROGRAM(NUMBER, restart_at_ms),
-                        .meaning = "When it is run again. 0: at once, or not"},
-    {"restarts",        PROGRAM(INT, restarts),
-                        .meaning = "How often it ended by itself and was restarted, since it last ran well"},
-    {"ports",           PROGRAM(OBJECT, ports), .schema = "{int}",
-                        .meaning = "The number of each port that the program has asked for"},
-    {"last_outcome",    PROGRAM(STRING, last_outcome), .schema = "TaskState", .is_nullable = true,
-                        .meaning = "How the latest attempt has ended; null: it has not"},
-    {"output_lost",     PROGRAM(FLAG, has_lost_output),
-                        .meaning = "Its drone could not store all output of the latest attempt"},
-    {"started",         PROGRAM(FLAG, has_started),
-                        .meaning = "Its program is on a drone and has started, even if it is not ready"},
-    {"unreachable",     PROGRAM(FLAG, is_unreachable),
-                        .meaning = "Its drone is lost, but the program may still run"},
+    {PROGRAM("exit_code", INT, exit_code), .is_nullable = true, .none = -1,
+        .meaning = "How the program has ended; null: by a signal, or not yet"},
+    {PROGRAM("signal", INT, signal), .is_nullable = true,
+        .meaning = "The signal that has ended the program; or null"},
+    {PROGRAM("restart", STRING, restart), .schema = "Restart",
+        .meaning = "When the program is run again after its end"},
+    {PROGRAM("stopping", FLAG, is_stopping), .meaning = "It is being stopped, perhaps to begin again"},
+    {PROGRAM("started_at_ms", NUMBER, started_at_ms),
+        .meaning = "When it began, or its drone got it, if it ended at once. 0: not yet"},
+    {PROGRAM("restart_at_ms", NUMBER, restart_at_ms),
+        .meaning = "When it is run again. 0: at once, or not"},
+    {PROGRAM("restarts", INT, restarts),
+        .meaning = "How often it ended by itself and was restarted, since it last ran well"},
+    {PROGRAM("ports", OBJECT, ports), .schema = "{int}",
+        .meaning = "The number of each port that the program has asked for"},
+    {PROGRAM("last_outcome", STRING, last_outcome), .schema = "TaskState", .is_nullable = true,
+        .meaning = "How the latest attempt has ended; null: it has not"},
+    {PROGRAM("output_lost", FLAG, has_lost_output),
+        .meaning = "Its drone could not store all output of the latest attempt"},
+    {PROGRAM("started", FLAG, has_started),
+        .meaning = "Its program is on a drone and has started, even if it is not ready"},
+    {PROGRAM("unreachable", FLAG, is_unreachable),
+        .meaning = "Its drone is lost, but the program may still run"},
 
-    {"replicas",        SERVICE(INT, replicas), .none = -1,
-                        .meaning = "How many instances the service should have"},
-    {"instances",       SERVICE(INT, instances), .meaning = "Instances that have not ended, running or not"},
-    {"outdated",        SERVICE(INT, outdated),
-                        .meaning = "Instances that still run an older version of the program"},
-    {"running",         SERVICE(INT, running),
-                        .meaning = "Instances that are ready, reachable, and not being stopped"},
-    {"order",           SERVICE(STRING, order),
-                        .meaning = "How instances are replaced: start-first or stop-first"},
-    {"stopped_first",   SERVICE(FLAG, has_stopped_first),
-                        .meaning = "The last update had no room for a spare, and fell back to stop-first"},
-    {"restarted",       SERVICE(FLAG, is_restarted),
-                        .meaning = "The last change was a restart: its revision repeats the one before"},
-    {"rolled_back_from", SERVICE(INT, rolled_back_from),
-                        .meaning = "The revision that the last change has undone; 0: it was no rollback"},
-    {"revision",        IF(has_revision, INT, revision),
-                        .meaning = "The number of the description that the service or instance has"},
-    {"phase",           IF(has_progress, STRING, phase),
-                        .meaning = "steady, starting, stopping, updating, rolling-back, draining, spreading"},
-    {"obstacle",        IF(has_progress, STRING, obstacle), .is_nullable = true,
-                        .meaning = "What halts the service: room, drone, data, failing or port; or null"},
-    {"progress",        IF(has_progress, STRING, progress),
-                        .meaning = "The same for people. Only the leader reports these three"},
+    {SERVICE("replicas", INT, replicas), .none = -1,
+        .meaning = "How many instances the service should have"},
+    {SERVICE("instances", INT, instances), .meaning = "Instances that have not ended, running or not"},
+    {SERVICE("outdated", INT, outdated),
+        .meaning = "Instances that still run an older version of the program"},
+    {SERVICE("running", INT, running),
+        .meaning = "Instances that are ready, reachable, and not being stopped"},
+    {SERVICE("order", STRING, order),
+        .meaning = "How instances are replaced: start-first or stop-first"},
+    {SERVICE("stopped_first", FLAG, has_stopped_first),
+        .meaning = "The last update had no room for a spare, and fell back to stop-first"},
+    {SERVICE("restarted", FLAG, is_restarted),
+        .meaning = "The last change was a restart: its revision repeats the one before"},
+    {SERVICE("rolled_back_from", INT, rolled_back_from),
+        .meaning = "The revision that the last change has undone; 0: it was no rollback"},
+    {IF(has_revision, "revision", INT, revision),
+        .meaning = "The number of the description that the service or instance has"},
+    {IF(has_progress, "phase", STRING, phase),
+        .meaning = "steady, starting, stopping, updating, rolling-back, draining, spreading"},
+    {IF(has_progress, "obstacle", STRING, obstacle), .is_nullable = true,
+        .meaning = "What halts the service: room, drone, data, failing or port; or null"},
+    {IF(has_progress, "progress", STRING, progress),
+        .meaning = "The same for people. Only the leader reports these three"},
 
-    {"service",         INSTANCE(STRING, service), .meaning = "The id of the service of this instance"},
-    {"superseded",      INSTANCE(FLAG, is_superseded),
-                        .meaning = "The instance is from before the last update or restart of its service"},
-    {"data",            INSTANCE(STRING, data), .is_nullable = true,
-                        .meaning = "The name of its lasting directory; or null"},
+    {INSTANCE("service", STRING, service), .meaning = "The id of the service of this instance"},
+    {INSTANCE("superseded", FLAG, is_superseded),
+        .meaning = "The instance is from before the last update or restart of its service"},
+    {INSTANCE("data", STRING, data), .is_nullable = true,
+        .meaning = "The name of its lasting directory; or null"},
 
-    {"schedule",        SCHEDULE(STRING, schedule), .meaning = "When it starts a run: five cron fields"},
-    {"timezone",        SCHEDULE(STRING, timezone), .meaning = "The time zone of these fields"},
-    {"next_run_at_ms",  SCHEDULE(NUMBER, next_run_at_ms),
-                        .meaning = "The next due time, which passes if the last run has not ended. 0: none"},
-    {"last_run",        SCHEDULE(STRING, last_run), .is_nullable = true,
-                        .meaning = "The id of its latest run; or null"},
-    {"last_run_state",  SCHEDULE(STRING, last_run_state), .schema = "TaskState", .is_nullable = true,
-                        .meaning = "The state of that run; or null"},
-    {"scheduled_by",    IF(is_run, STRING, scheduled_by), .meaning = "The id of the schedule of this run"},
+    {SCHEDULE("schedule", STRING, schedule), .meaning = "When it starts a run: five cron fields"},
+    {SCHEDULE("timezone", STRING, timezone), .meaning = "The time zone of these fields"},
+    {SCHEDULE("next_run_at_ms", NUMBER, next_run_at_ms),
+        .meaning = "The next due time, which passes if the last run has not ended. 0: none"},
+    {SCHEDULE("last_run", STRING, last_run), .is_nullable = true,
+        .meaning = "The id of its latest run; or null"},
+    {SCHEDULE("last_run_state", STRING, last_run_state), .schema = "TaskState", .is_nullable = true,
+        .meaning = "The state of that run; or null"},
+    {IF(is_run, "scheduled_by", STRING, scheduled_by), .meaning = "The id of the schedule of this run"},
 
-    {"up",              IF(has_up, FLAG, is_up),
-                        .meaning = "The leader has confirmed that it still runs 3 seconds after its start"},
-    {"usage",           IF(has_usage, OBJECT, usage), .schema = "Usage",
-                        .meaning = "What the program uses, or all instances together. Only from the leader"},
-    {"publish",         IF(has_publish, OBJECT, publish), .schema = "{text}",
-                        .meaning = "The address of each published port; not of instances"},
-    {"waiting_for",     IF(has_waiting_for, STRING, waiting_for), .is_nullable = true,
-                        .meaning = "Why it does not run yet; or null. A listing explains only the first few"},
-    {0},
+    {IF(has_up, "up", FLAG, is_up),
+        .meaning = "The leader has confirmed that it still runs 3 seconds after its start"},
+    {IF(has_usage, "usage", OBJECT, usage), .schema = "Usage",
+        .meaning = "What the program uses, or all instances together. Only from the leader"},
+    {IF(has_publish, "publish", OBJECT, publish), .schema = "{text}",
+        .meaning = "The address of each published port; not of instances"},
+    {IF(has_waiting_for, "waiting_for", STRING, waiting_for), .is_nullable = true,
+        .meaning = "Why it does not run yet; or null. A listing explains only the first few"},
+    {.field.name = NULL},
 };
 
-const struct hive_task_field hive_task_event_fields[] = {
-    {"time_ms",    EVENT(NUMBER, time_ms), .meaning = "When it happened", .is_required = true},
-    {"state",      EVENT(STRING, state), .schema = "TaskState", .is_required = true,
-                   .meaning = "How the attempt went on"},
-    {"attempt",    EVENT(INT, attempt), .meaning = "Counts from 1; 0: before the first", .is_required = true},
-    {"drone",      EVENT(STRING, drone), .meaning = "The address of its drone", .is_nullable = true},
-    {"drone_name", EVENT(STRING, drone_name), .meaning = "While that is registered", .is_nullable = true},
-    {"exit_code",  EVENT(INT, exit_code), .meaning = "If it has exited", .is_nullable = true, .none = -1},
-    {"signal",     EVENT(INT, signal), .meaning = "If a signal has ended it", .is_nullable = true},
-    {"detail",     EVENT(STRING, detail), .meaning = "One sentence for people"},
-    {0},
+const struct json_view_field hive_task_event_fields[] = {
+    {EVENT("time_ms", NUMBER, time_ms), .meaning = "When it happened", REQUIRED},
+    {EVENT("state", STRING, state), .schema = "TaskState", REQUIRED,
+        .meaning = "How the attempt went on"},
+    {EVENT("attempt", INT, attempt), .meaning = "Counts from 1; 0: before the first", REQUIRED},
+    {EVENT("drone", STRING, drone), .meaning = "The address of its drone", .is_nullable = true},
+    {EVENT("drone_name", STRING, drone_name), .meaning = "While that is registered", .is_nullable = true},
+    {EVENT("exit_code", INT, exit_code), .meaning = "If it has exited", .is_nullable = true, .none = -1},
+    {EVENT("signal", INT, signal), .meaning = "If a signal has ended it", .is_nullable = true},
+    {EVENT("detail", STRING, detail), .meaning = "One sentence for people"},
+    {.field.name = NULL},
 };
 /* clang-format on */
 
-static void append_text(struct hive_buffer *json, const char *text, bool is_nullable)
-{
-    if (text && *text)
-        hive_json_append_string(json, text, strlen(text));
-    else
-        hive_buffer_append_text(json, is_nullable ? "null" : "\"\"");
-}
-
-static void append_object(struct hive_buffer *json, const cJSON *object)
-{
-    char *text = object ? cJSON_PrintUnformatted(object) : NULL;
-    hive_buffer_append_text(json, text ? text : "{}");
-    cJSON_free(text);
-}
-
-static void append_value(struct hive_buffer *json, const struct hive_task_field *field, const void *member)
-{
-    if (field->type == HIVE_JSON_STRING) {
-        append_text(json, *(const char *const *)member, field->is_nullable);
-    } else if (field->type == HIVE_JSON_FLAG) {
-        hive_buffer_append_text(json, *(const bool *)member ? "true" : "false");
-    } else if (field->type == HIVE_JSON_NUMBER) {
-        hive_buffer_format(json, "%" PRId64, *(const int64_t *)member);
-    } else if (field->type == HIVE_JSON_OBJECT) {
-        append_object(json, *(const cJSON *const *)member);
-    } else {
-        assert(field->type == HIVE_JSON_INT);
-        if (field->is_nullable && *(const int *)member == field->none)
-            hive_buffer_append_text(json, "null");
-        else
-            hive_buffer_format(json, "%d", *(const int *)member);
-    }
-}
-
-static void append_fields(struct hive_buffer *json, const struct hive_task_field *field, const void *source)
-{
-    assert(json->size > 0);
-    for (; field->name; field++) {
-        if (field->group && !((const bool *)source)[field->group])
-            continue;
-        hive_buffer_append_text(json, json->data[json->size - 1] == '{' ? "\"" : ",\"");
-        hive_buffer_append_text(json, field->name);
-        hive_buffer_append_text(json, "\":");
-        append_value(json, field, (const char *)source + field->offset);
-    }
-}
-
 void hive_task_append(struct hive_buffer *json, const struct hive_task *task)
 {
-    append_fields(json, hive_task_fields, task);
+    json_view_append(json, hive_task_fields, task);
 }
 
 void hive_task_event_append(struct hive_buffer *json, const struct hive_task_event *event)
 {
-    append_fields(json, hive_task_event_fields, event);
-}
-
-/* -ENOENT: missing or null. */
-static int read_value(const cJSON *json, const struct hive_task_field *field, void *member,
-                      struct hive_error *error)
-{
-    if (field->type == HIVE_JSON_STRING) {
-        *(const char **)member = "";
-        return hive_json_string(json, field->name, (const char **)member, error);
-    }
-    if (field->type == HIVE_JSON_FLAG)
-        return hive_json_bool(json, field->name, member, error);
-    if (field->type == HIVE_JSON_NUMBER)
-        return hive_json_int(json, field->name, 0, INT64_MAX, member, error);
-    if (field->type == HIVE_JSON_OBJECT)
-        return hive_json_object(json, field->name, (const cJSON **)member, error);
-    int64_t number = field->none;
-    int result = hive_json_int(json, field->name, 0, INT_MAX, &number, error);
-    *(int *)member = (int)number;
-    return result;
-}
-
-static int read_fields(const cJSON *json, const struct hive_task_field *field, void *target,
-                       struct hive_error *error)
-{
-    bool is_wrong = false;
-    for (; field->name; field++) {
-        int result = read_value(json, field, (char *)target + field->offset, is_wrong ? NULL : error);
-        is_wrong |= result && (result != -ENOENT || field->is_required);
-        if (!result && field->group)
-            ((bool *)target)[field->group] = true;
-    }
-    return is_wrong ? -EINVAL : 0;
+    json_view_append(json, hive_task_event_fields, event);
 }
 
 /* Version 1.0.0 has these facts only in "detail". */
@@ -233,7 +151,7 @@ static void add_missing_codes(struct hive_task *task)
 int hive_task_read(const cJSON *json, struct hive_task *task, struct hive_error *error)
 {
     *task = (struct hive_task){0};
-    int result = read_fields(json, hive_task_fields, task, error);
+    int result = json_view_read(json, hive_task_fields, task, error);
     if (task->is_program && !hive_json_has(json, "output_lost"))
         add_missing_codes(task);
     return result;
@@ -242,7 +160,7 @@ int hive_task_read(const cJSON *json, struct hive_task *task, struct hive_error 
 int hive_task_event_read(const cJSON *json, struct hive_task_event *event, struct hive_error *error)
 {
     *event = (struct hive_task_event){0};
-    return read_fields(json, hive_task_event_fields, event, error);
+    return json_view_read(json, hive_task_event_fields, event, error);
 }
 
 struct hive_task hive_task_of(const cJSON *json)

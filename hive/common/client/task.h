@@ -3,7 +3,7 @@
 #ifndef INTERNAL_TASK_H
 #define INTERNAL_TASK_H
 
-#include "hive/json.h"
+#include "base/json_table.h"
 
 #define HIVE_TASK_MANY_RESTARTS   3     /* in a row: the program keeps failing */
 #define HIVE_TASK_LONG_WAITING_MS 60000 /* for a drone: the task needs attention */
@@ -62,25 +62,8 @@ struct hive_task_event {
     int attempt, exit_code, signal;
 };
 
-struct hive_task_field {
-    const char *name;
-    /* STRING (const char *), FLAG, INT, NUMBER, or OBJECT (const cJSON *). */
-    enum hive_json_type type;
-    size_t offset;
-    /* The offset of the flag of its group; 0: every document has it. */
-    size_t group;
-    /* For OpenAPI. `schema` is a TYPE of struct api_document; NULL: that of `type`. */
-    const char *meaning, *schema;
-    /* Readers reject a document without it. */
-    bool is_required;
-    /* An empty text, or an INT that is `none`, is written as null. */
-    bool is_nullable;
-    /* The value of an INT that is null or missing. */
-    int none;
-};
-
 /* Each ends with a zeroed row, or NULL. */
-extern const struct hive_task_field hive_task_fields[], hive_task_event_fields[];
+extern const struct json_view_field hive_task_fields[], hive_task_event_fields[];
 extern const char *const hive_task_restart_names[]; /* in the order of enum fsm_restart */
 
 /* Append the fields to the object at the end of `json`, without the closing brace. */

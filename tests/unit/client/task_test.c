@@ -26,17 +26,18 @@ static char *print(const struct hive_task *task)
 static void fill(struct hive_task *task, uint64_t seed, const cJSON *object)
 {
     static const char *const texts[] = {"running", "a \"b\"\n", "Grüße"};
-    for (const struct hive_task_field *field = hive_task_fields; field->name; field++) {
+    for (const struct json_view_field *row = hive_task_fields; row->field.name; row++) {
+        const struct hive_json_field *field = &row->field;
         void *member = (char *)task + field->offset;
         uint64_t random = hive_mix_next(&seed);
-        if (field->group)
-            ((bool *)task)[field->group] = random >> 63;
+        if (field->present)
+            ((bool *)task)[field->present] = random >> 63;
         if (field->type == HIVE_JSON_STRING)
             *(const char **)member = texts[random % 3];
         else if (field->type == HIVE_JSON_FLAG)
             *(bool *)member = random % 2;
         else if (field->type == HIVE_JSON_INT)
-            *(int *)member = (int)(random % 3) + (field->is_nullable ? field->none : 0);
+            *(int *)member = (int)(random % 3) + (row->is_nullable ? row->none : 0);
         else if (field->type == HIVE_JSON_NUMBER)
             *(int64_t *)member = (int64_t)(random >> 20);
         else
