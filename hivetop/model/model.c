@@ -7,12 +7,12 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "client/checks.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "model/action.h"
-#include "model/checks.h"
 #include "model/events.h"
 #include "model/model_private.h"
 #include "model/timeline.h"

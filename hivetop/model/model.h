@@ -8,12 +8,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/checks.h"
 #include "client/load.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/events.h"
 #include "model/action.h"
-#include "model/checks.h"
 #include "model/events.h"
 #include "model/timeline.h"
 #include "model/usage.h"

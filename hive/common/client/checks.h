@@ -5,8 +5,8 @@
  * Queens are told apart by their ids, which belong to their data directories, and clusters by the beginning
  * of their logs, since names and addresses can be reused. Bounded, and without pointers, so that it can be
  * copied. Pure; one thread. */
-#ifndef MODEL_CHECKS_H
-#define MODEL_CHECKS_H
+#ifndef CLIENT_CHECKS_H
+#define CLIENT_CHECKS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,17 +1,19 @@
 /* What the checks assume: the answers of one queen arrive in order, and everything in one answer belongs
  * to one moment. The answers of two queens belong to different moments, so only their reports on the same
  * index or term are compared. */
-#include "model/checks.h"
+#include "client/checks.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "hive/clock.h"
 #include "hive/limits.h"
-#include "model/format.h"
 
 const char *const checks_kind_names[] = {"two-leaders",
                                          "logs-disagree",
@@ -283,7 +285,7 @@ bool checks_holds(const struct checks *checks)
 void checks_line(const struct checks *checks, char *text, size_t bytes)
 {
     uint64_t others = checks->finding_count - 1 + checks->more;
-    char time[FORMAT_BYTES], more[40] = "";
+    char time[HIVE_CLOCK_TEXT_BYTES], more[40] = "";
     if (!checks_is_broken(checks)) {
         if (checks_holds(checks))
             snprintf(text, bytes, "safety checks passed (%" PRIu64 ")",
