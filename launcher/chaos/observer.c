@@ -3,12 +3,12 @@
 #include "chaos/observer.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/checks.h"
 #include "control/cluster_status.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
@@ -170,7 +170,6 @@ struct leaderless leadership_gaps(const struct leadership *leadership, int64_t f
 
 #define POLL_EVERY_MS   100
 #define POLL_TIMEOUT_MS 400
-#define HASHES          4096 /* that are kept for comparison */
 
 struct observed_queen {
     char name[HIVE_NAME_BYTES], address[HIVE_ADDRESS_BYTES];
@@ -182,11 +181,6 @@ struct observed_queen {
     /* A node of another cluster answers at its address: while a node is down, its port may be reused. */
     bool is_foreign;
     uint64_t term, applied;
-};
-
-struct known_hash {
-    struct hive_digest digest;
-    size_t queen; /* that reported it first */
 };
 
 struct observer {
@@ -201,10 +195,7 @@ struct observer {
     /* Names the cluster; empty: not known yet. */
     char log_group[20];
     uint64_t first_term, last_term;
-    /* Owned; by index modulo HASHES. */
-    struct known_hash *hashes;
-    int hashes_compared;
-    struct hive_buffer difference;
+    struct checks checks;
 };
 
 /* One request. */
@@ -213,24 +204,6 @@ struct query {
     size_t queen;
     int64_t began_ms;
 };
-
-static void take_hash(struct observer *observer, size_t queen, const struct hive_digest *digest)
-{
-    struct known_hash *known = &observer->hashes[digest->index % HASHES];
-    if (known->digest.index != digest->index) {
-        if (digest->index > known->digest.index)
-            *known = (struct known_hash){.digest = *digest, .queen = queen};
-        return;
-    }
-    if (known->queen == queen)
-        return;
-    observer->hashes_compared++;
-    if (strcmp(known->digest.hash, digest->hash) != 0 && !observer->difference.size)
-        hive_buffer_format(&observer->difference,
-                           "the logs of %s and %s differ up to index %" PRIu64 " (term %" PRIu64 "): %s, %s",
-                           observer->queens[known->queen].name, observer->queens[queen].name, digest->index,
-                           digest->term, known->digest.hash, digest->hash);
-}
 
 static void take_health(struct observer *observer, const struct query *query,
                         const struct hive_health *health)
@@ -254,8 +227,8 @@ static void take_health(struct observer *observer, const struct query *query,
     bool is_first =
         !health->transition_count && !observer->leadership.count && health->term == observer->first_term;
     leadership_take(&observer->leadership, query->queen, health, is_first ? 1 : hive_clock_monotonic_ms());
-    for (size_t i = 0; i < health->digest_count && health->log_group[0]; i++)
-        take_hash(observer, query->queen, &health->digests[i]);
+    observer->checks.lacks_hashes = !observer->checks.has_seen_hashes;
+    checks_take(&observer->checks, hive_clock_unix_ms(), queen->name, health);
 }
 
 static void take_answer(struct hive_http_response *response, void *context)
@@ -317,7 +290,6 @@ struct observer *observer_create(const struct hive_cluster_file *cluster_file)
     struct observer *observer = hive_calloc(1, sizeof *observer);
     observer->sys = hive_system_of(cluster_file);
     observer->queens = hive_calloc(cluster_file->node_count, sizeof *observer->queens);
-    observer->hashes = hive_calloc(HASHES, sizeof *observer->hashes);
     for (size_t i = 0; i < cluster_file->node_count; i++) {
         const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
         if (node->role != HIVE_ROLE_QUEEN)
@@ -342,9 +314,7 @@ void observer_destroy(struct observer *observer)
     pthread_join(observer->thread, NULL);
     pthread_mutex_destroy(&observer->lock);
     leadership_finish(&observer->leadership);
-    hive_buffer_finish(&observer->difference);
     free(observer->queens);
-    free(observer->hashes);
     free(observer);
 }
 
@@ -426,8 +396,13 @@ void observer_sum_up(struct observer *observer, int64_t from_ms, int64_t until_m
         .last_term = observer->last_term,
         .elections = leadership_elections(&observer->leadership, from_ms, until_ms),
         .leaderless = leadership_gaps(&observer->leadership, from_ms, until_ms),
-        .hashes_compared = observer->hashes_compared,
+        .hashes_compared = (int)observer->checks.compared,
     };
-    hive_buffer_append(&observation->difference, observer->difference.data, observer->difference.size);
+    for (size_t i = 0; i < observer->checks.finding_count; i++) {
+        const struct checks_finding *finding = &observer->checks.findings[i];
+        hive_buffer_format(&observation->violations, "%s\n", finding->text);
+        observation->has_different_logs |= finding->kind == CHECKS_LOGS_DISAGREE;
+        observation->hashes_compared += finding->kind == CHECKS_LOGS_DISAGREE;
+    }
     pthread_mutex_unlock(&observer->lock);
 }

@@ -1,5 +1,5 @@
 /* Polls all queens while faults are injected: which one is leader, how long there is none, and whether the
- * logs are equal. */
+ * safety checks pass. */
 #ifndef CHAOS_OBSERVER_H
 #define CHAOS_OBSERVER_H
 
@@ -63,8 +63,9 @@ struct observation {
     struct leaderless leaderless;
     /* Log hashes that were reported by more than one queen. */
     int hashes_compared;
-    /* Owned; empty: the compared hashes were equal. */
-    struct hive_buffer difference;
+    bool has_different_logs;
+    /* Owned; a line for each finding of the safety checks. */
+    struct hive_buffer violations;
 };
 
 /* Starts a thread that polls the queens of the cluster file. They are numbered in its order. */

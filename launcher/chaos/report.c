@@ -148,7 +148,7 @@ static int count_faults(const struct chaos_report *report)
 
 void chaos_report_check(struct chaos_report *report)
 {
-    const struct hive_buffer *difference = &report->observation.difference;
+    const struct hive_buffer *violations = &report->observation.violations;
     count_outcomes(report);
     report->longest_gap_ms = find_longest_gap_ms(report->history);
     hive_buffer_append_text(&report->findings, "");
@@ -158,8 +158,7 @@ void chaos_report_check(struct chaos_report *report)
         hive_history_finish(&by_key[key]);
     }
     free(by_key);
-    if (difference->size)
-        hive_buffer_format(&report->findings, "%s\n", difference->data);
+    hive_buffer_append(&report->findings, violations->data, violations->size);
     if (report->crashes)
         hive_buffer_append_text(&report->findings, report->crashes);
     if (!report->has_recovered)
@@ -171,7 +170,7 @@ void chaos_report_check(struct chaos_report *report)
             &report->findings,
             has_writes ? "no fault was injected: try a longer --for, or a shorter --every\n"
                        : "no write was acknowledged during the faults, so there was nothing to check\n");
-    bool is_broken = report->keys_wrong || report->lost || difference->size;
+    bool is_broken = report->keys_wrong || report->lost || violations->size;
     report->status = is_broken                                   ? HIVE_EXIT_BROKEN
                      : !report->has_recovered || report->crashes ? HIVE_EXIT_FAILED
                      : report->findings.size                     ? HIVE_EXIT_INCOMPLETE
@@ -182,7 +181,7 @@ void chaos_report_check(struct chaos_report *report)
 void chaos_report_finish(struct chaos_report *report)
 {
     hive_buffer_finish(&report->findings);
-    hive_buffer_finish(&report->observation.difference);
+    hive_buffer_finish(&report->observation.violations);
 }
 
 /* ---- for people ---- */
@@ -233,7 +232,7 @@ void chaos_report_describe(const struct chaos_report *report, struct hive_buffer
                        report->keys);
     if (seen->hashes_compared)
         hive_buffer_format(text, "  logs        %s (%d hashes compared)\n",
-                           seen->difference.size ? "DIFFERENT" : "equal", seen->hashes_compared);
+                           seen->has_different_logs ? "DIFFERENT" : "equal", seen->hashes_compared);
     if (report->has_recovered)
         hive_buffer_format(
             text, "  recovery    %.1f s until all %squeens were voters in agreement and every key was read\n",
@@ -323,7 +322,7 @@ void chaos_report_json(const struct chaos_report *report, struct hive_buffer *js
     hive_buffer_append_text(json, "{");
     hive_json_append_fields(json, report_fields, NULL, report);
     append_answer(json, "linearizable", report->keys_wrong || !report->keys_undecided, !report->keys_wrong);
-    append_answer(json, "logs_equal", seen->hashes_compared, !seen->difference.size);
+    append_answer(json, "logs_equal", seen->hashes_compared, !seen->has_different_logs);
     hive_buffer_append_text(json, ",\"not_checked\":[");
     for (uint64_t rest = report->down; rest; rest &= rest - 1)
         hive_buffer_format(json, "%s\"%s\"", rest == report->down ? "" : ",",

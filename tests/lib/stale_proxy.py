@@ -45,10 +45,8 @@ class StaleProxy:
                 except OSError:
                     self.close_connection = True
                     return
-                if self.command == "GET" and self.path.startswith("/kv/") and status == 200:
-                    first = proxy.seen.setdefault(self.path, (status, headers, body))
-                    proxy.reads += 1
-                    status, headers, body = first if proxy.reads % 3 == 0 else (status, headers, body)
+                if self.command == "GET" and status == 200:
+                    headers, body = proxy.change(self.path, headers, body)
                 if (authorization := self.headers.get("Authorization", "")).startswith("Hive-HMAC "):
                     signed = body, headers.get("Location", ""), headers.get("ETag", "")
                     headers = headers | {"Hive-Proof": sign_answer(token, authorization, status, *signed)}
@@ -67,6 +65,13 @@ class StaleProxy:
         others[address] = self.address
         self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
         self.thread.start()
+
+    def change(self, path, headers, body):
+        if not path.startswith("/kv/"):
+            return headers, body
+        first = self.seen.setdefault(path, (headers, body))
+        self.reads += 1
+        return first if self.reads % 3 == 0 else (headers, body)
 
     def close(self):
         self.server.shutdown()

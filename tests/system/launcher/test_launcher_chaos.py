@@ -100,7 +100,7 @@ def test_a_run_without_a_fault_does_not_pass(state):
     assert (keys.returncode, keys.stdout.count("\n")) == (0, 1), "its keys are deleted"
 
 
-def test_stale_reads_are_detected(state):
+def report_behind(state, kind_of_proxy):
     start(state)
     others = {}
     # The same cluster under another name, and without its token: proxies can change only answers that
@@ -111,7 +111,7 @@ def test_stale_reads_are_detected(state):
         ledger = json.load(file)
     with open(state.path("hive-a", "token"), encoding="ascii") as file:
         token = file.read().strip()
-    proxies = [StaleProxy(node["address"], others, token) for node in ledger["nodes"]]
+    proxies = [kind_of_proxy(node["address"], others, token) for node in ledger["nodes"]]
     for node in ledger["nodes"]:
         node["address"] = others[node["address"]]
     ledger["name"] = "stale"
@@ -119,11 +119,30 @@ def test_stale_reads_are_detected(state):
         json.dump(ledger, file)
     report = report_of(state.start("chaos", "--cluster", "stale", "--for", "3s", "--every", "1s", "--kinds", "transfer", "--json"),
                        status=7)  # fmt: skip
+    for proxy in proxies:
+        proxy.close()
+    return report
+
+
+def test_stale_reads_are_detected(state):
+    report = report_behind(state, StaleProxy)
     assert report["linearizable"] is False and report["ok"] is False
     assert report["recovered"] and report["writes"]["acknowledged"] > 10
     assert "read v" in report["findings"] or "read ->" in report["findings"], report["findings"]
-    for proxy in proxies:
-        proxy.close()
+
+
+def test_two_leaders_in_one_term_are_detected(state):
+    class FormerLeader(StaleProxy):
+        def change(self, path, headers, body):
+            if not path.startswith("/healthz"):
+                return headers, body
+            health = json.loads(body)
+            health["transitions"][0].update(state="LEADER", term=1)
+            return headers, json.dumps(health).encode()
+
+    report = report_behind(state, FormerLeader)
+    assert re.search(r"q\d and q\d have both led term 1\n", report["findings"]), report
+    assert report["linearizable"] and report["logs_equal"] and not report["ok"]
 
 
 def test_errors_and_a_launcher_that_dies(state):

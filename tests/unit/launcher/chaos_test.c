@@ -303,9 +303,9 @@ static void a_stale_read_is_found(void **state)
 static void different_logs_and_queens_that_stay_away_are_failures(void **state)
 {
     (void)state;
-    hive_buffer_append_text(&report.observation.difference, "the logs of q1 and q2 differ");
+    hive_buffer_append_text(&report.observation.violations, "the logs of q1 and q2 differ");
     expect(HIVE_EXIT_BROKEN, 0, 0);
-    hive_buffer_clear(&report.observation.difference);
+    hive_buffer_clear(&report.observation.violations);
     report.has_recovered = false;
     report.trouble = "q2 does not answer";
     expect(HIVE_EXIT_FAILED, 0, 0);
