@@ -10,6 +10,7 @@
 #include "hive/http_client.h"
 #include "hive/options.h"
 #include "model/model.h"
+#include "recording/recorder.h"
 #include "recording/recording.h"
 #include "source/poller.h"
 #include "ui/config.h"

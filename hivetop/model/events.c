@@ -9,8 +9,6 @@
 
 #include "hive/memory.h"
 
-const char *const event_level_names[] = {"info", "good", "warning", "bad", NULL};
-
 void events_finish(struct events *events)
 {
     free(events->items);

@@ -6,14 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/recording_lines.h"
 #include "hive/events.h"
 #include "hive/limits.h"
 
 #define EVENT_CAPACITY   512 /* enough for all transitions that 16 queens report */
 #define EVENT_TEXT_BYTES 256
 
+/* In the order of event_level_names. */
 enum event_level { EVENT_INFO, EVENT_GOOD, EVENT_WARNING, EVENT_BAD };
-extern const char *const event_level_names[]; /* "info", "good", "warning", "bad"; ends with NULL */
 
 enum event_kind {
     EVENT_OTHER,

@@ -269,6 +269,8 @@ void model_take_event(struct model *model, enum event_level level, const char *f
 
 /* A note of the user about this moment (unix). */
 void model_take_note(struct model *model, int64_t unix_ms, const char *text);
+/* A wrong answer to a client, which `launcher check` has recorded. */
+void model_take_violation(struct model *model, int64_t unix_ms, const char *text);
 
 /* The age of a time in the node's last answer, independent of the node's clock; -1 if the time is 0
  * ("never"). */

@@ -83,6 +83,14 @@ void model_take_event(struct model *model, enum event_level level, const char *f
     events_add(&model->events, model->unix_ms, level, EVENT_OTHER, NULL, "%s", text);
 }
 
+void model_take_violation(struct model *model, int64_t unix_ms, const char *text)
+{
+    model_report(model,
+                 &(struct update){.kind = UPDATE_NOTE, .unix_ms = unix_ms, .text = text, .flag = true});
+    events_add(&model->events, unix_ms, EVENT_BAD, EVENT_NOTE, NULL, "%s", text);
+    checks_take_wrong_answer(&model->checks, unix_ms, text);
+}
+
 void model_take_note(struct model *model, int64_t unix_ms, const char *text)
 {
     model_report(model, &(struct update){.kind = UPDATE_NOTE, .unix_ms = unix_ms, .text = text});

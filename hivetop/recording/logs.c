@@ -1,13 +1,13 @@
 /* A replay makes files of them again, so that they are shown and searched like those of a live cluster. */
 #include "recording/logs.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "client/recording_lines.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -22,10 +22,7 @@ static void copy_rest(struct log_copier *copier, struct copied_log *log, const c
            hive_log_reader_read(&log->reader, log->offset, log->offset + PIECE_BYTES, &piece) > 0) {
         const char *end = memrchr(piece.data, '\n', piece.size);
         size_t bytes = end ? (size_t)(end - piece.data) + 1 : piece.size;
-        hive_buffer_format(
-            lines, "{\"type\":\"log\",\"time_ms\":%" PRId64 ",\"file\":\"%s\",\"text\":", time_ms, name);
-        hive_json_append_string(lines, piece.data, bytes);
-        hive_buffer_append_text(lines, "}\n");
+        recording_append_log(lines, time_ms, name, piece.data, bytes);
         hive_buffer_clear(&piece);
         log->offset += (int64_t)bytes;
         copier->bytes += bytes;

@@ -1,6 +1,5 @@
-/* The format of recordings: JSON lines that repeat the updates of a model. Files have it (--record, traces
- * of the simulator), and so has the history in memory. The first line of a file is a header; the others
- * have the fields "type" and "time_ms", the time since the beginning. One thread. */
+/* Recordings repeat the updates of a model, in the lines of client/recording_lines.h. Files have them
+ * (--record, traces of the simulator), and so has the history in memory. One thread. */
 #ifndef MODEL_RECORDING_H
 #define MODEL_RECORDING_H
 
@@ -14,6 +13,12 @@
 #include "model/model.h"
 
 #define RECORDING_START_MS INT64_C(1000000) /* the model's time at the beginning of every file */
+
+/* Of a struct action. */
+extern const struct hive_json_field recording_action_fields[];
+
+/* What the next answer of the node is compared with. */
+const struct hive_health *recording_last_health(const struct node *node);
 
 /* ---- writing ---- */
 
@@ -30,6 +35,9 @@ void recording_start(struct recording_writer *writer, const struct model *model)
 
 /* The same for a file: appends its header, and the model as it is. */
 void recording_start_file(struct recording_writer *writer, const struct model *model);
+
+/* Appends the nodes, without their answers, and what the launcher has done to them. */
+void recording_write_nodes(struct recording_writer *writer, const struct model *model);
 
 /* Appends the update of the model. */
 void recording_write(struct recording_writer *writer, const struct model *model, const struct update *update);
@@ -60,34 +68,5 @@ int recording_apply(struct recording_reader *reader, const cJSON *line, int64_t 
 
 /* Sets the time of the model, to show it. */
 void recording_set_time(struct recording_reader *reader, int64_t at_ms);
-
-/* ---- recording to a file ---- */
-
-struct recorder;
-
-/* Creates the file, and writes the model's nodes to it; the model has no answers yet. NULL and an error if it
- * cannot be written, or is not empty. */
-struct recorder *recorder_open(const char *path, const struct model *model, struct hive_error *error);
-
-/* An update_listener; the context is the recorder. */
-void recorder_take(void *context, const struct model *model, const struct update *update);
-
-/* Records what is new in a log file. */
-void recorder_copy_log(struct recorder *recorder, const struct model *model, const char *path);
-
-/* Another cluster is shown from now on. */
-void recorder_restart(struct recorder *recorder, const struct model *model);
-
-/* Writes what has gathered. 0, or a negative errno and a message, once: then the recording has ended. */
-int recorder_flush(struct recorder *recorder, struct hive_error *error);
-
-/* Something has gathered, or a pipe has not taken all of it yet. */
-bool recorder_has_lines(const struct recorder *recorder);
-
-/* 0, or the error that has ended the recording. */
-int recorder_check(const struct recorder *recorder, struct hive_error *error);
-
-/* `recorder` may be NULL. Writes the rest, and returns the same as recorder_check. */
-int recorder_close(struct recorder *recorder, struct hive_error *error);
 
 #endif

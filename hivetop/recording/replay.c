@@ -2,6 +2,7 @@
  * makes the model that is shown. */
 #include "recording/replay.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -93,6 +94,14 @@ static bool read_line(struct reader *reader)
     return true;
 }
 
+static bool is_blank(const struct hive_buffer *line)
+{
+    size_t at = 0;
+    while (at < line->size && isspace((unsigned char)line->data[at]))
+        at++;
+    return at == line->size;
+}
+
 static void report_damage(struct replay *replay, const struct reader *reader, const struct hive_error *error)
 {
     if (replay->damaged_line && replay->damaged_line <= reader->line_number)
@@ -112,7 +121,9 @@ static bool read_pending(struct replay *replay, struct reader *reader)
             reader->is_at_end = true;
             break;
         }
-        const char *text = reader->line.data ? reader->line.data : "";
+        if (is_blank(&reader->line))
+            continue;
+        const char *text = reader->line.data;
         reader->pending =
             recording_parse(&reader->recording, text, reader->line.size, &reader->pending_ms, &error);
         if (!reader->pending)

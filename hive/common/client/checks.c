@@ -15,13 +15,9 @@
 #include "hive/clock.h"
 #include "hive/limits.h"
 
-const char *const checks_kind_names[] = {"two-leaders",
-                                         "logs-disagree",
-                                         "term-went-back",
-                                         "commit-went-back",
-                                         "applied-went-back",
-                                         "applied-beyond-commit",
-                                         NULL};
+const char *const checks_kind_names[] = {
+    "two-leaders",       "logs-disagree",         "term-went-back", "commit-went-back",
+    "applied-went-back", "applied-beyond-commit", "wrong-answer",   NULL};
 
 /* ---- findings ---- */
 
@@ -271,9 +267,22 @@ void checks_take(struct checks *checks, int64_t unix_ms, const char *name, const
     check_logs(checks, unix_ms, cluster, place, now);
 }
 
+void checks_take_wrong_answer(struct checks *checks, int64_t unix_ms, const char *text)
+{
+    struct checks_finding *first = checks->findings;
+    if (checks->finding_count == CHECKS_FINDINGS)
+        checks->more++;
+    else
+        checks->finding_count++;
+    memmove(first + 1, first, (checks->finding_count - 1) * sizeof *first);
+    *first = (struct checks_finding){.time_ms = unix_ms, .kind = CHECKS_WRONG_ANSWER};
+    snprintf(first->text, sizeof first->text, "%s", text);
+}
+
 bool checks_is_broken(const struct checks *checks)
 {
-    return checks->finding_count > 0 && !checks->is_guessed;
+    return checks->finding_count > 0 &&
+           (!checks->is_guessed || checks->findings[0].kind == CHECKS_WRONG_ANSWER);
 }
 
 bool checks_holds(const struct checks *checks)

@@ -29,6 +29,7 @@ enum checks_kind {
     CHECKS_COMMIT_BACK,      /* within one process, or below the snapshot: the index itself is not durable */
     CHECKS_APPLIED_BACK,     /* likewise */
     CHECKS_APPLIED_TOO_MUCH, /* beyond the commit index */
+    CHECKS_WRONG_ANSWER,     /* to a client */
 };
 extern const char *const checks_kind_names[]; /* "two-leaders" ... */
 
@@ -97,6 +98,9 @@ struct checks {
 
 /* Checks an answer of the node with that name. */
 void checks_take(struct checks *checks, int64_t unix_ms, const char *name, const struct hive_health *health);
+
+/* What a client saw is certain even if roles are guessed, so it becomes the first finding. */
+void checks_take_wrong_answer(struct checks *checks, int64_t unix_ms, const char *text);
 
 bool checks_is_broken(const struct checks *checks);
 /* Something was compared, and there is no finding. */

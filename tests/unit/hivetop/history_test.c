@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "hivetop/recording/recorder.h"
 #include "hivetop/ui/playback.h"
 #include "unit/hivetop/fixture.h"
 
@@ -486,6 +487,18 @@ TEST(damaged_lines_are_reported_and_skipped)
     assert_non_null(strstr(replay_damage(replay), past->path));
     assert_int_equal(replay_last_ms(replay), RECORDING_START_MS + 31);
     assert_int_equal(replay_seek(replay, RECORDING_START_MS + 31)->nodes[0]->health.term, 2);
+    replay_close(replay);
+    finish_past(past);
+}
+
+TEST(blank_lines_are_no_damage)
+{
+    struct past *past = start_past(true, HISTORY_BYTES);
+    write_recording(past, HEADER QUEEN("10", "1", "") " \r\n" QUEEN("20", "2", "") "\n");
+    struct replay *replay = open_replay(past);
+    assert_int_equal(replay_last_ms(replay), RECORDING_START_MS + 20);
+    assert_int_equal(replay_seek(replay, RECORDING_START_MS + 20)->nodes[0]->health.term, 2);
+    assert_null(replay_damage(replay));
     replay_close(replay);
     finish_past(past);
 }

@@ -1,0 +1,91 @@
+/* The format of recordings, and its only writer: JSON lines. The first line of a file is a header; the others
+ * have the fields "type" and "time_ms", the time since the beginning. Pure. */
+#ifndef CLIENT_RECORDING_LINES_H
+#define CLIENT_RECORDING_LINES_H
+
+#include "base/usage.h"
+#include "client/load.h"
+#include "hive/api.h"
+#include "hive/cluster_file.h"
+#include "hive/events.h"
+#include "hive/json.h"
+
+#define RECORDING_FORMAT  "hive-trace"
+#define RECORDING_VERSION 1
+
+enum recording_type {
+    RECORDING_HEALTH,
+    RECORDING_STOPPED,
+    RECORDING_CLUSTER_FILE,
+    RECORDING_LAUNCHER,
+    RECORDING_NODE,
+    RECORDING_ACTION,
+    RECORDING_EVENT,
+    RECORDING_NOTE,
+    RECORDING_STORY,
+    RECORDING_SYSTEM,
+    RECORDING_NAME,
+    RECORDING_LOAD,
+    RECORDING_USAGE,
+    RECORDING_RESET,
+    RECORDING_CLOCK,
+    /* Of the simulator. */
+    RECORDING_TRANSITION,
+    RECORDING_MEMBERS,
+    RECORDING_FAULT,
+    RECORDING_END,
+    RECORDING_TYPES
+};
+
+enum recording_phase { RECORDING_REQUESTED, RECORDING_DONE, RECORDING_FAILED, RECORDING_UNKNOWN };
+
+extern const char *const event_level_names[]; /* "info", "good", "warning", "bad"; ends with NULL */
+
+/* The fields of all types of lines. A line owns its texts and lists only if it was read. */
+struct recording_line {
+    char node[HIVE_ADDRESS_BYTES];
+    bool flag;
+    int64_t round_trip_us;
+    int error_number;
+    enum hive_role role;
+    /* In event_level_names. */
+    int level;
+    int fault;
+    const char *text;
+    enum recording_phase phase;
+    struct load_figures load;
+    struct hive_cluster_file cluster_file;
+    struct hive_transition transition;
+    const struct hive_event *events;
+    size_t event_count;
+    int64_t unix_ms;
+
+    /* The rest is only written, and may be NULL. Of `health`, the changes since `last_health` are stored. */
+    const struct hive_health *health, *last_health;
+    const struct hive_usage *usage;
+    /* A struct that only one program knows, with its table. */
+    const void *details;
+    const struct hive_json_field *detail_fields;
+};
+
+struct recording_layout {
+    const char *name;
+    const struct hive_json_field *fields;
+};
+extern const struct recording_layout recording_layouts[RECORDING_TYPES];
+
+void recording_append_header(struct hive_buffer *lines, const char *program, int64_t start_unix_ms);
+
+/* Fields are left out if they are 0. */
+void recording_append(struct hive_buffer *lines, enum recording_type type, int64_t time_ms,
+                      const struct recording_line *line);
+
+/* The same for an earlier time. `lines` is a whole file that these functions have written. */
+void recording_insert(struct hive_buffer *lines, enum recording_type type, int64_t time_ms,
+                      const struct recording_line *line);
+
+/* Appends a piece of the log that is called `file`. */
+void recording_append_log(struct hive_buffer *lines, int64_t time_ms, const char *file, const char *text,
+                          size_t bytes);
+
+#endif
