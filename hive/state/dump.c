@@ -40,7 +40,7 @@
  *               restart 1 (enum fsm_restart), is_stopping 1, started_at_ms 8, not_before_ms 8 (both signed),
  *               restarts 4, exit_code 4, signal 4, events (tasks.c), is_moving 1 (2: and must_restart),
  *               is_service 1, replicas 4, service 8, changed_index 8, ports; and for programs in version 4:
- *               flags 1 (tasks.c), failures 4, local_restarts 4, slot 4, replaces 8, revision 4,
+ *               flags 1 (task_dump.c), failures 4, local_restarts 4, slot 4, replaces 8, revision 4,
  *               good_revision 4, rolled_back_from 4, drained_from, revisions (revisions.c); for a run:
  *               scheduled_by 8; for a schedule: cron, zone, changed_at_ms 8, served_ms 8, last_run 8
  *     sessions  index 8 (of the log entry), time_ms 8 signed, fingerprint 8, and the result: status 1 (enum

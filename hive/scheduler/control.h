@@ -1,0 +1,131 @@
+/* What the files of the controller share. Private to them. */
+#ifndef SCHEDULER_CONTROL_H
+#define SCHEDULER_CONTROL_H
+
+#include <sys/queue.h>
+
+#include "hive/http_client.h"
+#include "scheduler/controller.h"
+#include "scheduler/drone_health.h"
+#include "scheduler/publisher.h"
+#include "scheduler/scheduler.h"
+
+/* Requests to drones that are begun in one turn of the loop: each takes up to 0.1 ms. The others follow. */
+#define REQUESTS_AT_ONCE 20
+
+/* Number of HTTP clients that share the drones: libcurl visits all connections of a client after each
+ * request. */
+#define CLIENTS 64
+
+/* A step that did not help is tried again after this time. */
+#define RETRY_MS 200
+/* A refusal of a drone is logged if there was none for this time. */
+#define REFUSAL_PAUSE_MS 60000
+
+/* A request to a drone, or a proposal, that has not been answered. */
+struct pending_request {
+    LIST_ENTRY(pending_request) link;
+    struct controller *controller;
+    uint64_t task; /* 0: it is about the drone */
+    /* Tasks that are not the drone's, and are stopped one after the other. */
+    uint64_t strays[REQUESTS_AT_ONCE];
+    int stray_count;
+    bool is_about_strays;
+    uint32_t attempt;
+    enum fsm_task_state state; /* of the task when this was sent */
+    uint32_t local_restarts;   /* the same */
+    bool has_started;          /* the same, whether it is ready or not */
+    int64_t longest_pause_ms;  /* before the next request about the task */
+    bool is_program;           /* its reports have an exit code */
+    bool is_old;               /* it had begun to run HIVE_UPDATE_UP_MS or more before */
+    bool is_stop;              /* the task is to be stopped or moved */
+    bool is_sent;              /* to a drone; else it is a proposal, or waits to be sent */
+    bool is_first_order;       /* no earlier order of this attempt can have reached the drone */
+    bool has_second_key;       /* signed with the drone's key of the second token */
+    hive_http_done *done;
+    char data[FSM_DATA_NAME_BYTES]; /* that is being deleted */
+    char address[HIVE_ADDRESS_BYTES];
+};
+
+struct controller {
+    struct controller_config config;
+    /* Each is created for its first request. */
+    struct hive_http_client *clients[CLIENTS];
+    /* When something is due: `soon` is active if that is now, so that the loop does not block. */
+    uv_timer_t timer;
+    uv_idle_t soon;
+    bool is_stopping;
+    /* The role or the whole state may have changed. */
+    bool is_dirty;
+    bool is_leading;
+    raft_term term;
+    uint64_t cluster; /* as fsm_log_hash's group */
+    unsigned format;  /* of the state */
+    int64_t due_ms;   /* when the timer expires; INT64_MAX: it is not set */
+    struct drone_health drone_health;
+    struct scheduler scheduler;
+    struct publisher *publisher;
+    /* The scheduler gets all tasks from this number on, before anything else is done; 0: it has them. */
+    uint64_t load_from;
+    int64_t homeless_due_ms;
+    LIST_HEAD(, pending_request) requests;
+    /* In this turn of the loop. */
+    int requests_left, proposals;
+    uint64_t turn_end_ns;
+    char explanation[HIVE_ERROR_BYTES];
+};
+
+/* What a drone answers about a task. */
+struct drone_report {
+    enum fsm_task_state state; /* 0: it makes no sense */
+    char detail[HIVE_ERROR_BYTES];
+    uint32_t exit_code, signal;
+    char ports[HIVE_TASK_PORTS_BYTES];
+    bool is_ending, is_ready;
+    uint32_t restarts;
+};
+
+static inline struct fsm_bytes text_bytes(const char *text)
+{
+    return (struct fsm_bytes){.data = text, .size = strlen(text)};
+}
+
+/* ---- controller.c ---- */
+
+/* Something is due at that time: the timer may be set to a later one. */
+void control_run_by(struct controller *controller, int64_t due_ms);
+struct pending_request *control_new_request(struct controller *controller, const char *address);
+void control_finish_request(struct pending_request *request);
+void control_propose(struct pending_request *request, const struct fsm_command *command);
+
+/* ---- drone_requests.c ---- */
+
+void control_close_clients(struct controller *controller);
+/* The drone's own key; empty if there is no token. */
+void control_find_key(struct pending_request *request, const char *name, char key[HIVE_TOKEN_BYTES]);
+/* Sends to a drone, signed with its key. */
+void control_send_request(struct pending_request *request, const char *name, const char *method,
+                          const char *path, const struct hive_buffer *body, hive_http_done *done);
+void control_read_report(const struct hive_buffer *body, struct drone_report *report);
+
+/* ---- heartbeats.c ---- */
+
+/* Sends the table to drones that lack it. Returns when more is due. */
+int64_t control_publish(struct controller *controller, const struct fsm *fsm, int64_t now_ms);
+void control_send_heartbeats(struct controller *controller, int64_t now_ms);
+void control_remove_lost(struct controller *controller, int64_t now_ms);
+
+/* ---- orders.c ---- */
+
+/* The drone does not have the task: another one shall get it. */
+void control_give_back(struct pending_request *request);
+void control_send_stop(struct pending_request *request, const char *drone, uint64_t task, uint32_t attempt,
+                       hive_http_done *done);
+/* Sends the task to its drone. The answer to a repeated order is the task's state, but the order of a program
+ * is not repeated once it runs: a drone that has lost its data would start it again. */
+void control_send_task(struct pending_request *request, const struct fsm_task *task,
+                       const struct live_drone *drone);
+struct pending_request *control_new_task_request(struct controller *controller, const struct fsm_task *task,
+                                                 const struct live_drone *drone, int64_t now_ms);
+
+#endif
