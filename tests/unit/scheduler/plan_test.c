@@ -97,6 +97,19 @@ TEST(a_broken_update_is_rolled_back_if_there_is_a_good_revision)
     EXPECT("failing 1", "1fr", "Db");
 }
 
+TEST(a_revision_is_not_good_while_an_instance_is_awaited)
+{
+    EXPECT("wait 2", "2tr", "U", "S");
+    EXPECT("wait 2", "2ftr", "U", "D");
+    EXPECT("complete 0", "2tr", "U", "U");
+}
+
+TEST(only_a_revision_on_trial_is_rolled_back)
+{
+    EXPECT("fail 1", "1tbr", "Db");
+    EXPECT("failing 1", "1br", "Db");
+}
+
 TEST(scaling_down_removes_what_is_needed_least)
 {
     EXPECT("stop 2", "2fr", "N", "S", "U");
