@@ -359,6 +359,8 @@ int fsm_command_decode(const void *data, size_t bytes, struct fsm_command *comma
 unsigned fsm_command_format(const void *data, size_t bytes)
 {
     unsigned type = bytes > 1 ? ((const unsigned char *)data)[1] : 0;
+    if (type > FSM_KV_DELETE_PREFIX)
+        return 5;
     return type >= FSM_SERVICE_STEP   ? 4
            : type >= FSM_TXN          ? 3
            : type >= FSM_TASK_CREATE  ? 2

@@ -2,12 +2,12 @@
  * is saved before a command changes or removes it, and rows that are younger than the dump are skipped. So a
  * dump costs a command only the encoding of the rows that it changes.
  *
- * The version is 2 in the cluster's format 0 (state_machine.h), 3 in formats 1 to 3, and then 4. Numbers are
+ * The version is 2 in the cluster's format 0 (state_machine.h), 3 in formats 1 to 3, and then equal to it. Numbers are
  * little-endian, and unsigned unless stated otherwise. First the head:
  *
  *     offset  bytes
  *          0      8  "hivedump"
- *          8      4  version of this format: 2 to 4
+ *          8      4  version of this format: 2 to 5
  *         12      8  applied_index
  *         20      8  time_ms, signed: fsm_time_ms
  *         28      8  stamp_ms, signed: the time stamp that last moved time_ms
@@ -21,7 +21,7 @@
  *        128     48  from the cluster's format 2 on: number of rows of table 5, entries; index of the last
  *                    entry that is no longer kept; index of the program's state; number of rows of table 6,
  *                    leases; their clock, signed; the term of the command that moved it last
- *        176      8  in version 4: number of rows of table 7, data
+ *        176      8  from version 4 on: number of rows of table 7, data
  *
  * Then the rows of all tables, in any order, and nothing after them. A row:
  *
@@ -67,7 +67,7 @@
 
 #define DUMP_MAGIC         "hivedump"
 #define DUMP_MAGIC_BYTES   8
-#define DUMP_VERSION       4
+#define DUMP_VERSION       5
 #define DUMP_VERSION_FIRST 2   /* of groups of the first format */
 #define DUMP_HEAD_BYTES    124 /* and more from version 3 on */
 #define OLD_TABLES         4   /* whose numbers of rows all versions have */
@@ -178,7 +178,9 @@ void dump_row_end(struct hive_buffer *buffer, size_t at)
 
 static unsigned version_of(unsigned format)
 {
-    return format >= 4 ? DUMP_VERSION : format ? 3 : DUMP_VERSION_FIRST;
+    if (format >= 4)
+        return format < DUMP_VERSION ? format : DUMP_VERSION;
+    return format ? 3 : DUMP_VERSION_FIRST;
 }
 
 static void put_head(const struct fsm *fsm, struct hive_buffer *out)

@@ -29,8 +29,9 @@ void fsm_destroy(struct fsm *fsm);
  *      entries for the users' own state machine; leases
  *   3: transactions; more results of commands with an idempotency key
  *   4: the commands from FSM_SERVICE_STEP on. Scaling and draining stop nothing by themselves; programs
- *      outlive the loss of their drone; revisions and data of services (services.h) */
-#define FSM_FORMAT 4
+ *      outlive the loss of their drone; revisions and data of services (services.h)
+ *   5: the commands after FSM_KV_DELETE_PREFIX */
+#define FSM_FORMAT 5
 
 /* The cluster uses this format from the next command on. */
 void fsm_set_format(struct fsm *fsm, unsigned format);
