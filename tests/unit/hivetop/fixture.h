@@ -419,13 +419,30 @@ static inline void assert_shows(struct scene *scene, const char *text)
     assert_shows_at(scene, 80, 24, text);
 }
 
+/* The screen as text, with "(keys)" for a last row that lists keys: footer_test.c compares those. */
+static inline void print_without_keys(struct scene *scene, int columns, int rows, bool is_unicode,
+                                      struct hive_buffer *text)
+{
+    struct cells cells;
+    render(&scene->model, &scene->ui, columns, rows, is_unicode, &cells);
+    bool has_keys = TAG_KIND_OF(cells.grid[(rows - 1) * columns].tag) == TAG_KEY;
+    if (has_keys) {
+        for (int column = 0; column < columns; column++)
+            cells.grid[(rows - 1) * columns + column].rune = L' ';
+        cells_put(&cells, 0, rows - 1, columns, STYLE_NORMAL, "(keys)");
+    }
+    cells_print(&cells, text);
+    cells_finish(&cells);
+}
+
 /* Compares the screen with tests/screen/NAME-COLUMNSxROWS.txt, or writes it there (HIVE_WRITE_SCREENS). */
 static inline void compare_screen(struct scene *scene, const char *name, int columns, int rows,
                                   bool is_unicode)
 {
-    struct hive_buffer wanted = {0};
+    struct hive_buffer wanted = {0}, shown = {0};
     struct hive_error error = {0};
-    const char *text = screen_text(scene, columns, rows, is_unicode);
+    print_without_keys(scene, columns, rows, is_unicode, &shown);
+    const char *text = shown.data;
     char *path = hive_format("tests/screen/%s-%dx%d.txt", name, columns, rows);
     if (getenv("HIVE_WRITE_SCREENS"))
         assert_int_equal(hive_file_write(path, text, strlen(text), 0644, &error), 0);
@@ -434,6 +451,7 @@ static inline void compare_screen(struct scene *scene, const char *name, int col
     else if (strcmp(text, wanted.data) != 0)
         fail_msg("%s differs; the screen is now:\n%s", path, text);
     free(path);
+    hive_buffer_finish(&shown);
     hive_buffer_finish(&wanted);
 }
 
