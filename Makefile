@@ -90,7 +90,7 @@ FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-units test-debian test-asan test-tsan check sim sim-services mutants fuzz fuzzers bench lint format docs install \
+.PHONY: all programs libraries units benches help run test test-all tested test-units test-debian test-asan test-tsan check sim sim-services mutants fuzz fuzzers bench lint format docs install \
         install-path install-target install-programs install-manual install-library static dist deb uninstall deps test-deps clean
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -244,12 +244,18 @@ $(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(O
 
 # ---- testing ----
 
-RUN_TESTS = $(PYTHON) tests/run --build $(BUILD) $(ONLY:%=--only '%') $(TEST_JOBS:%=--jobs %)
+RUN_TESTS = $(PYTHON) tests/run --build $(BUILD) $(ONLY:%=--only '%') $(TEST_JOBS:%=--jobs %) $(TEST_OPTIONS)
 
-test: test-deps ## Install what the tests need (if missing), build, and run every test, or ONLY="raft keys"
+test: test-deps ## Install what the tests need (if missing), build, and run the quick tests, or all of ONLY="raft keys"
+	@$(MAKE) --no-print-directory tested
+	@$(RUN_TESTS) $(if $(ONLY),,--quick)
+
+test-all: test-deps ## Every test; those that need root or a missing optional program are skipped
 	@$(MAKE) --no-print-directory check
 
-check: programs libraries units docs fuzzers $(SIM) $(SERVICES_SIM)
+tested: programs libraries units docs $(SIM) $(SERVICES_SIM)
+
+check: tested fuzzers
 	@$(RUN_TESTS)
 
 test-units: test-deps ## Only the unit tests; with VARIANT=asan, under AddressSanitizer and UBSan

@@ -13,9 +13,10 @@ import time
 import pytest
 
 from cluster import PATIENCE_S, await_
+from needs import path_of
 
-CHROMIUM = shutil.which("chromium")
-needs_browser = pytest.mark.skipif(not CHROMIUM, reason="needs chromium")
+CHROMIUM = path_of("chromium")
+needs_browser = pytest.mark.needs("chromium")
 
 
 class Page:

@@ -10,13 +10,11 @@ import tempfile
 import pytest
 
 from cluster import BUILD
+from needs import path_of
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-BUSYBOX = next((path for path in ("/bin/busybox", "/usr/bin/busybox") if os.path.exists(path)), None)
-needs_podman = pytest.mark.skipif(
-    not (BUSYBOX and shutil.which("podman") and shutil.which("runc")),
-    reason="needs podman, runc and busybox-static",
-)
+BUSYBOX = path_of("busybox")
+needs_podman = pytest.mark.needs("podman", "runc", "busybox")
 # What a sandbox that is itself a container allows.
 ENGINE_ARGS = "--ulimit nofile=1024:1024 --ulimit nproc=1000:1000"
 

@@ -6,7 +6,6 @@ there on reaches all hosts. Nothing has a name outside, and everything is gone o
 
 import ctypes
 import os
-import shutil
 import socket
 import subprocess
 import threading
@@ -17,13 +16,7 @@ CLONE_NEWNET = 0x40000000
 SUBNET = "10.0.0"
 
 _libc = ctypes.CDLL(None, use_errno=True)
-
-
-def missing_for_hosts():
-    """What this machine lacks for tests with hosts; "" if nothing."""
-    if os.geteuid() != 0:
-        return "root"
-    return " ".join(tool for tool in ("ip", "tc", "nft", "nsenter") if not shutil.which(tool))
+needs_hosts = pytest.mark.needs("root", "ip", "tc", "nft")
 
 
 def _check(result):

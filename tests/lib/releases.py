@@ -9,11 +9,11 @@ import dataclasses
 import fcntl
 import os
 import pathlib
-import shutil
 import subprocess
 
 import pytest
 from cluster import ROOT
+from needs import need
 
 DIRECTORY = pathlib.Path(os.environ.get("HIVE_RELEASES", os.path.join(ROOT, "build", "releases"))).absolute()
 
@@ -51,8 +51,7 @@ class Release:
         return root
 
     def _archive(self):
-        if not shutil.which("git"):
-            pytest.skip("earlier releases need git")
+        need("git")
         if _git("cat-file", "-e", self.commit).returncode:
             _git("fetch", "--quiet", "--no-tags", "--depth=1", "origin", self.commit, timeout=60)
         archive = _git("archive", self.commit, "Makefile", "hive", "hivetop", "include", "launcher", "share")

@@ -12,14 +12,10 @@ import signal
 import subprocess
 
 from cluster import await_
+from needs import path_of
 from processes import free_ports, is_alive, processes_with
 
-SSHD = "/usr/sbin/sshd"
-
-
-def missing_for_ssh():
-    """What this machine lacks; "" if nothing."""
-    return " ".join(tool for tool in ("ssh", "ssh-keygen", SSHD) if not shutil.which(tool))
+SSHD = path_of("sshd")
 
 
 class SshHosts:

@@ -16,9 +16,12 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "lib"))
 
+import timings  # noqa: E402
 from cluster import HIVE, SLOWNESS, Cluster  # noqa: E402
 from launched import Local, State  # noqa: E402
+from needs import need  # noqa: E402
 from processes import kill_processes_with, releasing_ports  # noqa: E402
+from quick import beginnings_in  # noqa: E402
 from terminal import Terminal  # noqa: E402
 
 TEST_LIMIT_S = 120 * SLOWNESS + float(os.environ.get("HIVE_TURMOIL_SECONDS", 0))
@@ -32,6 +35,8 @@ def pytest_configure(config):
     state = tempfile.TemporaryDirectory(prefix="hive-state-")  # noqa: SIM115 (lives as long as this process)
     config.add_cleanup(state.cleanup)
     os.environ["XDG_STATE_HOME"] = state.name  # not the user's own clusters and tasks
+    config.addinivalue_line("markers", "needs: root, or optional programs; see tests/lib/needs.py")
+    config.addinivalue_line("markers", "quick: listed in quick.txt")
     config.addinivalue_line("markers", "slow: takes several seconds, and is started before the others")
     config.addinivalue_line("markers", "xdist_group: tests of the same group run in the same process")
 
@@ -44,10 +49,21 @@ def pytest_sessionstart(session):
 @pytest.hookimpl(tryfirst=True)  # must run before xdist reads the groups
 def pytest_collection_modifyitems(items):
     """Runs long tests first, so that the processes finish at about the same time."""
+    if results := os.environ.pop("HIVE_EXCEPT_PASSED", None):  # see tests/run
+        passed = timings.passed(results)
+        items[:] = [item for item in items if f"{item.path.stem}::{item.name}" not in passed]
     for item in items:
+        if item.name.startswith(beginnings_in(item.path)):
+            item.add_marker(pytest.mark.quick)
         if "shared" in item.fixturenames:
             item.add_marker(pytest.mark.xdist_group(item.module.__name__))
     items.sort(key=lambda item: item.get_closest_marker("slow") is None)
+
+
+@pytest.hookimpl(tryfirst=True)  # before any fixture
+def pytest_runtest_setup(item):
+    for marker in item.iter_markers("needs"):
+        need(*marker.args)
 
 
 @pytest.fixture(autouse=True)

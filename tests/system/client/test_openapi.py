@@ -5,14 +5,12 @@ import base64
 import json
 import os
 import re
-import shutil
 import subprocess
 
-import pytest
+import jsonschema
 from cluster import BUILD, HIVE, ROOT, TOKEN, Cluster, await_, free_port
+from needs import need, path_of
 from watcher import Watch
-
-jsonschema = pytest.importorskip("jsonschema", reason="needs python3-jsonschema")
 
 with open(os.path.join(BUILD, "share", "hive", "openapi.json"), encoding="utf-8") as file:
     DESCRIPTION = json.load(file)
@@ -128,9 +126,8 @@ class Api:
 
 
 def test_the_document_is_valid():
-    validator = shutil.which("openapi-spec-validator", path=f"{ROOT}/build/openapi/bin:{os.environ['PATH']}")
-    if not validator:
-        pytest.skip("needs openapi-spec-validator (share/tools/install-dependencies openapi)")
+    need("openapi-spec-validator")
+    validator = path_of("openapi-spec-validator")
     result = subprocess.run([validator, "-"], input=json.dumps(DESCRIPTION), capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
 

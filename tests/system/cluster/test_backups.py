@@ -175,7 +175,7 @@ def test_backups_during_writes_are_valid_and_cause_no_long_delay(shared, tmp_pat
 # ---- the verb ----
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+@pytest.mark.needs("root")
 def test_a_backup_that_another_user_has_planted_is_not_good(start_cluster, tmp_path):
     """--restore refuses it, too."""
     cluster = start_cluster(queens=1)

@@ -214,7 +214,7 @@ def test_the_data_stays_where_a_link_leads(survivor, tmp_path):
     assert sorted(os.listdir(disk)) == ["queen", "queen.old"] and os.path.islink(directory_of(last).rstrip("/"))
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_root_leaves_the_files_to_the_user_of_the_queen(survivor, tmp_path):
     """Whose directory only root may read."""
     _, last = survivor
@@ -233,7 +233,7 @@ def test_root_leaves_the_files_to_the_user_of_the_queen(survivor, tmp_path):
     assert owners() == {nobody}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_data_on_a_read_only_disk_must_be_copied(survivor):
     _, last = survivor
     last.kill()
@@ -247,7 +247,7 @@ def test_data_on_a_read_only_disk_must_be_copied(survivor):
     assert run(last, "snapshot", "verify", directory).returncode == 0
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_a_mount_point_is_refused_without_leaving_a_copy(survivor):
     _, last = survivor
     last.kill()

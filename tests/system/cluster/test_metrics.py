@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -111,7 +110,7 @@ def firing(alert, series, count, times=("29m",)):
     }
 
 
-@pytest.mark.skipif(not shutil.which("promtool"), reason="promtool is not installed")
+@pytest.mark.needs("promtool")
 def test_each_alert_fires_for_its_trouble_and_none_without(tmp_path):
     subprocess.run(["promtool", "check", "rules", RULES], check=True)
     with open(RULES, encoding="utf-8") as file:
@@ -125,7 +124,7 @@ def test_each_alert_fires_for_its_trouble_and_none_without(tmp_path):
     assert result.returncode == 0, result.stdout + result.stderr
 
 
-@pytest.mark.skipif(not shutil.which("promtool"), reason="promtool is not installed")
+@pytest.mark.needs("promtool")
 def test_promtool_accepts_metrics_and_queries(start_cluster, tmp_path):
     text = start_cluster(queens=1).await_leader().call("GET", "/metrics").body
     subprocess.run(["promtool", "check", "metrics"], input=text, check=True)

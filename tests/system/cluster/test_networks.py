@@ -7,11 +7,11 @@ import subprocess
 
 import pytest
 from cluster import HIVE, SLOWNESS, Cluster, await_
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
 from stream import Stream
 from programs import IMPATIENT, alive, run
 
-pytestmark = pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
+pytestmark = needs_hosts
 
 RATE = 200 // SLOWNESS
 

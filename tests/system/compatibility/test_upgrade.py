@@ -7,7 +7,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, connect, hive
 from history import check
 from programs import alive, instances_of, run, start_drone, verb
-from releases import V0_3, V1_0, each_release
+from releases import RELEASES, V0_3, V1_0, each_release
 from turmoil import Turmoil
 
 TIMERS = ["--election-timeout", f"{300 * SLOWNESS}-{600 * SLOWNESS}ms", "--snapshot-entries", "100"]
@@ -28,8 +28,9 @@ def longest_gap(history):
 
 @pytest.mark.slow
 @pytest.mark.xdist_group("releases")
-@pytest.mark.parametrize(("token", "leader_first"), [(None, False), (TOKEN, True)], ids=["leader-last", "token-leader-first"])
-@each_release()
+@pytest.mark.parametrize(("release", "token", "leader_first"), [
+    *(pytest.param(release, TOKEN, True, id=f"{release}-token-leader-first") for release in RELEASES),
+    pytest.param(RELEASES[-1], None, False, id=f"{RELEASES[-1]}-leader-last")])  # fmt: skip
 def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token, leader_first):
     cluster = start_cluster(queens=3, drones=2, token=token, queen_options=TIMERS, program=release.program())
     cluster.await_leader()

@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import sys
@@ -340,8 +339,6 @@ def test_counts_are_linearizable_while_programs_and_leaders_die(start_counters):
 
 @pytest.fixture(scope="module")
 def file_store(tmp_path_factory):
-    if not shutil.which("cc"):
-        pytest.skip("needs a C compiler")
     flags = subprocess.run(["pkg-config", "--cflags", "--libs", "libcjson"], capture_output=True, text=True, check=True).stdout
     program = str(tmp_path_factory.mktemp("program") / "file_store")
     subprocess.run(["cc", f"{EXAMPLES}/file_store.c", "-o", program, *flags.split()], check=True)

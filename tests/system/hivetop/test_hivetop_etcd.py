@@ -5,7 +5,6 @@ import json
 import os
 import re
 import select
-import shutil
 import socket
 import socketserver
 import subprocess
@@ -14,6 +13,7 @@ import pytest
 
 from certificates import Authority
 from cluster import PATIENCE_S, await_, free_port, free_ports
+from needs import need
 from strangers import Stranger, serve
 from terminal import HIVETOP, run_hivetop
 
@@ -24,8 +24,7 @@ class Etcd:
     """Members m1, m2, … Their processes end with the test."""
 
     def __init__(self, directory, count=1, options=(), scheme="http", access=(), host="127.0.0.1"):
-        if not (shutil.which("etcd") and shutil.which("etcdctl")):
-            pytest.skip("needs etcd and etcdctl")
+        need("etcd", "etcdctl")
         self.directory, self.options, self.scheme, self.access = directory, options, scheme, list(access)
         self.addresses, self.peers, self.processes = {}, {}, {}
         for i in range(count):
@@ -211,7 +210,7 @@ def test_the_password_leaves_the_command_line(options):
     assert "root" in command and "sesame" not in command
 
 
-@pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="needs etcd and etcdctl")
+@pytest.mark.needs("etcd", "etcdctl")
 def test_a_member_that_the_launcher_has_not_added_is_shown(state):
     state.order("--system", "etcd", "--detach", "--queens", "1", "--port-queens", str(free_ports(3)))
     own, other = state.node("e1")["address"], f"127.0.0.1:{free_port()}"

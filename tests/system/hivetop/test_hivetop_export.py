@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import signal
 import xml.etree.ElementTree as ElementTree
 
@@ -17,7 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.a
 HOSTILE = """</text></svg><script>document.title = "bad"</script><img src=x onerror='document.title="bad"'> & \\u2028"""
 EVENT_MS = 7000
 COLUMNS, ROWS = 80, 24
-needs_asciinema = pytest.mark.skipif(not shutil.which("asciinema"), reason="needs asciinema")
+needs_asciinema = pytest.mark.needs("asciinema")
 
 
 def write_recording(path, length_ms=None, text=HOSTILE):

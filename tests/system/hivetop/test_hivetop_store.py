@@ -6,6 +6,7 @@ import re
 import signal
 import urllib.request
 
+import pytest
 from cluster import PATIENCE_S, await_, free_ports
 
 
@@ -98,6 +99,7 @@ def test_keys_of_hive_are_browsed_changed_and_compared(start_local, open_termina
     assert "the key config written by you" in recording and "sesame" not in recording
 
 
+@pytest.mark.needs("etcd")
 def test_keys_of_etcd_are_browsed_without_writing_to_its_log(state, open_terminal):
     def call(path, body):
         return json.loads(send(state.node("e1")["address"], "POST", f"/v3/{path}", body))

@@ -11,6 +11,7 @@ import time
 
 import pytest
 from cluster import PATIENCE_S, await_, kv_path
+from needs import open_files
 
 MIB = 1024 * 1024
 HUGE_BYTES = 100 * MIB
@@ -201,7 +202,7 @@ def test_headers_that_are_too_large_are_refused(node, headers):
 
 
 def test_idle_connections_do_not_block_new_clients(shared, node):
-    with contextlib.ExitStack() as stack:
+    with open_files(1600), contextlib.ExitStack() as stack:
         for _ in range(1400):
             stack.enter_context(connect(node))
         assert shared.put("many", b"1", via=node).status in (200, 201)

@@ -411,7 +411,7 @@ def test_wait_returns_when_the_cluster_is_ready(state):
     assert waiting.wait(PATIENCE_S) == 0
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to start a process of another user")
+@pytest.mark.needs("root")
 @pytest.mark.parametrize("form", ["{} & wait", "exec {}"])
 def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster, form):
     """Like one that sudo has started. A second one must not begin beside it."""

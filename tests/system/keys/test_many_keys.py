@@ -1,11 +1,11 @@
 """Deleting by prefix, more watchers than connections, and progress on a terminal."""
 
 import contextlib
-import resource
 import socket
 
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, Cluster, await_, free_port, hive
+from needs import open_files
 from releases import V1_0
 from watcher import Watch
 
@@ -88,15 +88,11 @@ def receive_until(client, *texts):
 
 def test_watchers_get_the_spare_descriptors_and_leave_all_connections_to_others(start_cluster):
     places, reserved = 2100, 8448
-    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if limits[1] < places + reserved:
-        pytest.skip(f"needs {places + reserved} descriptors")
-    cluster = start_cluster(queens=1, descriptors=places + reserved)
+    with open_files(places + reserved):
+        cluster = start_cluster(queens=1, descriptors=places + reserved)
     queen = cluster.await_leader()
     cluster.put("a", b"0")
-    with contextlib.ExitStack() as stack:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (limits[1], limits[1]))
-        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+    with open_files(places + reserved), contextlib.ExitStack() as stack:
 
         def watch():
             client = stack.enter_context(socket.create_connection(queen.address.split(":"), PATIENCE_S))

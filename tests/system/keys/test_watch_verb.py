@@ -249,7 +249,7 @@ def test_watch_runs_a_program_at_each_change(shared, tmp_path):
     assert log.read_text().splitlines()[1:] == [f"put run/a {indexes[0]} new $value", f"delete run/a {indexes[1]} "]
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_a_program_gets_its_value_also_without_temporary_files(shared):
     """As in containers whose disk is read-only."""
     shared.put("read-only/a", b"value")

@@ -10,7 +10,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, ROOT, await_, free_ports
 from launched import LAUNCHER
 
-needs_etcd = pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="needs etcd and etcdctl")
+needs_etcd = pytest.mark.needs("etcd", "etcdctl")
 ETCD = ("--system", "etcd")
 QUICK = ("--election-timeout", "500-1000ms")
 
@@ -134,7 +134,7 @@ def test_env_and_transfer_also_work_with_hive(state):
 
 
 @needs_etcd
-@pytest.mark.skipif(not shutil.which("patroni"), reason="needs 'share/tools/install-dependencies patroni'")
+@pytest.mark.needs("patroni")
 @pytest.mark.slow
 def test_patroni_keeps_its_primary_until_the_majority_is_lost(state):
     state.environment["PATH"] = f"{os.path.dirname(LAUNCHER)}:{os.environ['PATH']}"

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shutil
 import signal
 import urllib.request
 
@@ -10,7 +9,7 @@ import pytest
 from cluster import PATIENCE_S, await_, free_ports
 from terminal import HIVETOP
 
-pytestmark = [pytest.mark.skipif(not shutil.which("etcd"), reason="needs etcd"), pytest.mark.slow]
+pytestmark = [pytest.mark.needs("etcd"), pytest.mark.slow]
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 KEY = {"key": "aw=="}
 

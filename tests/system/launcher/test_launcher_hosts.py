@@ -13,12 +13,12 @@ import subprocess
 import pytest
 from cluster import HIVE, PATIENCE_S, VARIANT, await_, call, hive
 from containers import pack_programs
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
 from launched import LAUNCHER, READY
-from ssh_hosts import SshHosts, missing_for_ssh
+from ssh_hosts import SshHosts
 
 pytestmark = [
-    pytest.mark.skipif(bool(missing_for_ssh()), reason=f"missing: {missing_for_ssh()}"),
+    pytest.mark.needs("ssh", "ssh-keygen", "sshd"),
     pytest.mark.slow,
 ]
 
@@ -90,7 +90,7 @@ def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
     await_nothing_left(hosts)
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"missing: {missing_for_hosts()}")
+@needs_hosts
 def test_a_lesson_reads_keys_from_queens_on_other_hosts(state, tmp_path):
     """Beyond loopback, that needs the token."""
     with contextlib.closing(Network(3)) as network, SshHosts(tmp_path / "hosts", network=network) as hosts:
@@ -208,7 +208,7 @@ def test_a_host_that_shuts_down_removes_its_files(tmp_path):
     assert not (tmp_path / "clusters").exists()
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"missing: {missing_for_hosts()}")
+@needs_hosts
 def test_a_host_that_the_network_loses_does_not_block_the_others(state, tmp_path):
     network = Network(3)
     try:
@@ -277,7 +277,7 @@ def test_a_host_that_cannot_be_reached_ends_the_start(state, hosts):
     await_nothing_left(hosts, "h1", "h2")
 
 
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+needs_root = pytest.mark.needs("root")
 OTHER_USER = 54321
 
 

@@ -2,11 +2,11 @@
 
 import json
 import os
-import shutil
 
 import pytest
 
 from cluster import BUILD
+from needs import need
 from terminal import Terminal
 
 SHARE = os.path.join(BUILD, "share")
@@ -31,8 +31,8 @@ def start_shell(name, directory):
 
 @pytest.mark.parametrize("name", SETUP)
 def test_tab_completes_verbs_and_options(tmp_path, name):
-    if not shutil.which(name):
-        pytest.skip(f"{name} is not installed")
+    if name != "bash":
+        need(name)
     (tmp_path / "hive" / "lab").mkdir(parents=True)
     none = {"pid": 0, "started_at": 0}
     nodes = [{"name": "q1", "role": "queen", "state": "stopped", "address": "127.0.0.1:8080", **none},

@@ -14,16 +14,15 @@ import subprocess
 
 import pytest
 from cluster import HIVE, PATIENCE_S, ROOT, TOKEN, Node, await_
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
+from needs import path_of
 from processes import free_ports
 
 FOLDER = os.path.join(ROOT, "share", "kubernetes")
-PATH = os.pathsep.join([os.path.join(ROOT, "build", "kubernetes", "bin"), os.environ["PATH"]])
-TOOLS = {name: shutil.which(name, path=PATH) for name in ("kubectl", "kube-apiserver", "etcd", "openssl")}
-MISSING = " ".join(name for name, path in TOOLS.items() if not path)
+TOOLS = {name: path_of(name, "kubernetes") for name in ("kubectl", "kube-apiserver", "etcd", "openssl")}
 
 pytestmark = [
-    pytest.mark.skipif(bool(MISSING), reason=f"missing: {MISSING} (share/tools/install-dependencies kubernetes)"),
+    pytest.mark.needs("kubectl", "kube-apiserver", "etcd"),
     pytest.mark.xdist_group("kubernetes"),
 ]
 
@@ -120,7 +119,7 @@ class Pod(Node):
         return status == 200
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"missing: {missing_for_hosts()}")
+@needs_hosts
 def test_the_pods_form_a_cluster_that_can_grow(kubectl, tmp_path):
     templates = {}
     for item in json.loads(apply(kubectl, "-f", FOLDER, "-o", "json").stdout)["items"]:

@@ -2,11 +2,11 @@
 
 import glob
 import os
-import shutil
 import subprocess
 
 import pytest
 from cluster import BUILD, ROOT
+from needs import need
 from test_build import VARIANT, check_links, make
 
 
@@ -16,8 +16,9 @@ def output_of(*command):
 
 def test_the_archive_has_every_file_that_the_build_reads(tmp_path):
     """According to the compiler's lists. A whole build would take minutes, so only one file is compiled."""
-    if not shutil.which("git") or subprocess.call(["git", "-C", ROOT, "rev-parse", "-q", "HEAD"], stdout=subprocess.DEVNULL):
-        pytest.skip("needs git, and a repository")
+    need("git")
+    if subprocess.call(["git", "-C", ROOT, "rev-parse", "-q", "HEAD"], stdout=subprocess.DEVNULL):
+        pytest.skip("needs a repository")
     make("dist", f"BUILD={tmp_path}")
     (archive,) = tmp_path.glob("hive-*.tar.gz")
     subprocess.run(["tar", "-xzf", archive, "-C", tmp_path], check=True)
@@ -42,9 +43,9 @@ def test_the_archive_has_every_file_that_the_build_reads(tmp_path):
 
 @pytest.mark.slow
 def test_lintian_accepts_the_package(tmp_path):
-    missing = [tool for tool in ("dh", "dpkg-buildpackage", "lintian") if not shutil.which(tool)]
-    if missing or VARIANT:
-        pytest.skip(f"needs {' '.join(missing)}" if missing else "only normal builds are packed")
+    need("dh", "dpkg-buildpackage", "lintian")
+    if VARIANT:
+        pytest.skip("only normal builds are packed")
     make("deb", DEB_BUILD_OPTIONS="noautodbgsym")
     (package,) = glob.glob(os.path.join(BUILD, "deb", "hive_*.deb"))
     files = output_of("dpkg-deb", "--contents", package)

@@ -15,7 +15,8 @@ from types import SimpleNamespace
 
 import pytest
 from cluster import HIVE, PATIENCE_S, ROOT, SLOWNESS, await_, free_port
-from hosts import Network, as_process_1, missing_for_hosts
+from hosts import Network, as_process_1, needs_hosts
+from needs import need
 
 UNITS = os.path.join(ROOT, "share", "systemd")
 WATCHDOG_MS = 100 * SLOWNESS
@@ -236,7 +237,7 @@ def test_the_units_try_until_the_network_is_there(unit, tmp_path):
         assert status > 0 and str(status) not in final, options
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
+@needs_hosts
 def test_the_examples_start_a_cluster_of_three_machines_and_restore_it(tmp_path):
     try:
         network = Network(3)
@@ -298,7 +299,7 @@ def test_the_examples_start_a_cluster_of_three_machines_and_restore_it(tmp_path)
         network.close()
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
+@needs_hosts
 def test_root_finds_the_cluster_of_the_service(tmp_path):
     """With certificates. /var/lib is another directory here."""
     try:
@@ -336,8 +337,7 @@ def test_programs_of_a_drone_cannot_read_the_data_of_a_queen():
 @pytest.mark.parametrize(("unit", "limit"), [("hive-queen.service", 20), ("hive-drone.service", 50)])
 def test_the_units_are_sandboxed(unit, limit):
     """The limits are those of `systemd-analyze security`, times ten: 100 is a service that may do everything."""
-    if not shutil.which("systemd-analyze"):
-        pytest.skip("systemd-analyze is missing")
+    need("systemd-analyze")
     command = ["systemd-analyze", "security", "--offline=true", "--no-pager", f"--threshold={limit}"]
     result = subprocess.run([*command, os.path.join(UNITS, unit)], capture_output=True, text=True, check=False)
     if "unrecognized option" in result.stderr:

@@ -19,7 +19,8 @@ import threading
 
 import pytest
 from cluster import BUILD, PATIENCE_S, ROOT, SLOWNESS, await_
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
+from needs import need
 from processes import kill_processes_with
 
 PAGES = ["README.md", *sorted(os.path.relpath(path, ROOT) for path in glob.glob(f"{ROOT}/docs/*.md"))]
@@ -259,12 +260,12 @@ def reader():
     shutil.rmtree(directory)
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
+@needs_hosts
 @pytest.mark.skipif(SLOWNESS > 1, reason="the commands use the default timers")
 @pytest.mark.parametrize("page", [page for page in PAGES if commands_of(page)])
 def test_commands_work(page, reader):
-    if page == "docs/etcd.md" and not (shutil.which("etcd") and shutil.which("etcdctl")):
-        pytest.skip("needs etcd and etcdctl")
+    if page == "docs/etcd.md":
+        need("etcd", "etcdctl")
     assumed = dict(ASSUMED.get(page, {}))
     for machine, command, output in commands_of(page):
         for beginning in filter(command.startswith, list(assumed)):

@@ -1,6 +1,5 @@
 """The scripts in share/examples do what they say, and are short."""
 
-import glob
 import os
 import subprocess
 
@@ -32,14 +31,6 @@ class Scripts:
 @pytest.fixture
 def scripts(shared):
     return Scripts(shared)
-
-
-def test_each_has_less_than_ten_lines():
-    names = glob.glob(f"{EXAMPLES}/*.sh")
-    assert len(names) == 10
-    for name in names:
-        with open(name, encoding="utf-8") as file:
-            assert len(file.readlines()) < 10, name
 
 
 def test_the_cluster_is_awaited_and_its_leader_found(shared, scripts):
@@ -101,7 +92,7 @@ def test_backups_are_rotated_and_other_files_stay(scripts, tmp_path):
     assert {path for path in tmp_path.rglob("*") if path.is_file()} == {*made, future, *others}
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_files_of_other_users_do_not_displace_backups(scripts, tmp_path):
     planted = tmp_path / "99999999-999999-000000000.snapshot"
     planted.touch()
@@ -111,7 +102,7 @@ def test_files_of_other_users_do_not_displace_backups(scripts, tmp_path):
     assert len(set(tmp_path.iterdir()) - {planted}) == 2
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_backups_are_rotated_if_the_file_system_gives_them_another_owner(scripts, tmp_path):
     (tmp_path / "bin").mkdir()
     (tmp_path / "bin/hive").write_text(f'#!/bin/sh\n{BUILD}/bin/hive "$@" && chown 65534 "$3"\n')

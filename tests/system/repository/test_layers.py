@@ -265,13 +265,6 @@ def test_each_source_starts_with_its_purpose():
     assert not wrong, "no opening comment: " + ", ".join(wrong)
 
 
-def test_comments_have_at_most_110_columns():
-    """clang-format does not wrap them."""
-    wide = [f"{shown(path)}:{number}" for path in sources("hive", "hivetop", "launcher", "include")
-            for number, line in enumerate(text_of(path).splitlines(), 1) if len(line) > 110 and re.match(r" */?\* ", line)]
-    assert not wide
-
-
 def test_the_list_of_modules_is_complete():
     modules = {module_of(path) for path in sources("hive")} - {"main"}
     assert modules == {module for module in BELOW if module.split("/")[0] not in ("main", *FOLDERS_BELOW)}

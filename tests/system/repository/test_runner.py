@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 
+import quick
 from processes import processes_with
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -39,3 +40,13 @@ def test_it_ends_with_a_line_for_each_reason_for_skipping(tmp_path):
 
     status, lines = run_unit_programs(tmp_path, a_probe=skipping("no IPv6"), b_probe=skipping("needs root"), c_probe=skipping("needs root"))
     assert (status, lines[-3:]) == (0, ["   2 skipped: needs root", "   1 skipped: no IPv6", "3 passed, 0 failed, 3 skipped"])
+
+
+def test_every_file_has_a_line_in_the_list_of_quick_tests():
+    assert set(quick.chosen()) == set(quick.SYSTEM.glob("*/test_*.py")), "see tests/system/quick.txt"
+
+
+def test_the_quick_tests_exist():
+    missing = [f"{path.name}: {beginning}" for path, beginnings in quick.chosen().items() for beginning in beginnings
+               if "\ndef " + beginning.partition("[")[0] not in path.read_text()]
+    assert not missing, "see tests/system/quick.txt"

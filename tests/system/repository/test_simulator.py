@@ -23,6 +23,12 @@ def test_many_runs_find_no_violation_and_reach_the_coverage():
     assert "BELOW" not in done.stdout
 
 
+def test_a_few_runs_of_both_simulators_find_no_violation():
+    done = simulate("--runs", "10", "--first-seed", "1001", "--no-shrink")
+    assert done.returncode == 0 and "10 runs" in done.stdout, done.stdout + done.stderr
+    assert simulate_services("--runs", "20")
+
+
 @pytest.mark.parametrize("seed", ["42", "7"])
 def test_a_run_is_the_same_when_it_is_repeated(seed):
     first, second = (simulate("--seed", seed, "--trace", "-", "--messages") for _ in range(2))

@@ -40,8 +40,7 @@ def test_a_user_needs_no_sudo_if_all_is_there(tmp_path):
     assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
 
 
-@pytest.mark.skipif(not all(map(shutil.which, ("git", "clang-format", "clang-tidy", "flake8", "mypy", "shellcheck"))),
-                    reason="needs the linters (share/tools/install-dependencies lint)")
+@pytest.mark.needs("git", "clang-format", "clang-tidy", "flake8", "mypy", "shellcheck")
 def test_new_files_are_linted_and_moved_ones_are_not(tmp_path):
     def git(*words):
         return subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@hive.example", *words],

@@ -8,7 +8,6 @@ import http.server
 import json
 import os
 import re
-import resource
 import socket
 import subprocess
 import sys
@@ -17,6 +16,7 @@ import time
 import pytest
 from busy_loop import BusyLoop
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, hive
+from needs import open_files
 from signature import drone_key, sign
 from strangers import serve
 from watcher import Watch
@@ -36,13 +36,8 @@ FLOODS = {
 @pytest.fixture
 def enough_descriptors():
     """Raises the limit of this process, which has all clients."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    needed = 3 * MANY + 200
-    if hard != resource.RLIM_INFINITY and hard < needed:
-        pytest.skip(f"needs {needed} descriptors")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, needed), hard))
-    yield
-    resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))
+    with open_files(3 * MANY + 200):
+        yield
 
 
 def flood(stack, queen, data):

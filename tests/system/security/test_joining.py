@@ -16,14 +16,12 @@ import threading
 import pytest
 from certificates import Authority
 from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, free_port
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
 from wrong_clock import wrong_clock
 
 HOUR_S = 3600
 
 JOIN_S = 15  # a node that joins, or renews its certificate, waits this long for the queens
-
-needs_hosts = pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
 
 
 @pytest.fixture

@@ -11,12 +11,10 @@ import subprocess
 import pytest
 from certificates import SLOW_KEY, Authority, make_costly, make_long
 from cluster import BUILD, PATIENCE_S, ROOT, SLOWNESS, TOKEN, await_, call, hive
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
 from wrong_clock import wrong_clock
 
 HOUR_S = 3600
-
-needs_hosts = pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
 
 
 def client(cluster, authority):

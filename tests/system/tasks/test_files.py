@@ -64,7 +64,7 @@ def test_mistakes_are_named(cluster, tmp_path):
     assert b"relative paths" in verb(cluster, "run", "--file=task").stderr
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_another_user_owns_them_and_reaches_them_by_their_full_path(cluster):
     """Python opens its script that way."""
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:

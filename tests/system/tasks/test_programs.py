@@ -6,7 +6,6 @@ import http.server
 import json
 import os
 import pwd
-import resource
 import select
 import signal
 import socket
@@ -15,6 +14,7 @@ import threading
 
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, call, hive
+from needs import open_files
 from programs import await_program, instances_of, run, run_to_end, start_drone, start_with_drone, verb
 from virtual_clock import VirtualClock
 
@@ -414,12 +414,7 @@ def test_a_port_is_free_for_udp_too(cluster):
     """A tenth of the ports is taken, so 100 without a look at UDP would all be free in one of 30,000 runs."""
     with open("/proc/sys/net/ipv4/ip_local_port_range", encoding="ascii") as file:
         first, last = map(int, file.read().split())
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if hard < (last - first) // 10 + 1000:
-        pytest.skip("needs more descriptors")
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    with contextlib.ExitStack() as stack:
-        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, (soft, hard))
+    with open_files((last - first) // 10 + 1000), contextlib.ExitStack() as stack:
         taken = set()
         for port in range(first | 1, last, 10):  # the kernel prefers odd ones
             with contextlib.suppress(OSError):

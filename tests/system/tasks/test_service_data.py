@@ -1,7 +1,6 @@
 """Services with --data: their directories last, tie them to a drone, and go only on request."""
 
 import json
-import os
 import pathlib
 import subprocess
 import tempfile
@@ -103,7 +102,7 @@ def test_the_program_of_a_killed_drone_does_not_outlive_its_cluster_for_ever(sta
     await_(lambda: not alive(state.home), "it has ended")
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.needs("root")
 def test_another_user_reaches_its_data_and_nothing_else_of_the_drone(start_cluster):
     cluster = start_cluster(queens=1)
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:

@@ -11,10 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from certificates import Authority
 from cluster import PATIENCE_S, ROOT, Cluster, await_, call, free_port, hive
-from hosts import Network, missing_for_hosts
+from hosts import Network, needs_hosts
 from programs import start_drone
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("redis-server"), reason="needs redis-server")]
+pytestmark = pytest.mark.slow
 
 
 def visit(address):
@@ -139,7 +139,7 @@ def hosts():
         yield network.hosts
 
 
-@pytest.mark.skipif(bool(missing_for_hosts()), reason=f"needs {missing_for_hosts()}")
+@needs_hosts
 def test_on_three_hosts_with_tls(hosts, start_cluster, tmp_path):
     authority = Authority(tmp_path)
     tls = authority.options(hosts=[host.ip for host in hosts])

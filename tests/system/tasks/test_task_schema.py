@@ -4,10 +4,8 @@ import json
 import os
 import re
 
-import pytest
+import jsonschema
 from cluster import ROOT
-
-jsonschema = pytest.importorskip("jsonschema", reason="needs python3-jsonschema")
 
 with open(os.path.join(ROOT, "share", "task.schema.json"), encoding="utf-8") as file:
     SCHEMA = json.load(file)
