@@ -145,8 +145,8 @@ static void explain_queen(const struct model *model, const struct summary *summa
         format_append(text, bytes, "%s%s", text[0] ? " " : "", reason);
     else if (!text[0] && !health->ready && !is_electing(health))
         format_append(text, bytes, "not ready");
-    else if (!text[0] && !model_system(model)->is_native && summary->leader && node != summary->leader &&
-             summary_is_elsewhere(model, summary->leader, node))
+    else if (!text[0] && !hive_system_has(model_system(model), SYSTEM_EVENTS) && summary->leader &&
+             node != summary->leader && summary_is_elsewhere(model, summary->leader, node))
         format_append(text, bytes, "does not follow %s", summary->leader->name);
     if (is_of_another_cluster(summary, health))
         format_append(text, bytes, "%sbelongs to another cluster than %s", text[0] ? "; " : "",

@@ -88,7 +88,7 @@ void model_take_system(struct model *model, const struct hive_system *sys)
 
 bool model_is_known(const struct model *model, uint64_t figure)
 {
-    return figure > 0 || model_system(model)->is_native;
+    return figure > 0 || hive_system_has(model_system(model), SYSTEM_ALL_INDEXES);
 }
 
 /* ---- nodes ---- */
@@ -436,8 +436,8 @@ static bool normalize_address(struct model *model, struct node *node, const stru
 static void check(struct model *model, const struct node *node)
 {
     size_t known = model->checks.finding_count;
-    model->checks.lacks_hashes = !model_system(model)->is_native;
-    bool is_guessed = model->checks.is_guessed = model_system(model)->is_relayed;
+    model->checks.lacks_hashes = !hive_system_has(model_system(model), SYSTEM_LOG_HASHES);
+    bool is_guessed = model->checks.is_guessed = !hive_system_has(model_system(model), SYSTEM_EXACT_ROLES);
     checks_take(&model->checks, model->unix_ms, node->name, &node->health);
     for (size_t i = known; i < model->checks.finding_count; i++)
         events_add(&model->events, model->unix_ms, is_guessed ? EVENT_WARNING : EVENT_BAD, EVENT_OTHER, NULL,
@@ -572,7 +572,7 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
     enum hive_role role_before = node->role;
     take_clock(model, node, health, round_trip_us);
     model_report_transitions(model, node, health);
-    if (!model_system(model)->is_native)
+    if (!hive_system_has(model_system(model), SYSTEM_EVENTS))
         model_observe(model, node, health);
     report_lost_drones(model, &node->health, health);
     report_drains(model, &node->health, health);

@@ -77,7 +77,7 @@ bool summary_is_elsewhere(const struct model *model, const struct node *leader, 
     int64_t led_ms = model_age_ms(model, leader, led_since_ms(&leader->health));
     bool has_other = (health->leader[0] && strcmp(health->leader, leader->address) != 0) ||
                      health->raft_state == HIVE_RAFT_CANDIDATE;
-    if (!model_system(model)->is_native && !leader->health.transition_count) {
+    if (!hive_system_has(model_system(model), SYSTEM_EVENTS) && !leader->health.transition_count) {
         led_ms = model->now_ms - leader->elected_ms;
         has_other |= !health->ready;
     }
@@ -137,8 +137,8 @@ static bool is_led_elsewhere(const struct model *model, const struct summary *su
                              const struct node *node)
 {
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
-    return !model_system(model)->is_native && !node->has_health && !node->is_supervised && peer &&
-           strcmp(peer->state, "replicate") == 0;
+    return !hive_system_has(model_system(model), SYSTEM_EVENTS) && !node->has_health &&
+           !node->is_supervised && peer && strcmp(peer->state, "replicate") == 0;
 }
 
 /* The queens were added before. */

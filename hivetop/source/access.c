@@ -12,11 +12,7 @@
 const char *access_variable(const char *name)
 {
     for (size_t i = 0; hive_systems[i]; i++) {
-        char whole[64];
-        if (!hive_systems[i]->variable_prefix)
-            continue;
-        snprintf(whole, sizeof whole, "%s%s", hive_systems[i]->variable_prefix, name);
-        const char *value = getenv(whole);
+        const char *value = hive_systems[i]->credentials ? hive_systems[i]->credentials(name) : NULL;
         if (value && value[0])
             return value;
     }

@@ -25,7 +25,7 @@ struct access {
     char *user, *password;
 };
 
-/* The variable with this name after the system's prefix, such as "ENDPOINTS"; NULL if unset or empty. */
+/* The setting of a system's own client, such as "ENDPOINTS"; NULL if unset or empty. */
 const char *access_variable(const char *name);
 
 /* Fills a zeroed `access`, whose `is_foreign` may be set, for these addresses or URLs. May ask for the

@@ -68,7 +68,8 @@ static void take_failure(struct poller *poller, struct node *node, int error_num
     const struct hive_system *sys = poller->model->sys;
     char text[sizeof node->failure];
     /* That is all that such a server does if the client lacks TLS, or a certificate. */
-    if (error_number == -ECONNRESET && !node->has_health && !node->is_supervised && (!sys || sys->health)) {
+    if (error_number == -ECONNRESET && !node->has_health && !node->is_supervised &&
+        (!sys || sys->credentials)) {
         snprintf(text, sizeof text, "%.80s; %s", failure,
                  access->uses_tls ? "check --cert and --key" : "if it requires TLS, add --cacert");
         failure = text;
@@ -175,13 +176,13 @@ static void poll_node(struct poller *poller, struct node *node, size_t place, in
 
 static void send_poll(struct poll *poll, struct node *node);
 
-/* The next system that can be recognized by its answers, or NULL. */
-static const struct hive_system *system_after(const struct hive_system *tried)
+/* The next system that the cluster may run, given the user's credentials; or NULL. `tried` may be NULL. */
+static const struct hive_system *system_after(const struct source *source, const struct hive_system *tried)
 {
     const struct hive_system *const *sys = hive_systems;
-    while (*sys++ != tried)
+    while (tried && *sys++ != tried)
         continue;
-    while (*sys && !(*sys)->health)
+    while (*sys && (!(*sys)->recognize || (source->access.is_foreign && !(*sys)->credentials)))
         sys++;
     return *sys;
 }
@@ -198,18 +199,19 @@ static bool is_health(const struct hive_http_response *response, struct hive_err
 /* The first valid answer decides the system of the cluster. False: this is none. */
 static bool recognize(struct poll *poll, struct node *node, const struct hive_http_response *response)
 {
-    struct hive_error error;
+    struct hive_error error = {0};
     int code = response->status ? -EPROTO : response->error_number;
-    if (is_health(response, &error)) {
+    if (poll->sys->recognize(response)) {
         model_take_system(poll->poller->model, poll->sys);
         return true;
     }
-    if (!poll->error_number || code == -EPERM || poll->poller->session.access.uses_tls) {
+    if (!poll->error_number || poll->poller->session.access.uses_tls) {
         poll->error_number = code;
+        is_health(response, &error);
         explain(response, &error, poll->failure, sizeof poll->failure);
     }
     bool is_listening = code == -EPROTO || code == -EIO || code == -ECONNRESET;
-    poll->sys = is_listening ? system_after(poll->sys) : NULL;
+    poll->sys = is_listening ? system_after(poll->poller->source, poll->sys) : NULL;
     if (poll->sys)
         send_poll(poll, node);
     else
@@ -241,7 +243,8 @@ static void take_named_answer(struct poller *poller, struct node *node, struct h
 
 static bool wants_signature(const struct poller *poller, const struct node *node)
 {
-    return poller->source->token[0] && node->role == HIVE_ROLE_QUEEN && !model_system(poller->model)->health;
+    return poller->source->token[0] && node->role == HIVE_ROLE_QUEEN &&
+           hive_system_has(model_system(poller->model), SYSTEM_TOKEN);
 }
 
 /* Nothing is signed for an address until it is known to be Hive's. */
@@ -340,7 +343,7 @@ static void poll_node(struct poller *poller, struct node *node, size_t place, in
     poll->timeout_ms = poller_timeout_ms(node, poller->interval_ms);
     poll->started_ms = now_ms;
     poll->error_number = 0;
-    poll->sys = model_system(poller->model);
+    poll->sys = poller->model->sys ? poller->model->sys : system_after(poller->source, NULL);
     memcpy(poll->address, node->address, sizeof poll->address);
     send_poll(poll, node);
 }
@@ -414,7 +417,7 @@ static void begin_round(struct poller *poller, int64_t now_ms)
 static void fetch_events(struct poller *poller, int64_t now_ms)
 {
     const struct model *model = poller->model;
-    for (size_t i = 0; model_system(model)->is_native && i < model->queen_count; i++) {
+    for (size_t i = 0; hive_system_has(model_system(model), SYSTEM_EVENTS) && i < model->queen_count; i++) {
         struct node *node = model->nodes[i];
         if (node->is_polled || node->is_due || node->events_round == poller->rounds || !has_events(node))
             continue;
@@ -447,8 +450,9 @@ void poller_turn(struct poller *poller, int64_t now_ms)
 
 void poller_recognize(struct source *source, struct model *model, int64_t most_ms)
 {
-    if (!model->sys && source->access.is_foreign)
-        model_take_system(model, system_after(hive_systems[0]));
+    const struct hive_system *first = system_after(source, NULL);
+    if (!model->sys && !system_after(source, first))
+        model_take_system(model, first);
     if (model->sys || !most_ms)
         return;
     struct model scratch = {0};

@@ -33,7 +33,7 @@ static void take_logs(struct source *source, const struct hive_cluster_file *clu
     for (size_t i = 0; i < cluster_file->node_count; i++) {
         memcpy(source->logs[i].node, cluster_file->nodes[i].name, sizeof source->logs[i].node);
         source->logs[i].path = hive_strdup(cluster_file->nodes[i].log_path);
-        if (hive_system_of(cluster_file)->is_relayed)
+        if (hive_system_has(hive_system_of(cluster_file), SYSTEM_MESSAGE_LOG))
             source->logs[i].network_path =
                 hive_format("%s/logs/%s.messages", cluster_file->directory, cluster_file->nodes[i].name);
     }
@@ -224,7 +224,7 @@ int source_open(struct source *source, const struct hive_strings *connect, const
                                 : open_hive(source, connect, cluster, model, error);
     if (!connect->count && result == -ENOENT && !cluster && access_variable("ENDPOINTS"))
         result = read_endpoints(access, options, error);
-    else if (!connect->count && !result && model_system(model)->health)
+    else if (!connect->count && !result && model_system(model)->credentials)
         result = access_read(access, options, connect, error);
     for (size_t i = 0; !result && access->is_foreign && i < access->given.named_count; i++)
         model_add(model, HIVE_ROLE_QUEEN, access->given.named[i]);

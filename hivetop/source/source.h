@@ -47,7 +47,7 @@ size_t source_clusters(char (*names)[HIVE_NAME_BYTES], size_t capacity);
 /* The log file of the node, or NULL. */
 const char *source_log_path(const struct source *source, const char *node);
 
-/* The file with the messages that it has sent, if its system `is_relayed`; or NULL. */
+/* The file with the messages that it has sent, if its system has SYSTEM_MESSAGE_LOG; or NULL. */
 const char *source_network_path(const struct source *source, const char *node);
 
 /* Why actions on nodes are not possible from here, or NULL. */

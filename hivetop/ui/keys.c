@@ -460,21 +460,21 @@ static unsigned repaint(struct ui *ui, const struct model *model, int argument)
 }
 
 /* The section, whether the key changes the cluster, and whether it works on every screen. */
-#define MOVE       KEYS_MOVE, false, false
-#define MOVE_ALL   KEYS_MOVE, false, true
-#define LOOK       KEYS_LOOK, false, false
-#define LOOK_ALL   KEYS_LOOK, false, true
-#define TIME       KEYS_TIME, false, false
-#define TIME_ALL   KEYS_TIME, false, true
-#define CHANGE     KEYS_CHANGE, true, false
-#define CHANGE_ALL KEYS_CHANGE, true, true
-#define PROGRAM    KEYS_PROGRAM, false, true
-#define TEXTS      KEYS_MESSAGES, false, false, NULL, 0
-#define TASKS      KEYS_TASKS, false, false, NULL, 0
-#define IN_TASKS   KEYS_TASKS, false, false
-#define STORE      KEYS_STORE, false, false, NULL, 0
-#define WRITE      KEYS_STORE, true, false
-#define STEER      KEYS_TASKS, true, false
+#define MOVE       .group = KEYS_MOVE, false, false
+#define MOVE_ALL   .group = KEYS_MOVE, false, true
+#define LOOK       .group = KEYS_LOOK, false, false
+#define LOOK_ALL   .group = KEYS_LOOK, false, true
+#define TIME       .group = KEYS_TIME, false, false
+#define TIME_ALL   .group = KEYS_TIME, false, true
+#define CHANGE     .group = KEYS_CHANGE, true, false
+#define CHANGE_ALL .group = KEYS_CHANGE, true, true
+#define PROGRAM    .group = KEYS_PROGRAM, false, true
+#define TEXTS      .group = KEYS_MESSAGES, false, false, NULL, 0
+#define TASKS      .group = KEYS_TASKS, false, false, NULL, 0
+#define IN_TASKS   .group = KEYS_TASKS, false, false
+#define STORE      .group = KEYS_STORE, false, false, NULL, 0
+#define WRITE      .group = KEYS_STORE, true, false
+#define STEER      .group = KEYS_TASKS, true, false
 
 #define SCREEN(name) open_screen, UI_SCREEN_##name
 
@@ -482,7 +482,8 @@ static unsigned repaint(struct ui *ui, const struct model *model, int argument)
 
 /* clang-format off */
 const struct key keys_table[] = {
-    {{'S'},         "S",     "Submit",    "type and submit a text task", CHANGE_ALL, open_input, UI_TASK},
+    {{'S'},         "S",     "Submit",    "type and submit a text task", CHANGE_ALL, open_input, UI_TASK,
+                             .needs = SYSTEM_TASKS},
     {{'P'},         "P",     "Pause",     "pause the node (SIGSTOP), or resume it", CHANGE, ask_pause, 0},
     {{'R'},         "R",     "Restart",   "restart the node with its data", CHANGE, ask, ACTION_RESTART},
     {{'K'},         "K",     "Kill",      "kill the node, as in a crash (SIGKILL)", CHANGE, ask, ACTION_KILL},
@@ -490,23 +491,30 @@ const struct key keys_table[] = {
     {{F(9)},        "F9",    "Signal",    "choose a signal for the node", CHANGE, open_menu, MENU_SIGNALS},
     {{'X'},         "X",     "Cut",       "cut the link between two marked nodes, or heal", CHANGE, ask_link, 0},
     {{'|'},         "|",     "Partition", "separate the marked nodes from all others", CHANGE, ask_partition, 0},
-    {{'L'},         "L",     "Lead",      "make the selected node the leader", CHANGE, ask, ACTION_TRANSFER},
-    {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, ask_drain, 0},
-    {{'A'},         "A",     "Add",       "add a node to the cluster", CHANGE, open_menu, MENU_ADD},
-    {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, toggle_slow, 0},
+    {{'L'},         "L",     "Lead",      "make the selected node the leader", CHANGE, ask, ACTION_TRANSFER,
+                             .needs = SYSTEM_MEMBERSHIP},
+    {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, ask_drain, 0,
+                             .needs = SYSTEM_TASKS},
+    {{'A'},         "A",     "Add",       "add a node to the cluster", CHANGE, open_menu, MENU_ADD,
+                             .needs = SYSTEM_MEMBERSHIP},
+    {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, toggle_slow, 0,
+                             .needs = SYSTEM_SLOW_MOTION},
     {{'O'},         "O",     "Load",      "traffic from a client: light, heavy, off", CHANGE, next_load, 0},
 
     {{'p'},         "p",     "Problem",   "select the next node that is not well", LOOK, go_to_problem, 0},
     {{'f', F(4)},   "f F4",  "Filter",    "only nodes that are not well (on/off)", LOOK, filter, 0},
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, toggle_details, 0},
     {{'l'},         "l",     "Messages",  "messages of the nodes, from their logs", LOOK_ALL, SCREEN(MESSAGES)},
-    {{'M'},         "M",     "Network",   "what your replicas send, with the contents", LOOK_ALL, open_network, 0},
-    {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS)},
-    {{'b'},         "b",     "Keys",      "browse the keys and values of the store", LOOK_ALL, store_toggle, 0},
+    {{'M'},         "M",     "Network",   "what your replicas send, with the contents", LOOK_ALL, open_network, 0,
+                             .needs = SYSTEM_MESSAGE_LOG},
+    {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS), .needs = SYSTEM_TASKS},
+    {{'b'},         "b",     "Keys",      "browse the keys and values of the store", LOOK_ALL, store_toggle, 0,
+                             .needs = SYSTEM_KEYS},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
     {{'v'},         "v",     "Votes",     "voters, timers and messages in motion (on/off)", LOOK, toggle_picture,
-                             UI_PICTURE_MESSAGES},
-    {{'r'},         "r",     "Raft log",  "the last entries of all logs (on/off)", LOOK, toggle_picture, UI_PICTURE_LOG},
+                             UI_PICTURE_MESSAGES, .needs = SYSTEM_MOTION},
+    {{'r'},         "r",     "Raft log",  "the last entries of all logs (on/off)", LOOK, toggle_picture, UI_PICTURE_LOG,
+                             .needs = SYSTEM_LOG_VIEW},
     {{'c'},         "c",     "Checks",    "results of the safety checks", LOOK, open_evidence, 0},
     {{'/', F(3)},   "/ F3",  "Find",      "find a node or an event by any text in its row", LOOK, find, 0},
     {{'n'},         "n",     "Next",      "next match", LOOK, find, 1},
@@ -610,29 +618,9 @@ const struct key *keys_find(enum ui_screen screen, int code)
 
 bool keys_is_offered(const struct hive_system *sys, const struct key *key)
 {
-    if (key->act == open_network)
-        return sys && sys->is_relayed;
-    if (!sys || sys->is_native)
-        return true;
-    if (key->group == KEYS_STORE || key->act == store_toggle)
-        return sys->keys != NULL;
-    if (screen_of(key) != UI_SCREEN_MAIN)
-        return screen_of(key) != UI_SCREEN_TASKS;
-    switch (key->codes[0]) {
-    case 'S':
-    case 'D':
-    case 'W':
-    case 't':
-    case 'r':
-        return false;
-    case 'L':
-    case 'A':
-        return sys->change != NULL;
-    case 'v':
-        return sys->has_motion;
-    default:
-        return true;
-    }
+    static const unsigned group_needs[KEYS_GROUPS] = {
+        [KEYS_TASKS] = SYSTEM_TASKS, [KEYS_STORE] = SYSTEM_KEYS};
+    return hive_system_has(sys ? sys : hive_systems[0], key->needs | group_needs[key->group]);
 }
 
 bool keys_is_valid(const struct ui *ui, const struct key *key)
@@ -740,7 +728,7 @@ static int add_group(const struct ui *ui, struct help_line *lines, enum key_grou
 
 static int add_legend(const struct ui *ui, struct help_line *lines)
 {
-    size_t left_out = ui->sys && !ui->sys->is_native ? LEGEND_DRONE_LINES : 0;
+    size_t left_out = ui->sys && !hive_system_has(ui->sys, SYSTEM_TASKS) ? LEGEND_DRONE_LINES : 0;
     int count = 0;
     lines[count++] = (struct help_line){.text = "Signs", .is_heading = true};
     for (size_t i = 0; i < sizeof legend / sizeof *legend - left_out; i++)

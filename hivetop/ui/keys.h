@@ -39,6 +39,8 @@ struct key {
     /* NULL: handled by its screen. */
     unsigned (*act)(struct ui *ui, const struct model *model, int argument);
     int argument;
+    /* The features of the system, beside those that its screen needs. */
+    unsigned needs;
 };
 
 /* Ends with a zeroed entry. */

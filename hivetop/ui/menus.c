@@ -123,7 +123,7 @@ size_t menu_lines(const struct ui *ui, const struct model *model, struct menu_li
     case MENU_SIGNALS:
         return fixed_lines(signals, sizeof signals / sizeof *signals, lines);
     case MENU_ADD:
-        if (!model_system(model)->is_native) {
+        if (!hive_system_has(model_system(model), SYSTEM_TASKS)) {
             lines[0] = additions[1];
             snprintf(lines[0].text, sizeof lines[0].text, "a %s", model_system(model)->member);
             return 1;

@@ -96,7 +96,8 @@ int raft_log_turn(struct raft_log *log, const struct ui *ui)
 {
     int64_t now_ms = log->model->now_ms;
     bool is_motion = ui->picture == UI_PICTURE_MESSAGES;
-    if (!ui->picture || model_system(log->model)->health || (is_motion && ui->shown_ms))
+    unsigned needs = is_motion ? SYSTEM_MOTION : SYSTEM_LOG_VIEW;
+    if (!ui->picture || !hive_system_has(model_system(log->model), needs) || (is_motion && ui->shown_ms))
         return -1;
     if (is_motion && now_ms >= log->drawn_ms + MOTION_FRAME_MS) {
         log->drawn_ms = now_ms;

@@ -331,7 +331,8 @@ static bool is_needed(const struct tasks *tasks, const struct ui *ui)
 int tasks_turn(struct tasks *tasks, const struct ui *ui)
 {
     int64_t now_ms = tasks->model->now_ms;
-    tasks->is_wanted = is_needed(tasks, ui) && tasks->client && model_system(tasks->model)->is_native;
+    tasks->is_wanted =
+        is_needed(tasks, ui) && tasks->client && hive_system_has(model_system(tasks->model), SYSTEM_TASKS);
     tasks->pause_ms = tasks->is_tail && ui->interval_ms < TAIL_PAUSE_MS ? TAIL_PAUSE_MS : ui->interval_ms;
     if (!tasks->is_wanted)
         return -1;

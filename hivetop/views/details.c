@@ -63,12 +63,14 @@ static void draw_process(struct page *page, const struct view *view, const struc
     const struct hive_health *health = &node->health;
     format_age(health->uptime_ms, up);
     const struct hive_system *sys = model_system(view->model);
-    if (!sys->is_native && node->process.pid > 0)
+    /* Traces of the simulator have no processes. */
+    bool reports_process = health->pid > 0 && (health->version[0] || health->uptime_ms);
+    if (!reports_process && node->process.pid > 0)
         draw_field(page, "process", STYLE_NORMAL, "%ld", (long)node->process.pid);
-    if (sys->health && health->version[0])
+    if (!reports_process && health->version[0])
         draw_field(page, "version", STYLE_NORMAL, "%s %s", sys->title, health->version);
-    if (sys->is_native && health->pid > 0) /* traces of the simulator have no processes */
-        draw_field(page, "process", STYLE_NORMAL, "%" PRId64 ", hive %s, up for %s%s", health->pid,
+    if (reports_process)
+        draw_field(page, "process", STYLE_NORMAL, "%" PRId64 ", %s %s, up for %s%s", health->pid, sys->name,
                    health->version[0] ? health->version : "?", up,
                    health->can_fault ? ", links can be cut" : "");
     if (health->id[0])
@@ -294,7 +296,8 @@ static void draw_node(struct page *page, const struct view *view, const struct n
     if (node->role == HIVE_ROLE_DRONE) {
         draw_drone(page, view, node);
     } else if (node->has_health) {
-        (model_system(view->model)->is_native ? draw_consensus : draw_reported)(page, view, node);
+        (hive_system_has(model_system(view->model), SYSTEM_ALL_INDEXES) ? draw_consensus
+                                                                        : draw_reported)(page, view, node);
         draw_faults(page, view, &node->health);
         draw_usage(page, node);
         draw_peers(page, view, node);

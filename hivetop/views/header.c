@@ -91,7 +91,7 @@ static void write_time(const struct view *view, struct part *part)
 static void write_tasks(const struct view *view, struct part *part)
 {
     const struct summary *summary = &view->summary;
-    if (!summary->leader || !model_system(view->model)->is_native)
+    if (!summary->leader || !hive_system_has(model_system(view->model), SYSTEM_TASKS))
         return;
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long running = tasks->running, waiting = tasks->pending + tasks->assigned;
@@ -108,9 +108,8 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
     struct part parts[PARTS] = {{.rank = 3, .style = STYLE_TITLE}, {.rank = 0, .style = STYLE_TITLE},
                                 {.rank = 0, .style = STYLE_TITLE}, {.rank = 2, .style = STYLE_TITLE},
                                 {.rank = 4, .style = STYLE_TITLE}, {.rank = 1, .style = STYLE_TITLE}};
-    const char *name = view->model->cluster[0] ? view->model->cluster
-                       : sys->is_native        ? "hivetop"
-                                               : sys->title;
+    const char *unnamed = sys->program == SYSTEM_PROGRAM_BUNDLED ? "hivetop" : sys->title;
+    const char *name = view->model->cluster[0] ? view->model->cluster : unnamed;
     WRITE(parts[0], " %s", name);
     if (view->model->slow) { /* it explains why everything takes long, so it stays on narrow screens */
         WRITE(parts[0], " %.12s SLOW x%d", name, view->model->slow);

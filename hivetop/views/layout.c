@@ -229,14 +229,14 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
         .queens = (int)model->queen_count,
         .drones = (int)(model->node_count - model->queen_count),
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
-        .lacks_drones = !ui->sys->is_native,
+        .lacks_drones = !hive_system_has(ui->sys, SYSTEM_TASKS),
         .has_load = model->load.rate > 0,
         .has_footer = !ui->is_print_out,
         .has_details = ui_shows_details(ui) && !ui->is_print_out,
         .has_all_events = ui->has_all_events,
         .has_messages = ui->tail && ui->tail->is_wanted && ui->tail->file_count > 0,
-        .has_tasks =
-            ui->sys->is_native && ui->newest && ui->newest->is_shown && !ui->is_print_out && !ui->replay[0],
+        .has_tasks = hive_system_has(ui->sys, SYSTEM_TASKS) && ui->newest && ui->newest->is_shown &&
+                     !ui->is_print_out && !ui->replay[0],
     };
     panels_make(columns, rows, &content, panels);
     ui->help_rows = larger(rows - 3, 1);

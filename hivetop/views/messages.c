@@ -135,7 +135,8 @@ static void draw_nothing(const struct view *view, const struct messages *message
             "There are no messages here. They are read from the log files of the launcher: run hivetop on "
             "its machine, without --connect and HIVE_CONNECT. Nodes started without a launcher write to "
             "standard error; if they are services, 'journalctl -u %s' shows that.",
-            model_system(view->model)->is_native ? "hive-queen" : model_system(view->model)->name);
+            model_system(view->model)->unit ? model_system(view->model)->unit
+                                            : model_system(view->model)->name);
     else if (messages->list.unfiltered > 0)
         snprintf(text, sizeof text, "searching ...");
     else if (messages->list.all_count > 0 && messages->filter.problem)

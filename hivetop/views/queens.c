@@ -84,7 +84,8 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
-    if (model_system(view->model)->health) { /* no time of syncs, and only the leader has a last index */
+    if (hive_system_has(model_system(view->model),
+                        SYSTEM_QUOTA)) { /* the size matters more than the last index */
         own[SYNC].min = own[SYNC].max = 0;
         own[LAST].rank = own[DATA].rank;
         own[APPLIED].rank = own[DATA].rank = columns[LAST].rank;

@@ -50,7 +50,9 @@ static bool is_known(const struct view *view)
 /* 0: messages are not shown. */
 static int64_t travel_time_ms(const struct model *model)
 {
-    return model_system(model)->is_relayed ? RELAYED_TRAVEL_MS : HIVE_SLOW_MESSAGE_MS * (int64_t)model->slow;
+    return hive_system_has(model_system(model), SYSTEM_SLOW_MOTION)
+               ? HIVE_SLOW_MESSAGE_MS * (int64_t)model->slow
+               : RELAYED_TRAVEL_MS;
 }
 
 static void draw_box(const struct view *view, const struct place_in_ring *place, struct cells *cells)
@@ -70,7 +72,7 @@ static void draw_box(const struct view *view, const struct place_in_ring *place,
     cells_put(cells, column, row, BOX_COLUMNS, role.style, text);
     if (!queen || node->condition != CONDITION_UP || !is_known(view))
         return;
-    if (model_system(view->model)->is_relayed) { /* its timer is unknown */
+    if (!hive_system_has(model_system(view->model), SYSTEM_SLOW_MOTION)) { /* its timer is unknown */
         snprintf(text, sizeof text, "t%llu", (unsigned long long)node->health.term);
         cells_put(cells, column, row + 1, BOX_COLUMNS, STYLE_DIM, node->health.term ? text : "");
         return;

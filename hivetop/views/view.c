@@ -108,7 +108,7 @@ void view_fill_round_trip(const struct view *view, const struct node *node, int 
 {
     (void)width;
     char text[FORMAT_BYTES] = "-";
-    bool is_measured = node->usual_trip_us || !model_system(view->model)->is_relayed;
+    bool is_measured = node->usual_trip_us || hive_system_has(model_system(view->model), SYSTEM_EXACT_ROLES);
     if (node->condition == CONDITION_UP && node->failures == 0 && is_measured)
         format_round_trip(node->usual_trip_us, text);
     snprintf(field->text, sizeof field->text, "%s", text);

@@ -123,7 +123,7 @@ static int start_temporary(struct chaos *chaos, const struct hive_system *sys, s
 /* Replicas promise less than these clients rely on: they may lose their state, and apply a write twice. */
 static int check_system(const struct hive_system *sys, struct hive_error *error)
 {
-    return sys->is_relayed
+    return !hive_system_has(sys, SYSTEM_DURABILITY)
                ? hive_error_set(error, -EINVAL, "to test %s with random faults, use 'launcher check PROGRAM'",
                                 sys->title)
                : 0;
@@ -294,7 +294,7 @@ static int run(struct chaos *chaos)
                                   .seed = chaos->schedule.settings.seed,
                                   .plan = &chaos->schedule.plan,
                                   .names = chaos->schedule.names,
-                                  .is_foreign = !chaos->sys->is_native,
+                                  .is_foreign = !hive_system_has(chaos->sys, SYSTEM_TASKS),
                                   .down = chaos->schedule.settings.down};
     struct hive_buffer trouble = {0};
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};

@@ -50,7 +50,7 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
     if (!cluster_file->can_fault)
         kinds &= ~LINK_KINDS;
     const struct hive_system *sys = hive_system_of(cluster_file);
-    if (!sys->is_native && !sys->change && !choice->kinds.count)
+    if (!hive_system_has(sys, SYSTEM_MEMBERSHIP) && !choice->kinds.count)
         kinds &= ~(1U << CHAOS_WIPE | 1U << CHAOS_TRANSFER);
     size_t up = settings->queens - (size_t)__builtin_popcountll(settings->down);
     if (chaos_plan_spare(settings) <= settings->queens - up)

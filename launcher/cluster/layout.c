@@ -253,7 +253,7 @@ static int check(const struct hive_cluster_file *cluster_file, struct ports *por
              drone_port = first_port_of(cluster_file, HIVE_ROLE_DRONE);
     size_t queens = layout_count(cluster_file, HIVE_ROLE_QUEEN),
            drones = layout_count(cluster_file, HIVE_ROLE_DRONE);
-    if (!hive_system_of(cluster_file)->is_native &&
+    if (!hive_system_has(hive_system_of(cluster_file), SYSTEM_TASKS) &&
         ((options->queens >= 0 && (size_t)options->queens != queens) ||
          (options->queen_port && options->queen_port != queen_port)))
         return hive_error_set(error, -EINVAL,
@@ -310,9 +310,10 @@ static int set_programs(struct hive_cluster_file *cluster_file, const struct hiv
         snprintf(name, sizeof name, "%.*s", (int)(equals - text), text);
         struct hive_cluster_file_node *node = hive_cluster_file_node(cluster_file, name);
         if (!node)
-            return hive_error_set(
-                error, -EINVAL, "--bin %s: there is no node '%s'; the names are %c1%s and so on", text, name,
-                hive_system_of(cluster_file)->letter, hive_system_of(cluster_file)->is_native ? ", d1" : "");
+            return hive_error_set(error, -EINVAL,
+                                  "--bin %s: there is no node '%s'; the names are %c1%s and so on", text,
+                                  name, hive_system_of(cluster_file)->letter,
+                                  hive_system_has(hive_system_of(cluster_file), SYSTEM_TASKS) ? ", d1" : "");
         int result = spawn_check(equals + 1, "--bin", error);
         if (result)
             return result;

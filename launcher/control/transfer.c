@@ -23,8 +23,8 @@ static void take_outcome(void *context, enum hive_exit status, const char *text)
         hive_error_set(outcome->error, -EIO, "the leader has not confirmed the transfer: %s", text);
 }
 
-static enum hive_exit transfer_native(const char *cluster, const char *address, int64_t timeout_ms,
-                                      struct hive_error *error)
+static enum hive_exit transfer_by_route(const char *cluster, const char *address, int64_t timeout_ms,
+                                        struct hive_error *error)
 {
     struct hive_target target;
     struct hive_answer answer;
@@ -44,12 +44,12 @@ enum hive_exit transfer_leadership(const struct hive_cluster_file *cluster_file,
                                    struct hive_error *error)
 {
     const struct hive_system *sys = hive_system_of(cluster_file);
-    if (sys->is_native)
-        return transfer_native(cluster_file->name, node->address, timeout_ms, error);
-    if (!sys->change) {
+    if (!hive_system_has(sys, SYSTEM_MEMBERSHIP)) {
         hive_error_set(error, -ENOTSUP, "this does not work with %s: it has no request for that", sys->title);
         return HIVE_EXIT_CONFLICT;
     }
+    if (!sys->change)
+        return transfer_by_route(cluster_file->name, node->address, timeout_ms, error);
     struct outcome outcome = {.error = error};
     struct hive_session session = {.client = hive_http_client_create()};
     struct hive_change change = {

@@ -113,8 +113,7 @@ static bool check_quorum(struct operation *operation, const char *name)
             name, quorum.live_voters - quorum.is_live, quorum.voters - is_removal,
             is_removal ? "change its members" : "let it rejoin",
             quorum.live_voters < quorum.voters ? "start or reconnect the others"
-            : operation->nodes->sys->is_native ? "use 'launcher add queen'"
-                                               : "add another one");
+                                               : "use 'launcher add queen'");
     return false;
 }
 
@@ -250,10 +249,11 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     } else if (!is_late) {
         retry_removal(operation, now_ms);
     } else if (is_forced) {
-        operation->note = !operation->nodes->sys->is_native
-                              ? "the cluster has not confirmed it, so it may still count as a member"
-                              : "the cluster has not confirmed it: 'hive members' shows whether this queen "
-                                "is still a member";
+        const struct hive_system *sys = operation->nodes->sys;
+        snprintf(operation->note_text, sizeof operation->note_text,
+                 "the cluster has not confirmed it: '%s' shows whether it is still a member",
+                 sys->members_command);
+        operation->note = operation->note_text;
         end_process(operation, i);
     } else {
         answer_problem(operation, 503, "no-leader",

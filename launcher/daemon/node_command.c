@@ -1,4 +1,4 @@
-/* Nodes read their secrets from files, because every user of the machine can see command lines. */
+/* Collects what the node's system needs for its command line. */
 #include "daemon/node_command.h"
 
 #include <stdlib.h>
@@ -12,43 +12,10 @@
 /* The default timeouts are long enough for up to twice as many queens on one machine. */
 #define TIMERS_QUEENS 8
 
-/* Adds the addresses of all queens except number `except` (SIZE_MAX: none). Running queens come first,
- * because a node tries one after the other. Returns how many there are. */
-static size_t add_queens(struct words *command, const char *name,
-                         const struct hive_cluster_file *cluster_file, size_t except)
-{
-    size_t count = 0;
-    for (int is_down = 0; is_down <= 1; is_down++) {
-        for (size_t i = 0; i < cluster_file->node_count; i++) {
-            const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
-            bool is_there = node->state == HIVE_NODE_RUNNING || node->state == HIVE_NODE_STARTING;
-            if (node->role != HIVE_ROLE_QUEEN || i == except || is_there == is_down)
-                continue;
-            if (count++ == 0)
-                words_copy(command, name);
-            words_copy(command, node->address);
-        }
-    }
-    return count;
-}
-
 static void add_texts(struct words *command, const struct hive_strings *texts)
 {
     for (size_t i = 0; i < texts->count; i++)
         words_copy(command, texts->items[i]);
-}
-
-static void add_timers(struct words *command, const struct node_command_options *options)
-{
-    if (options->election_timeout.max_ms > 0) {
-        words_copy(command, "--election-timeout");
-        words_add(command, hive_format("%lld-%lldms", (long long)options->election_timeout.min_ms,
-                                       (long long)options->election_timeout.max_ms));
-    }
-    if (options->heartbeat_ms > 0) {
-        words_copy(command, "--heartbeat");
-        words_add(command, hive_format("%lldms", (long long)options->heartbeat_ms));
-    }
 }
 
 bool node_command_allow_time(struct node_command_options *options, size_t queens)
@@ -72,65 +39,50 @@ char *node_command_key_path(const struct hive_cluster_file_node *node)
     return hive_format("%s/key", node->data_directory);
 }
 
-char **node_command_make(const struct hive_cluster_file *cluster_file,
-                         const struct hive_cluster_file_node *node,
-                         const struct node_command_options *options)
+static struct hive_launch_files local_files(const struct hive_cluster_file *cluster_file,
+                                            const struct hive_cluster_file_node *node)
 {
-    struct words command = {0};
     bool is_queen = node->role == HIVE_ROLE_QUEEN;
-    const char *program = node->program ? node->program : options->hive;
-    char *data = node->host ? hive_format(REMOTE_DATA, node->name) : hive_strdup(node->data_directory);
-    words_copy(&command, node->host ? REMOTE_HIVE : program);
-    if (is_queen) {
-        words_copy(&command, "--queen");
-        if (options->backup && node == cluster_file->nodes && node->starts == 0)
-            words_copy(&command, "--restore", node->host ? REMOTE_BACKUP : options->backup);
-        else if (!cluster_file->founded ||
-                 add_queens(&command, "--join", cluster_file, (size_t)(node - cluster_file->nodes)) == 0)
-            add_queens(&command, "--queen-list", cluster_file, SIZE_MAX);
-        words_copy(&command, "--data-dir", data);
-        add_timers(&command, options);
-    } else {
-        add_queens(&command, "--queen-host", cluster_file, SIZE_MAX);
-        words_copy(&command, "--name", node->name);
-        if (node_command_is_own(node, options)) {
-            words_copy(&command, "--data-dir", data, "--allow", "exec");
-            words_copy(&command, "--max-grace", "2s"); /* well before NODES_GRACE_MS are over */
-        }
-    }
-    words_copy(&command, "--listen", node->address, "--token-file");
-    words_add(&command, node->host ? hive_format(REMOTE_SECRET, node->name)
-                        : is_queen ? hive_cluster_file_path(cluster_file, "token")
-                                   : node_command_key_path(node));
-    if (node->host && options->is_insecure) {
-        words_copy(&command, "--insecure");
-    } else if (node->host) {
-        words_copy(&command, "--tls-ca", REMOTE_AUTHORITY, "--tls-cert");
-        words_add(&command, hive_format(REMOTE_CERTIFICATE, node->name));
-        words_copy(&command, "--tls-key");
-        words_add(&command, hive_format(REMOTE_KEY, node->name));
-    }
-    if (node_command_is_own(node, options) && !node->host)
-        words_copy(&command, "--log-file", node->log_path);
-    if (options->log_level)
-        words_copy(&command, "--log-level", options->log_level);
-    if (cluster_file->can_fault)
-        words_copy(&command, "--enable-faults");
-    add_texts(&command, is_queen ? &options->queen_arguments : &options->drone_arguments);
-    free(data);
-    return command.items;
+    return (struct hive_launch_files){
+        .data = hive_strdup(node->data_directory),
+        .secret = is_queen ? hive_cluster_file_path(cluster_file, "token") : node_command_key_path(node),
+        .log = hive_strdup(node->log_path),
+    };
 }
 
-char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
-                                 const struct hive_cluster_file_node *node,
-                                 const struct node_command_options *options, const char *admission)
+static struct hive_launch_files remote_files(const struct hive_cluster_file_node *node, bool is_insecure)
+{
+    struct hive_launch_files files = {.data = hive_format(REMOTE_DATA, node->name),
+                                      .secret = hive_format(REMOTE_SECRET, node->name)};
+    if (!is_insecure) {
+        files.authority = hive_strdup(REMOTE_AUTHORITY);
+        files.certificate = hive_format(REMOTE_CERTIFICATE, node->name);
+        files.key = hive_format(REMOTE_KEY, node->name);
+    }
+    return files;
+}
+
+static void finish_files(struct hive_launch_files *files)
+{
+    char *paths[] = {files->data,      files->secret,      files->log, files->backup,
+                     files->authority, files->certificate, files->key};
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        free(paths[i]);
+}
+
+char **node_command_make(const struct hive_cluster_file *cluster_file,
+                         const struct hive_cluster_file_node *node,
+                         const struct node_command_options *options, const char *admission)
 {
     struct words command = {0};
     char *launcher = spawn_path_beside("launcher");
-    const struct hive_launch launch = {
+    const char *program = node->program ? node->program : options->hive;
+    struct hive_launch launch = {
         .cluster = cluster_file,
         .node = node,
-        .program = node->program ? node->program : options->hive,
+        .program = node->host ? REMOTE_HIVE : program,
+        .is_bundled = node_command_is_own(node, options),
+        .files = node->host ? remote_files(node, options->is_insecure) : local_files(cluster_file, node),
         .election_timeout = options->election_timeout,
         .heartbeat_ms = options->heartbeat_ms,
         .log_level = options->log_level,
@@ -139,9 +91,13 @@ char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
         .protocol = options->protocol,
         .origin = options->origin,
     };
+    if (options->backup && node == cluster_file->nodes && node->starts == 0)
+        launch.files.backup = hive_strdup(node->host ? REMOTE_BACKUP : options->backup);
     hive_system_of(cluster_file)->command(&launch, &command);
+    finish_files(&launch.files);
     free(launcher);
-    add_texts(&command, &options->queen_arguments);
+    add_texts(&command,
+              node->role == HIVE_ROLE_QUEEN ? &options->queen_arguments : &options->drone_arguments);
     return command.items;
 }
 

@@ -47,16 +47,10 @@ bool node_command_is_own(const struct hive_cluster_file_node *node,
 char *node_command_key_path(const struct hive_cluster_file_node *node);
 
 /* The node's argv, ending with NULL; release with words_free. On another host, paths are as in
- * remote.h. Once the cluster has formed, queens are started with --join: with an empty disk they must not
- * form a second cluster, and otherwise it has no effect. */
+ * remote.h. See struct hive_launch for `admission`. */
 char **node_command_make(const struct hive_cluster_file *cluster_file,
                          const struct hive_cluster_file_node *node,
-                         const struct node_command_options *options);
-
-/* The same for another system than Hive. See struct hive_launch for `admission`. */
-char **node_command_make_foreign(const struct hive_cluster_file *cluster_file,
-                                 const struct hive_cluster_file_node *node,
-                                 const struct node_command_options *options, const char *admission);
+                         const struct node_command_options *options, const char *admission);
 
 /* `inherited`, in the format of environ, with the variables of the options; release with
  * words_free. Nodes on other hosts inherit nothing from here. `directory` is that of the cluster, for

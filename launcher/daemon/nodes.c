@@ -438,7 +438,7 @@ static int prepare(struct nodes *nodes, size_t i, int *listener, struct hive_err
     if (result || node->host)
         return result;
     if (!nodes->sys->takes_listener ||
-        (nodes->sys->is_native && !node_command_is_own(node, nodes->command))) {
+        (nodes->sys->program == SYSTEM_PROGRAM_BUNDLED && !node_command_is_own(node, nodes->command))) {
         layout_lend(nodes->cluster_file, ports, node, true);
         return 0;
     }
@@ -466,9 +466,7 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
 {
     struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
     struct node *node = nodes->items[i];
-    char **argv = nodes->sys->is_native ? node_command_make(nodes->cluster_file, file_node, nodes->command)
-                                        : node_command_make_foreign(nodes->cluster_file, file_node,
-                                                                    nodes->command, node->joining.admission);
+    char **argv = node_command_make(nodes->cluster_file, file_node, nodes->command, node->joining.admission);
     const char *directory = file_node->host ? NULL : nodes->cluster_file->directory;
     char **environment = node_command_environment(environ, directory, nodes->command);
     struct spawn spawn = {
@@ -515,7 +513,7 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
 /* A relay cannot pass on SIGKILL and SIGSTOP, so it gets other signals. */
 static void send_signal(const struct nodes *nodes, const struct hive_cluster_file_node *node, int number)
 {
-    bool is_relay = node->host || nodes->sys->is_relayed;
+    bool is_relay = node->host || nodes->sys->program == SYSTEM_PROGRAM_WRAPPED;
     bool is_kill = is_relay && number == SIGKILL;
     hive_process_signal(node->process, is_kill ? SIGQUIT : is_relay && number == SIGSTOP ? SIGTSTP : number);
     if (is_kill)

@@ -129,18 +129,13 @@ static bool is_abandoned(const struct operation *operation)
     return operation->phase <= PHASE_QUERYING && sender.pid && !hive_process_is_alive(sender);
 }
 
-/* Why the system cannot do this; or NULL. */
-static const char *find_obstacle(const struct hive_system *sys, const struct control_request *request)
+static unsigned needed_features(const struct control_request *request)
 {
-    if (sys->is_native)
-        return NULL;
     if (request->verb == CONTROL_SLOW)
-        return "its timers cannot be changed while it runs";
+        return SYSTEM_SLOW_MOTION;
     if (request->verb == CONTROL_ADD && request->role == HIVE_ROLE_DRONE)
-        return "it has no drones";
-    if ((request->verb == CONTROL_ADD || request->verb == CONTROL_REMOVE) && !sys->change)
-        return "its members are fixed";
-    return NULL;
+        return SYSTEM_TASKS;
+    return request->verb == CONTROL_ADD || request->verb == CONTROL_REMOVE ? SYSTEM_MEMBERSHIP : 0;
 }
 
 static void advance(struct operation *operation, int64_t now_ms)
@@ -152,7 +147,7 @@ static void advance(struct operation *operation, int64_t now_ms)
     if (operation->phase >= PHASE_WAITING || is_querying || is_early)
         return;
     operation->due_ms = INT64_MAX;
-    const char *obstacle = find_obstacle(nodes->sys, operation->request);
+    const char *obstacle = hive_system_lack(nodes->sys, needed_features(operation->request));
     if (obstacle) {
         answer_problem(operation, 409, "conflict", "this does not work with %s: %s", nodes->sys->title,
                        obstacle);

@@ -106,7 +106,7 @@ static void report_ready(struct startup *startup, int64_t took_ms)
             nodes->items[i]->plan.role == HIVE_ROLE_DRONE && nodes->items[i]->readiness >= READINESS_READY;
     }
     char workers[40] = "";
-    if (nodes->sys->is_native)
+    if (hive_system_has(nodes->sys, SYSTEM_TASKS))
         snprintf(workers, sizeof workers, ", %zu drone%s", drones, drones == 1 ? "" : "s");
     if (!*nodes->leader)
         report_event(nodes->report, REPORT_WAIT, "cluster", "ready in %lld ms: leader unknown",
@@ -135,7 +135,7 @@ int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_erro
             hive_buffer_format(&waiting, "%s%s", waiting.size ? ", " : "",
                                nodes->cluster_file->nodes[i].name);
     bool is_stalled = has_ready_queen(nodes) && stalled_ms(nodes, now_ms) >= SLOW_START_MS;
-    bool needs_leader = !nodes->sys->is_relayed || !has_ready_queen(nodes);
+    bool needs_leader = hive_system_has(nodes->sys, SYSTEM_EXACT_ROLES) || !has_ready_queen(nodes);
     if ((*nodes->leader || !needs_leader) && (!waiting.size || is_stalled)) {
         report_ready(startup, took_ms);
     } else if (took_ms >= SLOW_START_MS && !startup->was_slow) {

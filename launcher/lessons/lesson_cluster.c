@@ -43,7 +43,8 @@ static int load(struct lesson_cluster *cluster, struct hive_error *error)
     int result = hive_cluster_file_load(cluster->name, &cluster->file, error);
     if (!result && !hive_cluster_file_is_running(&cluster->file))
         result = hive_error_set(error, -ENOENT, "cluster %s has ended", cluster->name);
-    if (!result && !hive_system_of(&cluster->file)->is_native)
+    if (!result &&
+        !hive_system_has(hive_system_of(&cluster->file), SYSTEM_EVENTS | SYSTEM_SLOW_MOTION | SYSTEM_TASKS))
         result =
             hive_error_set(error, -ENOTSUP, "lessons need Hive, but cluster %s runs %s: leave out --cluster",
                            cluster->name, hive_system_of(&cluster->file)->title);

@@ -76,7 +76,7 @@ static void allow_time(const struct hive_cluster_file *cluster_file, struct node
                        struct report *report)
 {
     size_t queens = layout_count(cluster_file, HIVE_ROLE_QUEEN);
-    if (hive_system_of(cluster_file)->is_native && node_command_allow_time(command, queens))
+    if (hive_system_of(cluster_file)->has_short_timeouts && node_command_allow_time(command, queens))
         report_event(report, REPORT_PLAIN, "cluster",
                      "%zu queens: election timeout %lld-%lld ms, heartbeat %lld ms", queens,
                      (long long)command->election_timeout.min_ms, (long long)command->election_timeout.max_ms,
@@ -93,7 +93,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
         .sys = start->sys,
         .can_fault = !start->has_no_faults,
         .layout = {.queens = start->queens,
-                   .drones = start->sys->is_native ? start->drones : 0,
+                   .drones = hive_system_has(start->sys, SYSTEM_TASKS) ? start->drones : 0,
                    .queen_port = (uint16_t)start->queen_port,
                    .drone_port = (uint16_t)start->drone_port,
                    .is_private = start->use != NULL,
@@ -214,7 +214,7 @@ int start_cluster(struct start *start, const char *own_name)
     int result = system_options_find_program(start, &program, &error);
     char *hivetop = spawn_path_beside("hivetop");
     node->hive = program;
-    node->is_foreign = start->hive || !start->sys->is_native;
+    node->is_foreign = start->hive || start->sys->program != SYSTEM_PROGRAM_BUNDLED;
     struct host_list hosts = {0};
     if (!result && start->backup)
         result = check_backup(start->backup, &error);

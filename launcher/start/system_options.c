@@ -1,4 +1,4 @@
-/* Each system has an option of its own name, whose value is the program to run. */
+/* A system may have an option of its own name, whose value is the program to run. */
 #include "start/system_options.h"
 
 #include <errno.h>
@@ -12,12 +12,18 @@
 #include "replicas/command.h"
 #include "replicas/protocol.h"
 
-static const char *given_program(const struct start *start, const struct hive_system *sys)
+static const struct hive_option *program_option(const struct hive_system *sys)
 {
     for (const struct hive_option *option = start_options; option->name; option++)
         if (strcmp(option->name, sys->name) == 0)
-            return *(const char *const *)((const char *)start + option->offset);
+            return option;
     return NULL;
+}
+
+static const char *given_program(const struct start *start, const struct hive_system *sys)
+{
+    const struct hive_option *option = program_option(sys);
+    return option ? *(const char *const *)((const char *)start + option->offset) : NULL;
 }
 
 static int choose_by_options(struct start *start, struct hive_error *error)
@@ -56,32 +62,33 @@ static int choose_by_cluster(struct start *start, struct hive_error *error)
     return 0;
 }
 
-static int check_foreign(const struct start *start, struct hive_error *error)
+static int check_features(const struct start *start, struct hive_error *error)
 {
-    bool is_relayed = start->sys->is_relayed;
-    const char *own = "put its own options into the command of --replica";
     const struct {
+        const char *name;
         bool is_given;
-        const char *name, *reason;
+        unsigned needs;
     } options[] = {
-        {start->drones > 0, "drones", "it has no drones"},
-        {start->drone_port > 0, "port-drones", "it has no drones"},
-        {start->drone_arguments.count > 0, "drone-args", "it has no drones"},
-        {start->application != NULL, "apply", "it runs no applications"},
-        {start->backup != NULL, "restore", "the launcher restores only Hive's backups"},
-        {start->slow > 1, "slow", "its timers cannot be changed while it runs"},
-        {start->hosts.count > 0, "hosts", "the launcher runs it only on this machine"},
-        {start->ssh != NULL, "ssh", "the launcher runs it only on this machine"},
-        {start->is_insecure, "insecure", "the launcher runs it only on this machine"},
-        {is_relayed && start->election_timeout.max_ms, "election-timeout", own},
-        {is_relayed && start->heartbeat_ms, "heartbeat", own},
-        {is_relayed && start->log_level != NOT_GIVEN, "log-level", own},
-        {is_relayed && start->queen_arguments.count, "queen-args", own},
+        {"drones", start->drones > 0, SYSTEM_TASKS},
+        {"port-drones", start->drone_port > 0, SYSTEM_TASKS},
+        {"drone-args", start->drone_arguments.count > 0, SYSTEM_TASKS},
+        {"apply", start->application != NULL, SYSTEM_TASKS},
+        {"restore", start->backup != NULL, SYSTEM_BACKUPS},
+        {"slow", start->slow > 1, SYSTEM_SLOW_MOTION},
+        {"hosts", start->hosts.count > 0, SYSTEM_HOSTS},
+        {"ssh", start->ssh != NULL, SYSTEM_HOSTS},
+        {"insecure", start->is_insecure, SYSTEM_HOSTS},
+        {"election-timeout", start->election_timeout.max_ms > 0, SYSTEM_TUNING},
+        {"heartbeat", start->heartbeat_ms > 0, SYSTEM_TUNING},
+        {"log-level", start->log_level != NOT_GIVEN, SYSTEM_TUNING},
+        {"queen-args", start->queen_arguments.count > 0, SYSTEM_TUNING},
     };
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (options[i].is_given)
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        const char *lack = hive_system_lack(start->sys, options[i].needs);
+        if (options[i].is_given && lack)
             return hive_error_set(error, -EINVAL, "--%s does not apply to %s: %s", options[i].name,
-                                  start->sys->title, options[i].reason);
+                                  start->sys->title, lack);
+    }
     return 0;
 }
 
@@ -91,12 +98,13 @@ int system_options_choose(struct start *start, struct hive_error *error)
         return -EINVAL;
     if (!start->sys)
         start->sys = hive_systems[0];
-    if (!start->replica && (start->sys->is_relayed || start->protocol || start->replica_directory))
+    if (!start->replica &&
+        (start->sys->program == SYSTEM_PROGRAM_WRAPPED || start->protocol || start->replica_directory))
         return hive_error_set(error, -EINVAL, "name your program with --replica COMMAND");
     if (start->protocol && !protocol_find(start->protocol))
         return hive_error_set(error, -EINVAL, "--protocol must be udp or maelstrom, not '%s'",
                               start->protocol);
-    return start->sys->is_native ? 0 : check_foreign(start, error);
+    return check_features(start, error);
 }
 
 /* The caller owns the path; NULL: it is not on $PATH. */
@@ -118,15 +126,20 @@ int system_options_find_program(const struct start *start, char **program, struc
 {
     const struct hive_system *sys = start->sys;
     const char *given = given_program(start, sys);
-    *program = given ? hive_strdup(given) : sys->is_native ? spawn_path_beside(sys->name) : search(sys->name);
-    if (sys->is_native)
+    if (sys->program == SYSTEM_PROGRAM_BUNDLED) {
+        *program = given ? hive_strdup(given) : spawn_path_beside(sys->name);
         return spawn_check(*program, "--hive", error);
-    if (sys->is_relayed) {
+    }
+    *program = given ? hive_strdup(given) : search(sys->name);
+    if (sys->program == SYSTEM_PROGRAM_WRAPPED) {
         struct words words = {0};
         int result = replica_command_parse(given, start->node.origin, &words, error);
         words_free(words.items);
         return result;
     }
+    if (!*program && !program_option(sys))
+        return hive_error_set(error, -ENOENT, "%s is not on PATH: install the package %s", sys->name,
+                              sys->package);
     if (!*program)
         return hive_error_set(error, -ENOENT,
                               "%s is not on PATH: install the package %s, or name the program with --%s PATH",

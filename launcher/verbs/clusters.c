@@ -112,13 +112,13 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
 {
     bool is_running = hive_cluster_file_is_running(cluster_file);
     const struct hive_system *sys = hive_system_of(cluster_file);
+    bool is_bundled = sys->program == SYSTEM_PROGRAM_BUNDLED;
     struct hive_error elsewhere;
     if (machine_check(cluster_file, &elsewhere))
         hive_options_print_error(&elsewhere);
     else if (is_running)
-        printf("cluster %s is running%s%s: launcher pid %d, %s\n", cluster_file->name,
-               sys->is_native ? "" : " ", sys->is_native ? "" : sys->title, (int)cluster_file->launcher.pid,
-               cluster_file->directory);
+        printf("cluster %s is running%s%s: launcher pid %d, %s\n", cluster_file->name, is_bundled ? "" : " ",
+               is_bundled ? "" : sys->title, (int)cluster_file->launcher.pid, cluster_file->directory);
     else if (cluster_file->launcher.pid && cluster_file->keep)
         printf("cluster %s is dead: its launcher (pid %d) died; 'launcher --name %s' starts it again, %s\n",
                cluster_file->name, (int)cluster_file->launcher.pid, cluster_file->name,
@@ -254,7 +254,7 @@ static void read_cluster(struct ps_row *row, const char *name, struct hive_http_
     if (machine_check(&file, NULL))
         row->state = CLUSTER_REMOTE;
     row->is_readable = true;
-    row->has_drones = hive_system_of(&file)->is_native;
+    row->has_drones = hive_system_has(hive_system_of(&file), SYSTEM_TASKS);
     snprintf(row->system_name, sizeof row->system_name, "%s", hive_system_of(&file)->name);
     row->keep = file.keep;
     row->launcher_pid = (int)file.launcher.pid;

@@ -353,8 +353,9 @@ int add_run(const struct hive_command *command, int argc, char **argv)
                                           .role = index < 6 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE};
         if (index < 0) {
             hive_error_set(&error, -EINVAL, "'%.40s' is %s", role,
-                           hive_system_of(&verb.cluster_file)->is_native ? "neither 'queen' nor 'drone'"
-                                                                         : "not 'member'");
+                           hive_system_has(hive_system_of(&verb.cluster_file), SYSTEM_TASKS)
+                               ? "neither 'queen' nor 'drone'"
+                               : "not 'member'");
             status = hive_options_usage_error(command, &error);
         } else if (hive_parse_int(number, 1, HIVE_NODES, &request.count)) {
             hive_error_set(&error, -EINVAL, "'%.40s' is not a valid number of nodes", number);

@@ -164,10 +164,9 @@ static bool begin(struct why *why, const struct hive_command *command, int argc,
     if (!verb_begin(&why->verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, status))
         return false;
     const struct hive_system *sys = hive_system_of(&why->verb.cluster_file);
-    if (!sys->is_native && command->run != events_run) {
-        fprintf(stderr, "launcher: this does not work with %s: %s\n", sys->title,
-                command->run == why_run ? "it does not report its votes; see 'launcher logs' and hivetop"
-                                        : "its timers cannot be changed while it runs");
+    const char *lack = hive_system_lack(sys, command->run == why_run ? SYSTEM_EVENTS : SYSTEM_SLOW_MOTION);
+    if (lack && command->run != events_run) {
+        fprintf(stderr, "launcher: this does not work with %s: %s\n", sys->title, lack);
         *status = HIVE_EXIT_CONFLICT;
         return false;
     }

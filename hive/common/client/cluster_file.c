@@ -22,7 +22,11 @@
 
 const char *const hive_role_names[] = {"queen", "drone", NULL};
 const char *const hive_node_state_names[] = {"starting", "running", "paused", "stopped", "dead", NULL};
-static const char *const system_names[] = {"hive", "etcd", "replica", NULL};
+static const char *const system_names[] = {
+#define SYSTEM(name) #name,
+#include "client/system_list.h"
+#undef SYSTEM
+    NULL};
 
 #define CLUSTER(member) HIVE_JSON_AT(struct hive_cluster_file, member)
 #define NODE(member)    HIVE_JSON_AT(struct hive_cluster_file_node, member)

@@ -12,18 +12,54 @@
 #include "hive/options.h"
 #include "options/words.h"
 
+/* What a system can do. Keys, columns, verbs and options name the features that they need. */
+enum system_feature {
+    SYSTEM_TASKS = 1 << 0,       /* drones, tasks and applications */
+    SYSTEM_EVENTS = 1 << 1,      /* members report their votes and changes of role, with times */
+    SYSTEM_LOG_VIEW = 1 << 2,    /* members show the last entries of their logs */
+    SYSTEM_LOG_HASHES = 1 << 3,  /* members report hashes of their logs */
+    SYSTEM_ALL_INDEXES = 1 << 4, /* every member reports its term and all its indexes, so 0 is a value */
+    SYSTEM_EXACT_ROLES = 1 << 5, /* members report their roles, which are otherwise guessed from messages */
+    SYSTEM_MOTION = 1 << 6,      /* members answer GET /motion */
+    SYSTEM_SLOW_MOTION = 1 << 7, /* their timers can be seen, and changed while they run */
+    SYSTEM_MESSAGE_LOG = 1 << 8, /* what a member sends is in logs/NODE.messages */
+    SYSTEM_KEYS = 1 << 9,        /* its keys can be browsed: see `keys` */
+    SYSTEM_MEMBERSHIP = 1 << 10, /* members can be added, removed and made the leader */
+    SYSTEM_DURABILITY = 1 << 11, /* a write is applied once, and survives crashes */
+    SYSTEM_TOKEN = 1 << 12,      /* requests are signed with the cluster's token */
+    SYSTEM_HOSTS = 1 << 13,      /* the launcher can run members on other machines */
+    SYSTEM_BACKUPS = 1 << 14,    /* the launcher can start it from a backup */
+    SYSTEM_TUNING = 1 << 15,     /* `command` takes timeouts, a log level and further arguments */
+    SYSTEM_QUOTA = 1 << 16,      /* members have a database of limited size */
+};
+
+/* How the launcher finds the program of a member. */
+enum system_program {
+    SYSTEM_PROGRAM_ON_PATH, /* by the system's name */
+    SYSTEM_PROGRAM_BUNDLED, /* beside the launcher */
+    SYSTEM_PROGRAM_WRAPPED, /* any command line, which runs behind launcher/replicas/node.h */
+};
+
+/* The files of a node, as its own host names them. NULL: it has none. */
+struct hive_launch_files {
+    char *data, *secret, *log, *backup, *authority, *certificate, *key;
+};
+
 /* What the command line of a member is made from. */
 struct hive_launch {
     const struct hive_cluster_file *cluster;
     const struct hive_cluster_file_node *node;
     const char *program;
+    /* The program is of the launcher's own version. */
+    bool is_bundled;
+    struct hive_launch_files files;
     /* Zeroed: the system's defaults. */
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;
     const char *log_level; /* or NULL */
     /* If the node joins a running cluster: the result of HIVE_CHANGE_ADMIT. Else NULL. */
     const char *admission;
-    /* If the system `is_relayed`: the launcher's program, --protocol, and where relative paths begin. */
+    /* For SYSTEM_PROGRAM_WRAPPED: the launcher's program, --protocol, and where relative paths begin. */
     const char *launcher, *protocol, *origin;
 };
 
@@ -64,14 +100,19 @@ struct hive_system {
     const char *member;
     /* The names of members are this letter and a number. */
     char letter;
-    /* Its nodes are `hive`: there are drones, tasks, the token, and all routes of docs/api.md. */
-    bool is_native;
-    /* Its program is any command line, and each node a relay in front of it (launcher/replicas/node.h). Roles
-     * are guessed from the messages, which are in logs/NODE.messages. */
-    bool is_relayed;
+    /* Of enum system_feature. */
+    unsigned features;
+    /* For advice: the unit of systemd that runs a member, or NULL; and with SYSTEM_MEMBERSHIP, the command that lists the members. */
+    const char *unit, *members_command;
 
     /* ---- clients ---- */
 
+    /* The answer to a request for the health, or its refusal, is one of this system. NULL: hivetop finds its
+     * clusters only through the launcher. */
+    bool (*recognize)(const struct hive_http_response *response);
+    /* If it takes certificates and users: the setting of its own client for "ENDPOINTS", "CACERT", "CERT",
+     * "KEY", "INSECURE_SKIP_TLS_VERIFY", "USER" or "PASSWORD"; or NULL. */
+    const char *(*credentials)(const char *setting);
     /* NULL: the node itself answers GET /healthz. */
     hive_health_getter *health;
     /* Starts a get, put or delete: see systems/client_op.h. */
@@ -80,28 +121,28 @@ struct hive_system {
     void (*compact)(struct hive_session *session, const char *address, uint64_t index);
     /* For browsing: see systems/key_call.h. */
     const struct key_store *keys;
-    /* Its nodes answer GET /motion, although it is not native. */
-    bool has_motion;
-    /* Of the variables with addresses, certificates and user that its own client takes. */
-    const char *variable_prefix;
 
     /* ---- the launcher ---- */
 
-    /* NULL: the members are fixed, unless it `is_native`. */
+    /* For SYSTEM_MEMBERSHIP. NULL: new members join by themselves, and serve /members of docs/api.md. */
     void (*change)(struct hive_session *session, struct hive_change *change);
     /* Appends the environment of clients: NAME=VALUE, or NAME to unset it. Commas separate `addresses`. */
-    void (*variables)(const char *addresses, struct words *variables);
+    void (*variables)(const struct hive_cluster_file *cluster, const char *addresses, const char *token,
+                      struct words *variables);
     /* Members do not inherit this NAME=VALUE. */
     bool (*withholds)(const char *variable);
+    enum system_program program;
     /* What to install if there is no program of the system's name. */
     const char *package;
     /* Of the first member; 0: as Hive. */
     uint16_t port;
+    /* Its default timeouts are too short for many members on one machine. */
+    bool has_short_timeouts;
     /* After its start, a member answers nothing until it reaches a majority. */
     bool starts_silent;
     /* After SIGTERM, a leader waits long for a successor, even if all others have ended. */
     bool lingers;
-    /* Appends the command line of a member, unless it `is_native`. The user's arguments follow. */
+    /* Appends the command line of a member. The user's arguments follow. */
     void (*command)(const struct hive_launch *launch, struct words *command);
     /* A member inherits its listening socket, as from systemd. */
     bool takes_listener;
@@ -111,6 +152,15 @@ struct hive_system {
 
 /* Ends with NULL. The first is the default. */
 extern const struct hive_system *const hive_systems[];
+
+/* It has all of these features. */
+static inline bool hive_system_has(const struct hive_system *sys, unsigned features)
+{
+    return (sys->features & features) == features;
+}
+
+/* Why it cannot do what needs these features: "it has no drones". NULL: it can. */
+const char *hive_system_lack(const struct hive_system *sys, unsigned features);
 
 /* The system of this name, or NULL. */
 const struct hive_system *hive_system_find(const char *name);

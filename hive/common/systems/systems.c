@@ -5,8 +5,31 @@
 #include <stdio.h>
 #include <string.h>
 
-/* In the order of their names in client/cluster_file.c. */
-const struct hive_system *const hive_systems[] = {&system_hive, &system_etcd, &system_replica, NULL};
+const struct hive_system *const hive_systems[] = {
+#define SYSTEM(name) &system_##name,
+#include "client/system_list.h"
+#undef SYSTEM
+    NULL};
+
+const char *hive_system_lack(const struct hive_system *sys, unsigned features)
+{
+    static const struct {
+        enum system_feature feature;
+        const char *lack;
+    } lacks[] = {
+        {SYSTEM_TASKS, "it has no drones"},
+        {SYSTEM_SLOW_MOTION, "its timers cannot be changed while it runs"},
+        {SYSTEM_EVENTS, "it does not report its votes; see 'launcher logs' and hivetop"},
+        {SYSTEM_HOSTS, "the launcher runs it only on this machine"},
+        {SYSTEM_BACKUPS, "the launcher restores only Hive's backups"},
+        {SYSTEM_MEMBERSHIP, "its members are fixed"},
+        {SYSTEM_TUNING, "put its own options into its command"},
+    };
+    for (size_t i = 0; i < sizeof lacks / sizeof *lacks; i++)
+        if (features & ~sys->features & lacks[i].feature)
+            return lacks[i].lack;
+    return hive_system_has(sys, features) ? NULL : "it has no request for that";
+}
 
 const struct hive_system *hive_system_find(const char *name)
 {

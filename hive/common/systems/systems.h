@@ -4,6 +4,8 @@
 
 #include "systems/system.h"
 
-extern const struct hive_system system_hive, system_etcd, system_replica;
+#define SYSTEM(name) extern const struct hive_system system_##name;
+#include "client/system_list.h"
+#undef SYSTEM
 
 #endif

@@ -39,7 +39,7 @@ static void expect_command_of(const struct hive_cluster_file *of, const struct h
                               const struct node_command_options *options, const char *expected)
 {
     struct hive_buffer line = {0};
-    char **argv = node_command_make(of, node, options);
+    char **argv = node_command_make(of, node, options, NULL);
     for (char **argument = argv; *argument; argument++)
         hive_buffer_format(&line, "%s%s", line.size ? " " : "", *argument);
     assert_string_equal(line.data, expected);

@@ -57,8 +57,10 @@ bool etcd_withholds(const char *variable)
     return strstr(variable, "ETCD_") == variable && strstr(variable, "ETCD_UNSUPPORTED_ARCH=") != variable;
 }
 
-void etcd_variables(const char *addresses, struct words *variables)
+void etcd_variables(const struct hive_cluster_file *cluster, const char *addresses, const char *token,
+                    struct words *variables)
 {
+    (void)cluster, (void)token;
     words_add(variables, hive_format("ETCDCTL_ENDPOINTS=%s", addresses));
     words_copy(variables, "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDCTL_USER", "ETCDCTL_PASSWORD",
                "ETCDCTL_DISCOVERY_SRV");

@@ -9,7 +9,8 @@
 
 void etcd_command(const struct hive_launch *launch, struct words *command);
 bool etcd_withholds(const char *variable);
-void etcd_variables(const char *addresses, struct words *variables);
+void etcd_variables(const struct hive_cluster_file *cluster, const char *addresses, const char *token,
+                    struct words *variables);
 void etcd_change(struct hive_session *session, struct hive_change *change);
 
 #endif

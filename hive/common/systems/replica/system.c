@@ -1,5 +1,6 @@
 /* The row for a user's own replica. Its nodes answer as queens do: see launcher/replicas/node.h. */
 #include "hive/memory.h"
+#include "systems/hive/launch.h"
 #include "systems/hive/operate.h"
 #include "systems/systems.h"
 
@@ -20,8 +21,9 @@ const struct hive_system system_replica = {
     .title = "your replica",
     .member = "replica",
     .letter = 'r',
-    .is_relayed = true,
-    .has_motion = true,
+    .features = SYSTEM_MOTION | SYSTEM_MESSAGE_LOG | SYSTEM_TOKEN,
+    .program = SYSTEM_PROGRAM_WRAPPED,
+    .variables = hive_launch_variables,
     .command = command,
     .takes_listener = true,
     .operate = hive_operate,
