@@ -152,10 +152,6 @@ cJSON *cli_read_json_file(const char *path);
 /* START, then NAME encoded for a URL, then END: "/tasks/" "task-1" "/release". The caller owns it. */
 char *cli_path(const char *start, const char *name, const char *end);
 
-/* The exit statuses of shells for a program that cannot be run, or is not found. */
-#define CLI_CANNOT_RUN 126
-#define CLI_MISSING    127
-
 /* Adds the signals that would end this program and can be blocked, except SIGPIPE. */
 void cli_add_ending_signals(sigset_t *signals);
 

@@ -47,24 +47,13 @@ static void add_ssh(struct words *words, const struct hive_strings *ssh)
 /* Runs a program until it ends, and takes its output. */
 static int run(char **argv, struct hive_buffer *output, struct hive_error *error)
 {
-    int ends[2], status = 0;
-    struct hive_process process;
-    if (pipe2(ends, O_CLOEXEC) < 0)
-        return hive_error_set(error, -errno, "cannot make a pipe: %s", strerror(errno));
-    int result = spawn_start(
-        &(struct spawn){.argv = argv, .death_signal = SIGTERM, .streams = {[STDOUT_FILENO] = ends[1]}},
-        &process, error);
-    close(ends[1]);
-    for (ssize_t bytes = 1; !result && bytes > 0;) {
-        bytes = read(ends[0], hive_buffer_reserve(output, OUTPUT_BYTES), OUTPUT_BYTES - 1);
-        output->size += bytes > 0 ? (size_t)bytes : 0;
-    }
-    close(ends[0]);
-    if (!result && (waitpid(process.pid, &status, 0) < 0 || status))
-        result = hive_error_set(error, -EIO, "%s %s", argv[strcmp(argv[0], "/usr/bin/env") ? 0 : 1],
-                                WEXITSTATUS(status) == 127 ? "is not installed, and --hosts needs it"
-                                                           : "has failed");
-    return result;
+    const struct spawn spawn = {.argv = argv, .death_signal = SIGTERM, .streams = {0, SPAWN_CAPTURE}};
+    int status = spawn_run(&spawn, output, error);
+    if (status <= 0)
+        return status;
+    return hive_error_set(error, -EIO, "%s %s", argv[strcmp(argv[0], "/usr/bin/env") ? 0 : 1],
+                          WEXITSTATUS(status) == SPAWN_NOT_FOUND ? "is not installed, and --hosts needs it"
+                                                                 : "has failed");
 }
 
 /* ---- the list ---- */

@@ -141,7 +141,6 @@ static char *expand(const struct run *run, const char *text)
 static enum outcome run_program(const struct run *run, const char *program, const struct lesson_step *step,
                                 int *status)
 {
-    struct hive_process process;
     struct hive_error error;
     struct words words = {0};
     words_add(&words, spawn_path_beside(program));
@@ -156,11 +155,9 @@ static enum outcome run_program(const struct run *run, const char *program, cons
     }
     putchar('\n');
     fflush(stdout);
-    int result = spawn_start(&(struct spawn){.argv = words.items, .death_signal = SIGTERM}, &process, &error);
-    while (!result && waitpid(process.pid, status, 0) < 0 && errno == EINTR)
-        continue;
+    *status = spawn_run(&(struct spawn){.argv = words.items, .death_signal = SIGTERM}, NULL, &error);
     words_free(words.items);
-    return result ? fail_step(run, step, error.message) : CONTINUE;
+    return *status < 0 ? fail_step(run, step, error.message) : CONTINUE;
 }
 
 static enum outcome run_verb(const struct run *run, const struct lesson_step *step)

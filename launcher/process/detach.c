@@ -24,9 +24,7 @@
 /* The exit status of a launcher that has ended before the cluster was ready. */
 static int exit_of(pid_t pid)
 {
-    int status;
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        continue;
+    int status = spawn_wait(pid);
     if (WIFEXITED(status) && WEXITSTATUS(status) != HIVE_EXIT_OK)
         return WEXITSTATUS(status);
     if (WIFSIGNALED(status))

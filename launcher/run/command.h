@@ -4,15 +4,13 @@
 
 #include <stdbool.h>
 
+#include "base/child.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
-#include "hive/process.h"
 
 struct command {
-    pid_t pid;
+    struct child child;
     int signals; /* signalfd */
-    bool has_ended;
-    int status; /* then: as a shell reports it */
 };
 
 /* Sets the variables by which programs find the cluster, in this process. */
@@ -25,8 +23,7 @@ int command_start(struct command *command, const struct hive_strings *words, str
 /* Call it when `signals` is readable. */
 void command_take_signals(struct command *command);
 
-/* Ends what the command has left: all descendants that began at `since` (see started_at) or later. Older
- * ones are those of a shell that became this process. Does nothing if it is zeroed. */
-void command_finish(struct command *command, uint64_t since);
+/* Ends what the command has left. Does nothing if it is zeroed. */
+void command_finish(struct command *command);
 
 #endif

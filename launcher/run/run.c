@@ -102,7 +102,7 @@ static int prepare(struct run *run, struct hive_error *error)
 
 static void await_command(struct command *command, struct recorder *recorder, struct run_faults *faults)
 {
-    while (!command->has_ended) {
+    while (!command->child.has_ended) {
         struct pollfd polled[] = {{.fd = command->signals, .events = POLLIN},
                                   {.fd = recorder->frames, .events = POLLIN}};
         poll(polled, 2, run_faults_inject(faults));
@@ -132,14 +132,15 @@ static int run_command(const struct run *run, const struct hive_cluster_file *cl
         run_faults_start(&faults);
     if (!result)
         await_command(command, &recorder, &faults);
-    recorder_stop(&recorder, command->status != 0);
+    int status = spawn_shell_status(command->child.status);
+    recorder_stop(&recorder, status != 0);
     run_faults_finish(&faults);
-    if (command->status) {
-        fprintf(stderr, "launcher: the command failed with status %d\n", command->status);
+    if (status) {
+        fprintf(stderr, "launcher: the command failed with status %d\n", status);
         artifacts_keep(&artifacts, cluster_file, run->artifacts, seed);
     }
     artifacts_finish(&artifacts);
-    return result ? hive_options_fail(HIVE_EXIT_FAILED, &error) : command->status;
+    return result ? hive_options_fail(HIVE_EXIT_FAILED, &error) : status;
 }
 
 static int use_cluster(const struct start *start, const char *cluster)
@@ -155,7 +156,7 @@ static int use_cluster(const struct start *start, const char *cluster)
                      : run_command((const struct run *)start, &cluster_file, &target, &command);
     if (!hive_process_signal(cluster_file.launcher, SIGTERM))
         await_end(cluster_file.launcher, END_TIMEOUT_MS);
-    command_finish(&command, cluster_file.launcher.started_at + 1);
+    command_finish(&command);
     hive_target_finish(&target);
     hive_cluster_file_finish(&cluster_file);
     return status;

@@ -4,12 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "hive/cluster_file.h"
@@ -21,45 +19,19 @@
 
 /* ---- commands ---- */
 
-/* Starts the command with `output` as its output. 0, or a negative errno. */
-static int start(const struct words *words, int output, pid_t *pid)
-{
-    posix_spawn_file_actions_t actions;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
-    posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    /* This may start tmux's server, which must not keep files of the caller's shell open. */
-    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int result = -posix_spawnp(pid, words->items[0], &actions, NULL, words->items, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    return result;
-}
-
 /* `output` gets what the command prints, without the last newline. 0, or a negative errno and what tmux
  * printed. */
 static int run(const struct words *words, char *output, size_t bytes, struct hive_error *error)
 {
-    int ends[2], status;
-    size_t size = 0;
-    pid_t pid;
-    if (pipe2(ends, O_CLOEXEC) < 0)
-        return hive_error_set(error, -errno, "cannot make a pipe: %s", strerror(errno));
-    int result = start(words, ends[1], &pid);
-    close(ends[1]);
-    for (ssize_t got; !result && (got = read(ends[0], output + size, bytes - 1 - size)) > 0;)
-        size += (size_t)got;
-    close(ends[0]);
-    output[size] = '\0';
-    while (size > 0 && output[size - 1] == '\n')
-        output[--size] = '\0';
-    if (result)
-        return hive_error_set(error, result, "cannot run %s: %s", words->items[0], strerror(-result));
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        continue;
-    if (!WIFEXITED(status) || WEXITSTATUS(status) != 0)
-        return hive_error_set(error, -EIO, "tmux %s: %.200s", words->items[1], output);
-    return 0;
+    const struct spawn spawn = {
+        .argv = words->items, .searches_path = true, .streams = {SPAWN_NULL, SPAWN_CAPTURE, SPAWN_CAPTURE}};
+    struct hive_buffer printed = {0};
+    int status = spawn_run(&spawn, &printed, error);
+    while (printed.size > 0 && printed.data[printed.size - 1] == '\n')
+        printed.data[--printed.size] = '\0';
+    snprintf(output, bytes, "%s", printed.size ? printed.data : "");
+    hive_buffer_finish(&printed);
+    return status > 0 ? hive_error_set(error, -EIO, "tmux %s: %.200s", words->items[1], output) : status;
 }
 
 /* The same, and releases the words. `output` may be NULL. */
@@ -409,24 +381,14 @@ static int open_all(struct tmux *tmux)
  * with an error, which it has printed. */
 static int show(const struct tmux *tmux, bool *has_failed)
 {
-    pid_t pid;
-    int status = 0;
-    char *target = hive_format("=%s", tmux->session),
-         *argv[5] = {hive_strdup("tmux"), hive_strdup("attach-session"), hive_strdup("-t"), target};
-    posix_spawn_file_actions_t actions;
-    posix_spawn_file_actions_init(&actions);
-    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int result = -posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&actions);
-    if (result)
-        hive_error_set(tmux->error, result, "cannot run tmux: %s", strerror(-result));
-    while (!result && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        continue;
+    struct words words = {0};
+    words_copy(&words, "tmux", "attach-session", "-t");
+    words_add(&words, hive_format("=%s", tmux->session));
+    int status = spawn_run(&(struct spawn){.argv = words.items, .searches_path = true}, NULL, tmux->error);
+    words_free(words.items);
     if (has_failed)
-        *has_failed = result || status;
-    for (char **word = argv; *word; word++)
-        free(*word);
-    return result;
+        *has_failed = status != 0;
+    return status < 0 ? status : 0;
 }
 
 /* The same, and then prints whether the cluster still runs. */

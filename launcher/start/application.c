@@ -10,9 +10,7 @@
 static int run_apply(const struct start *start, const char *const *options)
 {
     struct words words = {0};
-    struct hive_process process;
     struct hive_error error;
-    int status;
     words_add(&words, spawn_path_beside("hive"));
     words_copy(&words, "apply");
     words_copy_all(&words, options);
@@ -20,11 +18,11 @@ static int run_apply(const struct start *start, const char *const *options)
     /* With --top, standard output gets nothing but the dashboard. */
     const struct spawn spawn = {
         .argv = words.items, .death_signal = SIGTERM, .streams = {0, start->has_top ? STDERR_FILENO : 0}};
-    int result = spawn_start(&spawn, &process, &error);
+    int status = spawn_run(&spawn, NULL, &error);
     words_free(words.items);
-    if (result)
+    if (status < 0)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
-    return waitpid(process.pid, &status, 0) > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : HIVE_EXIT_FAILED;
+    return WIFEXITED(status) ? WEXITSTATUS(status) : HIVE_EXIT_FAILED;
 }
 
 int application_check(const struct start *start)

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/child.h"
+#include "base/child.h"
 #include "cli/cli.h"
 #include "cli/keys/key_watch.h"
 #include "cli/keys/lock_queue.h"
@@ -194,7 +194,7 @@ static int await_signal(const struct lock *lock, int64_t wait_ms)
     const struct timespec wait = {.tv_sec = wait_ms / 1000, .tv_nsec = wait_ms % 1000 * 1000000};
     sigset_t ends = lock->signals;
     sigdelset(&ends, SIGCHLD);
-    cli_reap_orphans(); /* what an earlier COMMAND, or the caller's shell, has left behind */
+    child_reap_orphans(); /* what an earlier COMMAND, or the caller's shell, has left behind */
     return sigtimedwait(&ends, NULL, &wait);
 }
 
@@ -350,14 +350,14 @@ static bool release(const struct lock *lock)
 
 /* A signal has ended COMMAND, but perhaps not all that it has started: a shell ends without its programs. The
  * next holder must not begin beside them. They get `first_signal`, unless it is 0, and later SIGKILL. */
-static void end_rest(struct lock *lock, struct cli_child *child, int first_signal)
+static void end_rest(struct lock *lock, struct child *child, int first_signal)
 {
-    if (!cli_child_is_left(child, false))
+    if (!child_is_left(child, false))
         return;
-    cli_child_signal(child, first_signal);
+    child_signal(child, first_signal);
     renew(lock);
     int64_t kill_ms = lock->ends_at_ms - lock->ttl_ms / 3;
-    while (cli_child_is_left(child, hive_clock_boot_ms() >= kill_ms)) {
+    while (child_is_left(child, hive_clock_boot_ms() >= kill_ms)) {
         /* What sudo has started cannot be killed, and keeps the lock. */
         if (hive_clock_boot_ms() >= lock->ends_at_ms - lock->ttl_ms / 3)
             renew(lock);
@@ -367,9 +367,9 @@ static void end_rest(struct lock *lock, struct cli_child *child, int first_signa
 
 /* After the loss of the lock: kills all processes of COMMAND. If that is not allowed, it waits, so that it
  * neither reports an end nor starts a second copy. */
-static void kill_rest(struct lock *lock, struct cli_child *child)
+static void kill_rest(struct lock *lock, struct child *child)
 {
-    for (int waited_ms = 0; cli_child_is_left(child, true); waited_ms += REST_POLL_MS) {
+    for (int waited_ms = 0; child_is_left(child, true); waited_ms += REST_POLL_MS) {
         if (waited_ms == UNKILLABLE_MS)
             cli_fail(
                 HIVE_EXIT_FAILED,
@@ -397,7 +397,7 @@ static void note_signal(struct lock *lock, struct signalled *signalled, int numb
 }
 
 /* Renews the lease until COMMAND has ended. Returns its status, as of waitpid, or -1: the lock was lost. */
-static int watch_command(struct lock *lock, struct cli_child *child)
+static int watch_command(struct lock *lock, struct child *child)
 {
     int64_t margin_ms = lock->ttl_ms / 6;
     int sent = 0; /* because the lock is lost; only once, as a second SIGTERM often means "at once" */
@@ -411,42 +411,41 @@ static int watch_command(struct lock *lock, struct cli_child *child)
     struct key_watch *watch = key_watch_create(&lock->cli.target, &signals);
     key_watch_choose(watch, lock->key, lock->fence);
     /* After Ctrl-Z, the other processes of COMMAND must continue even if the first one has ended. */
-    while (sent != SIGKILL && (was_suspended || !cli_child_has_ended(child))) {
+    while (sent != SIGKILL && (was_suspended || !child_has_ended(child))) {
         if (!is_lost && !keep(lock, has_changed)) {
             is_lost = true;
             lock->ends_at_ms = at_most(lock->ends_at_ms, hive_clock_boot_ms() + OVERLAP_MS + margin_ms);
         }
-        if (!is_lost && !was_suspended && hive_clock_boot_ms() < lock->ends_at_ms &&
-            cli_child_has_ended(child))
+        if (!is_lost && !was_suspended && hive_clock_boot_ms() < lock->ends_at_ms && child_has_ended(child))
             break; /* it has ended in time, while a renewal got no answer */
         is_lost |= hive_clock_boot_ms() >= lock->ends_at_ms - 2 * margin_ms;
         int due = !is_lost ? 0 : hive_clock_boot_ms() < lock->ends_at_ms - margin_ms ? SIGTERM : SIGKILL;
         if (due != sent)
-            cli_child_signal(child, sent = due);
+            child_signal(child, sent = due);
         if (was_suspended) /* only now, since the lock may be lost */
-            cli_child_resume(child);
+            child_resume(child);
         siginfo_t signal;
         has_changed = key_watch_wait(watch, at_most(margin_ms / 4, 100));
         int number = sigtimedwait(&signals, &signal, &(struct timespec){0});
         was_suspended = number == SIGTSTP || number == SIGTTIN || number == SIGTTOU;
         if (was_suspended) /* the lease is not renewed meanwhile */
-            cli_child_suspend(child, number);
+            child_suspend(child, number);
         if (number <= 0 || number == SIGCHLD || was_suspended)
             continue;
         note_signal(lock, &signalled, number);
-        if (cli_child_has_received(child, number, signal.si_code, signal.si_pid))
+        if (child_has_received(child, number, signal.si_code, signal.si_pid))
             have_all_sigterm |= number == SIGTERM;
         else
             kill(child->process.pid, number);
         if (number == SIGTERM || number == SIGINT || number == SIGHUP || number == SIGQUIT)
-            cli_child_wake(child);
+            child_wake(child);
     }
     key_watch_destroy(watch);
     /* The signal that has ended COMMAND may have come here, too, and not have been read yet. */
     for (siginfo_t late; sigtimedwait(&lock->signals, &late, &(struct timespec){0}) > 0;) {
         note_signal(lock, &signalled, late.si_signo);
         have_all_sigterm |=
-            late.si_signo == SIGTERM && cli_child_has_received(child, SIGTERM, late.si_code, late.si_pid);
+            late.si_signo == SIGTERM && child_has_received(child, SIGTERM, late.si_code, late.si_pid);
     }
     sigprocmask(SIG_SETMASK, &before, NULL);
     /* A trap may have called exit. After SIGUSR1 and the like, COMMAND can still succeed. */
@@ -464,8 +463,8 @@ static int run_command(struct lock *lock, bool *is_lost)
     char **argv = cli_program(&lock->cli, 1), *fence = hive_format("%" PRIu64, lock->fence);
     setenv("HIVE_FENCE", fence, 1);
     free(fence);
-    struct cli_child child;
-    cli_child_start(&child, argv, -1);
+    struct child child;
+    child_start(&child, &(struct spawn){.argv = argv, .death_signal = SIGKILL}, "hive: ");
     int status = watch_command(lock, &child);
     *is_lost = status < 0;
     if (*is_lost)

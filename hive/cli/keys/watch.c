@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/child.h"
+#include "base/child.h"
 #include "cli/cli.h"
 #include "cli/seek.h"
 #include "client/event_stream.h"
@@ -124,7 +124,7 @@ static bool is_interrupted(struct watch *watch, int wait_ms)
 
 /* Waits for the end of the command. A signal ends both, and a second one kills it, with all its processes.
  * Returns its status as of waitpid. */
-static int wait_for_command(struct watch *watch, struct cli_child *child)
+static int wait_for_command(struct watch *watch, struct child *child)
 {
     int sent = 0, ended = (int)syscall(SYS_pidfd_open, child->process.pid, 0);
     struct pollfd either[2] = {{.fd = ended, .events = POLLIN}, {.fd = watch->ends[0].fd, .events = POLLIN}};
@@ -132,27 +132,27 @@ static int wait_for_command(struct watch *watch, struct cli_child *child)
     do {
         struct signalfd_siginfo signal;
         poll(either, 2, COMMAND_LOOK_MS);
-        if (cli_child_has_ended(child))
+        if (child_has_ended(child))
             either[0].fd = -1;
         int due = sent;
         if (read(watch->ends[0].fd, &signal, sizeof signal) == sizeof signal) {
             int number = (int)signal.ssi_signo;
             if (is_signalled && number != SIGHUP) /* a shell repeats that one */
                 due = SIGKILL;
-            else if (!sent && (number == SIGHUP || !cli_child_has_received(child, number, signal.ssi_code,
-                                                                           (pid_t)signal.ssi_pid)))
+            else if (!sent && (number == SIGHUP ||
+                               !child_has_received(child, number, signal.ssi_code, (pid_t)signal.ssi_pid)))
                 due = SIGTERM;
             watch->exit_status = cli_ended_by(number);
             watch->is_over = is_signalled = true;
             if (!due) /* the command has received it, too */
-                cli_child_wake(child);
+                child_wake(child);
         }
         if (is_signalled && child->has_ended &&
             !due) /* a shell ends without its programs in the background */
             due = SIGTERM;
         if (due != sent)
-            cli_child_signal(child, sent = due);
-    } while (!child->has_ended || (sent && cli_child_is_left(child, sent == SIGKILL)));
+            child_signal(child, sent = due);
+    } while (!child->has_ended || (sent && child_is_left(child, sent == SIGKILL)));
     if (ended >= 0)
         close(ended);
     watch->is_over |= is_interrupted(watch, 0); /* the signal may have come with the end of the command */
@@ -179,14 +179,15 @@ static void run_command(struct watch *watch, const char *type, const cJSON *json
         fail(watch, cli_fail(HIVE_EXIT_FAILED, "cannot pass on the value: %s", strerror(errno)));
     } else {
         signal(SIGCHLD, SIG_DFL);
-        struct cli_child child;
-        cli_child_start(&child, watch->command, input);
+        struct child child;
+        const struct spawn spawn = {.argv = watch->command, .death_signal = SIGKILL, .streams = {input}};
+        child_start(&child, &spawn, "hive: ");
         int status = wait_for_command(watch, &child);
         /* Daemons of the command are children of this program now. They must not stay zombies. */
         signal(SIGCHLD, SIG_IGN);
-        cli_reap_orphans();
+        child_reap_orphans();
         if (WIFEXITED(status) &&
-            (WEXITSTATUS(status) == CLI_CANNOT_RUN || WEXITSTATUS(status) == CLI_MISSING)) {
+            (WEXITSTATUS(status) == SPAWN_CANNOT_RUN || WEXITSTATUS(status) == SPAWN_NOT_FOUND)) {
             cli_fail(HIVE_EXIT_FAILED,
                      "the watch ends, since exit status %d means that a program could not be run",
                      WEXITSTATUS(status));

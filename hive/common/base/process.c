@@ -197,9 +197,14 @@ static bool is_in_path(const char *name)
     for (const char *at = getenv("PATH"); at && !is_found;
          at = strchr(at, ':') ? strchr(at, ':') + 1 : NULL) {
         int bytes = (int)strcspn(at, ":");
-        char *path = hive_format("%.*s%s%s", bytes, at, bytes ? "/" : "", name);
+        char path[PATH_MAX]; /* this runs between fork and exec, and must not allocate memory */
+        if ((size_t)bytes + strlen(name) + 2 > sizeof path)
+            continue;
+        char *end = mempcpy(path, at, (size_t)bytes);
+        if (bytes)
+            *end++ = '/';
+        memcpy(end, name, strlen(name) + 1);
         is_found = access(path, F_OK) == 0;
-        free(path);
     }
     return is_found;
 }
