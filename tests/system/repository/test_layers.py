@@ -12,7 +12,7 @@ BUILD = os.path.abspath(os.environ.get("HIVE_BUILD", os.path.join(ROOT, "build")
 CC = os.environ.get("CC", "cc").split()
 
 # What each module may include besides itself. Headers in include/ belong to the module that implements them.
-BASE, COMMON = {"base"}, {"base", "options", "security", "client", "httpd", "history", "relay"}
+BASE, COMMON = {"base"}, {"base", "options", "security", "client", "httpd", "history", "relay", "diagram"}
 CORE = {"raft", "state", "store"}
 BELOW = {
     "base": set(),
@@ -21,6 +21,7 @@ BELOW = {
     "client": BASE | {"options", "security"},
     "httpd": BASE | {"security"},
     "history": BASE,
+    "diagram": BASE | {"client"},
     "relay": BASE,
     "raft": BASE,
     "state": BASE,

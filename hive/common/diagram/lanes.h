@@ -1,0 +1,135 @@
+/* A message diagram: a vertical lane for each node, and a row for each event. Rows are not equal steps of
+ * time, so milliseconds and minutes look alike. Pure.
+ *
+ *            q1    q2    q3
+ *    0.0 ms  |     |     x     q3 was killed
+ *    7.1 ms  C---->|        *o q1 asks for votes
+ *    8.6 ms  |<----Y        ** q2 votes for q1
+ */
+#ifndef DIAGRAM_LANES_H
+#define DIAGRAM_LANES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "hive/buffer.h"
+#include "hive/limits.h"
+
+#define LANES_MAX          HIVE_QUEENS
+#define LANES_NONE         (-1)
+#define LANES_NO_TIME      INT64_MIN
+#define LANES_TEXT_BYTES   160
+#define LANES_TIME_BYTES   32
+#define LANES_TALLY_BYTES  32
+#define LANES_PITCH_MAX    9
+#define LANES_GLYPHS       (LANES_MAX * LANES_PITCH_MAX)
+#define LANES_TIME_COLUMNS 7
+
+/* What a part means; the caller chooses its colour. */
+enum lanes_tone {
+    LANES_PLAIN,
+    LANES_FAINT,
+    LANES_ASKING,
+    LANES_GOOD,
+    LANES_BAD,
+    LANES_LEADING,
+    LANES_ASLEEP
+};
+
+/* What stands on a lane in one row. */
+enum lanes_sign {
+    LANES_SIGN_NONE,
+    LANES_SIGN_DOT,
+    LANES_SIGN_PRE_VOTE,
+    LANES_SIGN_CANDIDATE,
+    LANES_SIGN_LEADER,
+    LANES_SIGN_YES,
+    LANES_SIGN_NO,
+    LANES_SIGN_SILENT, /* no answer: a dotted line leads to it, without an arrowhead */
+    LANES_SIGN_DOWN,
+    LANES_SIGN_PAUSED,
+    LANES_SIGN_CUT,
+};
+
+/* How a lane is drawn where it has no sign. */
+enum lanes_line { LANES_LINE_UP, LANES_LINE_LEADER, LANES_LINE_CUT_OFF, LANES_LINE_PAUSED, LANES_LINE_DOWN };
+
+/* A bit for each lane. */
+typedef uint64_t lanes_set;
+#define LANES_BIT(lane) (UINT64_C(1) << (lane))
+
+struct lanes_row {
+    /* Since the diagram's beginning; or LANES_NO_TIME. */
+    int64_t time_us;
+    /* Arrows lead from each sender to each receiver. One of the two sets has at most one lane. */
+    lanes_set senders, receivers;
+    uint8_t signs[LANES_MAX]; /* enum lanes_sign */
+    uint8_t lines[LANES_MAX]; /* enum lanes_line */
+    enum lanes_tone tone;
+    /* The count towards a majority; `needed` 0: none. */
+    int votes, needed;
+    /* `brief`, unless it is empty, replaces a text that does not fit. */
+    char text[LANES_TEXT_BYTES], brief[LANES_TEXT_BYTES];
+    /* The text has the whole width, instead of the lanes. */
+    bool is_note;
+};
+
+/* Starts zeroed. */
+struct lanes {
+    char names[LANES_MAX][HIVE_NAME_BYTES];
+    int count;
+    struct lanes_row *rows; /* owned */
+    int row_count;
+};
+
+void lanes_finish(struct lanes *lanes);
+
+/* The lane with that name, which is added if it is new; LANES_NONE: there are LANES_MAX others. */
+int lanes_lane(struct lanes *lanes, const char *name);
+
+/* Appends a row that continues the lines of the one before. It is valid until the next call. */
+struct lanes_row *lanes_add(struct lanes *lanes, int64_t time_us, enum lanes_tone tone, const char *format,
+                            ...) __attribute__((format(printf, 4, 5)));
+
+/* Appends the names and all rows as lines of text: UTF-8, or ASCII. Texts are never cut off. */
+void lanes_print(const struct lanes *lanes, int columns, bool unicode, struct hive_buffer *out);
+
+/* ---- the parts, for callers that have a screen ---- */
+
+/* Columns count from the left edge, where the times are. */
+struct lanes_layout {
+    /* If not all lanes fit, those that take part the least are left out. */
+    lanes_set shown;
+    int pitch;
+    int lanes_column, lanes_columns;
+    int tally_column;
+    int text_column, text_columns;
+};
+
+struct lanes_glyph {
+    const char *text; /* static; one column wide */
+    enum lanes_tone tone;
+};
+
+struct lanes_layout lanes_fit(const struct lanes *lanes, int columns);
+
+/* The column of a lane that is shown, from `lanes_column`. */
+int lanes_offset(const struct lanes_layout *layout, int lane);
+
+/* As much of the end of its name as fits above the lane. */
+const char *lanes_label(const struct lanes *lanes, const struct lanes_layout *layout, int lane);
+
+/* Fills `layout->lanes_columns` glyphs. The arrows have gone `progress` of their way, from 0 to 1. */
+void lanes_draw(const struct lanes_row *row, const struct lanes_layout *layout, double progress, bool unicode,
+                struct lanes_glyph glyphs[LANES_GLYPHS]);
+
+struct lanes_glyph lanes_sign_glyph(enum lanes_sign sign, bool unicode);
+const char *lanes_text(const struct lanes_row *row, const struct lanes_layout *layout);
+
+/* "8.9 ms", "312 ms", "4.20 s"; empty for LANES_NO_TIME. */
+void lanes_format_time(int64_t time_us, char text[LANES_TIME_BYTES]);
+
+/* A dot for each vote that is needed, or "5/8" if they are many. Returns the width in columns. */
+int lanes_format_tally(int votes, int needed, bool unicode, char text[LANES_TALLY_BYTES]);
+
+#endif
