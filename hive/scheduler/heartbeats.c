@@ -2,7 +2,7 @@
  * and tables of published ports. */
 #include <inttypes.h>
 
-#include "client/drone_features.h"
+#include "client/health.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/log.h"
@@ -240,17 +240,15 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
     struct pending_request *request = context;
     struct controller *controller = request->controller;
     struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
-    struct hive_health health = {0};
-    struct drone_features features = {0};
-    bool is_alive =
-        response->status == 200 &&
-        health_parse_with_features(response->body.data, response->body.size, &health, &features, NULL) == 0 &&
-        health.mode == HIVE_MODE_DRONE;
+    struct health_report report = {0};
+    bool is_alive = response->status == 200 &&
+                    health_report_parse(response->body.data, response->body.size, &report, NULL) == 0 &&
+                    report.health.mode == HIVE_MODE_DRONE;
     int64_t now_ms = hive_clock_monotonic_ms();
-    if (drone && has_moved(controller, drone, &health, now_ms))
+    if (drone && has_moved(controller, drone, &report.health, now_ms))
         is_alive = false;
     bool has_news = false;
-    if (drone && is_alive && *health.address && strcmp(health.address, drone->address) != 0) {
+    if (drone && is_alive && *report.health.address && strcmp(report.health.address, drone->address) != 0) {
         /* It was restarted with another address, and has registered that, too. */
         drone_health_replaced(&controller->drone_health, drone, now_ms);
         has_news = true;
@@ -258,34 +256,34 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         drone_health_missed(&controller->drone_health, drone, now_ms);
         warn_of_signature(drone, response);
     } else if (drone) {
-        struct resources offer = {.exec = health.allows_exec,
-                                  .container = health.allows_container,
-                                  .cpus_milli = health.cpus * INT64_C(1000),
-                                  .memory_mb = health.memory_mb,
-                                  .protocol = features.protocol,
-                                  .data = *features.store};
-        snprintf(offer.store, sizeof offer.store, "%s", features.store);
-        snprintf(offer.labels, sizeof offer.labels, "%s", health.labels);
+        struct resources offer = {.exec = report.health.allows_exec,
+                                  .container = report.health.allows_container,
+                                  .cpus_milli = report.health.cpus * INT64_C(1000),
+                                  .memory_mb = report.health.memory_mb,
+                                  .protocol = report.features.protocol,
+                                  .data = *report.features.store};
+        snprintf(offer.store, sizeof offer.store, "%s", report.features.store);
+        snprintf(offer.labels, sizeof offer.labels, "%s", report.health.labels);
         bool was_suspect = drone->is_suspect;
-        warn_of_lost_order(drone, &health, now_ms);
-        drone_health_seen(&controller->drone_health, drone, health.running, &offer, now_ms);
-        take_warnings(drone, &health);
+        warn_of_lost_order(drone, &report.health, now_ms);
+        drone_health_seen(&controller->drone_health, drone, report.health.running, &offer, now_ms);
+        take_warnings(drone, &report.health);
         hive_usage_finish(&drone->usage);
-        if (health.running)
+        if (report.health.running)
             hive_usage_of_health(&response->body, &drone->usage);
         delete_data(controller, drone);
-        publisher_seen(controller->publisher, drone, features.published);
-        memcpy(drone->table.unopened, features.unopened, sizeof features.unopened);
+        publisher_seen(controller->publisher, drone, report.features.published);
+        memcpy(drone->table.unopened, report.features.unopened, sizeof report.features.unopened);
         control_run_by(controller, publisher_due_ms(controller->publisher));
         if (was_suspect)
             scheduler_wake(&controller->scheduler, drone);
         has_news = was_suspect || scheduler_has_homeless(&controller->scheduler);
-        struct running running = {.health = &health, .controller = controller, .drone = drone};
+        struct running running = {.health = &report.health, .controller = controller, .drone = drone};
         queen_read(controller->config.queen, true, take_running, &running); /* calls back at once */
     }
     if (drone)
         control_run_by(controller, has_news ? now_ms : drone->heartbeat_due_ms);
-    hive_health_finish(&health);
+    hive_health_finish(&report.health);
     control_finish_request(request);
 }
 

@@ -557,14 +557,15 @@ static void take_slow_motion(struct model *model)
     }
 }
 
-void model_take_health(struct model *model, struct node *node, struct hive_health *health,
+void model_take_health(struct model *model, struct node *node, struct health_report *report,
                        int64_t round_trip_us)
 {
+    struct hive_health *health = &report->health;
     if (health->drone_count) /* for summary_drone; they usually are in this order */
         qsort(health->drones, health->drone_count, sizeof *health->drones, compare_drones);
     model_report(model,
                  &(struct update){
-                     .kind = UPDATE_HEALTH, .node = node, .health = health, .round_trip_us = round_trip_us});
+                     .kind = UPDATE_HEALTH, .node = node, .health = report, .round_trip_us = round_trip_us});
     if (!normalize_address(model, node, health)) {
         hive_health_finish(health);
         return;
@@ -581,7 +582,7 @@ void model_take_health(struct model *model, struct node *node, struct hive_healt
              health->raft_state == HIVE_RAFT_LEADER && node->health.raft_state != HIVE_RAFT_LEADER;
     hive_health_finish(&node->health);
     bool is_first = !node->has_health;
-    node->health = *health;
+    node->report = *report;
     *health = (struct hive_health){0};
     node->has_health = true;
     node->answered_ms = model->now_ms;

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "client/checks.h"
+#include "client/health.h"
 #include "client/load.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
@@ -61,7 +62,10 @@ struct node {
 
     /* The last answer; owned. */
     bool has_health;
-    struct hive_health health;
+    union {
+        struct health_report report;
+        struct hive_health health; /* short for report.health */
+    };
     /* Monotonic. */
     int64_t answered_ms;
     int64_t round_trip_us;
@@ -133,7 +137,7 @@ enum update_kind {
 struct update {
     enum update_kind kind;
     const struct node *node;
-    const struct hive_health *health;
+    const struct health_report *health;
     const struct hive_usage *usage;
     const struct load_figures *load;
     int64_t round_trip_us;
@@ -241,7 +245,7 @@ void model_take_cluster_file(struct model *model, const struct hive_cluster_file
 
 /* The result of a poll. Takes the health's memory. The node may be gone afterwards: if it was given under
  * another name of its address ("localhost"), it is merged with the node that has the address. */
-void model_take_health(struct model *model, struct node *node, struct hive_health *health,
+void model_take_health(struct model *model, struct node *node, struct health_report *report,
                        int64_t round_trip_us);
 void model_take_failure(struct model *model, struct node *node, int error_number, const char *failure);
 

@@ -13,7 +13,6 @@
 #include "client/recording_lines.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
-#include "hive/health_changes.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "model/model.h"
@@ -36,11 +35,11 @@ const struct hive_json_field recording_action_fields[] = {
 
 /* ---- applying a line ---- */
 
-static const struct hive_health no_health;
+static const struct health_report no_health;
 
-const struct hive_health *recording_last_health(const struct node *node)
+const struct health_report *recording_last_health(const struct node *node)
 {
-    return node->has_health ? &node->health : &no_health;
+    return node->has_health ? &node->report : &no_health;
 }
 
 /* The node that the line is about, which is added if it is new. */
@@ -57,7 +56,7 @@ static int apply_health(struct recording_reader *reader, const struct recording_
                         struct hive_error *error)
 {
     const cJSON *health_json;
-    struct hive_health health;
+    struct health_report report;
     struct node *node = node_of(&reader->model, line, error);
     if (!node)
         return -EINVAL;
@@ -68,7 +67,7 @@ static int apply_health(struct recording_reader *reader, const struct recording_
     }
     if (hive_json_object(json, "health", &health_json, error))
         return -EINVAL;
-    hive_health_copy(recording_last_health(node), &health);
+    health_report_copy(recording_last_health(node), &report);
     if (reader->is_trace) { /* it leaves out what is the same for all queens */
         const char *id = "";
         cJSON *changes = cJSON_GetObjectItemCaseSensitive(json, "health");
@@ -77,17 +76,17 @@ static int apply_health(struct recording_reader *reader, const struct recording_
         if (!cJSON_HasObjectItem(changes, "mode"))
             cJSON_AddStringToObject(changes, "mode", "QUEEN");
         hive_json_string(changes, "id", &id, NULL);
-        if (strcmp(health.id, id) != 0)
-            health.transition_count = 0; /* its disk was wiped, so it is a new queen */
+        if (strcmp(report.health.id, id) != 0)
+            report.health.transition_count = 0; /* its disk was wiped, so it is a new queen */
     }
-    int result = hive_health_merge(health_json, &health, error);
+    int result = health_report_merge(health_json, &report, error);
     if (result) {
-        hive_health_finish(&health);
+        hive_health_finish(&report.health);
         return result;
     }
-    if (reader->is_trace && !health.address[0])
-        memcpy(health.address, node->address, sizeof health.address);
-    model_take_health(&reader->model, node, &health, line->round_trip_us);
+    if (reader->is_trace && !report.health.address[0])
+        memcpy(report.health.address, node->address, sizeof report.health.address);
+    model_take_health(&reader->model, node, &report, line->round_trip_us);
     return 0;
 }
 
@@ -99,21 +98,21 @@ static int apply_transition(struct recording_reader *reader, const struct record
     struct node *node = node_of(&reader->model, line, error);
     if (!node)
         return -EINVAL;
-    struct hive_health health;
-    hive_health_copy(recording_last_health(node), &health);
-    if (health.transition_count >= HIVE_TRANSITIONS)
-        memmove(health.transitions, health.transitions + 1,
-                --health.transition_count * sizeof *health.transitions);
-    health.transitions =
-        hive_realloc(health.transitions, health.transition_count + 1, sizeof *health.transitions);
-    struct hive_transition *transition = &health.transitions[health.transition_count++];
+    struct health_report report;
+    health_report_copy(recording_last_health(node), &report);
+    if (report.health.transition_count >= HIVE_TRANSITIONS)
+        memmove(report.health.transitions, report.health.transitions + 1,
+                --report.health.transition_count * sizeof *report.health.transitions);
+    report.health.transitions = hive_realloc(report.health.transitions, report.health.transition_count + 1,
+                                             sizeof *report.health.transitions);
+    struct hive_transition *transition = &report.health.transitions[report.health.transition_count++];
     *transition = line->transition;
     transition->time_ms = reader->model.unix_ms;
-    health.ready = true;
-    health.raft_state = transition->state;
-    health.term = transition->term;
-    memcpy(health.address, node->address, sizeof health.address);
-    model_take_health(&reader->model, node, &health, 0);
+    report.health.ready = true;
+    report.health.raft_state = transition->state;
+    report.health.term = transition->term;
+    memcpy(report.health.address, node->address, sizeof report.health.address);
+    model_take_health(&reader->model, node, &report, 0);
     return 0;
 }
 

@@ -18,7 +18,7 @@
 extern const struct hive_json_field recording_action_fields[];
 
 /* What the next answer of the node is compared with. */
-const struct hive_health *recording_last_health(const struct node *node);
+const struct health_report *recording_last_health(const struct node *node);
 
 /* ---- writing ---- */
 

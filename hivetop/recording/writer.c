@@ -154,7 +154,7 @@ static void write_answer(struct recording_writer *writer, const struct model *mo
         recording_write(writer, model,
                         &(struct update){.kind = UPDATE_HEALTH,
                                          .node = &unknown,
-                                         .health = &node->health,
+                                         .health = &node->report,
                                          .round_trip_us = node->round_trip_us});
     if (node->usage.history.count)
         recording_write(writer, model,

@@ -108,21 +108,22 @@ static void explain(const struct hive_http_response *response, const struct hive
 
 static void take_answer(struct poller *poller, struct node *node, struct hive_http_response *response)
 {
-    struct hive_health health = {0};
+    struct health_report report = {0};
     struct hive_error error = {0};
     const char *body = response->body.data ? response->body.data : "";
-    if (hive_health_parse(body, response->body.size, &health, &error) == 0) {
-        if (node->is_supervised && !node->is_remote && health.pid && health.pid != node->process.pid) {
+    if (health_report_parse(body, response->body.size, &report, &error) == 0) {
+        if (node->is_supervised && !node->is_remote && report.health.pid &&
+            report.health.pid != node->process.pid) {
             /* Another process has the port, or the node was restarted and the cluster state file is not
              * updated yet. */
-            hive_health_finish(&health);
+            hive_health_finish(&report.health);
             take_failure(poller, node, -EPROTO, "a new process answers at this address");
             return;
         }
         if (poller->source->has_relay)
-            relayed_links_add(poller->source->links_path, node->name, &health);
+            relayed_links_add(poller->source->links_path, node->name, &report.health);
         take_usage(poller->model, node, &response->body);
-        model_take_health(poller->model, node, &health, response->round_trip_us);
+        model_take_health(poller->model, node, &report, response->round_trip_us);
         return;
     }
     char failure[HIVE_ERROR_BYTES + 64];

@@ -64,7 +64,8 @@ void record_health(struct copy *copy)
     struct hive_health health;
     if (!is_recorded(copy->network))
         return;
-    struct recording_line line = {.flag = copy->state == HIVE_NODE_RUNNING, .last_health = &copy->recorded};
+    struct recording_line line = {.flag = copy->state == HIVE_NODE_RUNNING,
+                                  .last_health = &(struct health_report){.health = copy->recorded}};
     snprintf(line.node, sizeof line.node, "%s", copy_address(copy));
     if (!line.flag) {
         line.error_number = copy->is_running ? -ETIMEDOUT : -ECONNREFUSED;
@@ -72,7 +73,7 @@ void record_health(struct copy *copy)
         return;
     }
     network_health(copy->network, copy->number, &health);
-    line.health = &health;
+    line.health = &(struct health_report){.health = health};
     record(copy->network, RECORDING_HEALTH, &line);
     hive_health_finish(&copy->recorded);
     copy->recorded = health;

@@ -24,8 +24,4 @@ struct drone_features {
     char unopened[DRONE_UNOPENED_BYTES];
 };
 
-/* hive_health_parse, which also fills `features`. */
-int health_parse_with_features(const char *json, size_t bytes, struct hive_health *health,
-                               struct drone_features *features, struct hive_error *error);
-
 #endif

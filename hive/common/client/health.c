@@ -266,17 +266,9 @@ static int read_report(const cJSON *json, struct health_report *report, struct h
 
 int hive_health_parse(const char *json, size_t bytes, struct hive_health *health, struct hive_error *error)
 {
-    struct drone_features features;
-    return health_parse_with_features(json, bytes, health, &features, error);
-}
-
-int health_parse_with_features(const char *json, size_t bytes, struct hive_health *health,
-                               struct drone_features *features, struct hive_error *error)
-{
     struct health_report report;
     int result = health_report_parse(json, bytes, &report, error);
     *health = report.health;
-    *features = report.features;
     return result;
 }
 

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hive/health_changes.h"
 #include "hive/memory.h"
 #include "hive/version.h"
 
@@ -179,7 +178,7 @@ void recording_append(struct hive_buffer *lines, enum recording_type type, int64
         hive_usage_append(lines, line->usage);
     if (line->health) {
         hive_buffer_append_text(lines, ",\"health\":");
-        hive_health_changes(line->last_health, line->health, lines);
+        health_report_changes(line->last_health, line->health, lines);
     }
     hive_buffer_append_text(lines, "}\n");
 }

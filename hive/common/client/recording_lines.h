@@ -4,6 +4,7 @@
 #define CLIENT_RECORDING_LINES_H
 
 #include "base/usage.h"
+#include "client/health.h"
 #include "client/load.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
@@ -61,7 +62,7 @@ struct recording_line {
     int64_t unix_ms;
 
     /* The rest is only written, and may be NULL. Of `health`, the changes since `last_health` are stored. */
-    const struct hive_health *health, *last_health;
+    const struct health_report *health, *last_health;
     const struct hive_usage *usage;
     /* A struct that only one program knows, with its table. */
     const void *details;

@@ -61,7 +61,7 @@ static void take_answer(struct model *model, struct answer answer)
         if (answer.transitions[i].term)
             health.transitions[health.transition_count++] = answer.transitions[i];
     }
-    model_take_health(model, node, &health, 800);
+    fixture_answer(model, node, &health, 800);
 }
 
 #define ANSWER(...) take_answer(&scene->model, (struct answer){__VA_ARGS__})

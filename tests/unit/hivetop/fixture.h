@@ -120,6 +120,14 @@ static inline struct node *fixture_node(const struct model *model, const char *n
     return node;
 }
 
+/* Takes the memory of `health`. */
+static inline void fixture_answer(struct model *model, struct node *node, struct hive_health *health,
+                                  int64_t round_trip_us)
+{
+    model_take_health(model, node, &(struct health_report){.health = *health}, round_trip_us);
+    *health = (struct hive_health){0};
+}
+
 /* Queen NUMBER of `queens` answers; a leader reports `drones` healthy drones. */
 static inline void fixture_answer_queen(struct model *model, int number, int queens, int drones,
                                         const struct fixture_queen *queen)
@@ -168,7 +176,7 @@ static inline void fixture_answer_queen(struct model *model, int number, int que
         fixture_address('d', i, drone->address);
         drone->last_seen_ms = health.now_ms - 400;
     }
-    model_take_health(model, model_node(model, health.address), &health, 800);
+    fixture_answer(model, model_node(model, health.address), &health, 800);
 }
 
 static inline void fixture_answer_drone(struct model *model, int number, int running, int64_t done,
@@ -186,7 +194,7 @@ static inline void fixture_answer_drone(struct model *model, int number, int run
     for (int i = 0; i < running; i++)
         snprintf(health.running_tasks[health.running_task_count++], HIVE_ID_BYTES, "task-%d",
                  100 * number + i);
-    model_take_health(model, model_node(model, health.address), &health, 12300);
+    fixture_answer(model, model_node(model, health.address), &health, 12300);
 }
 
 /* The node fails as many polls as it takes to be silent or, with -ECONNREFUSED, down. */

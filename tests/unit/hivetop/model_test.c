@@ -39,7 +39,7 @@ static void answer_with_link(struct model *model, bool is_cut)
         snprintf(health.faults[0].to, sizeof health.faults[0].to, "%s", fixture_node(model, "q2")->address);
         health.fault_count = 1;
     }
-    model_take_health(model, fixture_node(model, "q1"), &health, 1000);
+    fixture_answer(model, fixture_node(model, "q1"), &health, 1000);
 }
 
 TEST(links_that_others_cut_are_one_event)
@@ -64,7 +64,7 @@ TEST(a_leader_without_majority_is_an_event)
     health.transitions[0] = (struct hive_transition){FIXTURE_UNIX_MS - 900, 9, HIVE_RAFT_LEADER, "won", 0};
     health.transitions[1] =
         (struct hive_transition){FIXTURE_UNIX_MS, 9, HIVE_RAFT_FOLLOWER, "lost contact with the majority", 0};
-    model_take_health(model, fixture_node(model, "q1"), &health, 1000);
+    fixture_answer(model, fixture_node(model, "q1"), &health, 1000);
     assert_int_equal(count_events(model, "q1 lost the majority and stepped down"), 1);
 }
 
@@ -202,7 +202,7 @@ TEST(two_names_of_one_address_are_one_node)
         struct hive_health health = {.ready = true, .mode = HIVE_MODE_QUEEN, .address = "127.0.0.1:8080"};
         model_add(model, HIVE_ROLE_QUEEN, "localhost:8080");
         assert_int_equal(model->node_count, i + 1);
-        model_take_health(model, model_node(model, "localhost:8080"), &health, 100);
+        fixture_answer(model, model_node(model, "localhost:8080"), &health, 100);
         assert_int_equal(model->node_count, 1);
         assert_string_equal(model->nodes[0]->address, "127.0.0.1:8080");
     }
@@ -215,7 +215,7 @@ TEST(a_node_that_was_given_by_a_name_gets_that_of_its_address)
         struct model *model = empty_model(scene);
         struct hive_health health = {.ready = true, .mode = HIVE_MODE_QUEEN, .address = "10.0.0.15:8080"};
         model_add(model, HIVE_ROLE_QUEEN, given[i]);
-        model_take_health(model, model->nodes[0], &health, 100);
+        fixture_answer(model, model->nodes[0], &health, 100);
         assert_string_equal(model->nodes[0]->name, "10.0.0.15:8080");
     }
 }
@@ -229,7 +229,7 @@ TEST(a_given_address_can_be_that_of_a_drone)
                                  .id = "worker",
                                  .address = "127.0.0.1:5001",
                                  .queen = "127.0.0.1:8080"};
-    model_take_health(model, model->nodes[0], &health, 100);
+    fixture_answer(model, model->nodes[0], &health, 100);
     assert_int_equal(model->node_count, 2);
     assert_int_equal(model->queen_count, 1);
     assert_string_equal(model->nodes[0]->address, "127.0.0.1:8080");
@@ -253,7 +253,7 @@ TEST(a_drone_gets_its_place_when_its_name_is_known)
             continue; /* does not answer */
         fixture_address('d', i, health.address);
         snprintf(health.id, sizeof health.id, "%s", names[i - 1]);
-        model_take_health(model, model_node(model, health.address), &health, 100);
+        fixture_answer(model, model_node(model, health.address), &health, 100);
     }
     assert_int_equal(model->queen_count, 1);
     for (int i = 0; i < 4; i++)
