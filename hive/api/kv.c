@@ -98,6 +98,7 @@ static void on_written(const struct queen_answer *answer, void *context)
                                                       : NULL);
         break;
     case FSM_KEY_REUSED: /* answered above */
+    case FSM_NO_PROJECT:
     case FSM_INVALID:
         hive_request_reply_problem(request, 500, "internal", "the queens could not apply this write");
         break;

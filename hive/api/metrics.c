@@ -13,6 +13,7 @@
 #include "queen/status.h"
 #include "raft/configuration.h"
 #include "scheduler/controller.h"
+#include "state/projects.h"
 
 /* The lines before the values of a metric. */
 static void begin(struct hive_buffer *text, const char *name, const char *type, const char *help)
@@ -114,10 +115,13 @@ static void add_state(struct hive_buffer *text, const struct node *node, const s
     const struct fsm *fsm = queen_state(node->queen);
     const struct fsm_task_counts *tasks = &status->tasks;
     add(text, "hive_keys", "gauge", "Keys in the store.", (double)fsm_kv_count(fsm));
-    add(text, "hive_keys_bytes", "gauge", "Size of all keys and values; each key counts at least 128 bytes.",
-        (double)fsm_kv_bytes(fsm));
+    add(text, "hive_keys_bytes", "gauge",
+        "Size of all keys, values and projects; each key counts at least 128 bytes.",
+        (double)fsm_store_bytes(fsm));
     add(text, "hive_keys_limit_bytes", "gauge", "Limit of that size (--max-store-bytes); 0: none.",
         (double)node->config->max_store_bytes);
+    add(text, "hive_projects_bytes", "gauge", "The part of that size that the files of tasks take.",
+        (double)fsm_projects_bytes(fsm));
     add(text, "hive_drones", "gauge", "Registered drones.", (double)fsm_drone_count(fsm));
     begin(text, "hive_tasks", "gauge", "Unfinished tasks, by state.");
     add_labelled(text, "hive_tasks", "state", "held", (double)tasks->held);

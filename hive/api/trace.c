@@ -149,6 +149,9 @@ static const char *const command_words[FSM_COMMAND_TYPES] = {
     [FSM_SCHEDULE_CHANGE] = "update ",
     [FSM_SCHEDULE_STEP] = "step of ",
     [FSM_KV_DELETE_PREFIX] = "delete all ",
+    [FSM_PROJECT_OPEN] = "upload project",
+    [FSM_PROJECT_PIECE] = "project piece ",
+    [FSM_PROJECTS_SWEEP] = "free projects",
 };
 
 /* Never more than a few words: programs can have secrets. */
@@ -171,6 +174,10 @@ static void describe_entry(const struct raft_entry *entry, char *text, size_t by
                  (int)(command.value.size < bytes ? command.value.size : bytes), command.value.data);
     else if (command.type == FSM_LEASE_RENEW || command.type == FSM_LEASE_REVOKE)
         snprintf(text, bytes, "%s%" PRIu64, word, command.lease);
+    else if (command.type == FSM_PROJECT_OPEN)
+        snprintf(text, bytes, "%s", word);
+    else if (command.type == FSM_PROJECT_PIECE)
+        snprintf(text, bytes, "%s%" PRIu32, word, command.slot);
     else if (command.type == FSM_DRONE_DRAIN)
         snprintf(text, bytes, "%s%s%.*s", command.drain ? "" : "end ", word, (int)command.drone.size,
                  command.drone.data);

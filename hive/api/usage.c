@@ -72,7 +72,7 @@ void node_usage_append(const struct node *node, struct hive_buffer *json)
         .has_cpu = own->cpu.has_rate,
         .memory_bytes = own->memory_bytes,
         .has_memory = own->memory_bytes > 0,
-        .data_bytes = node->queen ? (int64_t)fsm_kv_bytes(queen_state(node->queen)) : 0,
+        .data_bytes = node->queen ? (int64_t)fsm_store_bytes(queen_state(node->queen)) : 0,
         .has_data = node->queen != NULL,
         .sync_us = (int64_t)own->sync.rate,
         .has_sync = own->sync.has_rate,

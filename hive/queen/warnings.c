@@ -133,7 +133,7 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
 {
     int64_t now_ms = hive_clock_monotonic_ms(), time_ms = now_ms + clock_offset_ms;
     /* A snapshot needs as much room as the state, while the last one is still there. */
-    int64_t needed_bytes = SPARE_BYTES + 2 * (int64_t)fsm_kv_bytes(replica_machine(tracker->replica));
+    int64_t needed_bytes = SPARE_BYTES + 2 * (int64_t)fsm_store_bytes(replica_machine(tracker->replica));
     size_t entries_bytes = fsm_entries_bytes(replica_machine(tracker->replica));
     struct hive_error expiry;
     const struct task_problems *tasks = check_tasks(tracker, now_ms, time_ms);

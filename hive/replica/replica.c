@@ -211,7 +211,7 @@ static void begin(struct replica *replica)
     replica->snapshot.current_entries = replica->snapshot.entries;
     replica->snapshot.current_bytes = replica->snapshot.bytes;
     replica->snapshot.current_size = 0;
-    replica->snapshot.most_kv_bytes = fsm_kv_bytes(replica->fsm);
+    replica->snapshot.most_kv_bytes = fsm_store_bytes(replica->fsm);
     replica->snapshot.free_bytes = replica->free_bytes;
     replica->snapshot.dispensable =
         replica->snapshot.parts[(replica->snapshot.bytes / PART_BYTES + 1) % REPLICA_PARTS];
@@ -244,7 +244,7 @@ static void snapshot_if_due(struct replica *replica, bool is_quiet)
     uint64_t least = replica->snapshot.last_size / 4;
     if (least > HIVE_LOG_BYTES / 4)
         least = HIVE_LOG_BYTES / 4;
-    uint64_t kv_bytes = fsm_kv_bytes(replica->fsm);
+    uint64_t kv_bytes = fsm_store_bytes(replica->fsm);
     if (kv_bytes > replica->snapshot.most_kv_bytes)
         replica->snapshot.most_kv_bytes = kv_bytes;
     /* Deletions are small entries, but they make the next snapshot smaller. */
@@ -425,7 +425,7 @@ static void refuse(const struct replica *replica, queen_done *done, void *contex
         .outcome = outcome,
         .leader = replica_leader_address(replica),
         .refusal = refusal,
-        .store_bytes = fsm_kv_bytes(replica->fsm),
+        .store_bytes = fsm_store_bytes(replica->fsm),
         .store_bytes_max = replica->config.store_bytes,
     };
     done(&answer, context);

@@ -2,6 +2,7 @@
 #include "replica/space.h"
 
 #include "hive/limits.h"
+#include "state/projects.h"
 
 /* The number of bytes by which this command would enlarge the store. Without `counts_old`, the value that it
  * replaces does not count: pending commands may have used its space already. */
@@ -10,7 +11,7 @@ static int64_t growth_of(const struct fsm *fsm, struct fsm_command *command, boo
     struct fsm_kv old;
     enum fsm_verb verb = fsm_changed_key(command);
     if (verb != FSM_VERB_PUT && verb != FSM_VERB_DELETE)
-        return 0;
+        return (int64_t)fsm_projects_growth(fsm, command);
     int64_t after = verb == FSM_VERB_PUT ? (int64_t)fsm_kv_size(command->key, command->value) : 0;
     return counts_old && fsm_kv_get(fsm, command->key, &old)
                ? after - (int64_t)fsm_kv_size(old.key, old.value)
@@ -28,16 +29,16 @@ static int64_t growth_of_all(const struct fsm *fsm, struct fsm_bytes operations,
 
 bool space_is_exceeded(const struct fsm *fsm, uint64_t most, struct fsm_bytes encoded, size_t pending_bytes)
 {
-    uint64_t used = fsm_kv_bytes(fsm) + pending_bytes;
+    uint64_t used = fsm_store_bytes(fsm) + pending_bytes;
     /* No command enlarges the store by more than this. */
-    size_t growth_most = encoded.size + (size_t)HIVE_TXN_STEPS * HIVE_KEY_LEAST_BYTES;
+    size_t growth_most = encoded.size * FSM_INDEX_GROWTH + (size_t)HIVE_TXN_STEPS * HIVE_KEY_LEAST_BYTES;
     struct fsm_command command;
     if (most == 0 || used + growth_most <= most ||
         fsm_command_decode(encoded.data, encoded.size, &command, NULL))
         return false;
     /* A single put gains nothing if its old value is gone by then, unless a transaction has taken that space.
      * So the store can exceed its size by one transaction, but not again. */
-    int64_t growth = growth_of(fsm, &command, pending_bytes == 0 || fsm_kv_bytes(fsm) <= most);
+    int64_t growth = growth_of(fsm, &command, pending_bytes == 0 || fsm_store_bytes(fsm) <= most);
     if (command.type == FSM_TXN) { /* either list may be applied */
         int64_t success = growth_of_all(fsm, command.success, pending_bytes == 0),
                 failure = growth_of_all(fsm, command.failure, pending_bytes == 0);
@@ -83,6 +84,7 @@ bool space_is_needed(const struct fsm *fsm, struct fsm_bytes encoded)
     case FSM_ENTRY:
     case FSM_TASK_SUBMIT:
     case FSM_TASK_CREATE:
+    case FSM_PROJECT_PIECE:
         return true;
     case FSM_TXN:
         return has_put(command.success) || has_put(command.failure) ||

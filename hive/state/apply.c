@@ -49,10 +49,14 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_SCHEDULE_CHANGE] = tasks_change_schedule,
     [FSM_SCHEDULE_STEP] = tasks_step_schedule,
     [FSM_KV_DELETE_PREFIX] = kv_delete_prefix,
+    [FSM_PROJECT_OPEN] = projects_open,
+    [FSM_PROJECT_PIECE] = projects_put_piece,
+    [FSM_PROJECTS_SWEEP] = projects_sweep,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {
-    &kv_table, &drones_table, &tasks_table, &results_table, &entries_table, &leases_table, &data_table,
+    &kv_table,      &drones_table, &tasks_table, &results_table,
+    &entries_table, &leases_table, &data_table,  &projects_table,
 };
 
 struct fsm *fsm_create(void)
@@ -65,6 +69,7 @@ struct fsm *fsm_create(void)
     fsm->entries = entries_create();
     fsm->leases = leases_create();
     fsm->data = data_create();
+    fsm->projects = projects_create();
     dump_init(&fsm->dump);
     return fsm;
 }
@@ -80,6 +85,7 @@ void fsm_destroy(struct fsm *fsm)
     entries_destroy(fsm->entries);
     leases_destroy(fsm->leases);
     data_destroy(fsm->data);
+    projects_destroy(fsm->projects);
     hive_buffer_finish(&fsm->txn_details);
     hive_buffer_finish(&fsm->deleted_keys);
     dump_finish(&fsm->dump);
@@ -110,6 +116,10 @@ static void apply_once(struct fsm *fsm, uint64_t index, const struct fsm_command
     bool is_keyed = command->idempotency_key.size > 0;
     if (is_keyed && results_answer(fsm, command, fingerprint, result))
         return;
+    if (!projects_allow(fsm, command)) {
+        result->status = FSM_NO_PROJECT;
+        return;
+    }
     apply_functions[command->type](fsm, index, command, result);
     leases_remove_abandoned(fsm);
     /* A command that was refused because of a limit can be repeated with the same key. */

@@ -49,6 +49,9 @@
  *     SCHEDULE_CHANGE task kind restart spec cron zone
  *     SCHEDULE_STEP   task step changed_index served_ms
  *     KV_DELETE_PREFIX key value
+ *     PROJECT_OPEN    key value
+ *     PROJECT_PIECE   key slot value
+ *     PROJECTS_SWEEP  ttl_ms
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
  *     drone, name, version, store, cron, zone,
@@ -75,6 +78,7 @@
 #include <errno.h>
 
 #include "state/bytes.h"
+#include "state/projects.h"
 #include "state/services.h"
 
 enum { VERSION_PLAIN = 1, VERSION_KEYED = 2 };
@@ -209,6 +213,12 @@ static const struct field fields[][FIELDS_MAX] = {
                            {FIELD(KIND_U64, served_ms), 0, 0}},
     [FSM_KV_DELETE_PREFIX] = {{FIELD(KIND_BYTES, key), 0, HIVE_KEY_BYTES},
                               {FIELD(KIND_BYTES, value), 0, HIVE_KEY_BYTES}},
+    [FSM_PROJECT_OPEN] = {{FIELD(KIND_TEXT, key), PROJECT_ID_DIGITS, PROJECT_ID_DIGITS},
+                          {FIELD(KIND_BYTES, value), PROJECT_INDEX_HEAD_BYTES, PROJECT_INDEX_BYTES}},
+    [FSM_PROJECT_PIECE] = {{FIELD(KIND_TEXT, key), PROJECT_ID_DIGITS, PROJECT_ID_DIGITS},
+                           {FIELD(KIND_U32, slot), 0, 0},
+                           {FIELD(KIND_BYTES, value), 1, PROJECT_PACKED_BYTES}},
+    [FSM_PROJECTS_SWEEP] = {{FIELD(KIND_U32, ttl_ms), 0, 0}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)

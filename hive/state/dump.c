@@ -2,8 +2,8 @@
  * is saved before a command changes or removes it, and rows that are younger than the dump are skipped. So a
  * dump costs a command only the encoding of the rows that it changes.
  *
- * The version is 2 in the cluster's format 0 (state_machine.h), 3 in formats 1 to 3, and then equal to it. Numbers are
- * little-endian, and unsigned unless stated otherwise. First the head:
+ * The version is 2 in the cluster's format 0 (state_machine.h), 3 in formats 1 to 3, and then equal to it.
+ * Numbers are little-endian, and unsigned unless stated otherwise. First the head:
  *
  *     offset  bytes
  *          0      8  "hivedump"
@@ -22,6 +22,7 @@
  *                    entry that is no longer kept; index of the program's state; number of rows of table 6,
  *                    leases; their clock, signed; the term of the command that moved it last
  *        176      8  from version 4 on: number of rows of table 7, data
+ *        184      8  from version 5 on: number of rows of table 8, projects
  *
  * Then the rows of all tables, in any order, and nothing after them. A row:
  *
@@ -50,6 +51,7 @@
  *     entries   0 1, index 8, term 8, is_external 1, text; or, for a part of the program's state: 1 1, bytes
  *     leases    id 8, ttl_ms 8, ends_at_ms 8 signed (by their clock)
  *     data      task 8, is_deleting 1, name, directory, store, drone, drone_name
+ *     projects  uploaded_at_ms 8 signed, id, index; or for a piece: 0 8, hash, bytes (empty: it is missing)
  *
  * Keys, values and texts are their length in 4 bytes, then the bytes; command.c has the limits. A fingerprint
  * is fsm_command_fingerprint.
@@ -212,6 +214,8 @@ static void put_head(const struct fsm *fsm, struct hive_buffer *out)
     }
     if (fsm->format >= 4)
         bytes_put_number(out, data_table.count(fsm), 8);
+    if (fsm->format >= 5)
+        bytes_put_number(out, projects_table.count(fsm), 8);
 }
 
 void fsm_dump_begin(struct fsm *fsm)
@@ -382,6 +386,8 @@ static int load_head(struct fsm_loader *loader, struct bytes_reader *reader)
     }
     if (fsm->format >= 4)
         loader->rows[OLD_TABLES + 2] = bytes_get_number(reader, 8);
+    if (fsm->format >= 5)
+        loader->rows[OLD_TABLES + 3] = bytes_get_number(reader, 8);
     for (size_t i = 0; i < FSM_TABLES; i++)
         if (__builtin_add_overflow(loader->rows_left, loader->rows[i], &loader->rows_left))
             return refuse(loader, "the dump is damaged: it has an impossible number of rows");
@@ -415,7 +421,7 @@ static size_t head_bytes(const struct bytes_reader *reader)
         return DUMP_HEAD_BYTES;
     bytes_get(&ahead, DUMP_HEAD_BYTES - DUMP_MAGIC_BYTES - 4);
     bool has_entries = bytes_get_number(&ahead, 4) >= 2;
-    return DUMP_HEAD_BYTES + 4 + (has_entries ? 48 : 0) + (version >= 4 ? 8 : 0);
+    return DUMP_HEAD_BYTES + 4 + (has_entries ? 48 : 0) + (version >= 4 ? 8 : 0) + (version >= 5 ? 8 : 0);
 }
 
 /* Reads the head or a row if it is complete. Returns 1 if it was, and 0 if more bytes are needed. */

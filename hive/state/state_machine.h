@@ -1,9 +1,9 @@
 /* The replicated state machine. Pure: no I/O, no clock, no randomness. Queens that have applied the same
  * commands have equal states; all times are the leaders' time stamps in the commands.
  *
- * apply.c applies commands to seven tables, each with a file of its own: kv.c, drones.c, tasks.c,
- * idempotency.c, entries.c, leases.c, data.c. txn.c has transactions. Threads: none; the consensus thread
- * owns the state machine. */
+ * apply.c applies commands to eight tables, each with a file of its own: kv.c, drones.c, tasks.c,
+ * idempotency.c, entries.c, leases.c, data.c, projects.c. txn.c has transactions. Threads: none; the
+ * consensus thread owns the state machine. */
 #ifndef STATE_STATE_MACHINE_H
 #define STATE_STATE_MACHINE_H
 
@@ -77,6 +77,9 @@ enum fsm_command_type {
     FSM_SCHEDULE_CHANGE = 36,  /* changes its times and what its next runs do */
     FSM_SCHEDULE_STEP = 37,    /* records due times as served; with FSM_STEP_START, by a new run */
     FSM_KV_DELETE_PREFIX = 38, /* deletes a page of the keys that start with `key` and follow `value` */
+    FSM_PROJECT_OPEN = 39,     /* begins or resumes the upload of project `key`, whose index is `value` */
+    FSM_PROJECT_PIECE = 40,    /* stores `value` as its piece number `slot` */
+    FSM_PROJECTS_SWEEP = 41,   /* frees a part of what nothing has used for `ttl_ms` */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 
@@ -250,6 +253,7 @@ enum fsm_status {
     FSM_FULL,          /* a limit of limits.h is reached */
     FSM_KEY_REUSED,    /* the idempotency key was used for another command; nothing was changed */
     FSM_INVALID,       /* the command could not be decoded; nothing was changed, on any queen */
+    FSM_NO_PROJECT,    /* the project of the task is missing or incomplete; nothing was changed */
 };
 
 struct fsm_result {
@@ -530,6 +534,8 @@ size_t fsm_kv_count(const struct fsm *fsm);
 uint64_t fsm_kv_size(struct fsm_bytes key, struct fsm_bytes value);
 /* The sum for all keys. */
 uint64_t fsm_kv_bytes(const struct fsm *fsm);
+/* The same with projects (projects.h): what --max-store-bytes limits. */
+uint64_t fsm_store_bytes(const struct fsm *fsm);
 
 bool fsm_drone_get(const struct fsm *fsm, const char *address, struct fsm_drone *drone);
 /* Those after this address ("": all), in byte order. */

@@ -14,7 +14,7 @@
 #define TABLE_TREE(name, row, link, compare)                                                                 \
     RB_GENERATE_INTERNAL(name, row, link, compare, __attribute__((unused)) static)
 
-enum { FSM_TABLES = 7 };
+enum { FSM_TABLES = 8 };
 
 struct kv;
 struct drones;
@@ -23,6 +23,7 @@ struct sessions;
 struct entries;
 struct leases;
 struct data;
+struct projects;
 
 /* Rows that a dump saved before they changed. In small parts, since all of them together can be as large as
  * the state: freeing that at once would block the thread that owns the state machine. */
@@ -70,6 +71,7 @@ struct fsm {
     struct entries *entries;
     struct leases *leases;
     struct data *data;
+    struct projects *projects;
     /* The clock of leases, and the term of the last command that moved it; see leases.c. */
     int64_t lease_time_ms;
     uint64_t lease_term;
@@ -97,7 +99,7 @@ struct fsm_table {
     uint64_t (*digest)(const struct fsm *fsm, uint64_t hash, struct hive_buffer *scratch);
 };
 extern const struct fsm_table kv_table, drones_table, tasks_table, results_table, entries_table, leases_table,
-    data_table;
+    data_table, projects_table;
 extern const struct fsm_table *const fsm_tables[FSM_TABLES];
 
 /* True if the current dump still lacks this row, which the caller then appends. `row_dump` is the row's
@@ -127,6 +129,8 @@ struct leases *leases_create(void);
 void leases_destroy(struct leases *leases);
 struct data *data_create(void);
 void data_destroy(struct data *table);
+struct projects *projects_create(void);
+void projects_destroy(struct projects *table);
 
 /* Each applies one command, of log entry `index`. `*result` is FSM_OK at first. */
 typedef void fsm_apply_function(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
@@ -140,6 +144,10 @@ fsm_apply_function tasks_submit, tasks_assign, tasks_update, tasks_release, task
 fsm_apply_function data_delete, data_forget;
 fsm_apply_function entries_append;
 fsm_apply_function leases_grant, leases_renew, leases_revoke;
+fsm_apply_function projects_open, projects_put_piece, projects_sweep;
+
+/* False if the command would give a task a project that is not complete. */
+bool projects_allow(const struct fsm *fsm, const struct fsm_command *command);
 
 /* A key's place in the list of its lease. */
 struct lease_key {

@@ -145,7 +145,7 @@ MUTANTS = [
     Mutant("no-early-snapshot-on-a-small-disk", "limits in bytes", "hive/replica/replica.c",
            "(is_low && bytes >= LOW_SPACE_BYTES)", "(is_low && false)"),
     Mutant("pending-writes-fill-store", "limits in bytes", "hive/replica/space.c",
-           "used = fsm_kv_bytes(fsm) + pending_bytes;", "used = fsm_kv_bytes(fsm);"),
+           "used = fsm_store_bytes(fsm) + pending_bytes;", "used = fsm_store_bytes(fsm);"),
     Mutant("restored-tasks-run-again", "restored group", "hive/state/apply.c", "tasks_hold(fsm);", "(void)0;"),
     # 14: liveness
     Mutant("no-stickiness", "14 stable leader", RAFT + "election.c",

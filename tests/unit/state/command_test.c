@@ -154,6 +154,14 @@ static struct fsm_command random_command(enum fsm_command_type type)
     case FSM_SCHEDULE_STEP:
         c.task = random_bits();
         break;
+    case FSM_PROJECT_OPEN:
+    case FSM_PROJECT_PIECE:
+        c.key = random_text(64, 64);
+        c.value = random_text(8, 80);
+        break;
+    case FSM_PROJECTS_SWEEP:
+        c.ttl_ms = (uint32_t)random_bits();
+        break;
     case FSM_COMMAND_TYPES:
         break;
     }

@@ -75,7 +75,7 @@ static inline struct fsm_bytes stream_list(struct stream *stream, size_t number,
 /* Creates the next command, for log entry `index`. */
 static inline void stream_next(struct stream *stream, uint64_t index)
 {
-    char key[16], address[16], detail[16], name[16];
+    char key[16], address[16], detail[16], name[16], project[65], pieces[81];
     hive_buffer_clear(&stream->command);
     stream->time_ms += (int64_t)stream_below(stream, 500) - 100; /* the clocks of leaders differ */
     if (stream_below(stream, 12) == 0 && stream_repeat(stream))
@@ -124,6 +124,14 @@ static inline void stream_next(struct stream *stream, uint64_t index)
         command.cron = bytes_of("@daily");
         snprintf(key + command.key.size, sizeof key - command.key.size, ".1");
         command.key = bytes_of(key);
+    }
+    if (command.type == FSM_PROJECT_OPEN || command.type == FSM_PROJECT_PIECE) {
+        unsigned number = (unsigned)stream_below(stream, 4); /* neighbours share a piece */
+        snprintf(project, sizeof project, "%064u", number);
+        snprintf(pieces, sizeof pieces, "the head%032usize%032usize", number, number + 1);
+        command.key = bytes_of(project);
+        command.value = bytes_of(pieces);
+        command.slot = (uint32_t)stream_below(stream, 3);
     }
     if (command.type == FSM_TXN) {
         command.compare = stream_list(stream, 0, command);

@@ -1,0 +1,51 @@
+/* The projects of tasks in the replicated state: files that are too many or too large for a description.
+ *
+ * A project is its index, which names its pieces in order. Projects share equal pieces. Only hashes and sizes
+ * matter here; project/pieces.h describes the content. Numbers are little-endian:
+ *
+ *     index    version 4, size of the listing 4; then for each piece: SHA-256 32, size 4
+ *
+ * The id of a project is the SHA-256 of its index, in hexadecimal. The leader checks all hashes before it
+ * proposes a command. All pointers are valid until the next fsm_apply. */
+#ifndef STATE_PROJECTS_H
+#define STATE_PROJECTS_H
+
+#include "state/state_machine.h"
+
+enum {
+    PROJECT_ID_DIGITS = 64,
+    PROJECT_HASH_BYTES = 32,
+    PROJECT_INDEX_HEAD_BYTES = 8,
+    PROJECT_INDEX_ROW_BYTES = PROJECT_HASH_BYTES + 4,
+    PROJECT_PIECES = 10000,
+    PROJECT_INDEX_BYTES = PROJECT_INDEX_HEAD_BYTES + PROJECT_PIECES * PROJECT_INDEX_ROW_BYTES,
+    /* Of a piece before and after compression, which can enlarge it a little. */
+    PROJECT_PIECE_BYTES = 256 * 1024,
+    PROJECT_PACKED_BYTES = PROJECT_PIECE_BYTES + 2048,
+};
+
+/* A specification with a project begins with this text and the id, so the state need not parse it. */
+#define FSM_PROJECT_PREFIX "{\"project\":\""
+
+/* The id in a specification; empty: it has none. */
+struct fsm_bytes fsm_project_of(struct fsm_bytes spec);
+
+/* The number of pieces in an index, and the hash of one of them. */
+size_t fsm_index_count(struct fsm_bytes index);
+struct fsm_bytes fsm_index_hash(struct fsm_bytes index, size_t number);
+
+/* The index of a project, and the compressed piece with a hash. Empty: it is not stored. */
+struct fsm_bytes fsm_project_index(const struct fsm *fsm, struct fsm_bytes id);
+struct fsm_bytes fsm_project_piece(const struct fsm *fsm, struct fsm_bytes hash);
+
+/* True if FSM_PROJECTS_SWEEP with this time stamp and `ttl_ms` would free something. Visits all tasks if
+ * there are projects. */
+bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t ttl_ms);
+
+/* An index enlarges fsm_projects_bytes by less than this multiple of its size, plus one row. */
+#define FSM_INDEX_GROWTH 7
+/* The most by which a command enlarges fsm_projects_bytes. */
+uint64_t fsm_projects_growth(const struct fsm *fsm, const struct fsm_command *command);
+uint64_t fsm_projects_bytes(const struct fsm *fsm);
+
+#endif
