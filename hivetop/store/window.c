@@ -155,6 +155,8 @@ static void mark(struct key_entry *row, char change, int64_t now_ms)
 void window_take_preview(struct key_entry *row, const struct key_entry *from)
 {
     row->size = from->size;
+    if (!row->lease) /* some systems report it only with the value */
+        row->lease = from->lease;
     key_copy(&row->value, &(struct hive_buffer){.data = from->value.data,
                                                 .size = smaller(from->value.size, WINDOW_PREVIEW_BYTES)});
 }

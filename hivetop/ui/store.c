@@ -137,7 +137,7 @@ void store_send_change(struct store *store, const struct action *action, const c
     struct key_call *write = &store->write;
     store->action = *action;
     if (write->verb == KEY_PUT) {
-        write->verb = KEY_NAMES;
+        write->verb = KEY_FIND;
         write->limit = 1;
         key_after(&write->end, &write->key);
     }
@@ -161,7 +161,7 @@ static void report_write(struct store *store, struct ui *ui, struct model *model
     struct window *window = &store->browser.window;
     char text[2 * HIVE_ERROR_BYTES];
     if (write->problem[0]) {
-        action_failure(&store->action, write->is_unknown && write->verb != KEY_NAMES, write->problem, text,
+        action_failure(&store->action, write->is_unknown && write->verb != KEY_FIND, write->problem, text,
                        sizeof text);
         model_take_event(model, EVENT_BAD, "%s", text);
         ui_set_status(ui, model, EVENT_BAD, "%s", text);
@@ -177,7 +177,7 @@ static void report_write(struct store *store, struct ui *ui, struct model *model
 
 void store_turn(struct store *store, struct ui *ui, struct model *model)
 {
-    if (store->write.is_done && store->write.verb == KEY_NAMES && !store->write.problem[0])
+    if (store->write.is_done && store->write.verb == KEY_FIND && !store->write.problem[0])
         put_with_lease(store);
     if (store->write.is_done) {
         report_write(store, ui, model);

@@ -16,6 +16,7 @@
 const char *const hive_mode_names[] = {"QUEEN", "DRONE", NULL};
 const char *const hive_raft_state_names[] = {"FOLLOWER", "CANDIDATE", "LEADER", "LEARNER", NULL};
 const char *const hive_drone_state_names[] = {"healthy", "suspect", "lost", NULL};
+const char *const fact_state_names[] = {"observed", "refused", "unknown", NULL};
 static const char *const status_names[] = {"NOT_READY", "READY", NULL};
 
 _Static_assert(offsetof(struct health_report, health) == 0, "offsets in a health also hold in a report");
@@ -127,6 +128,23 @@ static const struct hive_json_field allow_fields[] = {
     {0},
 };
 
+static const struct hive_json_field fact_fields[] = {
+    {"state",  HIVE_JSON_CHOICE, HIVE_JSON_AT(struct fact, state), .names = fact_state_names},
+    {"age_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct fact, age_ms)},
+    {"reason", HIVE_JSON_TEXT,   HIVE_JSON_AT(struct fact, reason)},
+    {0},
+};
+
+static const struct hive_json_field part_fields[] = {
+    {"members",     HIVE_JSON_OBJECT, REPORT(parts.members), .fields = fact_fields},
+    {"alarms",      HIVE_JSON_OBJECT, REPORT(parts.alarms),  .fields = fact_fields},
+    {"remedy",      HIVE_JSON_TEXT,   REPORT(parts.remedy)},
+    {"size_bytes",  HIVE_JSON_NUMBER, REPORT(parts.size_bytes)},
+    {"used_bytes",  HIVE_JSON_NUMBER, REPORT(parts.used_bytes)},
+    {"quota_bytes", HIVE_JSON_NUMBER, REPORT(parts.quota_bytes)},
+    {0},
+};
+
 static const struct hive_json_field usage_fields[] = {
     {"usage", HIVE_JSON_OBJECT, .fields = hive_usage_fields},
     {0},
@@ -166,6 +184,8 @@ static const struct hive_json_field *const mode_fields[] = {
         {"warnings",       HIVE_JSON_LIST,   LIST(warnings, warning_count), .fields = warning_fields},
         {"transitions",    HIVE_JSON_LIST,   LIST(transitions, transition_count),
                                              .fields = transition_fields},
+        {"parts",          HIVE_JSON_OBJECT, WHOLE, .fields = part_fields,
+                                             .present = offsetof(struct health_report, has_parts)},
         {"last_event",     HIVE_JSON_NUMBER, HEALTH(last_event)},
         {"peers",          HIVE_JSON_LIST,   LIST(peers, peer_count), .fields = peer_fields},
         {"drones",         HIVE_JSON_MAP,    LIST(drones, drone_count), .fields = drone_fields},

@@ -4,12 +4,26 @@
 #define CLIENT_HEALTH_H
 
 #include "client/drone_features.h"
+#include "client/fact.h"
 #include "hive/api.h"
+
+/* Of a system whose health is put together from several answers, each of which may be missing. A node of Hive
+ * sends all in one, so a zeroed fact is observed. */
+struct health_parts {
+    /* The list of peers, and the warnings that stop all writes. */
+    struct fact members, alarms;
+    /* What ends the alarms. */
+    char remedy[96];
+    /* The size of the database, the part that is in use, and its limit; 0: unknown. */
+    int64_t size_bytes, used_bytes, quota_bytes;
+};
 
 /* Only `health` owns memory: release a report with hive_health_finish(&report.health). */
 struct health_report {
     struct hive_health health;
     struct drone_features features;
+    bool has_parts;
+    struct health_parts parts;
 };
 
 /* As hive_health_parse, hive_health_copy, hive_health_changes and hive_health_merge. */

@@ -37,6 +37,7 @@ struct key_list {
 enum key_verb {
     KEY_NAMES, /* up to `limit` keys from `key` on, and before `end` */
     KEY_LIST,  /* the same with locks and, if the node can cut values, their sizes and beginnings */
+    KEY_FIND,  /* as KEY_NAMES, and certainly with their leases, which may cost as much as the values */
     KEY_GET,   /* `key` with its value, or no entry */
     KEY_LEASE, /* the time that `lease` has left */
     KEY_PUT,   /* `key` with `value` and `lease` */

@@ -1,14 +1,17 @@
-/* etcd's keys for a viewer, by serializable reads. Ranges are never sorted and never have values: etcd would
- * load the whole range to sort it, and cannot cut a value. */
+/* etcd's keys for a viewer, by serializable reads. Listings are never sorted and have no values: etcd would
+ * load the whole range to sort it, and cannot cut a value. Since 3.7, a key without its value also lacks its lease. */
 #include "systems/etcd/browse.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "systems/etcd/client.h"
+
+#define LEASE_DIGITS 12 /* etcd chooses no shorter ids */
 
 static void append_bytes(struct hive_buffer *json, const char *name, const char *data, size_t bytes)
 {
@@ -19,11 +22,12 @@ static void append_bytes(struct hive_buffer *json, const char *name, const char 
 
 /* A single NUL stands for no bound. */
 static void append_range(struct hive_buffer *json, const struct hive_buffer *first,
-                         const struct hive_buffer *end, size_t limit)
+                         const struct hive_buffer *end, size_t limit, bool has_values)
 {
     append_bytes(json, "key", first->size ? first->data : "", first->size ? first->size : 1);
     append_bytes(json, "range_end", end->size ? end->data : "", end->size ? end->size : 1);
-    hive_buffer_format(json, ",\"limit\":\"%zu\",\"keys_only\":true,\"serializable\":true", limit);
+    hive_buffer_format(json, ",\"limit\":\"%zu\",\"keys_only\":%s,\"serializable\":true", limit,
+                       has_values ? "false" : "true");
 }
 
 static void send_json(struct key_call *call, enum etcd_method method, struct hive_buffer *json,
@@ -35,15 +39,25 @@ static void send_json(struct key_call *call, enum etcd_method method, struct hiv
 }
 
 /* Each client that wants a lock writes NAME/LEASE, and the oldest key holds it. Returns "NAME/" as a
- * part of the key, or nothing for other keys. */
+ * part of the key, or nothing for other keys. If the lease is not known, the form of the key decides. */
 static struct hive_buffer lock_name(const struct key_entry *entry)
 {
-    char suffix[24];
     const struct hive_buffer *key = &entry->key;
-    size_t bytes = (size_t)snprintf(suffix, sizeof suffix, "/%" PRIx64, entry->lease);
-    bool is_lock =
-        entry->lease && key->size > bytes && memcmp(key->data + key->size - bytes, suffix, bytes) == 0;
-    return (struct hive_buffer){.data = key->data, .size = is_lock ? key->size - bytes + 1 : 0};
+    const char *slash = memrchr(key->data, '/', key->size);
+    size_t digits = slash ? strspn(slash + 1, "0123456789abcdef") : 0;
+    if (!digits || digits > 2 * sizeof entry->lease || slash + 1 + digits != key->data + key->size)
+        return (struct hive_buffer){.data = key->data};
+    bool is_lock = entry->lease ? strtoull(slash + 1, NULL, 16) == entry->lease : digits >= LEASE_DIGITS;
+    return (struct hive_buffer){.data = key->data, .size = is_lock ? key->size - digits : 0};
+}
+
+static void skip_lock(struct key_call *call, const struct hive_buffer *name)
+{
+    for (call->progress++; call->progress < call->found.count; call->progress++) {
+        const struct hive_buffer own = lock_name(&call->found.items[call->progress]);
+        if (key_compare(&own, name) != 0)
+            break;
+    }
 }
 
 static void find_holders(struct key_call *call);
@@ -53,30 +67,53 @@ static void take_rivals(const struct etcd_reply *reply, void *context)
     struct key_call *call = context;
     const cJSON *rivals = hive_json_find(reply->json, "kvs"), *rival, *oldest = NULL;
     const struct hive_buffer name = lock_name(&call->found.items[call->progress]);
+    bool is_whole = !cJSON_IsTrue(hive_json_find(reply->json, "more"));
     cJSON_ArrayForEach(rival, rivals) {
         if (!oldest || etcd_number(rival, "create_revision") < etcd_number(oldest, "create_revision"))
             oldest = rival;
     }
-    for (; call->progress < call->found.count; call->progress++) {
-        struct key_entry *entry = &call->found.items[call->progress];
-        const struct hive_buffer own = lock_name(entry);
-        if (key_compare(&own, &name) != 0)
-            break;
-        if (oldest && !cJSON_IsTrue(hive_json_find(reply->json, "more")))
-            entry->lock = entry->lease == etcd_number(oldest, "lease") ? KEY_HOLDS_LOCK : KEY_WAITS_FOR_LOCK;
+    cJSON_ArrayForEach(rival, rivals) {
+        struct hive_buffer key = {0};
+        etcd_bytes(rival, "key", &key);
+        struct key_entry *entry = key_list_find(&call->found, &key);
+        hive_buffer_finish(&key);
+        if (!entry)
+            continue;
+        entry->lease = etcd_number(rival, "lease");
+        if (is_whole && entry->lease && lock_name(entry).size == name.size)
+            entry->lock = rival == oldest ? KEY_HOLDS_LOCK : KEY_WAITS_FOR_LOCK;
     }
+    skip_lock(call, &name);
+    find_holders(call);
+}
+
+/* One key shows whether its folder is a lock, before all values of that folder are read. */
+static void take_lease(const struct etcd_reply *reply, void *context)
+{
+    struct key_call *call = context;
+    struct key_entry *entry = &call->found.items[call->progress];
+    const struct hive_buffer name = lock_name(entry);
+    entry->lease = etcd_number(cJSON_GetArrayItem(hive_json_find(reply->json, "kvs"), 0), "lease");
+    if (!entry->lease || !lock_name(entry).size)
+        skip_lock(call, &name);
     find_holders(call);
 }
 
 static void find_holders(struct key_call *call)
 {
     for (; call->verb == KEY_LIST && call->progress < call->found.count; call->progress++) {
-        struct hive_buffer name = lock_name(&call->found.items[call->progress]), end = {0}, json = {0};
+        const struct key_entry *entry = &call->found.items[call->progress];
+        struct hive_buffer name = lock_name(entry), end = {0}, json = {0};
         if (name.size == 0)
             continue;
-        key_after_prefix(&end, name.data, name.size);
-        append_range(&json, &name, &end, KEY_CALL_LIMIT);
-        send_json(call, ETCD_RANGE, &json, take_rivals);
+        if (entry->lease) {
+            key_after_prefix(&end, name.data, name.size);
+            append_range(&json, &name, &end, KEY_CALL_LIMIT, true);
+        } else {
+            key_after(&end, &entry->key);
+            append_range(&json, &entry->key, &end, 1, true);
+        }
+        send_json(call, ETCD_RANGE, &json, entry->lease ? take_rivals : take_lease);
         hive_buffer_finish(&end);
         return;
     }
@@ -109,11 +146,12 @@ static void take_reply(const struct etcd_reply *reply, void *context)
 static void start(struct key_call *call)
 {
     static const enum etcd_method methods[] = {
-        [KEY_NAMES] = ETCD_RANGE,     [KEY_LIST] = ETCD_RANGE, [KEY_GET] = ETCD_RANGE,
-        [KEY_LEASE] = ETCD_LEASE_TTL, [KEY_PUT] = ETCD_PUT,    [KEY_DELETE] = ETCD_DELETE_RANGE};
+        [KEY_NAMES] = ETCD_RANGE,        [KEY_LIST] = ETCD_RANGE,      [KEY_GET] = ETCD_RANGE,
+        [KEY_FIND] = ETCD_RANGE,         [KEY_LEASE] = ETCD_LEASE_TTL, [KEY_PUT] = ETCD_PUT,
+        [KEY_DELETE] = ETCD_DELETE_RANGE};
     struct hive_buffer json = {0};
-    if (call->verb == KEY_NAMES || call->verb == KEY_LIST)
-        append_range(&json, &call->key, &call->end, call->limit);
+    if (call->verb == KEY_NAMES || call->verb == KEY_LIST || call->verb == KEY_FIND)
+        append_range(&json, &call->key, &call->end, call->limit, call->verb == KEY_FIND);
     else if (call->verb == KEY_LEASE)
         hive_buffer_format(&json, "{\"ID\":\"%" PRId64 "\"", (int64_t)call->lease);
     else

@@ -18,7 +18,7 @@ struct call {
     struct etcd_job job;
     enum etcd_method method;
     etcd_done *done;
-    bool uses_grpc, has_switched, has_token, has_waited;
+    bool uses_grpc, has_switched, has_token, has_waited, may_log_in;
     /* The session's count when it was sent. */
     unsigned logins;
     /* Why the first way has failed. */
@@ -164,8 +164,8 @@ static void send_call(struct call *call)
     hive_buffer_finish(&body);
 }
 
-void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
-               int64_t timeout_ms, etcd_done *done, void *context)
+static struct call *start_call(struct hive_session *session, const char *address, enum etcd_method method,
+                               const char *json, int64_t timeout_ms, etcd_done *done, void *context)
 {
     size_t bytes = strlen(json) + 1;
     struct call *call = etcd_job_create(session, sizeof *call + bytes, address, timeout_ms, context);
@@ -174,6 +174,19 @@ void etcd_call(struct hive_session *session, const char *address, enum etcd_meth
     call->uses_grpc = call->job.endpoint->uses_grpc;
     memcpy(call->json, json, bytes);
     send_call(call);
+    return call;
+}
+
+void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
+               int64_t timeout_ms, etcd_done *done, void *context)
+{
+    start_call(session, address, method, json, timeout_ms, done, context)->may_log_in = true;
+}
+
+void etcd_call_without_login(struct hive_session *session, const char *address, enum etcd_method method,
+                             const char *json, int64_t timeout_ms, etcd_done *done, void *context)
+{
+    start_call(session, address, method, json, timeout_ms, done, context);
 }
 
 static void end_call(struct call *call, const struct etcd_reply *reply)
@@ -185,36 +198,63 @@ static void end_call(struct call *call, const struct etcd_reply *reply)
 
 /* ---- logging in ---- */
 
+static struct call *find_waiting(const struct etcd_state *state, unsigned login)
+{
+    struct etcd_job *job = LIST_FIRST(&state->jobs);
+    while (job && job->awaited_login != login)
+        job = LIST_NEXT(job, link);
+    return (struct call *)job;
+}
+
 static void take_login(const struct etcd_reply *reply, void *context)
 {
     struct etcd_state *state = context;
     const char *token = etcd_text(reply->json, "token");
-    struct etcd_reply failure = {.code = reply->code, .message = reply->message};
+    struct hive_error error = {0};
+    /* The members of the waiting calls have answered, whatever became of the login. */
+    const struct etcd_reply failure = {.code = ETCD_UNAUTHENTICATED,
+                                       .message = error.message,
+                                       .lacks_login = reply->code != ETCD_INVALID_ARGUMENT};
     state->is_logging_in = false;
     if (!reply->code) {
         free(state->authorization);
         state->authorization = hive_format("Authorization: %.*s", (int)strcspn(token, "\r\n"), token);
         state->logins++;
     } else if (reply->code == ETCD_INVALID_ARGUMENT) {
-        failure.code = hive_error_set(&state->rejection, ETCD_UNAUTHENTICATED, "%s", reply->message);
+        hive_error_set(&error, -EPERM, "the login has failed: check --user and the password");
+        state->rejection = error;
+    } else {
+        hive_error_set(&error, -EPERM, "the login has failed: %s", reply->message);
     }
-    for (struct etcd_job *job = LIST_FIRST(&state->jobs), *next; job; job = next) {
-        next = LIST_NEXT(job, link);
-        if (!job->is_waiting)
-            continue;
-        job->is_waiting = false;
+    /* A callback may end any job, so the search begins anew after each. */
+    unsigned login = state->login_attempts;
+    for (struct call *call; (call = find_waiting(state, login));) {
+        call->job.awaited_login = 0;
         if (reply->code)
-            end_call((struct call *)job, &failure);
+            end_call(call, &failure);
         else
-            send_call((struct call *)job);
+            send_call(call);
     }
+}
+
+static const struct etcd_endpoint *choose_for_login(const struct call *call)
+{
+    const struct hive_session *session = call->job.session;
+    const struct etcd_endpoint *own = call->job.endpoint;
+    const struct etcd_state *state = session->state;
+    for (const struct etcd_endpoint *other = state->endpoints; own->fails_logins && other;
+         other = other->next)
+        if (other->answers && !other->fails_logins && is_trusted(&session->access, other))
+            return other;
+    return own;
 }
 
 static void wait_for_login(struct call *call)
 {
     struct hive_session *session = call->job.session;
     struct etcd_state *state = session->state;
-    call->job.is_waiting = call->has_waited = true;
+    call->has_waited = true;
+    call->job.awaited_login = state->is_logging_in ? state->login_attempts : ++state->login_attempts;
     if (state->is_logging_in)
         return;
     state->is_logging_in = true;
@@ -222,7 +262,7 @@ static void wait_for_login(struct call *call)
     cJSON_AddStringToObject(login, "name", session->access.user);
     cJSON_AddStringToObject(login, "password", session->access.password);
     char *json = hive_json_print_and_delete(login);
-    etcd_call(session, call->job.endpoint->address, ETCD_AUTHENTICATE, json, LOGIN_MS, take_login, state);
+    etcd_call(session, choose_for_login(call)->address, ETCD_AUTHENTICATE, json, LOGIN_MS, take_login, state);
     free(json);
 }
 
@@ -243,7 +283,7 @@ static struct etcd_endpoint *find_trusted(const struct call *call)
     const struct hive_session *session = call->job.session;
     if (is_trusted(&session->access, call->job.endpoint))
         return call->job.endpoint;
-    if (call->method == ETCD_STATUS || call->method == ETCD_MOVE_LEADER)
+    if (call->method == ETCD_STATUS || !call->may_log_in || call->method == ETCD_MOVE_LEADER)
         return NULL;
     struct etcd_endpoint *other = ((struct etcd_state *)session->state)->endpoints;
     while (other && !(other->answers && is_trusted(&session->access, other)))
@@ -257,9 +297,10 @@ static void repeat_as_user(struct call *call)
     struct etcd_endpoint *trusted = find_trusted(call);
     struct etcd_reply refusal = {.code = ETCD_UNAUTHENTICATED, .message = state->rejection.message};
     if (!call->job.session->access.user)
-        refusal.message = "etcd requires a user: add --user NAME";
+        refusal.message = "a login is needed: add --user NAME";
     else if (!trusted)
-        refusal.message = "without verified TLS, only the addresses of --connect get the password";
+        refusal.message =
+            "a login is needed: without verified TLS, only the addresses of --connect get the password";
     if (!trusted || refusal.message[0]) {
         end_call(call, &refusal);
         return;
@@ -268,8 +309,12 @@ static void repeat_as_user(struct call *call)
     call->uses_grpc = trusted->uses_grpc;
     if (state->authorization && (!call->has_token || call->logins != state->logins))
         send_call(call);
-    else
+    else if (call->may_log_in)
         wait_for_login(call);
+    else
+        end_call(call, &(struct etcd_reply){.code = ETCD_UNAUTHENTICATED,
+                                            .message = "no login is possible without a leader",
+                                            .lacks_login = true});
 }
 
 /* ---- replies ---- */
@@ -324,6 +369,8 @@ static void take_response(struct hive_http_response *response, void *context)
     call->job.endpoint->answers = reply.code >= 0;
     if (reply.code >= 0)
         call->job.endpoint->uses_grpc = call->uses_grpc;
+    if (call->method == ETCD_AUTHENTICATE)
+        call->job.endpoint->fails_logins = reply.code != 0;
     if (may_switch(call, response->status, reply.code)) {
         call->first_code = hive_error_set(&call->first_failure, reply.code, "%s", reply.message);
         call->has_switched = true;

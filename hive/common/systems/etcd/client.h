@@ -22,6 +22,8 @@ struct etcd_reply {
     /* Unless `code` is 0: why, and whether the member may have received the request. */
     const char *message;
     bool was_sent;
+    /* It needs a login, which was not tried, or may succeed later. */
+    bool lacks_login;
     /* If `code` is 0. See messages.h. */
     const cJSON *json;
     int64_t round_trip_us;
@@ -36,6 +38,10 @@ typedef void etcd_done(const struct etcd_reply *reply, void *context);
  * etcd demands a user, the session logs in and repeats the request; the timeout is for each attempt. */
 void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
                int64_t timeout_ms, etcd_done *done, void *context);
+
+/* The same with the token that the session has, if any. A login needs a majority, and may take long. */
+void etcd_call_without_login(struct hive_session *session, const char *address, enum etcd_method method,
+                             const char *json, int64_t timeout_ms, etcd_done *done, void *context);
 
 /* The same without TLS or a user; blocks. Returns the code. The caller owns `*reply`; `reply` may be NULL. */
 int etcd_call_and_wait(const char *address, enum etcd_method method, const char *json, int64_t timeout_ms,

@@ -1,6 +1,8 @@
 /* Requests what a member reports, in turn: its status, /debug/vars, and less often the members and /metrics.
  * A member answers these by itself, also without a majority. /health and the list of alarms are never
- * requested, since each such request adds an entry to the log. */
+ * requested, since each such request adds an entry to the log.
+ *
+ * If users are enabled, newer versions refuse the status and the members without a login. A login needs a majority, so it is tried only after /debug/vars has shown whether the member has a leader. */
 #include <errno.h>
 #include <math.h>
 
@@ -18,12 +20,37 @@ struct probe {
     hive_http_done *done;
     /* With the failure of the status, if any. */
     struct hive_http_response response;
+    bool has_tried_login;
 };
 
 static void replace(cJSON **kept, const cJSON *json)
 {
     cJSON_Delete(*kept);
     *kept = cJSON_Duplicate(json, true);
+}
+
+static void set_fact(struct fact *fact, const struct etcd_reply *reply)
+{
+    *fact = (struct fact){.state = FACT_OBSERVED};
+    if (!reply->code)
+        return;
+    fact->state = reply->lacks_login ? FACT_UNKNOWN : FACT_REFUSED;
+    snprintf(fact->reason, sizeof fact->reason, "%.100s%s", reply->message,
+             reply->code == ETCD_PERMISSION_DENIED ? "; use a --user with the role root" : "");
+}
+
+/* Repeats a request with a login, unless that is bound to fail. */
+static bool repeat_with_login(struct probe *probe, enum etcd_method method, etcd_done *done)
+{
+    const struct etcd_job *job = &probe->job;
+    const struct etcd_endpoint *endpoint = job->endpoint;
+    bool lacks_leader = endpoint->raft ? !etcd_raft_id(endpoint->raft, "lead")
+                                       : endpoint->status && !etcd_number(endpoint->status, "leader");
+    if (probe->has_tried_login || lacks_leader)
+        return false;
+    probe->has_tried_login = true;
+    etcd_call(job->session, endpoint->address, method, "{}", job->timeout_ms, done, probe);
+    return true;
 }
 
 /* The process may be another one now. */
@@ -59,13 +86,35 @@ static void report(struct probe *probe)
     end_probe(probe);
 }
 
-/* `start` is that of its line. 0 if it is missing or absurd. */
-static double metric(const struct hive_http_response *response, const char *start)
+/* The rest of the line that has this start; or "". */
+static const char *find_metric(const struct hive_http_response *response, const char *start)
 {
     const char *line =
         response->status == 200 && response->body.size ? strstr(response->body.data, start) : NULL;
-    double value = line ? strtod(line + strlen(start), NULL) : 0;
+    return line ? line + strlen(start) : "";
+}
+
+/* 0 if it is missing or absurd. */
+static double metric(const struct hive_http_response *response, const char *start)
+{
+    double value = strtod(find_metric(response, start), NULL);
     return value > 0 && value < 1e13 ? value : 0;
+}
+
+/* The status has most of this, too, but it may be refused. The first time of a sync is the mean since the start. */
+static void take_database(struct etcd_endpoint *endpoint, const struct hive_http_response *response)
+{
+    const char *version = find_metric(response, "\netcd_server_version{server_version=\"");
+    snprintf(endpoint->version, sizeof endpoint->version, "%.*s", (int)strcspn(version, "\"\n"), version);
+    endpoint->is_learner = metric(response, "\netcd_server_is_learner ") > 0;
+    endpoint->size_bytes = metric(response, "\netcd_mvcc_db_total_size_in_bytes ");
+    endpoint->used_bytes = metric(response, "\netcd_mvcc_db_total_size_in_use_in_bytes ");
+    endpoint->quota_bytes = metric(response, "\netcd_server_quota_backend_bytes ");
+    double syncs = metric(response, "\netcd_disk_wal_fsync_duration_seconds_count ");
+    if (!endpoint->sync_us.has_reading || syncs < endpoint->sync_us.units)
+        endpoint->sync_us = (struct hive_meter){.has_reading = true};
+    hive_meter_take(&endpoint->sync_us, 1e6 * metric(response, "\netcd_disk_wal_fsync_duration_seconds_sum "),
+                    syncs);
 }
 
 static void take_metrics(struct hive_http_response *response, void *context)
@@ -83,6 +132,7 @@ static void take_metrics(struct hive_http_response *response, void *context)
         endpoint->started_s = started_s;
     endpoint->cpu_s = cpu_s;
     endpoint->memory_bytes = metric(response, "\nprocess_resident_memory_bytes ");
+    take_database(endpoint, response);
     endpoint->measured_ms = started_s > 0 ? now_ms : 0;
     endpoint->metrics_due_ms = now_ms + METRICS_MS;
     report(probe);
@@ -106,25 +156,37 @@ static void take_members(const struct etcd_reply *reply, void *context)
         end_probe(probe);
         return;
     }
-    replace(&endpoint->members, cJSON_GetObjectItem(reply->json, "members"));
-    bool is_changing = false;
+    if (reply->lacks_login && repeat_with_login(probe, ETCD_MEMBER_LIST, take_members))
+        return;
+    set_fact(&endpoint->members_fact, reply);
+    if (reply->lacks_login && !endpoint->status)
+        endpoint->members_fact = endpoint->status_fact; /* it has the outcome of the login */
+    if (!reply->code) {
+        replace(&endpoint->members, cJSON_GetObjectItem(reply->json, "members"));
+        endpoint->listed_ms = hive_clock_monotonic_ms();
+    }
+    bool is_changing = reply->lacks_login;
     for (const cJSON *member = cJSON_GetArrayItem(endpoint->members, 0); member; member = member->next)
         is_changing |= !etcd_text(member, "name")[0] || etcd_number(member, "isLearner");
     endpoint->members_due_ms = is_changing ? 0 : hive_clock_monotonic_ms() + MEMBERS_MS;
     request_metrics(probe);
 }
 
+static etcd_done take_status;
+
 static void request_members(struct probe *probe)
 {
     const struct etcd_job *job = &probe->job;
     const struct etcd_endpoint *endpoint = job->endpoint;
     int led = cJSON_GetArraySize(cJSON_GetObjectItem(endpoint->raft, "progress"));
+    if (endpoint->status_fact.state == FACT_UNKNOWN && repeat_with_login(probe, ETCD_STATUS, take_status))
+        return;
     if (!endpoint->status && !endpoint->raft)
         end_probe(probe);
     else if (hive_clock_monotonic_ms() >= endpoint->members_due_ms ||
-             (led && led != cJSON_GetArraySize(endpoint->members)))
-        etcd_call(job->session, endpoint->address, ETCD_MEMBER_LIST, "{}", job->timeout_ms, take_members,
-                  probe);
+             (led && endpoint->members && led != cJSON_GetArraySize(endpoint->members)))
+        etcd_call_without_login(job->session, endpoint->address, ETCD_MEMBER_LIST, "{}", job->timeout_ms,
+                                take_members, probe);
     else
         request_metrics(probe);
 }
@@ -186,8 +248,11 @@ static void take_status(const struct etcd_reply *reply, void *context)
     const cJSON *header = cJSON_GetObjectItem(reply->json, "header");
     uint64_t id = etcd_number(header, "member_id");
     probe->response.round_trip_us = reply->round_trip_us;
+    set_fact(&endpoint->status_fact, reply);
+    set_failure(probe, 0, "");
     if (reply->code)
-        set_failure(probe, reply->code < 0 ? reply->code : -EPERM, reply->message);
+        set_failure(probe, reply->code < 0 ? reply->code : -EPERM,
+                    reply->code < 0 ? reply->message : endpoint->status_fact.reason);
     else if (!id)
         set_failure(probe, -EPROTO, "the answer is not etcd's");
     else if (!endpoint->id && is_for_peers(probe->job.session->state, id, endpoint->address))
@@ -214,5 +279,5 @@ void etcd_health(struct hive_session *session, const char *address, int64_t time
     struct probe *probe = etcd_job_create(session, sizeof *probe, address, timeout_ms, context);
     probe->done = done;
     probe->response.retry_after_s = -1;
-    etcd_call(session, address, ETCD_STATUS, "{}", timeout_ms, take_status, probe);
+    etcd_call_without_login(session, address, ETCD_STATUS, "{}", timeout_ms, take_status, probe);
 }

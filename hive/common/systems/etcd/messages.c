@@ -36,7 +36,8 @@ FIELDS(header, ONE(1, "cluster_id", NUMBER), ONE(2, "member_id", NUMBER), ONE(3,
 FIELDS(plain_reply, HEADER);
 FIELDS(status_reply, HEADER, ONE(2, "version", TEXT), ONE(3, "dbSize", SIGNED), ONE(4, "leader", NUMBER),
        ONE(5, "raftIndex", NUMBER), ONE(6, "raftTerm", NUMBER), ONE(7, "raftAppliedIndex", NUMBER),
-       TEXTS(8, "errors"), ONE(10, "isLearner", FLAG));
+       TEXTS(8, "errors"), ONE(9, "dbSizeInUse", SIGNED), ONE(10, "isLearner", FLAG),
+       ONE(12, "dbSizeQuota", SIGNED));
 FIELDS(move, ONE(1, "targetID", NUMBER));
 FIELDS(member, ONE(1, "ID", NUMBER), ONE(2, "name", TEXT), TEXTS(3, "peerURLs"), TEXTS(4, "clientURLs"),
        ONE(5, "isLearner", FLAG));

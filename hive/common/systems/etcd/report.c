@@ -5,13 +5,18 @@
 #include "base/parse.h"
 #include "base/reason.h"
 #include "hive/address.h"
+#include "hive/clock.h"
 #include "systems/etcd/state.h"
+
+#define QUOTA_WARNING_PERCENT 80
 
 struct report {
     const struct hive_session *session;
     const struct etcd_endpoint *endpoints, *own;
+    /* The list of members, and the endpoint that has sent it; or NULL. */
     const cJSON *members;
-    cJSON *json;
+    const struct etcd_endpoint *lister;
+    cJSON *json, *parts, *warnings;
 };
 
 static const cJSON *first_of(const cJSON *object, const char *list)
@@ -67,6 +72,10 @@ static void find_address(const struct report *report, uint64_t id, char text[HIV
     text[0] = '\0';
     if (has_client || has_peer)
         hive_address_format(has_client ? &client : &peer, text);
+    /* Members on different machines may all advertise localhost:2379. */
+    for (const struct etcd_endpoint *other = report->endpoints; other; other = other->next)
+        if (strcmp(other->address, text) == 0 && etcd_find_member(report->members, other->id))
+            text[0] = '\0';
 }
 
 static void add_address(const struct report *report, cJSON *json, const char *name, uint64_t id)
@@ -90,20 +99,26 @@ static const cJSON *find_progress(const struct report *report, uint64_t id)
     return cJSON_GetObjectItem(cJSON_GetObjectItem(report->own->raft, "progress"), name);
 }
 
+static bool is_learner(const struct report *report)
+{
+    const struct etcd_endpoint *own = report->own;
+    const cJSON *source = own->status ? own->status : etcd_find_member(report->members, own->id);
+    return source ? etcd_number(source, "isLearner") != 0 : own->is_learner;
+}
+
 static void add_role(const struct report *report)
 {
     const struct etcd_endpoint *own = report->own;
     const char *state = etcd_text(own->raft, "raftState");
     uint64_t leader = own->raft ? etcd_raft_id(own->raft, "lead") : etcd_number(own->status, "leader");
-    bool is_learner =
-        etcd_number(own->status ? own->status : etcd_find_member(report->members, own->id), "isLearner");
+    bool learns = is_learner(report);
     bool is_pre_voting = strcmp(state, "StatePreCandidate") == 0;
-    const char *role = is_learner ? "LEARNER" : "FOLLOWER", *standing = is_learner ? "learner" : "voter";
+    const char *role = learns ? "LEARNER" : "FOLLOWER", *standing = learns ? "learner" : "voter";
     if (leader == own->id)
         role = "LEADER";
     else if (is_pre_voting || strcmp(state, "StateCandidate") == 0)
         role = "CANDIDATE";
-    else if (!own->raft && !leader && !is_learner)
+    else if (!own->raft && !leader && !learns)
         standing = "unknown"; /* the status does not distinguish a candidate from a follower */
     cJSON_AddStringToObject(report->json, "raft_state", role);
     cJSON_AddStringToObject(report->json, "standing", standing);
@@ -132,8 +147,9 @@ static void add_log(const struct report *report)
     /* Leaders are compared within a group. The term of the status is too old for that: it is that of the last
      * applied entry. */
     char group[20];
-    snprintf(group, sizeof group, "%016" PRIx64, own->cluster);
-    if (own->raft && own->cluster)
+    uint64_t cluster = !own->cluster && report->lister ? report->lister->cluster : own->cluster;
+    snprintf(group, sizeof group, "%016" PRIx64, cluster);
+    if (own->raft && cluster)
         cJSON_AddStringToObject(log, "group", group);
 }
 
@@ -162,10 +178,39 @@ static void add_peers(const struct report *report)
     }
 }
 
+static void add_fact(const struct report *report, const char *name, const struct fact *fact)
+{
+    cJSON *json = cJSON_AddObjectToObject(report->parts, name);
+    cJSON_AddStringToObject(json, "state", fact_state_names[fact->state]);
+    cJSON_AddStringToObject(json, "reason", fact->reason);
+    add_number(json, "age_ms", (uint64_t)fact->age_ms);
+}
+
+static void add_members_fact(const struct report *report)
+{
+    struct fact fact = report->own->members_fact;
+    if (report->lister)
+        fact = (struct fact){.age_ms = hive_clock_monotonic_ms() - report->lister->listed_ms};
+    else if (is_learner(report))
+        fact =
+            (struct fact){FACT_REFUSED, .reason = "a learner does not list them; add a voter to --connect"};
+    else if (fact.state == FACT_OBSERVED)
+        fact = (struct fact){FACT_UNKNOWN, .reason = "they are changing"};
+    add_fact(report, "members", &fact);
+}
+
+static void add_warning(const struct report *report, const char *type, const char *detail)
+{
+    cJSON *warning = cJSON_CreateObject();
+    cJSON_AddItemToArray(report->warnings, warning);
+    cJSON_AddStringToObject(warning, "type", type);
+    cJSON_AddStringToObject(warning, "detail", detail);
+}
+
 /* Each member lists the alarms of all, as "memberID:1 alarm:NOSPACE". Any of them stops all writes. */
 static void add_alarms(const struct report *report)
 {
-    cJSON *warnings = cJSON_AddArrayToObject(report->json, "warnings");
+    const char *remedy = "";
     for (const cJSON *error = first_of(report->own->status, "errors"); error; error = error->next) {
         const char *text = cJSON_IsString(error) ? error->valuestring : "";
         const char *alarm = strstr(text, "alarm:"), *id = strstr(text, "memberID:");
@@ -177,11 +222,34 @@ static void add_alarms(const struct report *report)
         char detail[128];
         snprintf(detail, sizeof detail, "alarm %.*s%s%.63s", (int)strcspn(alarm, " "), alarm,
                  member ? " on " : "", etcd_text(member, "name"));
-        cJSON *warning = cJSON_CreateObject();
-        cJSON_AddItemToArray(warnings, warning);
-        cJSON_AddStringToObject(warning, "type", "alarm");
-        cJSON_AddStringToObject(warning, "detail", detail);
+        add_warning(report, "alarm", detail);
+        if (strncmp(alarm, "NOSPACE", strlen("NOSPACE")) != 0)
+            remedy = "replace that member, then run etcdctl alarm disarm";
+        else if (!remedy[0])
+            remedy = "run etcdctl compact, defrag and alarm disarm";
     }
+    cJSON_AddStringToObject(report->parts, "remedy", remedy);
+    add_fact(report, "alarms", &report->own->status_fact);
+}
+
+/* From the status, or else from the metrics. A quota that is turned off is negative. */
+static uint64_t size_of(const struct report *report, const char *name, double measured)
+{
+    uint64_t bytes = etcd_number(report->own->status, name);
+    return bytes && bytes < UINT64_C(1) << 53 ? bytes : (uint64_t)measured;
+}
+
+/* The quota limits the size of the file, not the part that is in use. */
+static void add_database(const struct report *report)
+{
+    const struct etcd_endpoint *own = report->own;
+    uint64_t size = size_of(report, "dbSize", own->size_bytes);
+    uint64_t quota = size_of(report, "dbSizeQuota", own->quota_bytes);
+    add_number(report->parts, "size_bytes", size);
+    add_number(report->parts, "used_bytes", size_of(report, "dbSizeInUse", own->used_bytes));
+    add_number(report->parts, "quota_bytes", quota);
+    if (quota && size * 100 >= quota * QUOTA_WARNING_PERCENT)
+        add_warning(report, "quota", "the database is nearly full; run etcdctl compact and defrag");
 }
 
 static void add_process(const struct report *report)
@@ -192,7 +260,25 @@ static void add_process(const struct report *report)
     if (own->cpu_percent >= 0)
         cJSON_AddNumberToObject(usage, "cpu_percent", own->cpu_percent);
     add_number(usage, "memory_bytes", (uint64_t)own->memory_bytes);
-    add_number(usage, "data_bytes", etcd_number(own->status, "dbSize"));
+    add_number(usage, "data_bytes", size_of(report, "dbSize", own->size_bytes));
+    if (own->sync_us.has_rate && own->sync_us.rate < 1e13)
+        add_number(usage, "sync_us", (uint64_t)ceil(own->sync_us.rate));
+}
+
+/* The member's own list, or else the newest that has this member. One that the leader's progress contradicts is out of date. */
+static const struct etcd_endpoint *find_lister(const struct report *report)
+{
+    const struct etcd_endpoint *own = report->own, *best = NULL;
+    if (own->members && own->members_fact.state == FACT_OBSERVED)
+        return own;
+    int led = cJSON_GetArraySize(cJSON_GetObjectItem(own->raft, "progress"));
+    for (const struct etcd_endpoint *other = report->endpoints; other; other = other->next) {
+        bool fits =
+            etcd_find_member(other->members, own->id) && (!led || led == cJSON_GetArraySize(other->members));
+        if (fits && (!best || other->listed_ms > best->listed_ms))
+            best = other;
+    }
+    return best;
 }
 
 char *etcd_report(const struct hive_session *session, const struct etcd_endpoint *endpoint)
@@ -200,15 +286,16 @@ char *etcd_report(const struct hive_session *session, const struct etcd_endpoint
     struct report report = {.session = session,
                             .endpoints = ((const struct etcd_state *)session->state)->endpoints,
                             .own = endpoint,
-                            .members = endpoint->members,
                             .json = cJSON_CreateObject()};
-    for (const struct etcd_endpoint *other = report.endpoints; other && !report.members; other = other->next)
-        if (other->answers && etcd_find_member(other->members, endpoint->id))
-            report.members = other->members;
+    report.parts = cJSON_AddObjectToObject(report.json, "parts");
+    report.warnings = cJSON_AddArrayToObject(report.json, "warnings");
+    report.lister = find_lister(&report);
+    report.members = report.lister ? report.lister->members : NULL;
     char text[32];
     snprintf(text, sizeof text, "%" PRIx64, endpoint->id);
     cJSON_AddStringToObject(report.json, "id", text);
-    snprintf(text, sizeof text, "%s", etcd_text(endpoint->status, "version"));
+    snprintf(text, sizeof text, "%s",
+             endpoint->status ? etcd_text(endpoint->status, "version") : endpoint->version);
     cJSON_AddStringToObject(report.json, "version", text);
     cJSON_AddStringToObject(report.json, "mode", "QUEEN");
     add_address(&report, report.json, "address", endpoint->id);
@@ -217,7 +304,9 @@ char *etcd_report(const struct hive_session *session, const struct etcd_endpoint
     add_role(&report);
     add_log(&report);
     add_peers(&report);
+    add_members_fact(&report);
     add_alarms(&report);
+    add_database(&report);
     add_process(&report);
     return hive_json_print_and_delete(report.json);
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "base/usage.h"
+#include "client/fact.h"
 #include "systems/etcd/client.h"
 
 /* An address that was called. Times are monotonic. */
@@ -13,15 +15,24 @@ struct etcd_endpoint {
     char address[HIVE_ADDRESS_BYTES];
     /* The last call got a reply from etcd, and by which way. */
     bool answers, uses_grpc;
+    /* The last login here has failed, as it does at a learner. */
+    bool fails_logins;
 
     /* Of the member that has answered here; or 0. */
     uint64_t id, cluster;
     /* Its last answers; owned, or NULL. `raft` is "raft.status" of /debug/vars. */
     cJSON *status, *raft, *members;
+    /* Whether the last requests for them were answered. The list of members outlasts a refusal. */
+    struct fact status_fact, members_fact;
+    int64_t listed_ms;
     /* When to request these again. */
     int64_t raft_due_ms, members_due_ms, metrics_due_ms;
     /* From /metrics, at `measured_ms`; 0: unknown. `cpu_percent` is negative then. */
     double started_s, cpu_s, cpu_percent, memory_bytes;
+    double size_bytes, used_bytes, quota_bytes;
+    struct hive_meter sync_us;
+    char version[32];
+    bool is_learner;
     int64_t measured_ms;
 };
 
@@ -33,8 +44,8 @@ struct etcd_job {
     int64_t timeout_ms;
     void *context;
     bool is_forgotten;
-    /* A call that waits for the login. */
-    bool is_waiting;
+    /* The login that a call waits for, counted from 1; or 0. */
+    unsigned awaited_login;
 };
 
 struct etcd_state {
@@ -43,7 +54,8 @@ struct etcd_state {
     LIST_HEAD(, etcd_job) jobs;
     /* The header line with the token; owned, or NULL. */
     char *authorization;
-    unsigned logins;
+    /* Those that have succeeded, and all. */
+    unsigned logins, login_attempts;
     bool is_logging_in;
     /* Why etcd has rejected the password, which is then not sent again. */
     struct hive_error rejection;

@@ -103,7 +103,7 @@ static void start(struct key_call *call)
     struct hive_buffer url = {0};
     const char *change = call->verb == KEY_PUT ? "PUT" : call->verb == KEY_DELETE ? "DELETE" : NULL;
     hive_buffer_format(&url, "http://%s", call->address);
-    if (call->verb == KEY_NAMES || call->verb == KEY_LIST) {
+    if (call->verb == KEY_NAMES || call->verb == KEY_FIND || call->verb == KEY_LIST) {
         hive_buffer_format(&url, "/kv?consistency=stale&values=0&preview=%d&limit=%zu",
                            call->verb == KEY_LIST, call->limit);
         append_after(&url, &call->key);
