@@ -10,6 +10,7 @@
 #include "base/released_texts.h"
 #include "base/usage.h"
 #include "client/task.h"
+#include "description/exec_spec.h"
 #include "drone/container.h"
 #include "drone/drivers.h"
 #include "hive/json.h"
@@ -18,7 +19,6 @@
 #include "scheduler/policy.h"
 #include "scheduler/publisher.h"
 #include "scheduler/schedules.h"
-#include "supervisor/exec_spec.h"
 
 static void append_text_or_null(struct hive_buffer *json, const char *name, const char *text)
 {

@@ -13,12 +13,12 @@
 #include <unistd.h>
 
 #include "base/task_files.h"
+#include "description/exec_spec.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "supervisor/exec_spec.h"
 #include "supervisor/supervisor.h"
 #include "supervisor/task_directory.h"
 

@@ -8,13 +8,13 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "description/exec_spec.h"
 #include "drone/container.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/terminal.h"
-#include "supervisor/exec_spec.h"
 
 static const struct driver *const drivers[] = {
     &driver_text,

@@ -8,8 +8,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "description/exec_spec.h"
 #include "hive/memory.h"
-#include "supervisor/exec_spec.h"
 #include "supervisor/supervisor.h"
 
 bool engine_has_container(const char *directory)

@@ -4,7 +4,7 @@
 
 #include <sys/types.h>
 
-#include "supervisor/exec_spec.h"
+#include "description/exec_spec.h"
 #include "supervisor/task_directory.h"
 
 /* What the new process gets. Nothing is owned. */

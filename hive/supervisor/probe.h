@@ -2,7 +2,7 @@
 #ifndef SUPERVISOR_PROBE_H
 #define SUPERVISOR_PROBE_H
 
-#include "supervisor/exec_spec.h"
+#include "description/exec_spec.h"
 
 /* Checks once, which may block. `ports` are those of the task (ports.h). 0, or a negative errno and the
  * reason. */

@@ -6,7 +6,7 @@
 
 #include <poll.h>
 
-#include "supervisor/exec_spec.h"
+#include "description/exec_spec.h"
 #include "supervisor/task_directory.h"
 
 #define STREAMS 3

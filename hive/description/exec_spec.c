@@ -1,6 +1,6 @@
 /* Unknown fields are refused: a program that ran without a limit that its user has set would be a
  * surprise. */
-#include "supervisor/exec_spec.h"
+#include "description/exec_spec.h"
 
 #include <ctype.h>
 #include <errno.h>
