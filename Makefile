@@ -219,7 +219,7 @@ $(CHECKER): $(OBJ)/tests/system/check_history.o $(COMMON)
 
 SERVICES_SIM_WRAPPED := hive_clock_monotonic_ms hive_random_below hive_log_write hive_seal \
                         hive_http_client_attach hive_http_client_start hive_http_client_destroy
-$(SERVICES_SIM): $(call objects,$(wildcard tests/sim/services/*.c hive/scheduler/*.c hive/state/*.c) \
+$(SERVICES_SIM): $(call objects,$(wildcard tests/sim/services/*.c hive/scheduler/*.c hive/description/field*.c hive/state/*.c) \
                                 tests/sim/events.c tests/sim/random.c) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) $(foreach f,$(SERVICES_SIM_WRAPPED),-Wl,--wrap=$(f)) -o $@ $^ $(LIBS)

@@ -3,6 +3,7 @@
 #include <malloc.h>
 
 #include "cli/cli.h"
+#include "description/fields.h"
 #include "hive/process.h"
 #include "node/node.h"
 #include "node/options.h"
@@ -73,6 +74,10 @@ int main(int argc, char **argv)
     struct hive_error error = {{0}};
     if (argc == 2 && strcmp(argv[1], CLI_OPENAPI_OPTION) == 0) { /* for make */
         cli_node_print_openapi();
+        return hive_options_check_output(&program, HIVE_EXIT_OK);
+    }
+    if (argc == 2 && strcmp(argv[1], FIELDS_PRINT_OPTION) == 0) {
+        fields_print();
         return hive_options_check_output(&program, HIVE_EXIT_OK);
     }
     if (argc > 0 && strcmp(basename(argv[0]), REPLICA_NAME) == 0)

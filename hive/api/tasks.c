@@ -196,8 +196,8 @@ static bool answer_if_unfit(struct hive_request *request, const struct node *nod
     }
     if (answer_if_port_taken(request, node, command))
         return true;
-    if (!(policy.needs.protocol || command->cron.size) || fsm_format(fsm) >= 4 ||
-        !queen_is_leader(node->queen, &term))
+    bool is_known = fsm_format(fsm) >= policy.format && (!command->cron.size || fsm_format(fsm) >= 4);
+    if (is_known || !queen_is_leader(node->queen, &term))
         return false;
     /* A new cluster has format 0 until its queens have reported theirs. */
     bool is_settled = fsm_format(fsm) && !queen_is_behind(node->queen);

@@ -235,7 +235,6 @@ CLI_VERB(members);
 CLI_VERB(put);
 CLI_VERB(replica);
 CLI_VERB(rollback);
-CLI_VERB(run);
 CLI_VERB(scale);
 CLI_VERB(services);
 CLI_VERB(snapshot);
@@ -247,8 +246,12 @@ CLI_VERB(tasks);
 CLI_VERB(token);
 CLI_VERB(trace);
 CLI_VERB(txn);
-CLI_VERB(update);
 CLI_VERB(wait);
 CLI_VERB(watch);
+
+/* The options of these are made from description/fields.h. */
+extern struct hive_option cli_run_options[], cli_update_options[];
+int cli_run(const struct hive_command *command, int argc, char **argv);
+int cli_update(const struct hive_command *command, int argc, char **argv);
 
 #endif

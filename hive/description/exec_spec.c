@@ -1,20 +1,18 @@
-/* Unknown fields are refused: a program that ran without a limit that its user has set would be a
- * surprise. */
+/* The rules for the contents and combinations of fields. Their types and ranges are in the table. */
 #include "description/exec_spec.h"
 
 #include <ctype.h>
 #include <errno.h>
 
 #include "base/task_files.h"
+#include "description/fields.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "relay/relay.h"
 
-#define SPEC_BYTES  (2 * HIVE_TASK_TEXT_BYTES)
-#define GRACE_MS    10000
-#define SECONDS_MAX (366 * 24 * 3600)
+#define SPEC_BYTES (2 * HIVE_TASK_TEXT_BYTES)
 
 static int read_argv(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
@@ -34,13 +32,9 @@ static int read_argv(const cJSON *json, struct exec_spec *spec, struct hive_erro
     return 0;
 }
 
-static int read_env(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+static int check_env(const struct exec_spec *spec, struct hive_error *error)
 {
     const cJSON *variable;
-    if (hive_json_object(json, "env", &spec->env, error) == -EINVAL)
-        return -EINVAL;
-    if (!spec->env)
-        return 0;
     cJSON_ArrayForEach(variable, spec->env) {
         if (!cJSON_IsString(variable) || !*variable->string || strchr(variable->string, '='))
             return hive_error_set(error, -EINVAL,
@@ -66,57 +60,31 @@ static bool has_duplicate(const cJSON *words)
 
 /* An array of words of letters, digits and the `extra` characters, which together have at most `most`
  * bytes. */
-static int read_words(const cJSON *json, const char *name, const char *extra, size_t most,
-                      const cJSON **words, struct hive_error *error)
+static int check_words(const cJSON *words, const char *extra, size_t most, struct hive_error *error)
 {
     const cJSON *word;
     size_t bytes = 0;
-    int result = hive_json_array(json, name, words, error);
-    if (result)
-        return result;
-    cJSON_ArrayForEach(word, *words) {
-        const char *at = cJSON_IsString(word) ? word->valuestring : "";
+    cJSON_ArrayForEach(word, words) {
+        const char *at = word->valuestring;
         bytes += strlen(at) + 1;
         while ((*at >= 'a' && *at <= 'z') || (*at >= 'A' && *at <= 'Z') || (*at >= '0' && *at <= '9') ||
                (*at && strchr(extra, *at)))
             at++;
-        if (!cJSON_IsString(word) || !*word->valuestring || *at || bytes >= most)
+        if (!*word->valuestring || *at || bytes >= most)
             return hive_error_set(error, -EINVAL,
                                   "\"%s\" must have texts of letters, digits and %s, with at most %zu bytes "
                                   "in all, counting one more for each",
-                                  name, extra, most - 1);
+                                  words->string, extra, most - 1);
     }
     return 0;
 }
 
-/* Fractions are allowed: "timeout_s": 0.5. */
-static int read_seconds(const cJSON *json, const char *name, double least, int64_t *ms,
-                        struct hive_error *error)
+static int check_labels(const struct exec_spec *spec, struct hive_error *error)
 {
-    const cJSON *time = hive_json_find(json, name);
-    if (!time)
-        return 0;
-    if (!cJSON_IsNumber(time) || !(time->valuedouble >= least && time->valuedouble <= SECONDS_MAX))
-        return hive_error_set(error, -EINVAL, "\"%s\" must be a number of seconds, from %g to %d", name,
-                              least, SECONDS_MAX);
-    *ms = (int64_t)(time->valuedouble * 1000 + 0.5);
-    return 0;
-}
-
-static int read_needs(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
-{
-    const cJSON *cpus = hive_json_find(json, "cpus"), *labels = NULL, *label;
-    const char *placement = "spread";
-    if (cpus && !(cJSON_IsNumber(cpus) && cpus->valuedouble >= 0 && cpus->valuedouble <= 1e6))
-        return hive_error_set(error, -EINVAL, "\"cpus\" must be a number, such as 0.5");
-    if (hive_json_int(json, "memory_mb", 0, INT32_MAX, &spec->memory_mb, error) == -EINVAL ||
-        read_words(json, "labels", "=._-", HIVE_LABELS_BYTES, &labels, error) == -EINVAL ||
-        hive_json_string(json, "placement", &placement, error) == -EINVAL)
+    const cJSON *label;
+    if (check_words(spec->labels, "=._-", HIVE_LABELS_BYTES, error))
         return -EINVAL;
-    if (strcmp(placement, "spread") != 0 && strcmp(placement, "binpack") != 0)
-        return hive_error_set(error, -EINVAL, "\"placement\" must be \"spread\" or \"binpack\"");
-    spec->cpus_milli = cpus ? (int64_t)(cpus->valuedouble * 1000) : 0;
-    cJSON_ArrayForEach(label, labels) {
+    cJSON_ArrayForEach(label, spec->labels) {
         if (!strchr(label->valuestring, '='))
             return hive_error_set(error, -EINVAL, "\"labels\" must have the form NAME=VALUE");
     }
@@ -148,12 +116,10 @@ static bool has_word(const cJSON *words, const char *wanted)
     return false;
 }
 
-static int check_publish(const cJSON *json, const struct exec_spec *spec, struct hive_error *error)
+static int check_publish(const struct exec_spec *spec, struct hive_error *error)
 {
-    const cJSON *publish = NULL;
+    const cJSON *publish = spec->publish;
     char listen[HIVE_ADDRESS_BYTES], other[HIVE_ADDRESS_BYTES];
-    if (hive_json_object(json, "publish", &publish, error) == -EINVAL)
-        return -EINVAL;
     for (const cJSON *port = publish ? publish->child : NULL; port; port = port->next) {
         if (!has_word(spec->ports, port->string))
             return hive_error_set(error, -EINVAL, "\"publish\" has \"%.40s\", which is not one of \"ports\"",
@@ -202,56 +168,42 @@ static bool is_url_path(const char *text)
 static int read_check(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
     struct check_spec *check = &spec->check;
-    const char *command = NULL, *path = NULL;
-    bool is_tcp = false;
-    *check = (struct check_spec){.timeout_ms = HIVE_CHECK_MS, .start_timeout_ms = HIVE_CHECK_START_MS};
-    if (hive_json_string(json, "check", &command, error) == -EINVAL ||
-        hive_json_string(json, "check_http", &path, error) == -EINVAL ||
-        hive_json_bool(json, "check_tcp", &is_tcp, error) == -EINVAL ||
-        read_seconds(json, "check_timeout_s", 0.001, &check->timeout_ms, error) ||
-        read_seconds(json, "start_timeout_s", 0.001, &check->start_timeout_ms, error))
-        return -EINVAL;
-    if ((command != NULL) + (path != NULL) + is_tcp > 1)
+    if (fields_count(json, FIELD_IS_CHECK) > 1)
         return hive_error_set(error, -EINVAL, "give only one of \"check\", \"check_http\" and \"check_tcp\"");
-    if (path && !is_url_path(path))
+    if (check->path && !is_url_path(check->path))
         return hive_error_set(error, -EINVAL,
                               "\"check_http\" must be a path such as /health, in ASCII and without blanks");
-    check->kind = command ? CHECK_COMMAND : path ? CHECK_HTTP : is_tcp ? CHECK_TCP : CHECK_NONE;
-    check->text = command ? command : path;
-    if (!check->kind && (hive_json_find(json, "start_timeout_s") || hive_json_find(json, "check_timeout_s")))
-        return hive_error_set(error, -EINVAL,
-                              "\"start_timeout_s\" and \"check_timeout_s\" need a health check: without one, "
-                              "a program is ready at its start");
-    return read_check_port(json, spec, error);
+    if (check->command)
+        check->kind = CHECK_COMMAND;
+    else if (check->path)
+        check->kind = CHECK_HTTP;
+    else if (check->is_tcp)
+        check->kind = CHECK_TCP;
+    if (read_check_port(json, spec, error))
+        return -EINVAL;
+    for (const struct field *field = field_table; field->name && !check->kind; field++)
+        if ((field->traits & FIELD_NEEDS_CHECK) && hive_json_has(json, field->name))
+            return hive_error_set(
+                error, -EINVAL,
+                "\"%s\" would need a health check: without one, a program is ready at its start",
+                field->name);
+    return 0;
 }
 
-/* How the leader replaces the program. */
-static int check_policy(const cJSON *json, const struct exec_spec *spec, struct hive_error *error)
+static int check_data(const struct exec_spec *spec, struct hive_error *error)
 {
-    const char *order = "stop-first";
-    bool has_data = false;
-    int64_t lost_after_ms;
-    if (hive_json_string(json, "order", &order, error) == -EINVAL ||
-        hive_json_bool(json, "data", &has_data, error) == -EINVAL ||
-        read_seconds(json, "lost_after_s", 0, &lost_after_ms, error))
-        return -EINVAL;
-    bool starts_first = strcmp(order, "start-first") == 0;
-    if (!starts_first && strcmp(order, "stop-first") != 0)
-        return hive_error_set(error, -EINVAL, "\"order\" must be \"start-first\" or \"stop-first\"");
-    if (has_data && starts_first)
+    if (spec->has_data && spec->order == EXEC_START_FIRST)
         return hive_error_set(
             error, -EINVAL,
             "with \"data\", \"order\" cannot be \"start-first\": two programs would use the same directory");
-    if (has_data && cJSON_GetObjectItemCaseSensitive(spec->env, EXEC_SPEC_DATA))
+    if (spec->has_data && cJSON_GetObjectItemCaseSensitive(spec->env, EXEC_SPEC_DATA))
         return hive_error_set(error, -EINVAL,
                               "\"data\" chooses the value of HIVE_DATA, so \"env\" cannot set it, too");
     return 0;
 }
 
-static int read_files(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
+static int check_files(const struct exec_spec *spec, struct hive_error *error)
 {
-    if (hive_json_array(json, "files", &spec->files, error) == -EINVAL)
-        return -EINVAL;
     if (spec->cwd && cJSON_GetArraySize(spec->files))
         return hive_error_set(
             error, -EINVAL,
@@ -259,37 +211,23 @@ static int read_files(const cJSON *json, struct exec_spec *spec, struct hive_err
     return hive_task_files_check(spec->files, error);
 }
 
-static int read_streams(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
-{
-    if (hive_json_bool(json, "tty", &spec->has_tty, error) == -EINVAL ||
-        hive_json_bool(json, "pipe", &spec->is_piped, error) == -EINVAL)
-        return -EINVAL;
-    return spec->has_tty && spec->is_piped
-               ? hive_error_set(error, -EINVAL, "give only one of \"tty\" and \"pipe\"")
-               : 0;
-}
-
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
-    static const char *const known[] = {"argv", "env", "cwd", "user", EXEC_SPEC_SHARED_FIELDS, NULL};
-    *spec = (struct exec_spec){.grace_ms = GRACE_MS};
+    *spec = (struct exec_spec){0};
     if (!cJSON_IsObject(json))
         return hive_error_set(error, -EINVAL, "\"exec\" must be an object with \"argv\"");
-    if (hive_json_check_names(json, "\"exec\"", known, error) || read_argv(json, spec, error) ||
-        read_env(json, spec, error) || hive_json_string(json, "cwd", &spec->cwd, error) == -EINVAL ||
-        hive_json_string(json, "user", &spec->user, error) == -EINVAL ||
-        read_seconds(json, "timeout_s", 0.001, &spec->timeout_ms, error) ||
-        read_seconds(json, "grace_s", 0, &spec->grace_ms, error) ||
-        read_words(json, "ports", "_", HIVE_TASK_PORTS_BYTES / 2, &spec->ports, error) == -EINVAL ||
-        read_streams(json, spec, error) || read_needs(json, spec, error) || read_check(json, spec, error) ||
-        check_policy(json, spec, error))
+    if (fields_check_names(json, false, error) || fields_read(json, spec, error) ||
+        read_argv(json, spec, error) || check_env(spec, error) ||
+        check_words(spec->ports, "_", HIVE_TASK_PORTS_BYTES / 2, error) || check_labels(spec, error) ||
+        read_check(json, spec, error) || check_data(spec, error))
         return -EINVAL;
+    if (spec->has_tty && spec->is_piped)
+        return hive_error_set(error, -EINVAL, "give only one of \"tty\" and \"pipe\"");
     if (cJSON_GetArraySize(spec->ports) > PORTS_MAX)
         return hive_error_set(error, -EINVAL, "\"ports\" can have at most %d names", PORTS_MAX);
     if (has_duplicate(spec->ports))
         return hive_error_set(error, -EINVAL, "\"ports\" cannot have a name twice");
-    if (check_port_variables(spec, error) || check_publish(json, spec, error) ||
-        read_files(json, spec, error))
+    if (check_port_variables(spec, error) || check_publish(spec, error) || check_files(spec, error))
         return -EINVAL;
     if (spec->cwd && spec->cwd[0] != '/')
         return hive_error_set(error, -EINVAL, "\"cwd\" must be an absolute path");

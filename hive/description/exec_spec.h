@@ -3,9 +3,8 @@
  *     {"argv": ["PROGRAM", "ARGUMENT"…], "env": {"NAME": "VALUE"…}, "cwd": "/…", "user": "NAME",
  *      "timeout_s": N, "grace_s": N, "ports": ["NAME"…], "check": "COMMAND", …}
  *
- * Only argv is required; share/task.schema.json describes all fields. Some are only checked here, since they
- * are for the scheduler. Queens check it before they accept a task, and drones before they run it.
- * Thread-safe. */
+ * Only argv is required; field_table.c has all fields. Queens check it before they accept a task, and drones
+ * before they run it. Thread-safe. */
 #ifndef DRONE_EXEC_SPEC_H
 #define DRONE_EXEC_SPEC_H
 
@@ -15,21 +14,18 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 
-/* The fields that have the same meaning for a container. */
-#define EXEC_SPEC_SHARED_FIELDS                                                                              \
-    "timeout_s", "grace_s", "ports", "publish", "cpus", "memory_mb", "labels", "placement", "check",         \
-        "check_http", "check_tcp", "check_port", "check_timeout_s", "start_timeout_s", "order", "data",      \
-        "lost_after_s", "tty", "pipe", "files"
-
 /* The variable with the path of a lasting directory. */
 #define EXEC_SPEC_DATA "HIVE_DATA"
 
 enum check_kind { CHECK_NONE, CHECK_COMMAND, CHECK_HTTP, CHECK_TCP };
+enum { EXEC_SPREAD, EXEC_BINPACK };
+enum { EXEC_ANY_ORDER = -1, EXEC_START_FIRST, EXEC_STOP_FIRST };
 
 struct check_spec {
     enum check_kind kind;
-    /* The shell command, or the path of the request. */
-    const char *text;
+    /* The one of these that `kind` names. */
+    const char *command, *path;
+    bool is_tcp;
     /* For HTTP and TCP: one of the task's ports, or if that is NULL, a fixed one. */
     const char *port_name;
     int64_t port;
@@ -59,6 +55,10 @@ struct exec_spec {
     bool has_tty, is_piped;
     /* Reserved on the drone, and the program's limits if the drone can set any; 0: none. */
     int64_t cpus_milli, memory_mb;
+    /* For the scheduler: see scheduler/policy.h. */
+    const cJSON *publish, *labels, *mounts;
+    int64_t placement, order, lost_after_ms;
+    bool has_data;
 };
 
 /* 0, or -EINVAL and a message that names the field. In both cases, release with exec_spec_finish. */

@@ -14,6 +14,7 @@
 
 #include "base/task_files.h"
 #include "description/exec_spec.h"
+#include "description/fields.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/limits.h"
@@ -57,26 +58,13 @@ static void add_words(cJSON *argv, const char *words)
 /* An exec_spec.h with the fields that have the same meaning there. */
 static cJSON *begin_exec(const cJSON *spec)
 {
-    static const char *const same[] = {EXEC_SPEC_SHARED_FIELDS};
     cJSON *exec = cJSON_CreateObject();
-    for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
-        const cJSON *field = cJSON_GetObjectItemCaseSensitive(spec, same[i]);
-        if (field)
-            cJSON_AddItemToObject(exec, same[i], cJSON_Duplicate(field, true));
+    for (const struct field *field = field_table; field->name; field++) {
+        const cJSON *value = hive_json_find(spec, field->name);
+        if (value && !(field->traits & (FIELD_OF_CONTAINERS | FIELD_FOR_ENGINE)))
+            cJSON_AddItemToObject(exec, field->name, cJSON_Duplicate(value, true));
     }
     return exec;
-}
-
-static int check_texts(const cJSON *spec, const char *name, struct hive_error *error)
-{
-    const cJSON *texts = NULL, *text;
-    if (hive_json_array(spec, name, &texts, error) == -EINVAL)
-        return -EINVAL;
-    cJSON_ArrayForEach(text, texts) {
-        if (!cJSON_IsString(text))
-            return hive_error_set(error, -EINVAL, "\"%s\" must only have texts", name);
-    }
-    return 0;
 }
 
 /* Everything that an exec_spec.h has, too, is checked there. */
@@ -113,13 +101,12 @@ static int check_rest(const cJSON *spec, struct hive_error *error)
 
 int container_check(const cJSON *spec, struct hive_error *error)
 {
-    static const char *const known[] = {
-        "image", "rootfs", "argv", "env", "cwd", "user", "mounts", "network", EXEC_SPEC_SHARED_FIELDS, NULL};
+    struct exec_spec read;
     const char *image = NULL, *rootfs = NULL, *network = "host", *cwd = "/";
     const cJSON *mount;
     if (!cJSON_IsObject(spec))
         return hive_error_set(error, -EINVAL, "\"container\" must be an object with \"image\"");
-    if (hive_json_check_names(spec, "\"container\"", known, error))
+    if (fields_check_names(spec, true, error) || fields_read(spec, &read, error))
         return -EINVAL;
     if (hive_json_string(spec, "image", &image, error) == -EINVAL ||
         hive_json_string(spec, "rootfs", &rootfs, error) == -EINVAL ||
@@ -138,8 +125,6 @@ int container_check(const cJSON *spec, struct hive_error *error)
     if (rootfs && cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(spec, "argv")) == 0)
         return hive_error_set(error, -EINVAL,
                               "\"argv\" is missing: with \"rootfs\", it must have the program");
-    if (check_texts(spec, "argv", error) || check_texts(spec, "mounts", error))
-        return -EINVAL;
     /* A relative one would be in the task's own directory, which is removed at its end. A single path would
      * be an empty directory, which the engine removes. */
     cJSON_ArrayForEach(mount, cJSON_GetObjectItemCaseSensitive(spec, "mounts")) {

@@ -4,7 +4,7 @@
  *     {"image": "NAME", "argv": ["ARGUMENT"…], "env": {…}, "cwd": "/…", "user": "NAME",
  *      "mounts": ["/HOST/DIR:/DIR:ro"…], "network": "NAME"}
  *
- * and the EXEC_SPEC_SHARED_FIELDS of exec_spec.h. Only the
+ * and the other fields of description/field_table.c. Only the
  * image is required. "rootfs": "/DIR" with the container's files can replace it. The network is the drone's
  * own by default. The engine enforces cpus and memory_mb. Thread-safe. */
 #ifndef DRONE_CONTAINER_H

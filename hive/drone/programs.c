@@ -144,7 +144,8 @@ static bool read_begin(struct program *program)
 /* Reports that the program is ready, or has started if the leader can tell these apart. */
 static void report_running(struct program *program, const struct task_status *status)
 {
-    if (!status->is_starting || (!program->is_start_reported && program->terms.protocol >= DRONE_PROTOCOL))
+    if (!status->is_starting ||
+        (!program->is_start_reported && program->terms.protocol >= DRONE_PROTOCOL_1_1))
         task_report_status(program->task, status);
     program->is_start_reported = true;
 }

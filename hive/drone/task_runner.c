@@ -610,7 +610,7 @@ void task_report_result(struct task *task, const struct task_answer *result)
     STAILQ_CONCAT(&waiters, &task->waiters);
     task->waiter_count = 0;
     /* The result that an adopted task already had is no change. */
-    bool must_notify = task_runner->changed && task->terms.protocol >= DRONE_PROTOCOL &&
+    bool must_notify = task_runner->changed && task->terms.protocol >= DRONE_PROTOCOL_1_1 &&
                        STAILQ_EMPTY(&waiters) && !fsm_task_is_finished(task->state);
     char id[HIVE_ID_BYTES];
     memcpy(id, task->id, sizeof id);

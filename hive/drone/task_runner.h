@@ -40,7 +40,7 @@ struct driver {
 /* Up to `capacity` tasks at once. The results of the last `remembered` finished ones are kept. */
 struct task_runner *task_runner_create(int capacity, size_t remembered);
 
-/* From now on, `changed` is called, by any thread, when a task with DRONE_PROTOCOL changes and no request
+/* From now on, `changed` is called, by any thread, when a task with protocol 2 changes and no request
  * waits for that. Call it before there are tasks. */
 void task_runner_observe(struct task_runner *task_runner, void (*changed)(void *context, const char *id),
                          void *context);

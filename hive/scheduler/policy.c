@@ -1,33 +1,22 @@
 /* Reads the fields of a specification that decide where and in which order programs run. */
 #include "scheduler/policy.h"
 
-#include "hive/json.h"
+#include "client/drone_features.h"
+#include "description/exec_spec.h"
+#include "description/fields.h"
 
-/* Drones without a protocol refuse all others. */
-static const char *const first_fields[] = {"argv",  "env",    "cwd",    "user",      "timeout_s", "grace_s",
-                                           "ports", "check",  "cpus",   "memory_mb", "labels",    "placement",
-                                           "image", "rootfs", "mounts", "network",   NULL};
+/* What the drones and queens of each release report. */
+static const struct {
+    int protocol;
+    uint32_t format;
+} releases[RELEASE_NEWEST + 1] = {
+    [RELEASE_1_1] = {DRONE_PROTOCOL_1_1, 4},
+    [RELEASE_1_2] = {DRONE_PROTOCOL_1_2, 5},
+};
 
-static bool has_text(const cJSON *spec, const char *name, const char *wanted)
+static void read_labels(const cJSON *labels, struct resources *needs)
 {
-    const char *text = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(spec, name));
-    return text && strcmp(text, wanted) == 0;
-}
-
-static int64_t scaled(const cJSON *spec, const char *name, double factor, int64_t otherwise)
-{
-    const cJSON *number = cJSON_GetObjectItemCaseSensitive(spec, name);
-    return number && cJSON_IsNumber(number) ? (int64_t)(number->valuedouble * factor) : otherwise;
-}
-
-static bool has_any(const cJSON *spec, const char *name)
-{
-    return cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(spec, name)) > 0;
-}
-
-static void read_labels(const cJSON *spec, struct resources *needs)
-{
-    const cJSON *label, *labels = cJSON_GetObjectItemCaseSensitive(spec, "labels");
+    const cJSON *label;
     size_t used = 0;
     cJSON_ArrayForEach(label, labels) {
         if (cJSON_IsString(label) && used < sizeof needs->labels)
@@ -38,22 +27,26 @@ static void read_labels(const cJSON *spec, struct resources *needs)
 
 void policy_read(const struct fsm_task *task, struct policy *policy)
 {
-    cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
+    cJSON *json = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
     bool is_container = strcmp(task->kind, "container") == 0;
+    enum release release = fields_release(json);
+    struct exec_spec spec;
+    fields_read(json, &spec, NULL);
     policy->needs = (struct resources){
-        .exec = spec && !is_container,
+        .exec = json && !is_container,
         .container = is_container,
-        .cpus_milli = scaled(spec, "cpus", 1000, 0),
-        .memory_mb = scaled(spec, "memory_mb", 1, 0),
-        .binpack = has_text(spec, "placement", "binpack"),
-        .protocol = spec && hive_json_check_names(spec, "", first_fields, NULL) ? POLICY_PROTOCOL : 0,
-        .data = cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(spec, "data")),
+        .cpus_milli = spec.cpus_milli,
+        .memory_mb = spec.memory_mb,
+        .binpack = spec.placement == EXEC_BINPACK,
+        .protocol = releases[release].protocol,
+        .data = spec.has_data,
     };
-    read_labels(spec, &policy->needs);
+    read_labels(spec.labels, &policy->needs);
     /* Other programs may hold a fixed port or their files. */
-    bool can_run_twice = has_any(spec, "ports") && !has_any(spec, "mounts");
-    policy->is_start_first = !policy->needs.data && !has_text(spec, "order", "stop-first") &&
-                             (can_run_twice || has_text(spec, "order", "start-first"));
-    policy->lost_after_ms = scaled(spec, "lost_after_s", 1000, -1);
-    cJSON_Delete(spec);
+    bool can_run_twice = cJSON_GetArraySize(spec.ports) && !cJSON_GetArraySize(spec.mounts);
+    policy->is_start_first =
+        !spec.has_data && spec.order != EXEC_STOP_FIRST && (can_run_twice || spec.order == EXEC_START_FIRST);
+    policy->lost_after_ms = spec.lost_after_ms;
+    policy->format = releases[release].format;
+    cJSON_Delete(json);
 }

@@ -16,6 +16,8 @@ struct policy {
     bool is_start_first;
     /* The task's own POLICY_LOST_AFTER_MS; -1: none. */
     int64_t lost_after_ms;
+    /* From this format of the state on, every queen that can become leader knows all its fields. */
+    uint32_t format;
 };
 
 /* Reads the kind and the specification, which was checked when it was submitted. */

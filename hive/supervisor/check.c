@@ -103,7 +103,7 @@ enum check_verdict check_take(struct check *check, int status)
 
 static _Noreturn void become_command(const struct launch *launch, int output)
 {
-    char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(launch->spec->check.text), NULL};
+    char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(launch->spec->check.command), NULL};
     struct exec_spec spec = *launch->spec;
     struct launch checker = *launch;
     spec.argv = argv;

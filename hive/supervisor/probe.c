@@ -36,7 +36,7 @@ static int probe_tcp(uint16_t port, struct hive_error *error)
 static int probe_http(const struct check_spec *check, uint16_t port, struct hive_error *error)
 {
     struct hive_http_response response;
-    char *url = hive_format("http://localhost:%d%s", port, check->text);
+    char *url = hive_format("http://localhost:%d%s", port, check->path);
     /* The supervisor ends a check that is late. */
     struct hive_http_request request = {.method = "GET", .url = url, .timeout_ms = 2 * check->timeout_ms};
     int result = hive_http_call(&request, &response, NULL);

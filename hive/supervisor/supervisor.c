@@ -132,7 +132,7 @@ static void notify_drone(char event)
 static void announce_start(struct supervisor *supervisor)
 {
     task_status_write(supervisor->directory, &supervisor->status);
-    if (supervisor->terms.protocol >= DRONE_PROTOCOL)
+    if (supervisor->terms.protocol >= DRONE_PROTOCOL_1_1)
         notify_drone(SUPERVISOR_STARTED);
 }
 

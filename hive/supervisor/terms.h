@@ -13,7 +13,7 @@
 
 /* All zero in an order of version 1.0.0. */
 struct task_terms {
-    /* With DRONE_PROTOCOL, the start is reported apart from readiness, and changes are reported at once. */
+    /* With protocol 2, the start is reported apart from readiness, and changes are reported at once. */
     int protocol;
     /* See task_terms_keep_ms. */
     bool has_keep;

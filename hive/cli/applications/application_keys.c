@@ -2,71 +2,35 @@
  * after each key, so that an error gets the line of the key that has caused it. */
 #include <errno.h>
 
-#include "base/assignments.h"
 #include "base/cron.h"
 #include "base/nearest.h"
 #include "base/parse.h"
 #include "cli/applications/application.h"
-#include "cli/tasks/files.h"
+#include "cli/tasks/draft.h"
 #include "drone/drivers.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "options/words.h"
 
-#define DIGITS          "0123456789"
-#define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS
-#define REFUSE(...)     hive_error_set(draft->error, -EINVAL, __VA_ARGS__)
+#define REFUSE(...) hive_error_set(reader->error, -EINVAL, __VA_ARGS__)
+#define CHECK       "check." /* the only key that has others below it */
 
-struct draft {
+struct reader {
     const struct application *application;
     const struct application_entry *entry;
-    cJSON *request, *program, *env;
+    struct draft draft;
     const cJSON *at; /* the node that an error is about */
     struct hive_error *error;
 };
 
-struct key {
-    const char *name, *field;
-    /* Gets the scalar, each scalar of the list, or with ANY, the node as it is. NULL: read elsewhere. */
-    int (*read)(struct draft *draft, const char *field, const cJSON *node);
-    enum { SCALAR, LIST, ANY } shape;
-    enum { ALL, SERVICES, JOBS, CONTAINERS } only;
-};
-
-static int set(cJSON *object, const char *field, cJSON *value)
+static int need_scalar(struct reader *reader, const cJSON *node)
 {
-    cJSON_DeleteItemFromObjectCaseSensitive(object, field);
-    cJSON_AddItemToObject(object, field, value);
-    return 0;
-}
-
-static cJSON *list_of(const struct draft *draft, const char *field)
-{
-    cJSON *list = cJSON_GetObjectItemCaseSensitive(draft->program, field);
-    return list ? list : cJSON_AddArrayToObject(draft->program, field);
-}
-
-/* A set is sorted, so that another order in the file is no update. */
-static int add_to_set(const struct draft *draft, const char *field, const char *word)
-{
-    cJSON *list = list_of(draft, field), *sorted = cJSON_CreateArray();
-    while (list->child && strcmp(list->child->valuestring, word) < 0)
-        cJSON_AddItemToArray(sorted, cJSON_DetachItemFromArray(list, 0));
-    if (!list->child || strcmp(list->child->valuestring, word) != 0)
-        cJSON_AddItemToArray(sorted, cJSON_CreateString(word));
-    while (list->child)
-        cJSON_AddItemToArray(sorted, cJSON_DetachItemFromArray(list, 0));
-    return set(draft->program, field, sorted);
-}
-
-static int need_scalar(struct draft *draft, const cJSON *node)
-{
-    draft->at = node;
+    reader->at = node;
     return cJSON_IsString(node) ? 0
                                 : REFUSE("must be a single value: quote a text that YAML reads differently");
 }
 
-static int refuse_substitution(struct draft *draft, const char *text)
+static int refuse_substitution(struct reader *reader, const char *text)
 {
     if (!strstr(text, "${"))
         return 0;
@@ -74,76 +38,38 @@ static int refuse_substitution(struct draft *draft, const char *text)
         "Hive does not substitute ${...}: write the value itself, or for a variable, use 'env_file'");
 }
 
-/* ---- plain values ---- */
+/* ---- keys by their type ---- */
 
-static int read_script(struct draft *draft, const char *field, const cJSON *node)
+static int read_scalar(struct reader *reader, const struct field *field, const cJSON *node)
 {
-    return *node->valuestring ? set(draft->program, field, cJSON_CreateString(node->valuestring))
-                              : REFUSE("is empty");
+    int64_t number;
+    bool is_literal = (field->traits & (FIELD_FOR_SHELL | FIELD_OF_CLIENT)) || field->type == FIELD_FILES;
+    if (need_scalar(reader, node) || (!is_literal && refuse_substitution(reader, node->valuestring)))
+        return -EINVAL;
+    /* A bare number is bytes for Compose, but megabytes for 'hive run'. */
+    if (field->type == FIELD_MEGABYTES && !hive_parse_int(node->valuestring, 0, INT64_MAX, &number))
+        return REFUSE("must be a size with its unit, such as 512M or 2G");
+    return draft_set(&reader->draft, field, node->valuestring, reader->error);
 }
 
-static int read_text(struct draft *draft, const char *field, const cJSON *node)
+static int read_list(struct reader *reader, const struct field *field, const cJSON *node)
 {
-    return refuse_substitution(draft, node->valuestring) ? -EINVAL : read_script(draft, field, node);
+    if (cJSON_IsObject(node))
+        return REFUSE("must be a list");
+    if (!cJSON_IsArray(node))
+        return read_scalar(reader, field, node);
+    for (const cJSON *item = node->child; item; item = item->next)
+        if (read_scalar(reader, field, item))
+            return -EINVAL;
+    return 0;
 }
 
-static int read_flag(struct draft *draft, const char *field, const cJSON *node)
-{
-    bool is_set;
-    if (hive_parse_bool(node->valuestring, &is_set))
-        return REFUSE("must be true or false");
-    return is_set ? set(draft->program, field, cJSON_CreateTrue()) : 0;
-}
+/* ---- keys with forms of their own ---- */
 
-static int read_time(struct draft *draft, const char *field, const cJSON *node)
-{
-    double unit_ms = 1000, ms;
-    if (hive_parse_time(node->valuestring, &unit_ms, &ms))
-        return REFUSE("must be a time, such as 30s or 1m30s");
-    return set(draft->program, field, cJSON_CreateNumber(ms / 1000));
-}
-
-static int read_cpus(struct draft *draft, const char *field, const cJSON *node)
-{
-    double cpus;
-    if (hive_parse_cpus(node->valuestring, &cpus))
-        return REFUSE("must be a number, such as 2, 0.5 or 500m");
-    return set(draft->program, field, cJSON_CreateNumber(cpus));
-}
-
-/* A bare number is bytes for Compose, but megabytes for 'hive run'. */
-static int read_memory(struct draft *draft, const char *field, const cJSON *node)
-{
-    int64_t count;
-    if (!hive_parse_int(node->valuestring, 0, INT64_MAX, &count) ||
-        hive_parse_size(node->valuestring, HIVE_MEGABYTE, &count))
-        return REFUSE("must be a size of at least 1M with its unit, such as 512M or 2G");
-    return set(draft->program, field, cJSON_CreateNumber((double)count));
-}
-
-static int read_volume(struct draft *draft, const char *field, const cJSON *node)
-{
-    cJSON_AddItemToArray(list_of(draft, field), cJSON_CreateString(node->valuestring));
-    return refuse_substitution(draft, node->valuestring);
-}
-
-static int read_label(struct draft *draft, const char *field, const cJSON *node)
-{
-    return add_to_set(draft, field, node->valuestring);
-}
-
-static int read_file(struct draft *draft, const char *field, const cJSON *node)
-{
-    (void)field;
-    return cli_files_add(draft->program, draft->application->directory, node->valuestring, draft->error);
-}
-
-/* ---- the command and its environment ---- */
-
-static int split_command(struct draft *draft, const char *text, cJSON *argv)
+static int split_command(struct reader *reader, const char *text, cJSON *argv)
 {
     struct hive_strings words = {0};
-    int result = words_split(text, &words, draft->error);
+    int result = words_split(text, &words, reader->error);
     for (size_t i = 0; i < words.count; i++) {
         const char *word = words.items[i];
         if (strpbrk(word, "|&;<>") && !word[strspn(word, "|&;<>12")])
@@ -154,282 +80,213 @@ static int split_command(struct draft *draft, const char *text, cJSON *argv)
     return result;
 }
 
-static int read_command(struct draft *draft, const char *field, const cJSON *node)
+static int read_command(struct reader *reader, const struct field *field, const cJSON *node)
 {
-    cJSON *argv = list_of(draft, field);
+    cJSON *argv = cJSON_AddArrayToObject(reader->draft.program, field->name);
     if (cJSON_IsString(node))
-        return split_command(draft, node->valuestring, argv);
+        return split_command(reader, node->valuestring, argv);
     if (!cJSON_IsArray(node))
         return REFUSE("must be a list, such as [python3, web.py], or a text");
-    for (const cJSON *word = node->child; word; word = word->next) {
-        if (need_scalar(draft, word))
-            return -EINVAL;
-        cJSON_AddItemToArray(argv, cJSON_CreateString(word->valuestring));
-    }
-    return 0;
-}
-
-static int read_env_file(struct draft *draft, const char *field, const cJSON *node)
-{
-    (void)field;
-    const char *name = node->valuestring;
-    char *path = *name == '/' ? hive_strdup(name) : hive_format("%s/%s", draft->application->directory, name);
-    int result = hive_env_file_read(path, draft->env, draft->error);
-    free(path);
-    return result;
+    return read_list(reader, field, node);
 }
 
 /* As in Compose, a variable without a value has the one of this process. */
-static int set_variable(struct draft *draft, const char *name, const char *written)
+static int set_variable(struct reader *reader, const char *name, const char *written)
 {
     const char *value = written ? written : getenv(name);
     if (!value)
         return REFUSE("the variable has no value, and is not set for this command; \"\" is an empty value");
-    set(draft->env, name, cJSON_CreateString(value));
-    return written ? refuse_substitution(draft, written) : 0;
+    if (written && refuse_substitution(reader, written))
+        return -EINVAL;
+    return draft_set_item(&reader->draft, field_find("env"), name, value, reader->error);
 }
 
-static int read_variable(struct draft *draft, const cJSON *item, bool has_key)
+static int read_variable(struct reader *reader, const cJSON *item, bool has_key)
 {
-    draft->at = item;
-    if (!(has_key && cJSON_IsNull(item)) && need_scalar(draft, item))
+    reader->at = item;
+    if (!(has_key && cJSON_IsNull(item)) && need_scalar(reader, item))
         return -EINVAL;
     const char *text = item->valuestring;
     if (has_key)
-        return set_variable(draft, item->string, text);
+        return set_variable(reader, item->string, text);
     size_t bytes = strcspn(text, "=");
     char *name = hive_memdup(text, bytes);
-    int result = set_variable(draft, name, text[bytes] ? text + bytes + 1 : NULL);
+    int result = set_variable(reader, name, text[bytes] ? text + bytes + 1 : NULL);
     free(name);
     return result;
 }
 
-static int read_environment(struct draft *draft, const char *field, const cJSON *node)
+static int read_environment(struct reader *reader, const struct field *field, const cJSON *node)
 {
     (void)field;
     if (cJSON_IsString(node))
         return REFUSE("must have the form {NAME: VALUE} or [NAME=VALUE]");
     for (const cJSON *item = node->child; item; item = item->next)
-        if (read_variable(draft, item, cJSON_IsObject(node)))
+        if (read_variable(reader, item, cJSON_IsObject(node)))
             return -EINVAL;
     return 0;
 }
 
-/* ---- ports ---- */
-
-static void add_ports_of_command(const struct draft *draft)
-{
-    const cJSON *word, *argv = hive_json_find(draft->program, "argv");
-    cJSON_ArrayForEach(word, argv) {
-        for (const char *at = word->valuestring; (at = strstr(at, "$PORT_")); at++) {
-            char *variable = hive_memdup(at + 1, strspn(at + 1, NAME_CHARACTERS));
-            const char *name = variable + strlen("PORT_");
-            if (*name && !hive_json_has(draft->env, variable))
-                add_to_set(draft, "ports", name);
-            free(variable);
-        }
-    }
-}
-
-static int add_port(struct draft *draft, const char *name)
-{
-    if (!name[strspn(name, DIGITS)] || name[strspn(name, NAME_CHARACTERS)])
-        return REFUSE("a port has a name, and the drone chooses its number: write 'publish: {http: 8000}', "
-                      "and listen on $PORT_http");
-    return add_to_set(draft, "ports", name);
-}
-
-static int read_port(struct draft *draft, const char *field, const cJSON *node)
-{
-    (void)field;
-    return add_port(draft, node->valuestring);
-}
-
-static int read_publish(struct draft *draft, const char *field, const cJSON *node)
+static int read_publish(struct reader *reader, const struct field *field, const cJSON *node)
 {
     if (!cJSON_IsObject(node))
         return REFUSE("must have the form {http: 8000}");
     for (const cJSON *port = node->child; port; port = port->next)
-        if (need_scalar(draft, port) || add_port(draft, port->string))
+        if (need_scalar(reader, port) ||
+            draft_set_item(&reader->draft, field, port->string, port->valuestring, reader->error))
             return -EINVAL;
-    if (node->child)
-        set(draft->program, field, cJSON_Duplicate(node, true));
-    draft->at = node;
-    for (const struct application_entry *other = draft->application->entries; other < draft->entry; other++)
-        if (application_share_port(draft->request, other->request))
+    reader->at = node;
+    for (const struct application_entry *other = reader->application->entries; other < reader->entry; other++)
+        if (application_share_port(reader->draft.request, other->request))
             return REFUSE("'%s' publishes the same port", other->name);
     return 0;
 }
 
-static int read_check_port(struct draft *draft, const char *field, const cJSON *node)
-{
-    int64_t port;
-    if (hive_parse_int(node->valuestring, 0, INT32_MAX, &port))
-        return read_text(draft, field, node);
-    return set(draft->program, field, cJSON_CreateNumber((double)port));
-}
-
-/* ---- fields beside the program ---- */
-
-static int read_replicas(struct draft *draft, const char *field, const cJSON *node)
-{
-    int64_t replicas;
-    if (hive_parse_int(node->valuestring, 0, HIVE_REPLICAS, &replicas))
-        return REFUSE("must be a number from 0 to %d", HIVE_REPLICAS);
-    return set(draft->request, field, cJSON_CreateNumber((double)replicas));
-}
-
-static int read_restart(struct draft *draft, const char *field, const cJSON *node)
+static int read_restart(struct reader *reader, const struct field *field, const cJSON *node)
 {
     static const char *const of_services[] = {"always", "unless-stopped", NULL};
     static const char *const of_jobs[] = {"on-failure", "never", "no", NULL};
-    bool is_service = draft->entry->is_service;
+    bool is_service = reader->entry->is_service;
+    if (need_scalar(reader, node))
+        return -EINVAL;
     int choice = hive_parse_choice(node->valuestring, is_service ? of_services : of_jobs);
     if (choice < 0)
         return REFUSE("must be 'always' for a service, and 'no' or 'on-failure' for a job");
-    return is_service || choice ? 0 : set(draft->request, field, cJSON_CreateString(of_jobs[0]));
+    return is_service || choice ? 0 : read_scalar(reader, field, node);
 }
 
-static int read_schedule(struct draft *draft, const char *field, const cJSON *node)
+static int read_schedule(struct reader *reader, const struct field *field, const cJSON *node)
 {
-    set(draft->request, "timezone", cJSON_CreateString("UTC"));
-    set(draft->request, field, cJSON_CreateString(node->valuestring));
-    const char *schedule = cJSON_GetStringValue(hive_json_find(draft->request, "schedule"));
+    const cJSON *request = reader->draft.request;
+    if (draft_set(&reader->draft, field_find("timezone"), "UTC", reader->error) ||
+        read_scalar(reader, field, node))
+        return -EINVAL;
+    const char *schedule = cJSON_GetStringValue(hive_json_find(request, "schedule"));
     if (!schedule)
         return REFUSE("needs a 'schedule'");
-    return hive_cron_check(schedule, hive_json_find(draft->request, "timezone")->valuestring, draft->error);
+    return hive_cron_check(schedule, hive_json_find(request, "timezone")->valuestring, reader->error);
 }
 
-/* ---- tables ---- */
-
-static int read_check(struct draft *draft, const char *field, const cJSON *node);
-
-/* A key comes after those that it needs. */
-static const struct key keys[] = {
-    {"image", "image", read_text, SCALAR, ALL},
-    {"rootfs", "rootfs", read_text, SCALAR, ALL},
-    {"command", "argv", read_command, ANY, ALL},
-    {"env_file", NULL, read_env_file, LIST, ALL},
-    {"environment", NULL, read_environment, ANY, ALL},
-    {"ports", NULL, read_port, LIST, ALL},
-    {"publish", "publish", read_publish, ANY, SERVICES},
-    {"check", NULL, read_check, ANY, ALL},
-    {"working_dir", "cwd", read_text, SCALAR, ALL},
-    {"files", NULL, read_file, LIST, ALL},
-    {"user", "user", read_text, SCALAR, ALL},
-    {"tty", "tty", read_flag, SCALAR, ALL},
-    {"volumes", "mounts", read_volume, LIST, CONTAINERS},
-    {"network_mode", "network", read_text, SCALAR, CONTAINERS},
-    {"cpus", "cpus", read_cpus, SCALAR, ALL},
-    {"mem_limit", "memory_mb", read_memory, SCALAR, ALL},
-    {"drone_labels", "labels", read_label, LIST, ALL},
-    {"placement", "placement", read_text, SCALAR, ALL},
-    {"stop_grace_period", "grace_s", read_time, SCALAR, ALL},
-    {"lost_after", "lost_after_s", read_time, SCALAR, ALL},
-    {"restart", "restart", read_restart, SCALAR, ALL},
-    {"replicas", "replicas", read_replicas, SCALAR, SERVICES},
-    {"data", "data", read_flag, SCALAR, SERVICES},
-    {"order", "order", read_text, SCALAR, SERVICES},
-    {"timeout", "timeout_s", read_time, SCALAR, JOBS},
-    {"schedule", "schedule", read_schedule, SCALAR, JOBS},
-    {"timezone", "timezone", read_schedule, SCALAR, JOBS},
-    {"depends_on", NULL, NULL, ANY, ALL},
-    {0},
+static const struct {
+    const char *key;
+    int (*read)(struct reader *reader, const struct field *field, const cJSON *node);
+} own_forms[] = {
+    {"command", read_command}, {"environment", read_environment}, {"publish", read_publish},
+    {"restart", read_restart}, {"schedule", read_schedule},       {"timezone", read_schedule},
 };
 
-static const struct key check_keys[] = {
-    {"command", "check", read_script, SCALAR, ALL},
-    {"http", "check_http", read_text, SCALAR, ALL},
-    {"tcp", "check_tcp", read_flag, SCALAR, ALL},
-    {"port", "check_port", read_check_port, SCALAR, ALL},
-    {"timeout", "check_timeout_s", read_time, SCALAR, ALL},
-    {"start_timeout", "start_timeout_s", read_time, SCALAR, ALL},
-    {0},
-};
+/* ---- an entry ---- */
 
-static int check_names(struct draft *draft, const cJSON *mapping, const struct key *table)
+static bool is_of_check(const struct field *field)
+{
+    return field->key && strncmp(field->key, CHECK, strlen(CHECK)) == 0;
+}
+
+/* The key that leads to the field in an entry, or in its check; or NULL. */
+static const char *key_of(const struct field *field, bool is_in_check)
+{
+    if (is_in_check)
+        return is_of_check(field) ? field->key + strlen(CHECK) : NULL;
+    return is_of_check(field) ? "check" : field->key;
+}
+
+static bool matches(struct hive_nearest *nearest, const char *key)
+{
+    if (key)
+        hive_nearest_consider(nearest, key);
+    return key && strcmp(key, nearest->typed) == 0;
+}
+
+static int check_names(struct reader *reader, const cJSON *mapping, bool is_check)
 {
     for (const cJSON *node = mapping->child; node; node = node->next) {
         struct hive_nearest nearest = {.typed = node->string};
-        const struct key *key = table;
-        for (; key->name && strcmp(key->name, node->string) != 0; key++)
-            hive_nearest_consider(&nearest, key->name);
-        draft->at = node;
-        if (!key->name && strncmp(node->string, "x-", 2) != 0)
-            return application_refuse_key(node->string, nearest.name, draft->error);
-        if (key->name && cJSON_IsNull(node))
+        bool is_known = !is_check && matches(&nearest, "depends_on");
+        for (const struct field *field = field_table; field->name && !is_known; field++)
+            is_known = matches(&nearest, key_of(field, is_check));
+        reader->at = node;
+        if (!is_known && strncmp(node->string, "x-", 2) != 0)
+            return application_refuse_key(node->string, nearest.name, reader->error);
+        if (is_known && cJSON_IsNull(node))
             return REFUSE("has no value");
     }
     return 0;
 }
 
-static int read_key(struct draft *draft, const struct key *key, const cJSON *node)
+static int check_outline(struct reader *reader)
 {
-    draft->at = node;
-    if (key->only == (draft->entry->is_service ? JOBS : SERVICES))
-        return REFUSE("is only for %s", key->only == JOBS ? "jobs" : "services");
-    if (key->only == CONTAINERS && !hive_json_has(draft->request, "container"))
-        return REFUSE("is only for containers: add 'image'");
-    if (key->shape == LIST && cJSON_IsObject(node))
-        return REFUSE("must be a list");
-    if (key->shape != LIST || !cJSON_IsArray(node))
-        return key->shape != ANY && need_scalar(draft, node) ? -EINVAL : key->read(draft, key->field, node);
-    for (const cJSON *item = node->child; item; item = item->next)
-        if (need_scalar(draft, item) || key->read(draft, key->field, item))
-            return -EINVAL;
-    return 0;
-}
-
-static int read_check(struct draft *draft, const char *field, const cJSON *node)
-{
-    (void)field;
-    if (!cJSON_IsObject(node))
+    const cJSON *mapping = reader->entry->node, *check = hive_json_find(mapping, "check");
+    if (check_names(reader, mapping, false))
+        return -EINVAL;
+    reader->at = mapping;
+    if (!hive_json_has(mapping, "command") && !hive_json_has(mapping, "image"))
+        return REFUSE("needs a 'command' or an 'image'");
+    if (!check)
+        return 0;
+    reader->at = check;
+    if (!cJSON_IsObject(check))
         return REFUSE("must have the form {http: /health}, {tcp: true} or {command: ...}");
-    int result = check_names(draft, node, check_keys);
-    for (const struct key *key = check_keys; key->name && !result; key++)
-        if (hive_json_has(node, key->name))
-            result = read_key(draft, key, hive_json_find(node, key->name));
-    return result;
+    return check_names(reader, check, true);
 }
 
-static int check_program(struct draft *draft, const cJSON *node)
+static int read_key(struct reader *reader, const struct field *field, const cJSON *node)
 {
-    char *text = cJSON_PrintUnformatted(draft->program);
+    bool is_service = reader->entry->is_service;
+    reader->at = node;
+    if (field->traits & (is_service ? FIELD_OF_JOBS : FIELD_OF_SERVICES))
+        return REFUSE("is only for %s", is_service ? "jobs" : "services");
+    if ((field->traits & FIELD_OF_CONTAINERS) && !hive_json_has(reader->draft.request, "container"))
+        return REFUSE("is only for containers: add 'image'");
+    for (size_t i = 0; i < sizeof own_forms / sizeof *own_forms; i++)
+        if (strcmp(own_forms[i].key, field->key) == 0)
+            return own_forms[i].read(reader, field, node);
+    bool is_list = field->type == FIELD_LIST || field->type == FIELD_SET || field->type == FIELD_FILES;
+    return is_list ? read_list(reader, field, node) : read_scalar(reader, field, node);
+}
+
+static int check_program(struct reader *reader, const cJSON *node)
+{
+    char *text = cJSON_PrintUnformatted(reader->draft.program);
     size_t bytes = strlen(text);
     bool is_utf8 = hive_is_utf8(text, bytes);
     cJSON_free(text);
-    draft->at = node;
+    reader->at = node;
     if (!is_utf8)
         return REFUSE("has a text that is not UTF-8");
-    if (strcmp(hive_json_find(draft->env, APPLICATION_VARIABLE)->valuestring, draft->application->name) != 0)
+    if (strcmp(hive_json_find(reader->draft.env, APPLICATION_VARIABLE)->valuestring,
+               reader->application->name) != 0)
         return REFUSE(APPLICATION_VARIABLE " is the name of the application, and cannot be set");
     if (bytes > HIVE_TASK_TEXT_BYTES)
-        return REFUSE("with this, '%s' has %zu bytes as JSON; the limit is %d", draft->entry->name, bytes,
+        return REFUSE("with this, '%s' has %zu bytes as JSON; the limit is %d", reader->entry->name, bytes,
                       HIVE_TASK_TEXT_BYTES);
-    return driver_find_program(draft->request)->check(draft->program, draft->error);
+    return driver_find_program(reader->draft.request)->check(reader->draft.program, reader->error);
 }
 
-static int read_keys(struct draft *draft)
+static void add_used_ports(struct draft *draft, const cJSON *texts)
 {
-    const cJSON *mapping = draft->entry->node;
-    if (check_names(draft, mapping, keys))
-        return -EINVAL;
-    draft->at = mapping;
-    if (!hive_json_has(mapping, "command") && !hive_json_has(mapping, "image"))
-        return REFUSE("needs a 'command' or an 'image'");
-    for (const struct key *key = keys; key->name; key++) {
-        const cJSON *node = hive_json_find(mapping, key->name);
-        if (key->read == read_port) /* the variables are known by now */
-            add_ports_of_command(draft);
-        if (!node || !key->read)
-            continue;
-        if (read_key(draft, key, node))
+    const cJSON *text;
+    cJSON_ArrayForEach(text, texts) {
+        if (cJSON_IsString(text))
+            draft_add_used_ports(draft, text->valuestring);
+    }
+}
+
+static int read_keys(struct reader *reader)
+{
+    const cJSON *mapping = reader->entry->node, *program = reader->draft.program;
+    for (const struct field *field = field_table; field->name; field++) {
+        if (strcmp(field->name, "ports") == 0) /* the variables are known by now */
+            add_used_ports(&reader->draft, hive_json_find(program, "argv"));
+        const cJSON *outer = field->key ? hive_json_find(mapping, key_of(field, false)) : NULL;
+        const cJSON *node = is_of_check(field) ? hive_json_find(outer, key_of(field, true)) : outer;
+        if (node && read_key(reader, field, node))
             return -EINVAL;
-        bool is_runnable = hive_json_has(draft->program, "argv") || hive_json_has(draft->program, "image");
-        if (is_runnable && check_program(draft, node))
+        bool is_runnable = hive_json_has(program, "argv") || hive_json_has(program, "image");
+        bool is_whole = !is_of_check(field) || !is_of_check(field + 1);
+        if (outer && is_runnable && is_whole && check_program(reader, outer))
             return -EINVAL;
     }
-    return check_program(draft, mapping);
+    return check_program(reader, mapping);
 }
 
 int application_translate(struct application *application, struct hive_error *error)
@@ -437,26 +294,23 @@ int application_translate(struct application *application, struct hive_error *er
     for (size_t i = 0; i < application->count; i++) {
         struct application_entry *entry = &application->entries[i];
         bool is_container = hive_json_has(entry->node, "image") || hive_json_has(entry->node, "rootfs");
-        struct draft draft = {.application = application, .entry = entry, .error = error};
-        draft.request = entry->request = cJSON_CreateObject();
-        draft.program = cJSON_AddObjectToObject(draft.request, is_container ? "container" : "exec");
-        draft.env = cJSON_AddObjectToObject(draft.program, "env");
-        cJSON_AddStringToObject(draft.env, APPLICATION_VARIABLE, application->name);
-        cJSON_AddStringToObject(draft.request, "name", entry->name);
+        struct reader reader = {.application = application, .entry = entry, .error = error};
+        draft_init(&reader.draft, is_container, NULL, application->directory);
+        entry->request = reader.draft.request;
+        cJSON_AddStringToObject(reader.draft.env, APPLICATION_VARIABLE, application->name);
+        cJSON_AddStringToObject(entry->request, "name", entry->name);
         if (entry->is_service)
-            cJSON_AddNumberToObject(draft.request, "replicas", 1);
+            cJSON_AddNumberToObject(entry->request, "replicas", 1);
         else
-            cJSON_AddStringToObject(draft.request, "restart", "never");
-        if (read_keys(&draft))
-            return application_locate(application, draft.at, error);
+            cJSON_AddStringToObject(entry->request, "restart", "never");
+        if (check_outline(&reader) || read_keys(&reader))
+            return application_locate(application, reader.at, error);
     }
     return 0;
 }
 
-const char *application_key_of(const char *field)
+const char *application_key_of(const char *name)
 {
-    for (const struct key *key = keys; key->name; key++)
-        if (key->field && strcmp(key->field, field) == 0)
-            return key->name;
-    return field;
+    const struct field *field = field_find(name);
+    return field && field->key && !is_of_check(field) ? field->key : name;
 }

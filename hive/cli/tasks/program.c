@@ -1,454 +1,127 @@
-/* The options of hive run and hive update, and the request that they describe. */
+/* The request that the options of hive run and hive update describe. */
 #include "cli/tasks/program.h"
 
-#include <ctype.h>
+#include <errno.h>
 
-#include "base/assignments.h"
-#include "base/parse.h"
-#include "cli/tasks/files.h"
-#include "cli/tasks/schedule.h"
-#include "cli/tasks/wait.h"
-#include "hive/encoding.h"
-#include "hive/json.h"
+#include "base/cron.h"
+#include "cli/tasks/draft.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "relay/relay.h"
 
-#define TIMEOUT_MAX_MS ((int64_t)366 * 24 * 3600 * 1000)
-#define GRACE_MAX_MS   (24 * 3600 * 1000)
+#define REFUSE(...) hive_error_set(error, -EINVAL, __VA_ARGS__)
 
-static const char *const restart_names[] = {"never", "on-failure", "always", NULL};
-static const char *const placement_names[] = {"spread", "binpack", NULL};
-static const char *const order_names[] = {"start-first", "stop-first", NULL};
-
-/* clang-format off */
-#define SCHEDULE_OPTIONS                                                                                     \
-    {OPTION("schedule", STRING, schedule, "CRON"), .group = "Schedule",                                      \
-     .help = "Run the program at these times: minute, hour, day, month and weekday, as in '0 3 * * *'"},     \
-    {OPTION("timezone", STRING, zone, "ZONE"), .group = "Schedule",                                          \
-     .help = "The time zone of the schedule, such as Europe/Berlin (UTC)"}
-
-#define AVAILABILITY_OPTIONS                                                                                 \
-    {OPTION("publish", LIST, publish, "NAME=[IP:]PORT"), .group = "Availability",                            \
-     .help = "On the machine of every drone, forward this TCP port to $PORT_NAME of the ready "              \
-             "instances. Without an IP address, it is on 127.0.0.1; can be repeated"},                       \
-    {OPTION("order", CHOICE, order, NULL), .choices = order_names, .group = "Availability",                  \
-     .help = "Whether the replacement of an instance starts before that is stopped (default: "               \
-             "start-first for a service with a --port and without --data or --volume)"},                     \
-    {OPTION("data", FLAG, data, NULL), .group = "Availability",                                              \
-     .help = "Give each instance of a service a lasting directory, $HIVE_DATA, and keep it on that "         \
-             "drone. It needs a name"},                                                                      \
-    {OPTION("lost-after", MS, lost_after_ms, "TIME"), .group = "Availability", .max = TIMEOUT_MAX_MS,        \
-     .help = "How long to wait for a lost drone before its program is given up (default: 5m, or "            \
-             "until it can be restarted elsewhere)"}
-/* clang-format on */
-
-const struct hive_option cli_run_options[] = {
-    {.name = "wait",
-     .letter = 'w',
-     .type = HIVE_OPTION_FLAG,
-     .offset = offsetof(struct run, wait),
-     .help =
-         "Wait until the program has ended, print its output, and exit with its exit code. Of a service: "
-         "wait until all instances have run for 3 seconds, or one does not stay up. With --json, the task "
-         "is printed instead of the output, which 'hive logs' has. If the reader of a pipe has ended, this "
-         "waits for 3 more seconds at most"},
-    {OPTION("pipe", FLAG, pipe, NULL),
-     .help = "Like --wait, but also pass standard input on, and keep standard error apart"},
-    {.name = "name",
-     .letter = 'n',
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, name),
-     .argument = "NAME",
-     .help = "A name for the task, which 'hive logs', 'hive stop' and 'hive tasks' take, too"},
-    {.name = "file",
-     .letter = 'f',
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, file),
-     .argument = "FILE",
-     .help = "Run the task that is described in FILE, as JSON (see docs/tasks.md); '-' is standard input",
-     .completion = "file"},
-    {.name = "timeout",
-     .type = HIVE_OPTION_MS,
-     .offset = offsetof(struct run, timeout_ms),
-     .argument = "TIME",
-     .help = "Stop the program if it runs longer (default: no limit); not for services",
-     .min = 1,
-     .max = TIMEOUT_MAX_MS},
-    {.name = "restart",
-     .type = HIVE_OPTION_CHOICE,
-     .offset = offsetof(struct run, restart),
-     .choices = restart_names,
-     .help = "When to run the program again, after a pause that grows from 1s to 5m; after the loss of its "
-             "drone, at once on another one (never)"},
-    {.name = "env",
-     .letter = 'e',
-     .type = HIVE_OPTION_TEXTS,
-     .offset = offsetof(struct run, env),
-     .argument = "NAME=VALUE",
-     .help = "Set an environment variable; can be repeated"},
-    {.name = "env-file",
-     .type = HIVE_OPTION_TEXTS,
-     .offset = offsetof(struct run, env_files),
-     .argument = "FILE",
-     .completion = "file",
-     .help = "The same for each NAME=VALUE line in FILE; --env takes precedence"},
-    {OPTION("copy", TEXTS, copies, "FILE[:PATH]"), .completion = "file",
-     .help = "Copy a local file or directory into the working directory; can be repeated, up to 40 KiB"},
-    {.name = "cwd",
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, cwd),
-     .argument = "DIR",
-     .help =
-         "Working directory on the drone, or in the container (default: an empty one, which is removed at "
-         "the end, or the image's)"},
-    {.name = "user",
-     .letter = 'u',
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, user),
-     .argument = "USER",
-     .help = "User on the drone, which must run as root for that, or in the container (default: the drone's, "
-             "or the image's)"},
-    {.name = "grace",
-     .type = HIVE_OPTION_MS,
-     .offset = offsetof(struct run, grace_ms),
-     .argument = "TIME",
-     .help = "When the program is stopped, the time from SIGTERM to SIGKILL (10s)",
-     .max = GRACE_MAX_MS},
-    {OPTION("tty", FLAG, tty, NULL),
-     .help = "Give the program a terminal for its output, so that it prints each line at once"},
-    CHECK_OPTIONS,
-    AVAILABILITY_OPTIONS,
-    SCHEDULE_OPTIONS,
-    {.name = "image", /* no letter: with -i for --image, the -it of docker would be an image called "t" */
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, image),
-     .argument = "IMAGE",
-     .help = "Run a container of this image. PROGRAM and its arguments are then optional",
-     .group = "Container"},
-    {.name = "rootfs",
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, rootfs),
-     .argument = "DIR",
-     .help = "Run a container whose files are in this directory of the drone. Only podman can do that",
-     .group = "Container"},
-    {.name = "volume",
-     .type = HIVE_OPTION_TEXTS,
-     .offset = offsetof(struct run, volumes),
-     .argument = "DIR:DIR[:ro]",
-     .help =
-         "Mount a directory of the drone, given by its full path, or a named volume of the engine, in the "
-         "container; can be repeated",
-     .group = "Container"},
-    {.name = "network",
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, network),
-     .argument = "NAME",
-     .help = "Network of the container, as the engine calls it (host). Ports are not published in others",
-     .group = "Container"},
-    {.name = "replicas",
-     .type = HIVE_OPTION_INT,
-     .offset = offsetof(struct run, replicas),
-     .argument = "N",
-     .help = "Run a service: N instances of the program, each of which is replaced when it ends. 'hive "
-             "scale' changes N",
-     .min = 1,
-     .max = HIVE_REPLICAS},
-    {.name = "port",
-     .type = HIVE_OPTION_LIST,
-     .offset = offsetof(struct run, ports),
-     .argument = "NAME",
-     .help = "Choose a free port on the drone, and pass it in $PORT_NAME, which is also replaced in "
-             "arguments; can be repeated. Not needed if an argument has $PORT_NAME",
-     .group = "Drone"},
-    {.name = "cpus",
-     .type = HIVE_OPTION_STRING,
-     .offset = offsetof(struct run, cpus),
-     .argument = "N",
-     .help = "Reserve CPUs, also parts such as 0.5, and limit the program to them; 'hive tasks ID' says if "
-             "that is impossible",
-     .group = "Drone"},
-    {.name = "memory",
-     .type = HIVE_OPTION_INT,
-     .offset = offsetof(struct run, memory_mb),
-     .argument = "SIZE",
-     .unit = "megabytes",
-     .help = "The same for memory: 512M, 2G, or a number of megabytes. A program that needs more is killed",
-     .group = "Drone",
-     .min = 1,
-     .max = INT32_MAX},
-    {.name = "label",
-     .letter = 'l',
-     .type = HIVE_OPTION_LIST,
-     .offset = offsetof(struct run, labels),
-     .argument = "NAME=VALUE",
-     .help = "Use only drones that were started with this --label; can be repeated",
-     .group = "Drone"},
-    {.name = "placement",
-     .type = HIVE_OPTION_CHOICE,
-     .offset = offsetof(struct run, placement),
-     .choices = placement_names,
-     .help =
-         "Use the drone with the fewest tasks, or with 'binpack', fill one drone after the other (spread)",
-     .group = "Drone"},
-    CLI_KEY_OPTION,
-    CLI_TARGET_OPTIONS,
-    CLI_JSON_OPTION,
-    CLI_QUIET_OPTION,
-    {0},
-};
-
-/* clang-format off */
-const struct hive_option cli_update_options[] = {
-    {OPTION("wait", FLAG, wait, NULL), .letter = 'w',
-     .help = "Wait until all instances are replaced and have run for 3 seconds. If one does not stay up, "
-             "the service returns to its last good revision, and the exit status is 1. "
-             CLI_WAIT_LIMIT_HELP},
-    {OPTION("file", STRING, file, "FILE"), .letter = 'f', .completion = "file",
-     .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
-    {OPTION("env", TEXTS, env, "NAME=VALUE"), .letter = 'e',
-     .help = "Add or change an environment variable; can be repeated"},
-    {OPTION("env-file", TEXTS, env_files, "FILE"), .completion = "file",
-     .help = "The same for each NAME=VALUE line in FILE; --env takes precedence"},
-    {OPTION("copy", TEXTS, copies, "FILE[:PATH]"), .completion = "file",
-     .help = "Add or replace a file in the working directory, or those of a directory; can be repeated"},
-    {OPTION("cwd", STRING, cwd, "DIR"),
-     .help = "Working directory on the drone, or in the container"},
-    {OPTION("user", STRING, user, "USER"), .letter = 'u',
-     .help = "User on the drone, which must run as root for that, or in the container"},
-    {OPTION("grace", MS, grace_ms, "TIME"), .max = GRACE_MAX_MS,
-     .help = "When a new instance is stopped, the time from SIGTERM to SIGKILL"},
-    {OPTION("tty", FLAG, tty, NULL),
-     .help = "Give the program a terminal for its output, so that it prints each line at once"},
-    CHECK_OPTIONS,
-    AVAILABILITY_OPTIONS,
-    SCHEDULE_OPTIONS,
-    {OPTION("image", STRING, image, "IMAGE"), .group = "Container",
-     .help = "Run containers of this image"},
-    {OPTION("rootfs", STRING, rootfs, "DIR"), .group = "Container",
-     .help = "Run containers whose files are in this directory of the drone. Only podman can do that"},
-    {OPTION("volume", TEXTS, volumes, "DIR:DIR[:ro]"), .group = "Container",
-     .help = "Mount this directory of the drone, or named volume, instead of the old ones; can be repeated"},
-    {OPTION("network", STRING, network, "NAME"), .group = "Container",
-     .help = "Network of the containers, as the engine calls it. Ports are published only in 'host'"},
-    {OPTION("port", LIST, ports, "NAME"), .group = "Drone",
-     .help = "Add a free port of the drone, and pass it in $PORT_NAME; can be repeated"},
-    {OPTION("cpus", STRING, cpus, "N"), .group = "Drone",
-     .help = "Reserve CPUs for each instance, also parts such as 0.5, and limit it to them"},
-    {OPTION("memory", INT, memory_mb, "SIZE"), .group = "Drone", .min = 1, .max = INT32_MAX,
-     .unit = "megabytes", .help = "The same for memory: 512M, 2G, or a number of megabytes. An instance that needs more is killed"},
-    {OPTION("label", LIST, labels, "NAME=VALUE"), .letter = 'l', .group = "Drone",
-     .help = "Use only drones with this --label, instead of the old ones; can be repeated"},
-    {OPTION("placement", CHOICE, placement, NULL), .choices = placement_names, .group = "Drone",
-     .help = "Use the drone with the fewest tasks, or with 'binpack', fill one drone after the other"},
-    CLI_KEY_OPTION,
-    CLI_OPTIONS,
-};
-/* clang-format on */
-
-static void add_words(cJSON *object, const char *name, const struct hive_strings *words)
+static const struct hive_strings *given(const struct run *run, const char *name)
 {
-    cJSON *array = words->count ? cJSON_AddArrayToObject(object, name) : NULL;
-    for (size_t i = 0; i < words->count; i++)
-        cJSON_AddItemToArray(array, cJSON_CreateString(words->items[i]));
+    return &run->values[field_find(name) - field_table].texts;
 }
 
-static int compare_words(const void *a, const void *b)
+static bool has_text(const cJSON *object, const char *name, const char *wanted)
 {
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
+    const char *text = cJSON_GetStringValue(hive_json_find(object, name));
+    return text && strcmp(text, wanted) == 0;
 }
 
-/* For a set: with the same idempotency key, another order would be another write. */
-static void add_sorted_words(cJSON *object, const char *name, const struct hive_strings *words)
+static int set_field(struct draft *draft, const struct field *field, const char *text,
+                     struct hive_error *error)
 {
-    struct hive_strings sorted = {.items = hive_calloc(words->count + 1, sizeof *words->items),
-                                  .count = words->count};
-    for (size_t i = 0; i < words->count; i++)
-        sorted.items[i] = words->items[i];
-    qsort(sorted.items, sorted.count, sizeof *sorted.items, compare_words);
-    add_words(object, name, &sorted);
-    free(sorted.items);
+    struct hive_error cause;
+    if (!draft_set(draft, field, text, &cause))
+        return 0;
+    if (!field->option)
+        return REFUSE("the program and its arguments %s", cause.message);
+    bool is_about_file = field->completion != NULL;
+    return REFUSE("--%s%s %s", field->option, is_about_file ? ":" : "", cause.message);
 }
 
-static bool is_set(const struct hive_strings *env, const char *variable)
+static int set_given(const struct run *run, struct draft *draft, struct hive_error *error)
 {
-    size_t bytes = strlen(variable);
-    for (size_t i = 0; i < env->count; i++)
-        if (strncmp(env->items[i], variable, bytes) == 0 && env->items[i][bytes] == '=')
+    for (const struct field *field = field_table; field->name; field++) {
+        const struct hive_strings *texts = given(run, field->name);
+        if (texts->count && !(field->traits & FIELD_GROWS))
+            draft_clear(draft, field);
+        for (size_t i = 0; i < texts->count; i++)
+            if (set_field(draft, field, texts->items[i], error))
+                return -EINVAL;
+    }
+    return 0;
+}
+
+/* ---- what an update drops ---- */
+
+/* `text` is OPTION or OPTION=ITEM. The program has no option, and goes by its key. */
+static int unset(struct draft *draft, const char *text, struct hive_error *error)
+{
+    text += strspn(text, "-");
+    size_t bytes = strcspn(text, "=");
+    for (const struct field *field = field_table; field->name; field++) {
+        const char *name = field->option ? field->option : field->key;
+        if (!name || strlen(name) != bytes || strncmp(name, text, bytes) != 0)
+            continue;
+        if (field->traits & (FIELD_FIXED | FIELD_OF_CLIENT))
+            return REFUSE("--unset: an update cannot remove --%s", name);
+        if (!text[bytes])
+            draft_clear(draft, field);
+        else if (!draft_clear_item(draft, field, text + bytes + 1))
+            return REFUSE("--unset: the task has no item '%s' in --%s", text + bytes + 1, name);
+        return 0;
+    }
+    return REFUSE("--unset takes an option of 'hive run', such as memory or env=NAME, not '%s'", text);
+}
+
+static void drop_kept(const struct run *run, struct draft *draft, enum field_trait trait)
+{
+    for (const struct field *field = field_table; field->name; field++)
+        if ((field->traits & trait) && !given(run, field->name)->count)
+            draft_clear(draft, field);
+}
+
+/* What is given replaces the kept fields that cannot stand beside it. */
+static void drop_replaced(const struct run *run, struct draft *draft)
+{
+    if (fields_count(draft->program, FIELD_IS_ROOT) > 1)
+        drop_kept(run, draft, FIELD_IS_ROOT);
+    if (fields_count(draft->program, FIELD_IS_CHECK) > 1)
+        drop_kept(run, draft, FIELD_IS_CHECK);
+    if (fields_count(draft->program, FIELD_IS_CHECK) == 0)
+        drop_kept(run, draft, FIELD_NEEDS_CHECK);
+    if (given(run, "check")->count && !given(run, "check_port")->count)
+        draft_clear(draft, field_find("check_port"));
+}
+
+/* True if one of the texts is NAME or NAME=VALUE. */
+static bool mentions(const struct hive_strings *texts, const char *name)
+{
+    for (size_t i = 0; i < texts->count; i++)
+        if (strcspn(texts->items[i], "=") == strlen(name) && !strncmp(texts->items[i], name, strlen(name)))
             return true;
     return false;
 }
 
-/* Adds the variables of --env-file that --env does not set. False: an error was printed. */
-static bool read_env_files(struct run *run)
+/* PORT_NAME is either a port or a variable. The one that is given replaces the one that was kept. */
+static int settle_ports(const struct run *run, struct draft *draft, const cJSON *old,
+                        struct hive_error *error)
 {
-    struct hive_error error;
-    cJSON *variables = cJSON_CreateObject();
-    int result = 0;
-    for (size_t i = 0; i < run->env_files.count && !result; i++)
-        result = hive_env_file_read(run->env_files.items[i], variables, &error);
-    for (const cJSON *variable = variables->child; variable; variable = variable->next) {
-        char *text = hive_format("%s=%s", variable->string, variable->valuestring);
-        if (!is_set(&run->env, variable->string))
-            hive_strings_append(&run->env, text, strlen(text));
-        free(text);
+    for (cJSON *variable = draft->env->child, *next; variable; variable = next) {
+        next = variable->next;
+        if (strncmp(variable->string, "PORT_", strlen("PORT_")) != 0)
+            continue;
+        const char *port = variable->string + strlen("PORT_");
+        bool is_kept = has_text(hive_json_find(old, "env"), variable->string, variable->valuestring) &&
+                       !mentions(given(run, "env"), variable->string);
+        if (!mentions(given(run, "ports"), port) && !mentions(given(run, "publish"), port))
+            draft_clear_item(draft, field_find("ports"), port);
+        else if (is_kept)
+            cJSON_Delete(cJSON_DetachItemViaPointer(draft->env, variable));
+        else
+            return REFUSE("--port NAME chooses the value of PORT_NAME, so --env cannot set it, too");
     }
-    cJSON_Delete(variables);
-    if (result)
-        cli_fail(HIVE_EXIT_USAGE, "--env-file: %s", error.message);
-    return !result;
+    const struct hive_strings *words = given(run, "argv");
+    for (size_t i = 0; i < words->count; i++)
+        draft_add_used_ports(draft, words->items[i]);
+    return 0;
 }
 
-static void add_port(struct run *run, const char *name, size_t bytes)
-{
-    for (size_t i = 0; i < run->ports.count; i++)
-        if (strlen(run->ports.items[i]) == bytes && !memcmp(run->ports.items[i], name, bytes))
-            return;
-    hive_strings_append(&run->ports, name, bytes);
-}
-
-/* Also asks for the ports. Returns what is wrong, or NULL. */
-static const char *add_publish(struct run *run, cJSON *exec)
-{
-    cJSON *publish = run->publish.count ? cJSON_AddObjectToObject(exec, "publish") : NULL;
-    for (size_t i = 0; i < run->publish.count; i++) {
-        const char *text = run->publish.items[i];
-        size_t bytes = strcspn(text, "=");
-        char listen[HIVE_ADDRESS_BYTES];
-        if (!bytes || !text[bytes] || relay_parse_listen(text + bytes + 1, listen))
-            return "--publish must be NAME=PORT or NAME=IP:PORT, such as http=8000 for a program that "
-                   "listens on $PORT_http";
-        char *name = hive_memdup(text, bytes);
-        cJSON_AddStringToObject(publish, name, text + bytes + 1);
-        add_port(run, name, bytes);
-        free(name);
-    }
-    return NULL;
-}
-
-/* Asks for each port that the arguments use as $PORT_NAME, unless --port or --env has it already, or
- * `kept_env`, the variables of a service that is updated. */
-static void add_used_ports(struct run *run, size_t first, const cJSON *kept_env)
-{
-    static const char start[] = "$PORT_";
-    for (size_t i = first; i < run->cli.arguments.count; i++)
-        for (const char *at = run->cli.arguments.items[i]; (at = strstr(at, start));) {
-            const char *name = at + sizeof start - 1;
-            size_t bytes = 0;
-            while (name[bytes] == '_' || isalnum((unsigned char)name[bytes]))
-                bytes++;
-            char *variable = hive_memdup(at + 1, sizeof start - 2 + bytes);
-            bool is_known =
-                !bytes || is_set(&run->env, variable) || cJSON_GetObjectItemCaseSensitive(kept_env, variable);
-            free(variable);
-            if (!is_known)
-                add_port(run, name, bytes);
-            at = name + bytes;
-        }
-}
-
-/* PORT_NAME is either a port or a variable. The one that an update gives replaces the one that it has
- * kept. */
-static void drop_replaced_ports(const struct run *run, cJSON *exec)
-{
-    cJSON *ports = cJSON_GetObjectItemCaseSensitive(exec, "ports");
-    for (int i = cJSON_GetArraySize(ports); i-- > 0;) {
-        const char *name = cJSON_GetStringValue(cJSON_GetArrayItem(ports, i));
-        char *variable = hive_format("PORT_%s", name ? name : "");
-        if (i < (int)run->ports.count)
-            cJSON_DeleteItemFromObjectCaseSensitive(cJSON_GetObjectItemCaseSensitive(exec, "env"), variable);
-        else if (is_set(&run->env, variable))
-            cJSON_DeleteItemFromArray(ports, i);
-        free(variable);
-    }
-}
-
-static void add_check(const struct run *run, cJSON *exec)
-{
-    const char *port = run->check_port;
-    if (run->check)
-        cJSON_AddStringToObject(exec, "check", run->check);
-    if (run->check_http)
-        cJSON_AddStringToObject(exec, "check_http", run->check_http);
-    if (run->check_tcp)
-        cJSON_AddTrueToObject(exec, "check_tcp");
-    if (port && port[strspn(port, "0123456789")])
-        cJSON_AddStringToObject(exec, "check_port", port);
-    else if (port)
-        cJSON_AddNumberToObject(exec, "check_port", (double)strtol(port, NULL, 10));
-    if (run->check_timeout_ms)
-        cJSON_AddNumberToObject(exec, "check_timeout_s", (double)run->check_timeout_ms / 1000);
-    if (run->start_timeout_ms)
-        cJSON_AddNumberToObject(exec, "start_timeout_s", (double)run->start_timeout_ms / 1000);
-}
-
-/* A program has one kind of health check. The one that an update gives replaces the one that it has kept. */
-static void drop_replaced_check(const struct run *run, cJSON *exec)
-{
-    if (!run->check && !run->check_http && !run->check_tcp)
-        return;
-    if (!run->check)
-        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check");
-    if (!run->check_http)
-        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check_http");
-    if (!run->check_tcp)
-        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check_tcp");
-    if (run->check && !run->check_port)
-        cJSON_DeleteItemFromObjectCaseSensitive(exec, "check_port");
-}
-
-/* Adds what the program of a service has, and an update does not mention. Single variables and ports are
- * added to those that it has; all other options are replaced as a whole. */
-static void keep_options(cJSON *exec, const cJSON *old)
-{
-    const cJSON *option, *part, *port;
-    if (!old)
-        return;
-    bool has_program = cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(exec, "argv")) > 0,
-         has_files = hive_json_has(exec, "image") || hive_json_has(exec, "rootfs");
-    if (!has_program)
-        cJSON_DeleteItemFromObjectCaseSensitive(exec, "argv");
-    cJSON_ArrayForEach(option, old) {
-        cJSON *given = cJSON_GetObjectItemCaseSensitive(exec, option->string);
-        bool is_files = strcmp(option->string, "image") == 0 || strcmp(option->string, "rootfs") == 0;
-        if (!given && !(is_files && has_files))
-            cJSON_AddItemToObject(exec, option->string, cJSON_Duplicate(option, true));
-        if (given && strcmp(option->string, "env") == 0)
-            cJSON_ArrayForEach(part, option) {
-                if (!cJSON_GetObjectItemCaseSensitive(given, part->string))
-                    cJSON_AddItemToObject(given, part->string, cJSON_Duplicate(part, true));
-            }
-        if (given && strcmp(option->string, "ports") == 0)
-            cJSON_ArrayForEach(part, option) {
-                bool is_given = false;
-                cJSON_ArrayForEach(port, given) {
-                    is_given |= cJSON_Compare(port, part, true);
-                }
-                if (!is_given)
-                    cJSON_AddItemToArray(given, cJSON_Duplicate(part, true));
-            }
-    }
-}
-
-/* Returns what is wrong, or NULL. */
-static const char *add_availability(struct run *run, cJSON *exec, bool is_update)
-{
-    if (run->order >= 0)
-        cJSON_AddStringToObject(exec, "order", order_names[run->order]);
-    if (run->data)
-        cJSON_AddTrueToObject(exec, "data");
-    if (run->lost_after_ms >= 0)
-        cJSON_AddNumberToObject(exec, "lost_after_s", (double)run->lost_after_ms / 1000);
-    if (run->data && run->order == 0)
-        return "--data cannot be combined with --order start-first: two programs would use one directory";
-    if (is_update)
-        return NULL;
-    if (run->data && !run->replicas)
-        run->replicas = 1;
-    if (run->data && !run->name)
-        return "--data needs a --name, by which the service finds its data again";
-    return run->order >= 0 && !run->replicas ? "--order is for services: add --replicas" : NULL;
-}
+/* ---- combinations ---- */
 
 /* "A=1 make" is for shells, but "./a=1" is a program. */
 static bool is_variable(const char *word)
@@ -456,162 +129,144 @@ static bool is_variable(const char *word)
     return word[strcspn(word, "/=")] == '=';
 }
 
-/* The option of which the program, the argument number `first`, is probably another value; or NULL. An
- * update needs no program, so any word can be such a value. Otherwise, it must look like one. */
-static const char *find_unrepeated_option(const struct run *run, size_t first, bool is_update)
+/* The option of which the program is probably another value; or NULL. An update needs no program, so any word
+ * can be such a value. Otherwise, it must look like one. */
+static const char *find_unrepeated_option(const struct hive_strings *words, bool is_update)
 {
     const struct hive_option *option = hive_options_list_before_program();
-    const struct hive_strings *words = &run->cli.arguments;
     if (!option || option->offset == offsetof(struct run, cli.connect)) /* the parser checks addresses */
         return NULL;
-    const char *word = words->items[first];
-    bool is_value =
-        option->offset == offsetof(struct run, volumes) ? strchr(word, ':') != NULL : is_variable(word);
-    bool has_option_next = first + 1 < words->count && *words->items[first + 1] == '-';
+    const char *word = words->items[0];
+    bool is_value = strcmp(option->name, "volume") == 0 ? strchr(word, ':') != NULL : is_variable(word);
+    bool has_option_next = words->count > 1 && *words->items[1] == '-';
     /* "--port http admin -- x", "--port http admin --name a -- x" */
-    if (option->offset == offsetof(struct run, ports) && !strpbrk(word, "/.") && has_option_next)
-        for (size_t i = first + 1; i < words->count; i++)
-            is_value |= strcmp(words->items[i], "--") == 0;
+    if (strcmp(option->name, "port") == 0 && !strpbrk(word, "/.") && has_option_next)
+        is_value |= mentions(words, "--");
     return is_update || is_value ? option->name : NULL;
 }
 
-char *cli_program_build_body(struct run *run, size_t first, const cJSON *service)
+static int check_program(const struct run *run, bool is_container, const cJSON *service,
+                         struct hive_error *error)
 {
-    const char *option = find_unrepeated_option(run, first, service != NULL);
-    if (option) {
-        cli_fail(HIVE_EXIT_USAGE,
-                 "--%s takes one value: repeat --%s for each, and write '--' before a program", option,
-                 option);
-        return NULL;
-    }
-    if ((run->image || run->rootfs) && hive_json_has(service, "exec")) {
-        cli_fail(HIVE_EXIT_USAGE, "this service runs no container, so its options cannot be kept: give the "
-                                  "whole description with --file");
-        return NULL;
-    }
-    if (!read_env_files(run))
-        return NULL;
-    cJSON *json = cJSON_CreateObject();
-    bool is_container = run->image || run->rootfs || hive_json_has(service, "container");
-    cJSON *exec = cJSON_AddObjectToObject(json, is_container ? "container" : "exec");
-    cJSON *argv = cJSON_AddArrayToObject(exec, "argv"), *env = cJSON_AddObjectToObject(exec, "env");
-    const cJSON *old = cJSON_GetObjectItemCaseSensitive(service, exec->string);
-    const char *wrong = add_publish(run, exec);
-    for (size_t i = 0; i < run->ports.count; i++) {
-        char *variable = hive_format("PORT_%s", run->ports.items[i]);
-        if (is_set(&run->env, variable))
-            wrong = "--port NAME chooses the value of PORT_NAME, so --env cannot set it, too";
-        free(variable);
-    }
-    add_used_ports(run, first, cJSON_GetObjectItemCaseSensitive(old, "env"));
-    for (size_t i = first; i < run->cli.arguments.count; i++) {
-        cJSON_AddItemToArray(argv, cJSON_CreateString(run->cli.arguments.items[i]));
-        if (!hive_is_utf8(run->cli.arguments.items[i], strlen(run->cli.arguments.items[i])))
-            wrong = "the program and its arguments must be UTF-8";
-    }
-    for (size_t i = 0; i < run->env.count; i++) {
-        const char *equals = strchr(run->env.items[i], '=');
-        if (!equals || equals == run->env.items[i] ||
-            !hive_is_utf8(run->env.items[i], strlen(run->env.items[i]))) {
-            wrong = "--env must be NAME=VALUE, in UTF-8";
-            continue;
-        }
-        char *name = hive_memdup(run->env.items[i], (size_t)(equals - run->env.items[i]));
-        cJSON_DeleteItemFromObjectCaseSensitive(env, name);
-        cJSON_AddStringToObject(env, name, equals + 1);
-        free(name);
-    }
-    if (run->cwd)
-        cJSON_AddStringToObject(exec, "cwd", run->cwd);
-    if (run->user)
-        cJSON_AddStringToObject(exec, "user", run->user);
-    if (run->tty)
-        cJSON_AddTrueToObject(exec, "tty");
-    add_check(run, exec);
-    if (run->timeout_ms)
-        cJSON_AddNumberToObject(exec, "timeout_s", (double)run->timeout_ms / 1000);
-    if (run->grace_ms >= 0)
-        cJSON_AddNumberToObject(exec, "grace_s", (double)run->grace_ms / 1000);
-    if (run->image)
-        cJSON_AddStringToObject(exec, "image", run->image);
-    if (run->rootfs)
-        cJSON_AddStringToObject(exec, "rootfs", run->rootfs);
-    if (!run->image && run->cli.arguments.count <= first && !service)
-        wrong = "give the program to run, or an --image";
-    else if (!is_container && run->cli.arguments.count > first &&
-             is_variable(run->cli.arguments.items[first]))
-        wrong = "the program must come first: to set a variable for it, use --env NAME=VALUE";
-    else if (!is_container && (run->network || run->volumes.count))
-        wrong = "--network and --volume are for containers: add --image";
-    if (run->network)
-        cJSON_AddStringToObject(exec, "network", run->network);
-    add_words(exec, "mounts", &run->volumes);
-    if (run->cpus) {
-        double cpus = 0;
-        if (hive_parse_cpus(run->cpus, &cpus) || cpus > 1e6)
-            wrong = "--cpus must be a number, such as 2, 0.5 or 500m";
-        cJSON_AddNumberToObject(exec, "cpus", cpus);
-    }
-    if (run->memory_mb)
-        cJSON_AddNumberToObject(exec, "memory_mb", (double)run->memory_mb);
-    for (size_t i = 0; i < run->ports.count; i++) {
-        const char *name = run->ports.items[i];
-        if (!name[strspn(name, "0123456789:")])
-            wrong = "--port takes a name, such as 'http': the drone chooses the number, and passes it in "
-                    "$PORT_http";
-    }
-    add_sorted_words(exec, "ports", &run->ports);
-    add_sorted_words(exec, "labels", &run->labels);
-    if (run->placement >= 0)
-        cJSON_AddStringToObject(exec, "placement", placement_names[run->placement]);
-    const char *unfit = add_availability(run, exec, service != NULL);
-    wrong = unfit ? unfit : wrong;
-    keep_options(exec, old);
-    drop_replaced_ports(run, exec);
-    drop_replaced_check(run, exec);
-    struct hive_error error;
-    for (size_t i = 0; i < run->copies.count && !wrong; i++)
-        if (cli_files_add(exec, NULL, run->copies.items[i], &error))
-            wrong = error.message;
-    if (run->replicas)
-        cJSON_AddNumberToObject(json, "replicas", (double)run->replicas);
-    bool is_restarted_always = run->restart == 0 || strcmp(restart_names[run->restart], "always") == 0;
-    if (run->replicas && !is_restarted_always)
-        wrong = "--replicas cannot be combined with --restart on-failure: a service always runs";
+    const struct hive_strings *words = given(run, "argv");
+    const char *option = find_unrepeated_option(words, service != NULL);
+    if (option)
+        return REFUSE("--%s takes one value: repeat --%s for each, and write '--' before a program", option,
+                      option);
+    if (is_container && hive_json_has(service, "exec"))
+        return REFUSE("this service runs no container, so its options cannot be kept: give the whole "
+                      "description with --file");
+    if (!given(run, "image")->count && !words->count && !service)
+        return REFUSE("give the program to run, or an --image");
+    if (!is_container && words->count && is_variable(words->items[0]))
+        return REFUSE("the program must come first: to set a variable for it, use --env NAME=VALUE");
+    for (const struct field *field = field_table; field->name && !is_container; field++)
+        if ((field->traits & FIELD_OF_CONTAINERS) && given(run, field->name)->count)
+            return REFUSE("--%s is for containers: add --image", field->option);
+    return 0;
+}
+
+static int complete_new_task(struct draft *draft, struct hive_error *error)
+{
+    bool has_data = hive_json_has(draft->program, "data"), has_name = hive_json_has(draft->request, "name");
+    if (has_data && !has_name)
+        return REFUSE("--data needs a --name, by which the service finds its data again");
+    if (hive_json_has(draft->request, "schedule") && !has_name)
+        return REFUSE("--schedule needs a --name");
+    if (has_data && !hive_json_has(draft->request, "replicas") && !hive_json_has(draft->request, "schedule"))
+        cJSON_AddNumberToObject(draft->request, "replicas", 1);
+    if (hive_json_has(draft->request, "container") && !hive_json_has(draft->program, "argv"))
+        cJSON_AddArrayToObject(draft->program, "argv");
+    if (!hive_json_has(draft->request, "replicas"))
+        return hive_json_has(draft->program, "order") ? REFUSE("--order is for services: add --replicas") : 0;
+    if (has_text(draft->request, "restart", "on-failure"))
+        return REFUSE("--replicas cannot be combined with --restart on-failure: a service always runs");
     /* Elsewhere, --timeout limits how long a command waits. A service would stop its instances repeatedly. */
-    if (run->timeout_ms && run->replicas)
-        wrong = "--timeout is how long a program may run, and a service has no end: to wait no longer than "
-                "that, use timeout(1), as in 'timeout 60 hive ...'";
-    if (run->check && !*run->check)
-        wrong = "--check is empty, perhaps a variable that is not set";
-    if (run->name && !*run->name)
-        wrong = "--name is empty, perhaps a variable that is not set";
-    if (run->name)
-        cJSON_AddStringToObject(json, "name", run->name);
-    cJSON_AddStringToObject(json, "restart", restart_names[run->restart]);
-    wrong = wrong ? wrong : cli_schedule_add(run, service, json, &error);
-    char *body = hive_json_print_and_delete(json);
-    if (!wrong)
-        return body;
-    cli_fail(HIVE_EXIT_USAGE, "%s", wrong);
-    free(body);
+    if (hive_json_has(draft->program, "timeout_s"))
+        return REFUSE("--timeout is how long a program may run, and a service has no end: to wait no longer "
+                      "than that, use timeout(1), as in 'timeout 60 hive ...'");
+    return 0;
+}
+
+static void keep_schedule(struct draft *draft, const cJSON *task)
+{
+    static const char *const names[] = {"schedule", "timezone", "restart"};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        cJSON_AddItemToObject(draft->request, names[i],
+                              cJSON_Duplicate(hive_json_find(task, names[i]), false));
+}
+
+static int complete_schedule(struct draft *draft, struct hive_error *error)
+{
+    const char *schedule = cJSON_GetStringValue(hive_json_find(draft->request, "schedule"));
+    bool has_zone = hive_json_has(draft->request, "timezone");
+    if (!schedule)
+        return has_zone ? REFUSE("--timezone needs a --schedule") : 0;
+    if (!has_zone)
+        cJSON_AddStringToObject(draft->request, "timezone", "UTC");
+    return hive_cron_check(schedule, NULL, error); /* only the queens need to know the zone */
+}
+
+/* ---- the request ---- */
+
+static int build(const struct run *run, const cJSON *service, struct draft *draft, struct hive_error *error)
+{
+    bool is_container =
+        given(run, "image")->count || given(run, "rootfs")->count || hive_json_has(service, "container");
+    const cJSON *old = hive_json_find(service, is_container ? "container" : "exec");
+    draft_init(draft, is_container, old, NULL);
+    if (check_program(run, is_container, service, error))
+        return -EINVAL;
+    if (hive_json_has(service, "schedule"))
+        keep_schedule(draft, service);
+    for (size_t i = 0; i < run->unset.count; i++)
+        if (unset(draft, run->unset.items[i], error))
+            return -EINVAL;
+    if (set_given(run, draft, error) || settle_ports(run, draft, old, error) ||
+        complete_schedule(draft, error))
+        return -EINVAL;
+    drop_replaced(run, draft);
+    if (cJSON_IsTrue(hive_json_find(draft->program, "data")) &&
+        has_text(draft->program, "order", "start-first"))
+        return REFUSE(
+            "--data cannot be combined with --order start-first: two programs would use one directory");
+    if (!hive_json_has(draft->request, "restart"))
+        cJSON_AddStringToObject(draft->request, "restart", "never");
+    return service ? 0 : complete_new_task(draft, error);
+}
+
+char *cli_program_build_body(const struct run *run, const cJSON *service)
+{
+    struct draft draft;
+    struct hive_error error;
+    if (!build(run, service, &draft, &error))
+        return hive_json_print_and_delete(draft.request);
+    cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
+    cJSON_Delete(draft.request);
     return NULL;
 }
 
-bool cli_program_has_description(const struct run *run, size_t first)
+/* With `counts_defaults`, also --tty=no and --restart never. */
+static bool has_fields(const struct run *run, bool counts_defaults)
 {
-    return run->cli.arguments.count > first || run->env.count || run->env_files.count || run->volumes.count ||
-           run->ports.count || run->publish.count || run->labels.count || run->name || run->cwd ||
-           run->user || run->check || run->check_http || run->check_tcp || run->check_port ||
-           run->check_timeout_ms || run->start_timeout_ms || run->image || run->rootfs || run->network ||
-           run->cpus || run->timeout_ms || run->grace_ms >= 0 || run->memory_mb || run->replicas ||
-           run->restart || run->placement >= 0 || run->order >= 0 || run->data || run->tty ||
-           run->lost_after_ms >= 0 || run->schedule || run->zone || run->copies.count;
+    for (const struct field *field = field_table; field->name; field++) {
+        const struct run_value *value = &run->values[field - field_table];
+        bool is_default = (field->type == FIELD_FLAG && !value->flag) ||
+                          (strcmp(field->name, "restart") == 0 && !value->choice);
+        if (value->texts.count && (counts_defaults || !is_default))
+            return true;
+    }
+    return run->unset.count > 0;
 }
 
-char *cli_program_read_body(const struct run *run, size_t first)
+bool cli_program_has_description(const struct run *run)
 {
-    if (cli_program_has_description(run, first)) {
+    return has_fields(run, true);
+}
+
+char *cli_program_read_body(const struct run *run)
+{
+    if (has_fields(run, false)) {
         cli_fail(HIVE_EXIT_USAGE,
                  "--file has the whole task: give no program, and no option that describes it");
         return NULL;
@@ -642,15 +297,4 @@ char *cli_program_seal(const struct cli *cli, char *body)
     cJSON_Delete(json);
     free(text);
     return body;
-}
-
-void cli_program_finish(struct run *run)
-{
-    hive_strings_finish(&run->env);
-    hive_strings_finish(&run->env_files);
-    hive_strings_finish(&run->ports);
-    hive_strings_finish(&run->publish);
-    hive_strings_finish(&run->labels);
-    hive_strings_finish(&run->volumes);
-    hive_strings_finish(&run->copies);
 }

@@ -136,16 +136,16 @@ static char *add_pipe(const struct run *run, char *body)
 
 int cli_run(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks", RUN_DEFAULTS};
+    struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks"};
     char id[HIVE_ID_BYTES] = "";
     int exit_status;
     struct hive_error error = {{0}};
-    if (!cli_parse(&run.cli, command, argc, argv, &exit_status)) {
+    if (!cli_program_parse(&run, command, argc, argv, &exit_status)) {
         cli_program_finish(&run);
         return exit_status;
     }
     enum hive_exit result = HIVE_EXIT_USAGE;
-    char *body = run.file ? cli_program_read_body(&run, 0) : cli_program_build_body(&run, 0, NULL);
+    char *body = run.file ? cli_program_read_body(&run) : cli_program_build_body(&run, NULL);
     run.wait |= run.pipe;
     if (body && run.pipe)
         body = add_pipe(&run, body);

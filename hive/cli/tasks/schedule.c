@@ -1,29 +1,11 @@
-/* The options that make a task a schedule, and the table of its runs. */
+/* The table of the runs of a schedule. */
 #include "cli/tasks/schedule.h"
 
-#include "base/cron.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 
 #define SHOWN_RUNS 10
-
-const char *cli_schedule_add(const struct run *run, const cJSON *old, cJSON *request,
-                             struct hive_error *error)
-{
-    struct hive_task kept = hive_task_of(old);
-    if (!run->schedule && !kept.is_schedule)
-        return run->zone ? "--timezone needs a --schedule" : NULL;
-    const char *schedule = run->schedule ? run->schedule : kept.schedule;
-    const char *zone = run->zone ? run->zone : kept.is_schedule ? kept.timezone : "UTC";
-    if (hive_cron_check(schedule, NULL, error)) /* only the queens need to know the zone */
-        return error->message;
-    cJSON_AddStringToObject(request, "schedule", schedule);
-    cJSON_AddStringToObject(request, "timezone", zone);
-    if (kept.is_schedule)
-        cJSON_ReplaceItemInObjectCaseSensitive(request, "restart", cJSON_CreateString(kept.restart));
-    return old || run->name ? NULL : "--schedule needs a --name";
-}
 
 static const struct cli_table_column run_columns[] = {
     {"RUN", false}, {"AGE", true}, {"STATE", false}, {"TOOK", true}, {"DRONE", false}, {"DETAIL", false},

@@ -47,10 +47,10 @@ static enum hive_exit set_replicas(const struct cli *cli, const char *id, int64_
 
 int cli_update(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {.cli.check_with = "hive tasks", RUN_DEFAULTS};
+    struct run run = {.cli.check_with = "hive tasks"};
     char id[HIVE_ID_BYTES], *body = NULL;
     int exit_status;
-    if (!cli_begin(&run.cli, command, argc, argv, &exit_status)) {
+    if (!cli_program_parse(&run, command, argc, argv, &exit_status) || !cli_find(&run.cli, &exit_status)) {
         cli_program_finish(&run);
         return exit_status;
     }
@@ -58,11 +58,11 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     struct cli_wait wait = cli_wait_prepare(&run.cli, CLI_GOAL_UP);
     cJSON *service = NULL, *update = NULL;
     struct hive_task task = {0};
-    if (!run.file && !cli_program_has_description(&run, 1))
+    if (!run.file && !cli_program_has_description(&run))
         cli_fail(result, "give what to change: a program, an --image, or an option such as --env");
     else if ((result = cli_task_find(&run.cli, run.cli.arguments.items[0], false, id)) == HIVE_EXIT_OK &&
              (result = cli_task_get(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&
-             !(body = run.file ? cli_program_read_body(&run, 1) : cli_program_build_body(&run, 1, service)))
+             !(body = run.file ? cli_program_read_body(&run) : cli_program_build_body(&run, service)))
         result = HIVE_EXIT_USAGE;
     cJSON_Delete(service);
     struct hive_error error;

@@ -29,16 +29,17 @@ BELOW = {
     "replica": BASE | {"raft", "state"},
     "systems": COMMON,
     "faults": COMMON,
+    "description": COMMON,
     "io": COMMON | CORE | {"faults", "replica"},
-    "supervisor": COMMON | {"state"},
-    "drone": COMMON | {"state", "faults", "supervisor"},
+    "supervisor": COMMON | {"description", "state"},
+    "drone": COMMON | {"description", "state", "faults", "supervisor"},
     "queen": COMMON | CORE | {"faults", "replica", "io"},
-    "scheduler": COMMON | {"state", "faults", "queen"},
+    "scheduler": COMMON | {"description", "state", "faults", "queen"},
     "datagram": COMMON | CORE | {"replica", "io"},
-    "api": COMMON | CORE | {"faults", "io", "queen", "scheduler", "supervisor", "drone"},
+    "api": COMMON | CORE | {"description", "faults", "io", "queen", "scheduler", "supervisor", "drone"},
     "node": COMMON | CORE | {"faults", "queen", "scheduler", "supervisor", "drone", "api"},
-    "cli": COMMON | CORE | {"queen", "datagram", "drone", "api"},
-    "main": COMMON | {"supervisor", "node", "cli"},
+    "cli": COMMON | CORE | {"description", "queen", "datagram", "drone", "api"},
+    "main": COMMON | {"description", "supervisor", "node", "cli"},
 }
 # The folders of the other programs. Each may also include COMMON and systems; the files beside the folders may include all.
 FOLDERS_BELOW = {

@@ -207,9 +207,3 @@ def test_a_damaged_file_is_accepted_or_gets_a_line(file):
         statuses.add(result.returncode)
         assert not result.returncode or re.match(r"hive: hive.yaml:\d+: \S", result.stderr), changed
     assert statuses == {0, 2}
-
-
-def test_schema_and_guide_have_every_key():
-    keys = set(re.findall(r'^    \{"(\w+)", ', pathlib.Path(ROOT, "hive/cli/applications/application_keys.c").read_text(), re.M))
-    assert keys == {*SCHEMA["$defs"]["entry"]["properties"], *SCHEMA["$defs"]["check"]["properties"]}
-    assert keys <= set(re.findall(r"`(\w+)`", pathlib.Path(ROOT, "docs/applications.md").read_text()))

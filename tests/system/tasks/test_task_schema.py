@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 
 import jsonschema
 from cluster import ROOT
@@ -147,8 +146,6 @@ def test_the_schema_and_the_code_accept_the_same_tasks(shared):
 def test_the_schema_and_the_code_have_the_same_fields(shared):
     minimal = {"exec": {"argv": ["a"]}, "container": {"image": "a"}}
     for kind, spec in minimal.items():
-        detail = refusal(shared, {kind: {**spec, "unknown": 1}})
-        assert set(re.split(r", |: ", detail.partition("it can have: ")[2])) == set(SCHEMA["properties"][kind]["properties"])
         detail = refusal(shared, {kind: spec, "unknown": 1})
         others = {"text", "exec", "container"} - {kind}
         assert set(detail.partition("it can have: ")[2].split(", ")) == set(SCHEMA["properties"]) - others

@@ -1,0 +1,34 @@
+/* A request for a task that is made field by field, from the texts that a user has written. Options and
+ * application files both use it, so that they mean the same. Thread: main. */
+#ifndef CLI_DRAFT_H
+#define CLI_DRAFT_H
+
+#include "description/fields.h"
+
+struct draft {
+    /* The caller deletes the request. The others are parts of it. */
+    cJSON *request, *program, *env;
+    /* Names of local files are relative to this; NULL: to the present directory. */
+    const char *directory;
+};
+
+/* Begins with a copy of `program`, which may be NULL. */
+void draft_init(struct draft *draft, bool is_container, const cJSON *program, const char *directory);
+
+/* Sets the field, or adds an item to it: NAME=VALUE to a map. A flag that is false is cleared. Returns 0, or
+ * a negative errno and a message that does not name the field. */
+int draft_set(struct draft *draft, const struct field *field, const char *text, struct hive_error *error);
+
+/* The same for an item of a map. */
+int draft_set_item(struct draft *draft, const struct field *field, const char *name, const char *text,
+                   struct hive_error *error);
+
+void draft_clear(struct draft *draft, const struct field *field);
+
+/* Removes the item with this name or path. False if there is none. */
+bool draft_clear_item(struct draft *draft, const struct field *field, const char *name);
+
+/* Adds a port for each $PORT_NAME in the text that is no variable of the draft. */
+void draft_add_used_ports(struct draft *draft, const char *text);
+
+#endif

@@ -1,0 +1,160 @@
+/* The options of hive run and hive update: their own, and one for each row of description/fields.h. */
+#include <inttypes.h>
+
+#include "cli/tasks/program.h"
+#include "cli/tasks/wait.h"
+#include "hive/memory.h"
+
+#define AT(member) .offset = offsetof(struct run, member)
+
+/* The parser leaves the value of a missing option as it is. */
+#define NOT_GIVEN (-1)
+
+static const struct hive_option of_run[] = {
+    {"wait", 'w', HIVE_OPTION_FLAG, AT(wait),
+     .help =
+         "Wait until the program has ended, print its output, and exit with its exit code. Of a service: "
+         "wait until all instances have run for 3 seconds, or one does not stay up. With --json, the task "
+         "is printed instead of the output, which 'hive logs' has. If the reader of a pipe has ended, this "
+         "waits for 3 more seconds at most"},
+    {"pipe", 0, HIVE_OPTION_FLAG, AT(pipe),
+     .help = "Like --wait, but also pass standard input on, and keep standard error apart"},
+    {"file", 'f', HIVE_OPTION_STRING, AT(file), .argument = "FILE", .completion = "file",
+     .help = "Run the task that is described in FILE, as JSON (see docs/tasks.md); '-' is standard input"},
+    CLI_KEY_OPTION,
+    CLI_TARGET_OPTIONS,
+    CLI_JSON_OPTION,
+    CLI_QUIET_OPTION,
+    {0},
+};
+
+static const struct hive_option of_update[] = {
+    {"wait", 'w', HIVE_OPTION_FLAG, AT(wait),
+     .help = "Wait until all instances are replaced and have run for 3 seconds. If one does not stay up, "
+             "the service returns to its last good revision, and the exit status is 1. " CLI_WAIT_LIMIT_HELP},
+    {"file", 'f', HIVE_OPTION_STRING, AT(file), .argument = "FILE", .completion = "file",
+     .help = "Take the whole description from FILE, as JSON (see docs/tasks.md); '-' is standard input"},
+    {"unset", 0, HIVE_OPTION_TEXTS, AT(unset), .argument = "OPTION[=ITEM]",
+     .help = "Remove an option, as in '--unset memory', or one of its items, as in '--unset env=DEBUG'; can "
+             "be repeated"},
+    CLI_KEY_OPTION,
+    CLI_OPTIONS,
+};
+
+struct hive_option cli_run_options[FIELDS_MAX + sizeof of_run / sizeof *of_run];
+struct hive_option cli_update_options[FIELDS_MAX + sizeof of_update / sizeof *of_update];
+
+static enum hive_option_type type_of(const struct field *field)
+{
+    switch (field->type) {
+    case FIELD_FLAG:
+        return HIVE_OPTION_FLAG;
+    case FIELD_CHOICE:
+        return HIVE_OPTION_CHOICE;
+    case FIELD_COUNT:
+    case FIELD_MEGABYTES:
+        return HIVE_OPTION_INT;
+    case FIELD_TIME:
+        return HIVE_OPTION_MS;
+    case FIELD_LIST:
+    case FIELD_SET:
+    case FIELD_MAP:
+    case FIELD_FILES:
+        return field->traits & FIELD_HAS_WORDS ? HIVE_OPTION_LIST : HIVE_OPTION_TEXTS;
+    default:
+        return HIVE_OPTION_STRING;
+    }
+}
+
+static bool is_list(const struct field *field)
+{
+    return type_of(field) == HIVE_OPTION_LIST || type_of(field) == HIVE_OPTION_TEXTS;
+}
+
+static struct hive_option option_of(const struct field *field, bool is_update)
+{
+    size_t value = offsetof(struct run, values) + (size_t)(field - field_table) * sizeof(struct run_value);
+    struct hive_option option = {
+        .name = field->option,
+        .letter = field->letter,
+        .type = type_of(field),
+        .offset = value + (is_list(field) ? offsetof(struct run_value, texts) : 0),
+        .argument = field->type == FIELD_TIME ? "TIME" : field->argument,
+        .help = is_update && field->update_help ? field->update_help : field->help,
+        .group = field->group,
+        .min = field->min,
+        .max = field->max,
+        .unit = field->type == FIELD_MEGABYTES ? "megabytes" : NULL,
+        .choices = field->choices,
+        .completion = field->completion,
+    };
+    if (option.type == HIVE_OPTION_INT && option.min == 0) /* for none, the option is left out */
+        option.min = 1;
+    return option;
+}
+
+/* The fields come before the options that all verbs have. */
+static void fill(struct hive_option *options, const struct hive_option *own, bool is_update)
+{
+    while (own->offset >= sizeof(struct cli))
+        *options++ = *own++;
+    for (const struct field *field = field_table; field->name; field++)
+        if (field->option && !(is_update && (field->traits & FIELD_OF_RUN)))
+            *options++ = option_of(field, is_update);
+    while (own->name)
+        *options++ = *own++;
+}
+
+/* The table of verbs refers to the options, also for help and completion. */
+__attribute__((constructor)) static void fill_options(void)
+{
+    fill(cli_run_options, of_run, false);
+    fill(cli_update_options, of_update, true);
+}
+
+/* Owned by the caller; NULL if the option was not given, or is a list. */
+static char *text_of(const struct field *field, const struct run_value *value)
+{
+    switch (type_of(field)) {
+    case HIVE_OPTION_FLAG:
+        return value->flag == NOT_GIVEN ? NULL : hive_format("%d", value->flag);
+    case HIVE_OPTION_CHOICE:
+        return value->choice == NOT_GIVEN ? NULL : hive_strdup(field->choices[value->choice]);
+    case HIVE_OPTION_INT:
+        return value->number == NOT_GIVEN ? NULL : hive_format("%" PRId64, value->number);
+    case HIVE_OPTION_MS:
+        return value->number == NOT_GIVEN ? NULL : hive_format("%" PRId64 "ms", value->number);
+    case HIVE_OPTION_STRING:
+        return value->text ? hive_strdup(value->text) : NULL;
+    default:
+        return NULL;
+    }
+}
+
+bool cli_program_parse(struct run *run, const struct hive_command *command, int argc, char **argv,
+                       int *exit_status)
+{
+    for (size_t i = 0; field_table[i].name; i++)
+        if (type_of(&field_table[i]) != HIVE_OPTION_STRING)
+            run->values[i].number = NOT_GIVEN; /* and thus the shorter members */
+    if (!cli_parse(&run->cli, command, argc, argv, exit_status))
+        return false;
+    for (size_t i = 0; field_table[i].name; i++) {
+        char *text = text_of(&field_table[i], &run->values[i]);
+        if (text)
+            hive_strings_append(&run->values[i].texts, text, strlen(text));
+        free(text);
+    }
+    const struct hive_strings *words = &run->cli.arguments;
+    struct hive_strings *program = &run->values[field_find("argv") - field_table].texts;
+    for (size_t i = (size_t)command->program_argument - 1; i < words->count; i++)
+        hive_strings_append(program, words->items[i], strlen(words->items[i]));
+    return true;
+}
+
+void cli_program_finish(struct run *run)
+{
+    for (size_t i = 0; field_table[i].name; i++)
+        hive_strings_finish(&run->values[i].texts);
+    hive_strings_finish(&run->unset);
+}
