@@ -78,7 +78,9 @@ static bool is_repetition(const struct trace_event *event, const struct trace_ev
     if (event->kind == HIVE_EVENT_PRE_VOTE && event->peer)
         return false; /* it had a leader again, and has lost it */
     return before->kind == event->kind && before->term == event->term && before->peer == event->peer &&
-           before->from == event->from && event->time_us - before->last_us < REPEATED_US;
+           before->from == event->from &&
+           (event->kind != HIVE_EVENT_REFUSED || before->reason_code == event->reason_code) &&
+           event->time_us - before->last_us < REPEATED_US;
 }
 
 void trace_add_event(struct trace *trace, const struct trace_event *event)
@@ -88,6 +90,8 @@ void trace_add_event(struct trace *trace, const struct trace_event *event)
     uint64_t first = trace->event_count > TRACE_EVENTS ? trace->event_count - TRACE_EVENTS : 0;
     for (uint64_t i = trace->event_count; i-- > first;) {
         struct trace_event *before = &trace->events[i % TRACE_EVENTS];
+        if (before->kind == HIVE_EVENT_FOLLOWS)
+            break; /* a new search for a leader repeats nothing of the one before */
         if (is_repetition(&added, before)) {
             before->last_us = added.time_us;
             return;
@@ -163,13 +167,16 @@ void trace_reply(struct trace *trace, const struct raft *raft, const struct raft
 
 static void add_ballot(struct trace *trace, const struct raft_message *reply, raft_term term)
 {
-    static const char *const refusals[] = {
-        [RAFT_NOT_REFUSED] = "",
-        [RAFT_REFUSED_REMOVED] = "it is no longer a member",
-        [RAFT_REFUSED_LEADER] = "there is a leader",
-        [RAFT_REFUSED_OLD_TERM] = "its term is old",
-        [RAFT_REFUSED_VOTED] = "it has voted already",
-        [RAFT_REFUSED_OLDER_LOG] = "its log is older",
+    static const struct {
+        const char *text;
+        enum hive_reason code;
+    } refusals[] = {
+        [RAFT_NOT_REFUSED] = {"", HIVE_REASON_NONE},
+        [RAFT_REFUSED_REMOVED] = {"it is no longer a member", HIVE_REASON_REMOVED},
+        [RAFT_REFUSED_LEADER] = {"there is a leader", HIVE_REASON_HAS_LEADER},
+        [RAFT_REFUSED_OLD_TERM] = {"its term is old", HIVE_REASON_OLD_TERM},
+        [RAFT_REFUSED_VOTED] = {"it has voted already", HIVE_REASON_ALREADY_VOTED},
+        [RAFT_REFUSED_OLDER_LOG] = {"its log is older", HIVE_REASON_OLDER_LOG},
     };
     const struct raft_request_vote_reply *ballot = &reply->request_vote_reply;
     if (ballot->pre_vote && ballot->refusal == RAFT_REFUSED_OLD_TERM)
@@ -179,7 +186,8 @@ static void add_ballot(struct trace *trace, const struct raft_message *reply, ra
                                                                                : HIVE_EVENT_VOTED,
                                                  .term = term,
                                                  .peer = reply->to,
-                                                 .reason = refusals[ballot->refusal]});
+                                                 .reason = refusals[ballot->refusal].text,
+                                                 .reason_code = refusals[ballot->refusal].code});
 }
 
 void trace_answer(struct trace *trace, const struct raft_message *reply, raft_term term)

@@ -33,6 +33,10 @@ const char *const hive_reason_names[] = {
     [HIVE_REASON_HALTED] = "halted",
     [HIVE_REASON_SNAPSHOT_FAILED] = "snapshot-failed",
     [HIVE_REASON_ELECTED_EARLIER] = "elected-earlier",
+    [HIVE_REASON_HAS_LEADER] = "has-leader",
+    [HIVE_REASON_OLD_TERM] = "old-term",
+    [HIVE_REASON_ALREADY_VOTED] = "already-voted",
+    [HIVE_REASON_OLDER_LOG] = "older-log",
     [HIVE_REASONS] = NULL,
 };
 

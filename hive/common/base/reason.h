@@ -37,6 +37,12 @@ enum hive_reason {
     HIVE_REASON_HALTED,          /* at a committed entry that it cannot read */
     HIVE_REASON_SNAPSHOT_FAILED,
     HIVE_REASON_ELECTED_EARLIER, /* only in a story: nobody remembers the election */
+
+    /* Why a vote was refused. */
+    HIVE_REASON_HAS_LEADER,
+    HIVE_REASON_OLD_TERM,
+    HIVE_REASON_ALREADY_VOTED,
+    HIVE_REASON_OLDER_LOG,
     HIVE_REASONS
 };
 
