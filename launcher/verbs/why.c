@@ -2,6 +2,7 @@
  * the launcher. All times are converted to the clock of this machine. */
 #include <errno.h>
 #include <inttypes.h>
+#include <langinfo.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -10,8 +11,10 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/user_locale.h"
 #include "control/cluster_status.h"
 #include "control/experiment.h"
+#include "diagram/election.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -23,11 +26,13 @@
 #include "systems/system.h"
 #include "verbs/verbs.h"
 
-#define TIMEOUT_MS   1000
-#define DECISION_MS  1500
-#define RETRY_MS     50
-#define SETTLED_MS   1000
-#define ANSWER_BYTES (1024L * 1024)
+#define TIMEOUT_MS      1000
+#define DECISION_MS     1500
+#define RETRY_MS        50
+#define SETTLED_MS      1000
+#define DIAGRAM_COLUMNS 80
+#define DIAGRAM_ROWS    40
+#define ANSWER_BYTES    (1024L * 1024)
 
 struct why {
     struct verb verb;
@@ -143,6 +148,28 @@ static void print_chain(const struct why *why, const struct hive_event *const *c
     }
 }
 
+static void print_diagram(const struct why *why, const struct hive_event *outcome)
+{
+    const struct hive_cluster_file *file = &why->verb.cluster_file;
+    struct election election = {0};
+    struct hive_buffer text = {0};
+    char title[LANES_TEXT_BYTES];
+    for (size_t i = 0; i < file->node_count; i++)
+        if (file->nodes[i].role == HIVE_ROLE_QUEEN)
+            lanes_lane(&election.lanes, file->nodes[i].name);
+    election_find(&election, &why->story, outcome,
+                  election_settled_us(hive_clock_monotonic_us(), file->slow));
+    election_condense(&election, DIAGRAM_ROWS);
+    election_draw(&election);
+    election_title(&election, title, sizeof title);
+    hive_use_user_locale();
+    lanes_print(&election.lanes, DIAGRAM_COLUMNS, strcmp(nl_langinfo(CODESET), "UTF-8") == 0, &text);
+    if (election.count > 1)
+        printf("Election %s\n\n%s\nThe events that led to it:\n", title, text.data);
+    hive_buffer_finish(&text);
+    election_finish(&election);
+}
+
 static void print_times(const struct why *why, const struct hive_event *const *events, size_t count)
 {
     int64_t offset_ms = hive_clock_offset_ms();
@@ -222,6 +249,7 @@ int why_run(const struct hive_command *command, int argc, char **argv)
         print_json(&why, chain, count);
     } else {
         char conclusion[256];
+        print_diagram(&why, event);
         print_chain(&why, chain, count);
         hive_story_conclude(&why.story, event, conclusion, sizeof conclusion);
         if (*conclusion)

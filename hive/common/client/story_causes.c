@@ -50,8 +50,7 @@ static bool is_cause(const struct rule *rule, const struct hive_event *cause, co
            (!(relation & TERM_BEFORE) || cause->term + 1 == effect->term);
 }
 
-/* `names` is a list such as "q1, q2"; an empty one stands for all. */
-static bool has_name(const char *names, const char *name)
+bool story_has_name(const char *names, const char *name)
 {
     size_t bytes = strlen(name);
     for (const char *at = names; bytes && (at = strstr(at, name)); at += bytes) {
@@ -62,10 +61,10 @@ static bool has_name(const char *names, const char *name)
     return !names[0];
 }
 
-bool story_is_between(const struct hive_event *links, const char *one, const char *other)
+static bool is_between(const struct hive_event *links, const char *one, const char *other)
 {
-    return (has_name(links->node, one) && has_name(links->peer, other)) ||
-           (has_name(links->node, other) && has_name(links->peer, one));
+    return (story_has_name(links->node, one) && story_has_name(links->peer, other)) ||
+           (story_has_name(links->node, other) && story_has_name(links->peer, one));
 }
 
 /* A restarted leader comes back as a follower, so its old followers still time out. */
@@ -88,10 +87,10 @@ static const struct hive_event *loss_of_leader(const struct hive_story *story,
         bool is_link = event->kind >= HIVE_EVENT_CUT && event->kind <= HIVE_EVENT_HEALED;
         if (event->kind < HIVE_EVENT_KILLED || event->kind > HIVE_EVENT_HEALED)
             continue;
-        bool concerns =
-            is_any    ? !is_link || has_name(event->node, effect->node) || has_name(event->peer, effect->node)
-            : is_link ? story_is_between(event, effect->node, effect->peer)
-                      : strcmp(event->node, effect->peer) == 0;
+        bool concerns = is_any ? !is_link || story_has_name(event->node, effect->node) ||
+                                     story_has_name(event->peer, effect->node)
+                        : is_link ? is_between(event, effect->node, effect->peer)
+                                  : strcmp(event->node, effect->peer) == 0;
         bool is_harm = event->kind != HIVE_EVENT_RESUMED && event->kind != HIVE_EVENT_RUN &&
                        event->kind != HIVE_EVENT_HEALED;
         if (concerns && (is_any || !is_start_of_lost_leader(story, event, effect)))

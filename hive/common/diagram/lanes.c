@@ -142,7 +142,7 @@ static lanes_set choose_lanes(const struct lanes *lanes, int most)
 {
     lanes_set shown = 0;
     for (int part = PART_LEADING; part >= (int)PART_NONE; part--)
-        for (int lane = 0; lane < lanes->count && __builtin_popcountll(shown) < most; lane++)
+        for (int lane = 0; lane < lanes->count && lanes_size(shown) < most; lane++)
             if ((int)part_of(lanes, lane) == part)
                 shown |= LANES_BIT(lane);
     return shown;
@@ -161,7 +161,7 @@ struct lanes_layout lanes_fit(const struct lanes *lanes, int columns)
     int room = columns - layout.lanes_column - 1 - GAP - tally_columns;
     int most = 1 + (room - TEXT_COLUMNS_MIN) / PITCH_MIN;
     layout.shown = choose_lanes(lanes, most > 3 ? most : 3);
-    int gaps = layout.shown ? __builtin_popcountll(layout.shown) - 1 : 0;
+    int gaps = layout.shown ? lanes_size(layout.shown) - 1 : 0;
     while (layout.pitch < LANES_PITCH_MAX && gaps * (layout.pitch + 1) + TEXT_COLUMNS <= room)
         layout.pitch++;
     layout.lanes_columns = gaps * layout.pitch + 1;
@@ -174,7 +174,7 @@ struct lanes_layout lanes_fit(const struct lanes *lanes, int columns)
 int lanes_offset(const struct lanes_layout *layout, int lane)
 {
     assert(layout->shown & LANES_BIT(lane));
-    return layout->pitch * __builtin_popcountll(layout->shown & (LANES_BIT(lane) - 1));
+    return layout->pitch * lanes_size(layout->shown & (LANES_BIT(lane) - 1));
 }
 
 const char *lanes_label(const struct lanes *lanes, const struct lanes_layout *layout, int lane)
@@ -274,7 +274,7 @@ static void print_row(const struct lanes_row *row, const struct lanes_layout *la
 void lanes_print(const struct lanes *lanes, int columns, bool unicode, struct hive_buffer *out)
 {
     struct lanes_layout layout = lanes_fit(lanes, columns);
-    int blanks = layout.lanes_column, hidden = lanes->count - __builtin_popcountll(layout.shown);
+    int blanks = layout.lanes_column, hidden = lanes->count - lanes_size(layout.shown);
     for (int lane = 0; lane < lanes->count; lane++) {
         if (!(layout.shown & LANES_BIT(lane)))
             continue;

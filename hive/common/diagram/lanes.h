@@ -58,6 +58,11 @@ enum lanes_line { LANES_LINE_UP, LANES_LINE_LEADER, LANES_LINE_CUT_OFF, LANES_LI
 typedef uint64_t lanes_set;
 #define LANES_BIT(lane) (UINT64_C(1) << (lane))
 
+static inline int lanes_size(lanes_set set)
+{
+    return __builtin_popcountll(set);
+}
+
 struct lanes_row {
     /* Since the diagram's beginning; or LANES_NO_TIME. */
     int64_t time_us;

@@ -1,0 +1,435 @@
+/* Finds the steps of an election in three passes: faults and requests, the answers to those requests, and then,
+ * in the order of cause and effect, the counts of votes. */
+#include "diagram/election.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "client/story.h"
+#include "hive/memory.h"
+
+#define SETTLED_US 1000000
+#define SKEW_US    100000 /* how much earlier than its pre-vote another host may date an answer */
+
+struct search {
+    struct election *election;
+    const struct hive_story *story;
+    const struct hive_event *outcome;
+    /* The election lies between these; `end` is the first fault after a win. */
+    const struct hive_event *begin, *end;
+    /* The leader before; or NULL. */
+    const struct hive_event *predecessor;
+};
+
+void election_finish(struct election *election)
+{
+    lanes_finish(&election->lanes);
+    free(election->steps);
+    *election = (struct election){0};
+}
+
+int64_t election_settled_us(int64_t now_us, int slow)
+{
+    return now_us - SETTLED_US - INT64_C(2000) * HIVE_SLOW_MESSAGE_MS * slow;
+}
+
+bool election_is_answer(const struct election_step *step)
+{
+    return step->kind == ELECTION_WOULD_VOTE || step->kind == ELECTION_WOULD_REFUSE ||
+           step->kind == ELECTION_VOTE || step->kind == ELECTION_REFUSAL;
+}
+
+static lanes_set set_of(const struct election *election, const char *name)
+{
+    for (int lane = 0; lane < election->lanes.count; lane++)
+        if (strncmp(election->lanes.names[lane], name, HIVE_NAME_BYTES - 1) == 0)
+            return LANES_BIT(lane);
+    return 0;
+}
+
+/* ---- faults ---- */
+
+static bool is_fault(const struct hive_event *event)
+{
+    return event->kind >= HIVE_EVENT_KILLED && event->kind <= HIVE_EVENT_HEALED;
+}
+
+static bool is_about_links(const struct hive_event *event)
+{
+    return event->kind >= HIVE_EVENT_CUT && event->kind <= HIVE_EVENT_HEALED;
+}
+
+static lanes_set side_of(const struct election *election, const char *names)
+{
+    lanes_set side = 0;
+    for (int lane = 0; lane < election->lanes.count; lane++)
+        if (story_has_name(names, election->lanes.names[lane]))
+            side |= LANES_BIT(lane);
+    return side;
+}
+
+/* Of links: the smaller side. */
+static lanes_set victims_of(const struct election *election, const struct hive_event *event)
+{
+    if (!is_about_links(event))
+        return set_of(election, event->node);
+    lanes_set one = side_of(election, event->node), other = side_of(election, event->peer);
+    if (lanes_size(one) == 1 && lanes_size(other) == 1)
+        return one | other;
+    return lanes_size(other) < lanes_size(one) ? other : one;
+}
+
+static void change_links(const struct election *election, const struct hive_event *event,
+                         struct election_scene *scene)
+{
+    lanes_set one = side_of(election, event->node), other = side_of(election, event->peer);
+    for (int lane = 0; lane < election->lanes.count; lane++) {
+        lanes_set ends = (one & LANES_BIT(lane) ? other : 0) | (other & LANES_BIT(lane) ? one : 0);
+        if (event->kind == HIVE_EVENT_CUT)
+            scene->cuts[lane] |= ends & ~LANES_BIT(lane);
+        else if (!event->reason[0]) /* with a reason, only a delay or a loss has ended */
+            scene->cuts[lane] &= ~ends;
+    }
+}
+
+static void apply_fault(const struct election *election, const struct hive_event *event,
+                        struct election_scene *scene)
+{
+    lanes_set node = set_of(election, event->node);
+    switch (event->kind) {
+    case HIVE_EVENT_KILLED:
+    case HIVE_EVENT_TERMINATED:
+    case HIVE_EVENT_DIED:
+        scene->down |= node;
+        scene->leaders &= ~node;
+        break;
+    case HIVE_EVENT_PAUSED:
+        scene->paused |= node;
+        break;
+    case HIVE_EVENT_RUN:
+    case HIVE_EVENT_RESUMED:
+        scene->down &= ~node;
+        scene->paused &= ~node;
+        break;
+    case HIVE_EVENT_CUT:
+    case HIVE_EVENT_HEALED:
+        change_links(election, event, scene);
+        break;
+    default:
+        break;
+    }
+}
+
+lanes_set election_cut_off(const struct election *election, const struct election_scene *scene)
+{
+    lanes_set cut_off = 0;
+    for (int lane = 0; lane < election->lanes.count; lane++)
+        if (scene->cuts[lane] && election->lanes.count - lanes_size(scene->cuts[lane]) < election->needed)
+            cut_off |= LANES_BIT(lane);
+    return cut_off;
+}
+
+/* ---- where it begins and ends ---- */
+
+static bool has_own_term(const struct election *election, const struct hive_event *event)
+{
+    return event->term > election->term_before && event->term <= election->term;
+}
+
+/* The last fault of the leader before, unless it has ended by `before`. */
+static const struct hive_event *loss_of_predecessor(const struct search *search,
+                                                    const struct hive_event *before)
+{
+    if (!search->predecessor)
+        return NULL;
+    lanes_set leader = set_of(search->election, search->predecessor->node);
+    for (const struct hive_event *event = before; event-- > search->predecessor + 1;) {
+        bool is_hindrance = event->kind == HIVE_EVENT_DELAYED || event->kind == HIVE_EVENT_LOSSY;
+        if (!is_fault(event) || is_hindrance || event->kind == HIVE_EVENT_RUN ||
+            !(victims_of(search->election, event) & leader))
+            continue;
+        return event->kind == HIVE_EVENT_RESUMED || event->kind == HIVE_EVENT_HEALED ? NULL : event;
+    }
+    return NULL;
+}
+
+static void find_bounds(struct search *search)
+{
+    struct election *election = search->election;
+    const struct hive_event *chain[HIVE_STORY_EVENTS], *event;
+    for (event = search->story->items; event < search->outcome; event++) {
+        bool has_leader = event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_FOLLOWS;
+        if (has_leader && event->term < election->term && event->term >= election->term_before)
+            election->term_before = event->term;
+    }
+    if (election->term_before)
+        search->predecessor =
+            story_last_before(search->story, search->outcome, HIVE_EVENT_LEADER, NULL, election->term_before);
+
+    hive_story_why(search->story, search->outcome, chain, HIVE_STORY_EVENTS);
+    search->begin = search->predecessor ? search->predecessor + 1 : search->story->items;
+    while (search->begin < chain[0] &&
+           !(search->begin->kind == HIVE_EVENT_CANDIDATE && has_own_term(election, search->begin)))
+        search->begin++;
+    event = is_fault(search->begin) ? NULL : loss_of_predecessor(search, search->begin);
+    if (event)
+        search->begin = event;
+
+    bool is_over = election->is_won || search->outcome->kind == HIVE_EVENT_NOBODY_WON;
+    search->end = search->outcome + 1;
+    while (search->end < story_end(search->story) && !(is_over && is_fault(search->end)))
+        search->end++;
+}
+
+/* ---- steps ---- */
+
+static struct election_step *find_step(const struct election *election, enum election_step_kind kind,
+                                       uint64_t term, int candidate)
+{
+    for (int i = 0; i < election->count; i++) {
+        struct election_step *step = &election->steps[i];
+        if (step->kind == kind && step->term == term && step->candidate == candidate)
+            return step;
+    }
+    return NULL;
+}
+
+/* Valid until the next call. */
+static struct election_step *add_step(struct election *election, enum election_step_kind kind,
+                                      const struct hive_event *event, int candidate, lanes_set actors)
+{
+    election->steps = hive_realloc(election->steps, (size_t)election->count + 1, sizeof *election->steps);
+    struct election_step *step = &election->steps[election->count++];
+    *step = (struct election_step){.kind = kind,
+                                   .time_us = event->time_us,
+                                   .term = event->term,
+                                   .actors = actors,
+                                   .candidate = candidate,
+                                   .event = event};
+    return step;
+}
+
+/* A queen that has left the cluster since gets a lane, too. */
+static int lane_of(struct election *election, const char *name)
+{
+    return name[0] ? lanes_lane(&election->lanes, name) : LANES_NONE;
+}
+
+static void add_request(struct election *election, const struct hive_event *event)
+{
+    enum election_step_kind kind =
+        event->kind == HIVE_EVENT_PRE_VOTE ? ELECTION_PRE_VOTE : ELECTION_CANDIDATE;
+    int lane = lane_of(election, event->node);
+    if (lane == LANES_NONE || find_step(election, kind, event->term, lane))
+        return;
+    if (event->voters)
+        election->needed = event->voters / 2 + 1;
+    lanes_set old_leader = set_of(election, event->peer);
+    if (hive_reason_of(event) == HIVE_REASON_TRANSFER && old_leader)
+        add_step(election, ELECTION_HANDOVER, event, lane, old_leader)->reached = LANES_BIT(lane);
+    add_step(election, kind, event, lane, LANES_BIT(lane));
+}
+
+static void add_own_step(struct election *election, const struct hive_event *event)
+{
+    bool steps_down = event->kind == HIVE_EVENT_FOLLOWER &&
+                      hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST && event->term < election->term;
+    if ((is_fault(event) || steps_down) && victims_of(election, event))
+        add_step(election, steps_down ? ELECTION_STEP_DOWN : ELECTION_FAULT, event, LANES_NONE,
+                 victims_of(election, event));
+    if (!has_own_term(election, event))
+        return;
+    if (event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE)
+        add_request(election, event);
+    else if (event->kind == HIVE_EVENT_NOBODY_WON)
+        add_step(election, ELECTION_NOBODY_WON, event, LANES_NONE, 0);
+}
+
+static enum election_step_kind kind_of_answer(const struct election *election, const struct hive_event *event,
+                                              int candidate)
+{
+    if (event->kind != HIVE_EVENT_REFUSED)
+        return event->kind == HIVE_EVENT_WOULD_VOTE ? ELECTION_WOULD_VOTE : ELECTION_VOTE;
+    const struct election_step *candidacy = find_step(election, ELECTION_CANDIDATE, event->term, candidate);
+    bool is_real = hive_reason_of(event) == HIVE_REASON_ALREADY_VOTED ||
+                   (candidacy && candidacy->time_us <= event->time_us);
+    return is_real ? ELECTION_REFUSAL : ELECTION_WOULD_REFUSE;
+}
+
+static enum election_step_kind request_for(enum election_step_kind answer)
+{
+    return answer == ELECTION_VOTE || answer == ELECTION_REFUSAL ? ELECTION_CANDIDATE : ELECTION_PRE_VOTE;
+}
+
+/* An answer proves its request, and a received vote that it was cast, even if the other side's events have
+ * ended with its process. */
+static void add_answer(const struct search *search, const struct hive_event *event)
+{
+    struct election *election = search->election;
+    bool is_receipt = event->kind == HIVE_EVENT_GOT_VOTE;
+    int candidate = lane_of(election, is_receipt ? event->node : event->peer);
+    int voter = lane_of(election, is_receipt ? event->peer : event->node);
+    if (candidate == LANES_NONE || voter == LANES_NONE || voter == candidate)
+        return;
+    enum election_step_kind kind = kind_of_answer(election, event, candidate);
+    for (int i = 0; i < election->count; i++) {
+        const struct election_step *step = &election->steps[i];
+        if (step->kind == kind && step->term == event->term && step->candidate == candidate &&
+            step->actors == LANES_BIT(voter))
+            return;
+    }
+    struct election_step *request = find_step(election, request_for(kind), event->term, candidate);
+    if (request_for(kind) == ELECTION_PRE_VOTE && (!request || event->time_us < request->time_us - SKEW_US))
+        return; /* of an earlier attempt at this term */
+    if (!request) {
+        request = add_step(election, ELECTION_CANDIDATE, event, candidate, LANES_BIT(candidate));
+        request->is_inferred = true;
+    }
+    int64_t asked_us = request->time_us;
+    struct election_step *answer = add_step(election, kind, event, candidate, LANES_BIT(voter));
+    answer->reached = LANES_BIT(candidate);
+    if (answer->time_us < asked_us)
+        answer->time_us = asked_us;
+}
+
+static void add_win(const struct search *search)
+{
+    struct election *election = search->election;
+    struct election_step *win = add_step(election, ELECTION_LEADER, search->outcome, election->favourite,
+                                         LANES_BIT(election->favourite));
+    election->won_us = win->time_us;
+    for (const struct hive_event *event = search->story->items; event < search->end; event++)
+        if (event->kind == HIVE_EVENT_FOLLOWS && event->term == election->term &&
+            set_of(election, event->peer) == win->actors)
+            win->reached |= set_of(election, event->node);
+}
+
+/* Steps of the same time keep their order, in which requests precede answers. */
+static void sort_steps(struct election *election)
+{
+    for (int i = 1; i < election->count; i++) {
+        struct election_step step = election->steps[i];
+        int at = i;
+        for (; at > 0 && election->steps[at - 1].time_us > step.time_us; at--)
+            election->steps[at] = election->steps[at - 1];
+        election->steps[at] = step;
+    }
+}
+
+static void set_scenes(const struct search *search)
+{
+    struct election *election = search->election;
+    struct election_scene scene = {0};
+    for (const struct hive_event *event = search->story->items; event < search->begin; event++) {
+        if (event == search->predecessor)
+            scene.leaders = election->old_leader = set_of(election, event->node);
+        else if (is_fault(event))
+            apply_fault(election, event, &scene);
+    }
+    for (int i = 0; i < election->count; i++) {
+        struct election_step *step = &election->steps[i];
+        if (step->kind == ELECTION_FAULT)
+            apply_fault(election, step->event, &scene);
+        else if (step->kind == ELECTION_LEADER)
+            scene.leaders = (scene.leaders & ~step->reached) | step->actors;
+        else if (step->kind != ELECTION_HANDOVER && step->kind != ELECTION_WOULD_REFUSE &&
+                 step->kind != ELECTION_REFUSAL)
+            scene.leaders &= ~step->actors;
+        step->scene = scene;
+    }
+}
+
+/* Requests are repeated, so an answer after the end of a fault is not one to the request that is drawn. */
+static void count_answers(const struct election *election, struct election_step *request)
+{
+    const struct election_scene *scene = &request->scene;
+    lanes_set out_of_reach = scene->down | scene->paused | scene->cuts[request->candidate], excluded = 0;
+    int votes = request->votes = !election->lacks_votes;
+    for (struct election_step *step = request; step < election->steps + election->count; step++) {
+        if (step->kind == ELECTION_FAULT)
+            excluded |= out_of_reach | step->actors;
+        if (!election_is_answer(step) || request_for(step->kind) != request->kind ||
+            step->term != request->term || step->candidate != request->candidate)
+            continue;
+        request->reached |= step->actors & ~excluded;
+        votes += step->kind == ELECTION_VOTE || step->kind == ELECTION_WOULD_VOTE;
+        step->votes = votes;
+    }
+}
+
+static void count_votes(struct election *election)
+{
+    uint64_t last_term = 0;
+    for (int i = 0; i < election->count; i++) {
+        struct election_step *step = &election->steps[i];
+        if (step->kind == ELECTION_PRE_VOTE || step->kind == ELECTION_CANDIDATE)
+            count_answers(election, step);
+        if (step->kind != ELECTION_CANDIDATE)
+            continue;
+        struct election_step *failure = find_step(election, ELECTION_NOBODY_WON, step->term, LANES_NONE);
+        if (failure)
+            failure->actors |= step->actors;
+        if (step->term > last_term) {
+            last_term = step->term;
+            election->rounds++;
+        }
+    }
+}
+
+/* Without a winner: who came closest, and whether that was all. */
+static void conclude(struct election *election, int64_t settled_us)
+{
+    struct election_step last = election->steps[election->count - 1];
+    int best = 0;
+    for (int i = 0; i < election->count; i++) {
+        const struct election_step *step = &election->steps[i];
+        if (step->term == election->term && step->votes > best) {
+            best = step->votes;
+            election->favourite = step->candidate;
+        }
+    }
+    election->has_failed = find_step(election, ELECTION_NOBODY_WON, election->term, LANES_NONE) != NULL;
+    if (election->has_failed || !best || best >= election->needed || last.time_us > settled_us)
+        return;
+    election->has_failed = true;
+    for (int i = 0; i < election->count; i++) {
+        struct election_step *step = &election->steps[i];
+        if (step->kind == ELECTION_PRE_VOTE && step->term == election->term)
+            step->silent = side_of(election, "") & ~(step->actors | step->reached | step->scene.down);
+    }
+    struct election_step *verdict =
+        add_step(election, ELECTION_NO_MAJORITY, last.event, election->favourite, 0);
+    verdict->time_us = last.time_us;
+    verdict->term = election->term;
+    verdict->is_inferred = true;
+    verdict->votes = best;
+    verdict->scene = last.scene;
+}
+
+void election_find(struct election *election, const struct hive_story *story,
+                   const struct hive_event *outcome, int64_t settled_us)
+{
+    assert(!election->steps && outcome >= story->items && outcome < story_end(story));
+    struct search search = {.election = election, .story = story, .outcome = outcome};
+    election->term = outcome->term;
+    election->needed = election->lanes.count / 2 + 1;
+    election->favourite = lane_of(election, outcome->node);
+    election->is_won = outcome->kind == HIVE_EVENT_LEADER && election->favourite != LANES_NONE;
+    find_bounds(&search);
+    for (const struct hive_event *event = search.begin; event < search.end; event++)
+        add_own_step(election, event);
+    for (const struct hive_event *event = story->items; event < search.end; event++)
+        if (event->kind >= HIVE_EVENT_WOULD_VOTE && event->kind <= HIVE_EVENT_GOT_VOTE &&
+            has_own_term(election, event))
+            add_answer(&search, event);
+    if (election->is_won)
+        add_win(&search);
+    if (!election->count)
+        return;
+    sort_steps(election);
+    set_scenes(&search);
+    count_votes(election);
+    election->begin_us = election->steps[0].time_us;
+    if (!election->is_won)
+        conclude(election, settled_us);
+}

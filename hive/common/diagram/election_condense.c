@@ -1,0 +1,194 @@
+/* Makes an election fit into a number of rows. A table lists the ways to shorten it, the mildest first. */
+#include <string.h>
+
+#include "diagram/election.h"
+#include "hive/memory.h"
+
+static bool is_of_pre_vote(const struct election_step *step)
+{
+    return step->kind >= ELECTION_PRE_VOTE && step->kind <= ELECTION_WOULD_REFUSE;
+}
+
+static bool is_of_candidacy(const struct election_step *step)
+{
+    return step->kind >= ELECTION_CANDIDATE && step->kind <= ELECTION_REFUSAL;
+}
+
+/* ---- steps that can be left out ---- */
+
+/* A pre-vote that was merely overtaken by the winner. */
+static bool is_idle_pre_vote(const struct election *election, const struct election_step *step)
+{
+    if (!election->is_won || !is_of_pre_vote(step) ||
+        election_cut_off(election, &step->scene) & LANES_BIT(step->candidate))
+        return false;
+    if (step->time_us > election->won_us)
+        return true;
+    for (int i = 0; i < election->count; i++) {
+        const struct election_step *other = &election->steps[i];
+        bool matters = other->kind == ELECTION_CANDIDATE || other->kind == ELECTION_LEADER ||
+                       hive_reason_of(other->event) == HIVE_REASON_OLDER_LOG;
+        if (matters && other->candidate == step->candidate && other->term == step->term)
+            return false;
+    }
+    return true;
+}
+
+static bool is_pre_vote_of_rival(const struct election *election, const struct election_step *step)
+{
+    return is_of_pre_vote(step) && (step->candidate != election->favourite || step->term < election->term);
+}
+
+static bool is_of_early_round(const struct election *election, const struct election_step *step)
+{
+    return step->kind >= ELECTION_HANDOVER && step->term + 1 < election->term;
+}
+
+static bool is_won_pre_vote(const struct election *election, const struct election_step *step)
+{
+    return election->is_won && is_of_pre_vote(step);
+}
+
+static bool is_answer_to_won_pre_vote(const struct election *election, const struct election_step *step)
+{
+    return is_won_pre_vote(election, step) && election_is_answer(step);
+}
+
+static bool is_middle_fault(const struct election *election, const struct election_step *step)
+{
+    if (step->kind != ELECTION_FAULT || step == election->steps)
+        return false;
+    while (++step < election->steps + election->count)
+        if (step->kind == ELECTION_FAULT)
+            return true;
+    return false;
+}
+
+static bool is_harmless_refusal(const struct election *election, const struct election_step *step)
+{
+    return election->is_won && step->kind == ELECTION_REFUSAL;
+}
+
+static bool is_of_loser(const struct election *election, const struct election_step *step)
+{
+    bool is_rival =
+        is_of_candidacy(step) && step->term == election->term && step->candidate != election->favourite;
+    return is_rival || step->kind == ELECTION_STEP_DOWN;
+}
+
+static bool is_of_failed_round(const struct election *election, const struct election_step *step)
+{
+    return is_of_candidacy(step) && step->term < election->term;
+}
+
+/* ---- steps that can share a row with their like ---- */
+
+static bool is_minor_answer(const struct election *election, const struct election_step *step)
+{
+    bool is_late = election->is_won && step->time_us > election->won_us;
+    return election_is_answer(step) && (step->kind != ELECTION_VOTE || is_late);
+}
+
+static bool is_vote(const struct election *election, const struct election_step *step)
+{
+    (void)election;
+    return step->kind == ELECTION_VOTE;
+}
+
+static bool is_failed_candidate(const struct election *election, const struct election_step *step)
+{
+    return step->kind == ELECTION_CANDIDATE && step->term < election->term;
+}
+
+static bool is_like(const struct election_step *one, const struct election_step *other)
+{
+    if (one->kind != other->kind || one->term != other->term)
+        return false;
+    return !election_is_answer(one) ||
+           (one->candidate == other->candidate && hive_reason_of(one->event) == hive_reason_of(other->event));
+}
+
+enum method { LEAVE_OUT, MERGE };
+enum loss { LOSES_NOTHING, LOSES_DETAILS, LOSES_ESSENTIALS };
+
+/* clang-format off */
+static const struct reduction {
+    enum loss loss;
+    enum method method;
+    bool (*applies)(const struct election *election, const struct election_step *step);
+} reductions[] = {
+    {LOSES_NOTHING,    LEAVE_OUT, is_idle_pre_vote},
+    {LOSES_NOTHING,    MERGE,     is_minor_answer},
+    {LOSES_DETAILS,    LEAVE_OUT, is_of_early_round},
+    {LOSES_DETAILS,    LEAVE_OUT, is_pre_vote_of_rival},
+    {LOSES_DETAILS,    MERGE,     is_vote},
+    {LOSES_DETAILS,    LEAVE_OUT, is_answer_to_won_pre_vote},
+    {LOSES_DETAILS,    LEAVE_OUT, is_middle_fault},
+    {LOSES_DETAILS,    LEAVE_OUT, is_won_pre_vote},
+    {LOSES_DETAILS,    MERGE,     is_failed_candidate},
+    {LOSES_DETAILS,    LEAVE_OUT, is_harmless_refusal},
+    {LOSES_ESSENTIALS, LEAVE_OUT, is_of_loser},
+    {LOSES_ESSENTIALS, LEAVE_OUT, is_of_failed_round},
+};
+/* clang-format on */
+
+/* Merges the step into one of the `count` before it. A fault between two steps keeps them apart. */
+static bool merge(const struct election *election, const struct reduction *reduction,
+                  const struct election_step *step, struct election_step *kept, int count)
+{
+    for (int i = count - 1; i >= 0 && kept[i].kind != ELECTION_FAULT; i--) {
+        if (!is_like(&kept[i], step) || !reduction->applies(election, &kept[i]))
+            continue;
+        kept[i].actors |= step->actors;
+        if (step->kind == ELECTION_CANDIDATE)
+            kept[i].reached = 0; /* one row cannot show whose request has reached whom */
+        if (step->kind != ELECTION_VOTE && step->kind != ELECTION_WOULD_VOTE)
+            return true;
+        for (int later = i; later < count; later++) /* the count never goes back */
+            if (kept[later].candidate == step->candidate && kept[later].term == step->term &&
+                election_is_answer(&kept[later]) && is_of_pre_vote(&kept[later]) == is_of_pre_vote(step))
+                kept[later].votes = step->votes;
+        return true;
+    }
+    return false;
+}
+
+static void reduce(struct election *election, const struct reduction *reduction)
+{
+    struct election_step *kept = hive_calloc((size_t)election->count + 1, sizeof *kept);
+    int count = 0;
+    for (int i = 0; i < election->count; i++) {
+        const struct election_step *step = &election->steps[i];
+        bool is_gone = reduction->applies(election, step) &&
+                       (reduction->method == LEAVE_OUT || merge(election, reduction, step, kept, count));
+        if (!is_gone)
+            kept[count++] = *step;
+    }
+    free(election->steps);
+    election->steps = kept;
+    election->count = count;
+}
+
+void election_condense(struct election *election, int most)
+{
+    for (size_t i = 0; i < sizeof reductions / sizeof *reductions; i++)
+        if (reductions[i].loss == LOSES_NOTHING || election->count > most)
+            reduce(election, &reductions[i]);
+    if (election->count <= most)
+        return;
+    memmove(election->steps, election->steps + election->count - most,
+            (size_t)most * sizeof *election->steps);
+    election->count = most;
+}
+
+int election_essential_steps(const struct election *election)
+{
+    if (!election->count)
+        return 0;
+    struct election copy = *election;
+    copy.steps = (void *)hive_memdup(election->steps, (size_t)election->count * sizeof *election->steps);
+    for (size_t i = 0; reductions[i].loss != LOSES_ESSENTIALS; i++)
+        reduce(&copy, &reductions[i]);
+    free(copy.steps);
+    return copy.count;
+}
