@@ -1,16 +1,21 @@
-/* The user gets an entry in the access control list of each directory: see acl(5). */
+/* The user gets an entry in the access control list of the drone's directories: see acl(5). Those above them,
+ * such as /root, are not the drone's to open, so they are bypassed in a mount namespace. */
 #include "supervisor/data_access.h"
 
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <limits.h>
 #include <linux/posix_acl.h>
 #include <linux/posix_acl_xattr.h>
+#include <sched.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/fsuid.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -96,4 +101,81 @@ int data_access_grant(const char *data, uid_t user, gid_t group)
         if (levels[level] >= 0)
             close(levels[level]);
     return 0;
+}
+
+/* The length of the first directory above `path` that the user cannot pass, or 0. */
+static size_t find_closed(const char *path, uid_t user)
+{
+    size_t closed = 0;
+    setfsuid(user);
+    for (const char *end = path; !closed && (end = strchr(end + 1, '/'));) {
+        struct stat status;
+        char *inside = hive_format("%.*s/.", (int)(end - path), path);
+        if (stat(inside, &status) < 0 && errno == EACCES)
+            closed = (size_t)(end - path);
+        free(inside);
+    }
+    setfsuid(geteuid());
+    return closed;
+}
+
+/* Hides the closed directory above `path`, and makes a new way to `directory`. The way to an earlier path
+ * may have hidden it already. */
+static void bypass(const char *path, int directory, uid_t user)
+{
+    char way[PATH_MAX], source[32];
+    snprintf(way, sizeof way, "%.*s", (int)find_closed(path, user), path);
+    if (*way && mount("hive", way, "tmpfs", MS_NOSUID | MS_NODEV, "mode=0711,size=64k") < 0)
+        return;
+    if (access(path, F_OK) == 0)
+        return;
+    mode_t mask = umask(0);
+    for (const char *end = path; *end;) {
+        end = strchrnul(end + 1, '/');
+        snprintf(way, sizeof way, "%.*s", (int)(end - path), path);
+        mkdir(way, 0711);
+    }
+    umask(mask);
+    snprintf(source, sizeof source, "/proc/self/fd/%d", directory);
+    mount(source, path, NULL, MS_BIND | MS_REC, NULL);
+}
+
+/* Without the right to mount, as in a container, the directories of the drone's launcher can still be opened.
+ * The files in them are readable by their owner only. */
+static void pass_launcher(uid_t user)
+{
+    static const char *const names[] = {"..", ".", "data"};
+    const char *cluster = getenv("HIVE_TASK_CLUSTER");
+    for (size_t i = 0; cluster && *cluster && i < sizeof names / sizeof *names; i++) {
+        char *path = hive_format("%s/%s", cluster, names[i]);
+        int directory = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        free(path);
+        if (directory < 0)
+            continue;
+        flock(directory, LOCK_EX);
+        let_pass(directory, user);
+        close(directory);
+    }
+}
+
+void data_access_open_way(const char *const paths[DATA_ACCESS_PATHS], uid_t user)
+{
+    int directories[DATA_ACCESS_PATHS];
+    bool is_closed = false;
+    for (size_t i = 0; i < DATA_ACCESS_PATHS; i++)
+        is_closed |= *paths[i] && find_closed(paths[i], user);
+    if (!is_closed)
+        return;
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0) {
+        pass_launcher(user);
+        return;
+    }
+    for (size_t i = 0; i < DATA_ACCESS_PATHS; i++)
+        directories[i] = open(paths[i], O_PATH | O_DIRECTORY | O_CLOEXEC);
+    for (size_t i = 0; i < DATA_ACCESS_PATHS; i++) {
+        if (directories[i] < 0)
+            continue;
+        bypass(paths[i], directories[i], user);
+        close(directories[i]);
+    }
 }

@@ -5,9 +5,14 @@
 #include <sys/types.h>
 
 /* Makes the user the owner of `data`, a path of drone/data.h, and lets this user alone pass the drone's
- * directories above it. On a file system without access control lists, it is left to the administrator to
- * open the drone's data directory. The same works for the working directory of a task, which lies equally
- * deep. 0, or -1 and errno. */
+ * directories above it. The same works for the working directory of a task, which lies equally deep.
+ * 0, or -1 and errno. */
 int data_access_grant(const char *data, uid_t user, gid_t group);
+
+/* If the user still cannot reach these absolute paths (or ""), gives this process a view of the file system
+ * in which the closed directory above them holds nothing else. Call it between setgid and setuid. After a
+ * failure, the caller finds that the user has no access. */
+#define DATA_ACCESS_PATHS 2
+void data_access_open_way(const char *const paths[DATA_ACCESS_PATHS], uid_t user);
 
 #endif

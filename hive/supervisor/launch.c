@@ -75,7 +75,11 @@ static int become_user(const struct launch *launch)
     if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
         (launch->spec->files && data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
-        setgid(user->pw_gid) < 0 || setuid(user->pw_uid) < 0)
+        setgid(user->pw_gid) < 0)
+        return -1;
+    data_access_open_way((const char *[]){launch->data, launch->spec->files ? launch->work : ""},
+                         user->pw_uid);
+    if (setuid(user->pw_uid) < 0)
         return -1;
     setenv("HOME", user->pw_dir, 1);
     setenv("USER", user->pw_name, 1);
@@ -217,7 +221,8 @@ pid_t launch_program(const struct launch *launch, const int streams[3], struct t
             launch_fail(status, 126, "write its files to", launch->work, failed.code, "");
         else if (failed.step == STEP_DATA)
             launch_fail(status, 126, "write to", launch->data, failed.code,
-                        " (give the drone a --data-dir that this user can reach)");
+                        " (give the drone a --data-dir, or the launcher an $XDG_STATE_HOME, that this user "
+                        "can reach)");
         else /* the same codes as in a shell */
             launch_fail(status, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
                         failed.code == ENOENT ? explain_missing(spec, failed.step) : "");

@@ -292,7 +292,8 @@ static void remove_drone(struct operation *operation, size_t i)
     if (entry)
         answer_problem(
             operation, 409, "conflict",
-            "%s has data of services (see 'hive data'). To delete that, too, use --force; it is in %s",
+            "%s has data of services (see 'hive data'): 'hive data move NAME DRONE' takes it to another "
+            "drone. To delete that, too, use --force; it is in %s",
             node->name, path);
     else
         end_process(operation, i);

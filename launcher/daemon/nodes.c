@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "control/cluster_status.h"
+#include "daemon/grace.h"
 #include "daemon/joining.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -47,7 +48,8 @@ enum plan_action plan_next(const struct plan *plan, const struct plan_rules *rul
         return PLAN_KILL;
     if (rules->is_ending && rules->has_drones && plan->role == HIVE_ROLE_QUEEN)
         return PLAN_NOTHING;
-    int64_t kill_at_ms = (plan->was_terminated ? plan->terminated_at_ms : rules->now_ms) + NODES_GRACE_MS;
+    int64_t kill_at_ms =
+        (plan->was_terminated ? plan->terminated_at_ms : rules->now_ms) + plan->extension_ms + NODES_GRACE_MS;
     if (rules->now_ms >= kill_at_ms)
         return PLAN_KILL;
     if (kill_at_ms < *due_ms)
@@ -72,6 +74,7 @@ bool plan_record_end(struct plan *plan)
     bool was_wanted = plan->is_restart || plan->wanted == RUN_DOWN;
     plan->actual = RUN_DOWN;
     plan->is_restart = plan->is_forced = plan->was_terminated = plan->was_killed = false;
+    plan->extension_ms = 0;
     if (!was_wanted)
         plan->wanted = RUN_DOWN;
     return was_wanted;
@@ -360,7 +363,7 @@ static int64_t poll_node(struct node *node, const char *address, int64_t now_ms)
 
 int64_t nodes_poll(struct nodes *nodes, int64_t now_ms)
 {
-    int64_t due_ms = INT64_MAX;
+    int64_t due_ms = grace_poll(nodes, now_ms);
     for (size_t i = 0; i < nodes->cluster_file->node_count && !nodes->is_ending; i++) {
         struct node *node = nodes->items[i];
         const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
@@ -526,7 +529,7 @@ static void kill_node(struct nodes *nodes, size_t i)
     const struct plan *plan = &nodes->items[i]->plan;
     if (plan->was_terminated && !plan->is_forced)
         report_event(nodes->report, REPORT_BAD, node->name, "did not end within %d s: killing it (pid %d)",
-                     NODES_GRACE_MS / 1000, (int)node->process.pid);
+                     (int)((plan->extension_ms + NODES_GRACE_MS) / 1000), (int)node->process.pid);
     add_event(nodes, i, HIVE_EVENT_KILLED); /* before its effects */
     send_signal(nodes, node, SIGKILL);
 }
@@ -652,6 +655,7 @@ static void take_end(struct nodes *nodes, size_t i, int status)
     layout_lend(nodes->cluster_file, &nodes->cluster->ports, file_node, false);
     file_node->process = (struct hive_process){0};
     file_node->exit_status = status;
+    grace_end(node);
     node->readiness = READINESS_OFF;
     set_state(nodes, i, was_wanted ? HIVE_NODE_STOPPED : HIVE_NODE_DEAD);
     if (was_wanted && was_killed && !(nodes->is_ending && nodes->sys->lingers)) {

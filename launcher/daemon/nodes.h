@@ -19,7 +19,7 @@
 #include "hosts/hosts.h"
 #include "process/report.h"
 
-/* From SIGTERM to SIGKILL. */
+/* From SIGTERM to SIGKILL, unless it is extended: see grace.h. */
 #define NODES_GRACE_MS 5000
 
 /* ---- what to do with a node ---- */
@@ -36,6 +36,8 @@ struct plan {
     /* SIGTERM and SIGKILL were sent. */
     bool was_terminated, was_killed;
     int64_t terminated_at_ms; /* monotonic */
+                              /* After SIGTERM: how long it has been seen waiting for its programs. */
+    int64_t extension_ms;
 };
 
 enum plan_action { PLAN_NOTHING, PLAN_START, PLAN_TERMINATE, PLAN_KILL, PLAN_PAUSE, PLAN_RESUME };
@@ -87,6 +89,13 @@ struct joining {
     int64_t again_ms; /* monotonic */
 };
 
+/* See grace.h. */
+struct grace {
+    struct node *node;
+    bool is_polling;
+    int64_t poll_at_ms; /* monotonic */
+};
+
 struct node {
     struct nodes *nodes;
     struct plan plan;
@@ -113,6 +122,7 @@ struct node {
 
     struct fault_sync faults;
     struct joining joining;
+    struct grace grace;
 };
 
 /* Set by nodes_open; the event loop and the operations read and change the rest. */

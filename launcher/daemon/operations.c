@@ -211,12 +211,26 @@ static void destroy(struct operation *operation)
     free(operation);
 }
 
+/* The time for which a drone waits for its programs does not count. */
+static void extend_deadline(struct operation *operation)
+{
+    size_t i;
+    if (operation->name_count != 1 || !nodes_find(operation->nodes, operation->names[0], &i))
+        return;
+    const struct plan *plan = &operation->nodes->items[i]->plan;
+    int64_t deadline_ms =
+        plan->terminated_at_ms + plan->extension_ms + handlers[operation->request->verb].timeout_ms;
+    if (plan->extension_ms && deadline_ms > operation->deadline_ms)
+        operation->deadline_ms = deadline_ms;
+}
+
 int64_t operations_answer(struct operations *operations, int64_t now_ms)
 {
     int64_t due_ms = operations->experiments ? now_ms + EXPERIMENT_MS : INT64_MAX;
     struct operation **at = &operations->first;
     while (*at) {
         struct operation *operation = *at;
+        extend_deadline(operation);
         if (operation->phase == PHASE_WAITING || operation->phase == PHASE_DONE)
             handlers[operation->request->verb].answer(operation, now_ms);
         if (operation->phase == PHASE_ANSWERED) {

@@ -12,6 +12,7 @@
 
 #include "hive/api.h"
 #include "process/children.h"
+#include "process/ending.h"
 #include "run/artifacts.h"
 #include "run/command.h"
 #include "run/faults.h"
@@ -19,7 +20,6 @@
 #include "start/start.h"
 
 #define EVERY_DEFAULT_MS 1000
-#define END_TIMEOUT_MS   30000 /* more than drones, queens and hosts get together */
 #define OPTIONS_MAX      64
 
 struct run {
@@ -155,7 +155,7 @@ static int use_cluster(const struct start *start, const char *cluster)
                      ? hive_options_fail(HIVE_EXIT_FAILED, &error)
                      : run_command((const struct run *)start, &cluster_file, &target, &command);
     if (!hive_process_signal(cluster_file.launcher, SIGTERM))
-        await_end(cluster_file.launcher, END_TIMEOUT_MS);
+        ending_await(&cluster_file, true);
     command_finish(&command);
     hive_target_finish(&target);
     hive_cluster_file_finish(&cluster_file);

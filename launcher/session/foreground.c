@@ -15,10 +15,9 @@
 #include "hive/clock.h"
 #include "hive/options.h"
 #include "process/children.h"
+#include "process/ending.h"
 #include "process/logs.h"
 #include "session/tmux.h"
-
-#define END_TIMEOUT_MS 30000 /* more than drones and queens get together */
 
 /* ---- its messages ---- */
 
@@ -58,7 +57,7 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     if (hive_process_is_alive(cluster_file->launcher)) { /* its output was closed, but it still runs */
         if (!is_ending)
             hive_process_signal(cluster_file->launcher, SIGTERM);
-        if (!await_end(cluster_file->launcher, END_TIMEOUT_MS))
+        if (!ending_await(cluster_file, true))
             status = HIVE_EXIT_UNKNOWN;
     }
     printf("%s has ended\n", cluster_file->name);

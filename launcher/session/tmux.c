@@ -16,6 +16,7 @@
 #include "hive/options.h"
 #include "options/words.h"
 #include "process/children.h"
+#include "process/ending.h"
 
 /* ---- commands ---- */
 
@@ -214,7 +215,6 @@ struct tmux_layout tmux_layout_make(size_t count, size_t space_columns, size_t s
 
 /* ---- the windows of a cluster ---- */
 
-#define END_TIMEOUT_MS  30000 /* more than drones and queens get together */
 #define COLUMNS_DEFAULT 80
 #define ROWS_DEFAULT    24
 
@@ -410,7 +410,7 @@ static int show_session(const struct tmux *tmux)
     if (is_left)
         printf("%s keeps running: 'tmux attach -t %s' shows it again, 'launcher stop --cluster %s' ends it\n",
                cluster_file->name, tmux->session, cluster_file->name);
-    else if (await_end(cluster_file->launcher, END_TIMEOUT_MS))
+    else if (ending_await(cluster_file, true))
         printf("%s has ended\n", cluster_file->name);
     else
         return hive_error_set(tmux->error, -ETIMEDOUT, "%s has not ended yet: its launcher is process %d",
@@ -436,7 +436,7 @@ int tmux_run(const char *cluster)
     if (result) {
         tmux_close(&cluster_file);
         hive_process_signal(cluster_file.launcher, SIGTERM);
-        await_end(cluster_file.launcher, END_TIMEOUT_MS);
+        ending_await(&cluster_file, true);
     } else if (is_inside) {
         printf("%s is in the windows '%s' and 'launcher'; Ctrl-C in the latter ends it\n", cluster, cluster);
     } else if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)) {

@@ -19,7 +19,7 @@
 #include "hive/cluster_file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "process/children.h"
+#include "process/ending.h"
 #include "systems/system.h"
 
 /* ---- command lines ---- */
@@ -371,24 +371,6 @@ int add_run(const struct hive_command *command, int argc, char **argv)
 
 /* ---- stop ---- */
 
-#define END_REPORT_MS  1000
-#define END_TIMEOUT_MS 20000 /* more than drones and queens get together */
-
-static void report_waiting(const char *cluster, int64_t waited_ms)
-{
-    struct hive_cluster_file now;
-    struct hive_buffer names = {0};
-    if (hive_cluster_file_load(cluster, &now, NULL))
-        return;
-    for (size_t i = 0; i < now.node_count; i++)
-        if (hive_process_is_alive(now.nodes[i].process))
-            hive_buffer_format(&names, "%s%s", names.size ? ", " : "", now.nodes[i].name);
-    fprintf(stderr, "waiting for %s (%lld s)\n", names.size ? names.data : "the launcher",
-            (long long)(waited_ms / 1000));
-    hive_buffer_finish(&names);
-    hive_cluster_file_finish(&now);
-}
-
 /* After the end of the launcher, which may have failed to delete the data. */
 static void report_end(const struct hive_cluster_file *cluster_file)
 {
@@ -408,16 +390,12 @@ static enum hive_exit stop_cluster(const struct verb *verb)
     enum hive_exit status = send_request(verb, &(struct control_request){.verb = CONTROL_END}, NULL);
     if (status != HIVE_EXIT_OK)
         return status;
-    for (int64_t waited_ms = 0; waited_ms < END_TIMEOUT_MS; waited_ms += END_REPORT_MS) {
-        if (waited_ms > 0)
-            report_waiting(cluster_file->name, waited_ms);
-        if (await_end(cluster_file->launcher, END_REPORT_MS)) {
-            report_end(cluster_file);
-            return HIVE_EXIT_OK;
-        }
+    if (ending_await(cluster_file, false)) {
+        report_end(cluster_file);
+        return HIVE_EXIT_OK;
     }
-    fprintf(stderr, "launcher: %s has not ended after %d s: its launcher is process %d\n", cluster_file->name,
-            END_TIMEOUT_MS / 1000, (int)cluster_file->launcher.pid);
+    fprintf(stderr, "launcher: %s has not ended in time: its launcher is process %d\n", cluster_file->name,
+            (int)cluster_file->launcher.pid);
     return HIVE_EXIT_UNKNOWN;
 }
 

@@ -85,8 +85,9 @@ const struct control_route control_routes[CONTROL_VERBS] = {
 
 /* ---- client ---- */
 
-#define SEND_TIMEOUT_MS  30000 /* more than the launcher takes for any request */
-#define CHECK_TIMEOUT_MS 2000  /* for a request that it answers at once */
+#define SEND_TIMEOUT_MS  30000                       /* more than the launcher takes for any request */
+#define GRACE_TIMEOUT_MS (INT64_C(25) * 3600 * 1000) /* unless it waits for the grace period of a program */
+#define CHECK_TIMEOUT_MS 2000                        /* for a request that it answers at once */
 
 /* The sender, for the programs that it starts: they can outlive it for a moment. */
 #define SENDER_VARIABLE "HIVE_SENDER"
@@ -247,7 +248,10 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
     struct hive_http_response reply = {0};
     if (check_launcher(cluster_file, error))
         return HIVE_EXIT_UNAVAILABLE;
-    exchange(cluster_file, request, SEND_TIMEOUT_MS, &reply, NULL);
+    bool stops_node = request->verb == CONTROL_STOP || request->verb == CONTROL_RESTART ||
+                      request->verb == CONTROL_WIPE || request->verb == CONTROL_REMOVE;
+    exchange(cluster_file, request, stops_node && cluster_file->keep ? GRACE_TIMEOUT_MS : SEND_TIMEOUT_MS,
+             &reply, NULL);
     enum hive_exit status = control_outcome(&reply, error);
     if (status == HIVE_EXIT_OK && answer)
         hive_buffer_append(answer, reply.body.data, reply.body.size);

@@ -60,7 +60,8 @@ static void add_drone_options(struct words *command, const struct hive_launch *l
     words_copy(command, "--name", launch->node->name);
     if (launch->is_bundled) {
         words_copy(command, "--data-dir", launch->files.data, "--allow", "exec");
-        words_copy(command, "--max-grace", "2s"); /* well before the launcher kills the drone */
+        if (!launch->cluster->keep) /* its data is deleted at the end */
+            words_copy(command, "--max-grace", "2s");
     }
 }
 

@@ -1,0 +1,67 @@
+/* The launcher kills drones that are stuck, so one that still runs is waiting for its programs. */
+#include "process/ending.h"
+
+#include <signal.h>
+
+#include "hive/clock.h"
+#include "process/children.h"
+
+#define LOOK_MS    100
+#define REPORT_MS  1000
+#define TIMEOUT_MS 30000 /* more than drones, queens and hosts get together, without grace periods */
+
+/* True if a drone is among them. */
+static bool report_nodes(const char *cluster, int64_t waited_ms, bool is_quiet)
+{
+    struct hive_cluster_file now;
+    struct hive_buffer names = {0};
+    bool has_drones = false;
+    if (hive_cluster_file_load(cluster, &now, NULL))
+        return false;
+    for (size_t i = 0; i < now.node_count; i++) {
+        if (!hive_process_is_alive(now.nodes[i].process))
+            continue;
+        hive_buffer_format(&names, "%s%s", names.size ? ", " : "", now.nodes[i].name);
+        has_drones |= now.nodes[i].role == HIVE_ROLE_DRONE;
+    }
+    bool explains = has_drones && now.keep && waited_ms == REPORT_MS;
+    if (!is_quiet || (has_drones && now.keep))
+        fprintf(stderr, "waiting for %s (%lld s)%s\n", names.size ? names.data : "the launcher",
+                (long long)(waited_ms / 1000),
+                explains ? ": programs get their grace period; Ctrl-C twice kills them" : "");
+    hive_buffer_finish(&names);
+    hive_cluster_file_finish(&now);
+    return has_drones;
+}
+
+static void take_interrupt(const struct hive_cluster_file *cluster_file, bool is_first)
+{
+    if (is_first)
+        fprintf(stderr, "%s is stopping; a second Ctrl-C kills its nodes and programs\n", cluster_file->name);
+    else
+        hive_process_signal(cluster_file->launcher, SIGINT);
+}
+
+bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
+{
+    int64_t began_ms = hive_clock_monotonic_ms(), waited_ms = 0, limit_ms = TIMEOUT_MS;
+    struct sigaction action;
+    sigset_t interrupt, before;
+    int interrupts = 0;
+    sigemptyset(&interrupt);
+    if (sigaction(SIGINT, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+        sigaddset(&interrupt, SIGINT);
+    sigprocmask(SIG_BLOCK, &interrupt, &before);
+    while (waited_ms < limit_ms && !await_end(cluster_file->launcher, LOOK_MS)) {
+        if (sigtimedwait(&interrupt, NULL, &(struct timespec){0}) == SIGINT)
+            take_interrupt(cluster_file, ++interrupts == 1);
+        if (hive_clock_monotonic_ms() < began_ms + waited_ms + REPORT_MS)
+            continue;
+        waited_ms += REPORT_MS;
+        bool has_drones = report_nodes(cluster_file->name, waited_ms, is_quiet);
+        if (has_drones && cluster_file->keep && !hive_process_is_stopped(cluster_file->launcher))
+            limit_ms = waited_ms + TIMEOUT_MS;
+    }
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    return !hive_process_is_alive(cluster_file->launcher);
+}
