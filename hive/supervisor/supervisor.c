@@ -73,6 +73,7 @@ struct supervisor {
     pid_t program; /* 0: it has ended, with this status: */
     int wait_status;
     enum reason reason;
+    bool is_drone_stopping;
     /* Monotonic; INT64_MAX: never. */
     int64_t stop_ms, kill_ms, check_ms;
     /* Until SIGKILL is sent again. */
@@ -239,20 +240,27 @@ static bool is_drone_alive(const struct supervisor *supervisor)
     return hive_process_is_alive(drone) && !hive_process_is_stopped(drone);
 }
 
+static bool is_dismissed(void)
+{
+    return access("../" SUPERVISOR_DRONE_FILE, F_OK) < 0 && errno == ENOENT;
+}
+
 /* How long the program runs without its drone. */
 static int64_t orphan_ms(const struct supervisor *supervisor)
 {
     int64_t keep_ms = task_terms_keep_ms(&supervisor->terms, HIVE_TASK_ORPHAN_MS);
-    bool is_dismissed = access("../" SUPERVISOR_DRONE_FILE, F_OK) < 0 && errno == ENOENT;
-    return is_dismissed && keep_ms > HIVE_TASK_ORPHAN_MS ? HIVE_TASK_ORPHAN_MS : keep_ms;
+    return is_dismissed() && keep_ms > HIVE_TASK_ORPHAN_MS ? HIVE_TASK_ORPHAN_MS : keep_ms;
 }
 
 /* A task whose drone does not return is given up by the leader, so it must not run on here. */
 static void check_drone(struct supervisor *supervisor, int64_t now_ms)
 {
     supervisor->check_ms = now_ms + CHECK_MS;
-    if (access(supervisor->directory, F_OK) < 0 && errno == ENOENT)
-        stop_task(supervisor, REASON_DRONE_GONE, 0); /* the drone's data was removed, as with its cluster */
+    bool is_removed = access(supervisor->directory, F_OK) < 0 && errno == ENOENT; /* as with its cluster */
+    /* A drone that stops waits for its programs, so the launcher has killed this one. */
+    bool is_cut_short = supervisor->is_drone_stopping && is_dismissed();
+    if (is_removed || is_cut_short)
+        stop_task(supervisor, REASON_DRONE_GONE, 0);
     else if (is_drone_alive(supervisor))
         supervisor->drone_seen_ms = now_ms;
     else if (now_ms - supervisor->drone_seen_ms >= orphan_ms(supervisor))
@@ -269,6 +277,7 @@ static void take_signal(struct supervisor *supervisor)
         stop_task(supervisor, REASON_STOPPED, grace_ms);
     if (info.ssi_signo != SIGUSR2)
         return;
+    supervisor->is_drone_stopping = true;
     read_drone(supervisor, &max_grace_ms);
     stop_task(supervisor, REASON_DRONE_STOPPED, grace_ms < max_grace_ms ? grace_ms : max_grace_ms);
 }
