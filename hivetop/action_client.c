@@ -11,6 +11,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "model/action.h"
+#include "model/format.h"
 #include "model/model.h"
 #include "model/summary.h"
 #include "source/poller.h"
@@ -25,6 +26,7 @@
 struct action_request {
     struct action_client *client;
     bool is_under_way;
+    unsigned batch;
     /* ACTION_NONE: a task is submitted. */
     struct action action;
     /* To the queens; NULL: the request is for the launcher. */
@@ -57,7 +59,8 @@ static struct action_request *new_request(struct action_client *client)
     for (int i = 0; i < ACTION_CLIENT_REQUESTS; i++) {
         struct action_request *request = &client->requests[i];
         if (!request->is_under_way) {
-            *request = (struct action_request){.client = client, .is_under_way = true};
+            *request =
+                (struct action_request){.client = client, .is_under_way = true, .batch = client->batch};
             return request;
         }
     }
@@ -102,8 +105,11 @@ static void read_field(const struct result *result, const char *name, char *text
     cJSON_Delete(json);
 }
 
-static void report_action(struct action_client *client, struct action *action, const struct result *result)
+static void report_action(struct action_request *request, const struct result *result)
 {
+    struct action_client *client = request->client;
+    struct action *action = &request->action;
+    bool is_of_last_batch = request->batch == client->batch;
     char object[3 * HIVE_NAME_BYTES], id[HIVE_ID_BYTES] = "";
     const char *done = action_words[action->kind].done;
     if (result->is_done && (action->kind == ACTION_ADD_QUEEN || action->kind == ACTION_ADD_DRONE))
@@ -116,14 +122,20 @@ static void report_action(struct action_client *client, struct action *action, c
         action_failure(action, result->is_unknown, result->problem, text, sizeof text);
         model_take_action_failed(client->model, action, result->is_unknown, result->problem);
         ui_set_status(client->ui, client->model, EVENT_BAD, "%s", text);
+        client->has_failed |= is_of_last_batch;
         return;
     }
     model_take_action_done(client->model, action);
     bool is_new = id[0] && strcmp(id, action->node) != 0; /* a task that had ended */
     if (is_new)
         tasks_follow(client->ui->tasks, task_number(action->node), task_number(id));
-    ui_set_status(client->ui, client->model, EVENT_GOOD, "%s %s%s%s", object, done, is_new ? " as " : "",
-                  is_new ? id : "");
+    if (is_of_last_batch)
+        format_append(client->changed, sizeof client->changed, "%s%s", client->changed[0] ? ", " : "",
+                      object);
+    if (!client->has_failed)
+        ui_set_status(client->ui, client->model, EVENT_GOOD, "%s %s%s%s",
+                      is_of_last_batch ? client->changed : object, done, is_new ? " as " : "",
+                      is_new ? id : "");
 }
 
 static void report_task(struct action_client *client, const struct result *result)
@@ -147,7 +159,7 @@ static void finish_request(struct action_request *request, const struct result *
     model_set_time(client->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
     client->poller->has_news = true;
     if (request->action.kind)
-        report_action(client, &request->action, result);
+        report_action(request, result);
     else
         report_task(client, result);
     poller_speed_up(client->poller, client->model->now_ms);
@@ -225,7 +237,7 @@ static void ask_queens(struct action_request *request, const struct node *leader
     free(addresses);
 }
 
-void action_client_act(struct action_client *client, const struct action *action)
+static void send_action(struct action_client *client, const struct action *action)
 {
     if (action_is_on_key(action)) {
         const struct node *node = find_leader(client);
@@ -258,6 +270,15 @@ void action_client_act(struct action_client *client, const struct action *action
         control_post(client->http, client->source->control_socket, &control, take_launcher_answer, request);
     }
     poller_speed_up(client->poller, client->model->now_ms);
+}
+
+void action_client_act(struct action_client *client, const struct action *actions, size_t count)
+{
+    client->batch++;
+    client->changed[0] = '\0';
+    client->has_failed = false;
+    for (size_t i = 0; i < count; i++)
+        send_action(client, &actions[i]);
 }
 
 void action_client_submit(struct action_client *client, const char *text)

@@ -9,7 +9,7 @@
 #include "source/poller.h"
 #include "ui/ui.h"
 
-#define ACTION_CLIENT_REQUESTS 16 /* at the same time */
+#define ACTION_CLIENT_REQUESTS (2 * UI_MARKS) /* at the same time */
 
 struct action_request;
 
@@ -22,6 +22,11 @@ struct action_client {
     struct poller *poller;
     /* Owned: ACTION_CLIENT_REQUESTS. */
     struct action_request *requests;
+    /* Counts the calls of action_client_act. Of the last one: what it has changed, and whether a part has
+     * failed. */
+    unsigned batch;
+    char changed[4 * HIVE_NAME_BYTES];
+    bool has_failed;
 };
 
 void action_client_init(struct action_client *client, struct hive_http_client *http,
@@ -31,7 +36,8 @@ void action_client_init(struct action_client *client, struct hive_http_client *h
 /* Cancels all requests. Call before the HTTP client is destroyed. */
 void action_client_finish(struct action_client *client);
 
-void action_client_act(struct action_client *client, const struct action *action);
+/* Sends actions of one kind at the same time. They share one status. */
+void action_client_act(struct action_client *client, const struct action *actions, size_t count);
 
 /* Submits a task with this text, in UTF-8. */
 void action_client_submit(struct action_client *client, const char *text);

@@ -12,6 +12,7 @@
 #include "terminal/keyboard.h"
 #include "terminal/palette.h"
 #include "terminal/screen.h"
+#include "ui/dialog.h"
 #include "ui/input.h"
 #include "ui/save.h"
 #include "views/layout.h"
@@ -31,7 +32,8 @@
 #define REPEAT_MS 50  /* the same key was not pressed within this time before */
 #define DOUBLE_MS 500 /* between the two clicks of a double click */
 
-#define GATHER_MS 20 /* one frame shows all answers that arrive within this time */
+#define GATHER_MS       20 /* one frame shows all answers that arrive within this time */
+#define GATHER_EAGER_MS 4  /* the same right after an action */
 
 struct live {
     struct app *app;
@@ -92,6 +94,7 @@ static void show(struct live *live)
         summary_of(&app->model, &summary);
         diagnosis_make(&app->model, &summary, &app->ui.live);
     }
+    ui_select_first_leader(&app->ui, playback_model(&app->playback));
     render(playback_model(&app->playback), &app->ui, columns, rows, screen_is_unicode(), &live->shown);
     screen_show(&live->shown);
 }
@@ -107,7 +110,8 @@ static int show_when_due(struct live *live)
     send_frame(live);
     if (live->is_blocked || (!live->is_urgent && live->news_since_ms == 0))
         return -1;
-    int64_t left_ms = live->news_since_ms + GATHER_MS - now_ms;
+    int64_t gather_ms = poller_is_eager(&app->poller, now_ms) ? GATHER_EAGER_MS : GATHER_MS;
+    int64_t left_ms = live->news_since_ms + gather_ms - now_ms;
     if (!live->is_urgent && left_ms > 0)
         return (int)left_ms;
     live->is_urgent = app->poller.has_news = false;
@@ -207,7 +211,7 @@ static void expire_status(struct live *live)
 {
     struct app *app = live->app;
     int64_t now_ms = app->model.now_ms;
-    if (!app->ui.status[0] || !app->ui.shown_ms) {
+    if (!app->ui.status[0] || !app->ui.shown_ms || app->ui.status_level == EVENT_BAD) {
         live->status_until_ms = 0;
     } else if (live->status_until_ms == 0) {
         live->status_until_ms = now_ms + UI_STATUS_SHOW_MS;
@@ -266,8 +270,13 @@ static void take_key(struct live *live, int key)
                                              : input_key(&app->ui, shown, key);
     if (reactions & REACTION_QUIT)
         live->is_over = true;
-    if (reactions & REACTION_ACT)
-        action_client_act(&app->action_client, &app->ui.action);
+    if (reactions & (REACTION_ACT | REACTION_SUBMIT))
+        app->ui.has_tip = false;
+    if (reactions & REACTION_ACT) {
+        size_t count;
+        const struct action *actions = dialog_actions(&app->ui, &count);
+        action_client_act(&app->action_client, actions, count);
+    }
     if (reactions & REACTION_SUBMIT)
         action_client_submit(&app->action_client, app->ui.input);
     if (reactions & REACTION_NOTE)
@@ -309,6 +318,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
 {
     struct live live = {.app = app, .is_urgent = true};
     use_config(app, options);
+    app->ui.has_tip = app->ui.awaits_leader = !app->playback.replay;
     if (options->ends_cluster) {
         snprintf(app->ui.own_cluster, sizeof app->ui.own_cluster, "%s", app->model.cluster);
         app->ui.keeps_own_data = app->model.is_kept;

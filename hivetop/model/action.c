@@ -74,6 +74,17 @@ bool action_is_on_process(const struct action *action)
     return action->kind >= ACTION_KILL && action->kind <= ACTION_STOP;
 }
 
+bool action_names_node(const struct action *action, const char *name)
+{
+    for (const char *listed = action->node; *listed; listed += strspn(listed, ",")) {
+        size_t bytes = strcspn(listed, ",");
+        if (bytes == strlen(name) && memcmp(listed, name, bytes) == 0)
+            return true;
+        listed += bytes;
+    }
+    return false;
+}
+
 void action_object(const struct action *action, char *text, size_t bytes)
 {
     if (action->kind == ACTION_HEAL && !action->node[0])
@@ -156,7 +167,7 @@ void action_question(const struct action *action, char *text, size_t bytes)
     const char *verb = action_words[action->kind].verb;
     char object[3 * HIVE_NAME_BYTES];
     action_object(action, object, sizeof object);
-    if (action_is_on_process(action))
+    if (action_is_on_process(action) && !action->is_on_several)
         snprintf(text, bytes, "%s %s (pid %ld)?", verb, object, (long)action->process.pid);
     else if (action->kind == ACTION_SCALE)
         snprintf(text, bytes, "%s %s from %d to %d?", verb, object, action->old_replicas, action->replicas);

@@ -53,6 +53,8 @@ struct action {
     struct hive_process process;
     /* The task is a service, with instances, or a schedule. */
     bool is_service, is_schedule;
+    /* It stands for one action on each of the nodes in `node`, which are separated by commas. */
+    bool is_on_several;
 };
 
 /* For texts and requests. */
@@ -72,6 +74,9 @@ extern const char *const action_names[];
 
 /* The action is done to the process of a node. */
 bool action_is_on_process(const struct action *action);
+
+/* `node` is this name, or a list with it. */
+bool action_names_node(const struct action *action, const char *name);
 
 bool action_is_on_key(const struct action *action);
 bool action_is_on_task(const struct action *action);

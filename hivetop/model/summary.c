@@ -382,19 +382,7 @@ static bool counts(const struct node *node)
 
 static bool is_down_after(const struct action *action, const struct node *node)
 {
-    return action && action_is_on_process(action) && strcmp(action->node, node->name) == 0;
-}
-
-static bool is_listed(const char *names, const struct node *node)
-{
-    size_t bytes = strlen(node->name);
-    for (const char *name = names; *name; name += strspn(name, ",")) {
-        size_t name_bytes = strcspn(name, ",");
-        if (name_bytes == bytes && memcmp(name, node->name, bytes) == 0)
-            return true;
-        name += name_bytes;
-    }
-    return false;
+    return action && action_is_on_process(action) && action_names_node(action, node->name);
 }
 
 static bool is_cut_after(const struct action *action, const struct node *one, const struct node *other)
@@ -404,7 +392,7 @@ static bool is_cut_after(const struct action *action, const struct node *one, co
          (strcmp(action->node, other->name) == 0 && strcmp(action->other, one->name) == 0)))
         return true;
     if (action && action->kind == ACTION_PARTITION &&
-        is_listed(action->node, one) != is_listed(action->node, other))
+        action_names_node(action, one->name) != action_names_node(action, other->name))
         return true;
     return quorum_is_cut(one, other);
 }

@@ -160,6 +160,8 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .replicas = document.is_service ? document.replicas : 0,
         .running = -1,
         .outdated = document.outdated,
+        .is_start_first = document.order && strcmp(document.order, "start-first") == 0,
+        .has_data = document.data && document.data[0],
         .service = task_number(document.service),
         .is_service = document.is_service || hive_task_is(&document, "service"),
         .is_superseded = document.is_superseded,

@@ -69,6 +69,8 @@ struct task {
     uint64_t service;
     /* As in the task's document. `is_halted`: it has an obstacle. */
     bool is_service, is_superseded, is_halted, is_restarted;
+    /* Of a service: its order. Of an instance: its data ties it to its drone. */
+    bool is_start_first, has_data;
     int revision, rolled_back_from;
     char phase[16];
     /* Owned; may be empty. `published` has addresses. */

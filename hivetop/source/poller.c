@@ -309,6 +309,8 @@ static struct poll *unused_poll(struct poller *poller)
 
 static int64_t period_ms(const struct poller *poller, int64_t now_ms)
 {
+    if (poller_is_eager(poller, now_ms))
+        return POLLER_EAGER_STEP_MS;
     bool is_after_action = now_ms < poller->quick_until_ms;
     bool is_election = poller->leaderless_since_ms && now_ms < poller->leaderless_since_ms + POLLER_QUICK_MS;
     bool is_quick = (is_after_action || is_election) && poller->interval_ms > POLLER_QUICK_STEP_MS;
@@ -483,6 +485,12 @@ void poller_speed_up(struct poller *poller, int64_t now_ms)
 {
     poller->next_round_ms = now_ms;
     poller->quick_until_ms = now_ms + POLLER_QUICK_MS;
+    poller->eager_until_ms = now_ms + POLLER_EAGER_MS;
+}
+
+bool poller_is_eager(const struct poller *poller, int64_t now_ms)
+{
+    return now_ms < poller->eager_until_ms;
 }
 
 void poller_set_interval(struct poller *poller, int64_t interval_ms, int64_t now_ms)

@@ -17,6 +17,10 @@
 #define POLLER_QUICK_MS      3000
 #define POLLER_QUICK_STEP_MS 100
 
+/* Right after an action they are shorter still, as an election takes only milliseconds. */
+#define POLLER_EAGER_MS      80
+#define POLLER_EAGER_STEP_MS 10
+
 struct poll;
 
 struct poller {
@@ -31,7 +35,7 @@ struct poller {
     int64_t interval_ms;
     /* Monotonic, as all times here. */
     int64_t next_round_ms;
-    int64_t quick_until_ms;
+    int64_t quick_until_ms, eager_until_ms;
     /* 0: there is a leader. */
     int64_t leaderless_since_ms;
     int64_t rounds;
@@ -74,6 +78,9 @@ int poller_wait_ms(const struct poller *poller, int64_t now_ms);
 
 /* Starts a round now, and polls more often for a while. */
 void poller_speed_up(struct poller *poller, int64_t now_ms);
+
+/* That was only a moment ago. */
+bool poller_is_eager(const struct poller *poller, int64_t now_ms);
 
 /* Changes the interval. */
 void poller_set_interval(struct poller *poller, int64_t interval_ms, int64_t now_ms);

@@ -7,6 +7,7 @@
 
 #include "base/parse.h"
 #include "model/action.h"
+#include "model/crowding.h"
 #include "model/model.h"
 #include "model/summary.h"
 #include "terminal/keyboard.h"
@@ -64,12 +65,9 @@ static void open_transfer(struct ui *ui, const struct model *model, const struct
 
 /* The launcher checks the process, too. This check reports the reason, and covers nodes that were not
  * running when the dialog was opened. */
-static unsigned confirm(struct ui *ui, const struct model *model)
+static bool is_still_meant(struct ui *ui, const struct model *model, struct action *action)
 {
-    struct action *action = &ui->action;
     const struct node *node = model_node_named(model, action->node);
-    char object[3 * HIVE_NAME_BYTES];
-    ui->mode = UI_TABLES;
     if (action->kind == ACTION_RESTART && node && node->process.pid <= 0)
         action->process = node->process; /* it has ended by itself, and is still to be started */
     if ((!node && action->node[0] && !action_is_on_task(action) && action->kind != ACTION_PARTITION) ||
@@ -77,7 +75,27 @@ static unsigned confirm(struct ui *ui, const struct model *model)
                                           node->process.started_at != action->process.started_at))) {
         ui_set_status(ui, model, EVENT_WARNING, "the process of %s has ended meanwhile; nothing was done",
                       action->node);
-        return REACTION_NONE;
+        return false;
+    }
+    return true;
+}
+
+struct action *dialog_actions(struct ui *ui, size_t *count)
+{
+    bool has_parts = ui->action.is_on_several;
+    *count = has_parts ? ui->part_count : 1;
+    return has_parts ? ui->parts : &ui->action;
+}
+
+static unsigned confirm(struct ui *ui, const struct model *model)
+{
+    size_t count;
+    struct action *action = &ui->action, *parts = dialog_actions(ui, &count);
+    char object[3 * HIVE_NAME_BYTES];
+    ui->mode = UI_TABLES;
+    for (size_t i = 0; i < count; i++) {
+        if (!is_still_meant(ui, model, &parts[i]))
+            return REACTION_NONE;
     }
     action_object(action, object, sizeof object);
     ui_set_status(ui, model, EVENT_INFO, "%s %s", action_words[action->kind].doing, object);
@@ -86,20 +104,65 @@ static unsigned confirm(struct ui *ui, const struct model *model)
     return REACTION_ACT;
 }
 
+/* Lists the nodes in `ui->action.node`, or reports that they do not fit. */
+static bool name_nodes(struct ui *ui, const struct model *model, const struct node *const *nodes,
+                       size_t count)
+{
+    size_t used = 0, bytes = sizeof ui->action.node;
+    for (size_t i = 0; i < count && used < bytes; i++)
+        used += (size_t)snprintf(ui->action.node + used, bytes - used, "%s%s", i ? "," : "", nodes[i]->name);
+    if (used >= bytes)
+        ui_set_status(ui, model, EVENT_WARNING, "the names of the marked nodes are too long for one step");
+    return used < bytes;
+}
+
+/* Makes `ui->action` and its parts. False: the status says why not. */
+static bool aim(struct ui *ui, const struct model *model, enum action_kind kind,
+                const struct node *const *nodes, size_t count)
+{
+    if (count == 0)
+        return false;
+    ui->status[0] = '\0'; /* of nodes that were left out: the question names the others */
+    for (size_t i = 0; i < count; i++) {
+        ui->parts[i] = (struct action){.kind = kind, .process = nodes[i]->process};
+        snprintf(ui->parts[i].node, sizeof ui->parts[i].node, "%.*s", HIVE_NAME_BYTES - 1, nodes[i]->name);
+        memcpy(ui->parts[i].member, nodes[i]->address, sizeof ui->parts[i].member);
+    }
+    ui->part_count = count;
+    ui->action = ui->parts[0];
+    ui->action.is_on_several = count > 1;
+    if (!ui->marked[0][0])
+        ui_select(ui, nodes[0]);
+    return count == 1 || name_nodes(ui, model, nodes, count);
+}
+
+static bool is_repair(const struct node *node, enum action_kind kind)
+{
+    return (kind == ACTION_RESTART && node->process.pid <= 0) ||
+           (kind == ACTION_RESUME && node->condition == CONDITION_PAUSED);
+}
+
 unsigned dialog_open(struct ui *ui, const struct model *model, const struct node *node, enum action_kind kind)
 {
     if (kind == ACTION_TRANSFER) {
         open_transfer(ui, model, node);
         return REACTION_NONE;
     }
-    if (!dialog_is_possible(ui, model, node, kind))
+    const struct node *nodes[UI_MARKS];
+    size_t count = ui_marked(ui, model, nodes), possible = 0;
+    bool does_harm = false;
+    if (count == 0)
+        nodes[count++] = node;
+    for (size_t i = 0; i < count; i++) {
+        if (dialog_is_possible(ui, model, nodes[i], kind)) {
+            does_harm |= !is_repair(nodes[i], kind);
+            nodes[possible++] = nodes[i];
+        }
+    }
+    if (!aim(ui, model, kind, nodes, possible))
         return REACTION_NONE;
-    ui_select(ui, node);
-    ui->action = (struct action){.kind = kind, .process = node->process};
-    snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
-    if ((kind == ACTION_RESTART && node->process.pid <= 0) ||
-        (kind == ACTION_RESUME && node->condition == CONDITION_PAUSED))
-        return confirm(ui, model); /* a repair does no harm */
+    if (!does_harm)
+        return confirm(ui, model);
     dialog_ask(ui, model);
     return REACTION_NONE;
 }
@@ -164,20 +227,38 @@ void dialog_take_replicas(struct ui *ui, const struct model *model)
 void dialog_open_drain(struct ui *ui, const struct model *model)
 {
     struct summary summary;
+    const struct node *nodes[UI_MARKS];
+    size_t count = ui_targets(ui, model, nodes), drones = 0;
+    bool are_draining = true;
     summary_of(model, &summary);
-    const struct node *node = ui_selected(ui, model, NULL);
-    const struct hive_drone_health *drone = node ? summary_drone(&summary, node->address) : NULL;
-    if (!node || node->role != HIVE_ROLE_DRONE) {
-        ui_set_status(ui, model, EVENT_WARNING, "only a drone can be drained; select one");
-    } else if (!drone) {
-        ui_set_status(ui, model, EVENT_WARNING, "%s is not registered with a leader", node->name);
-    } else {
-        ui_select(ui, node);
-        ui->action = (struct action){.kind = drone->is_draining ? ACTION_UNDRAIN : ACTION_DRAIN};
-        snprintf(ui->action.node, sizeof ui->action.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
-        memcpy(ui->action.member, node->address, sizeof ui->action.member);
-        dialog_ask(ui, model);
+    for (size_t i = 0; i < count; i++) {
+        const struct hive_drone_health *drone = summary_drone(&summary, nodes[i]->address);
+        if (nodes[i]->role != HIVE_ROLE_DRONE) {
+            ui_set_status(ui, model, EVENT_WARNING, "only a drone can be drained; select one");
+        } else if (!drone) {
+            ui_set_status(ui, model, EVENT_WARNING, "%s is not registered with a leader", nodes[i]->name);
+        } else {
+            are_draining &= drone->is_draining;
+            nodes[drones++] = nodes[i];
+        }
     }
+    if (aim(ui, model, are_draining ? ACTION_UNDRAIN : ACTION_DRAIN, nodes, drones))
+        dialog_ask(ui, model);
+}
+
+void dialog_open_spread(struct ui *ui, const struct model *model)
+{
+    struct summary summary;
+    summary_of(model, &summary);
+    const struct task *service = ui->unfinished ? crowding_find(&summary, &ui->unfinished->list) : NULL;
+    if (!service) {
+        ui_set_status(ui, model, EVENT_INFO, "there is no service that a restart would spread");
+        return;
+    }
+    ui->action = (struct action){.kind = ACTION_RESTART_TASK, .is_service = true};
+    snprintf(ui->action.node, sizeof ui->action.node, "%s", service->id);
+    task_label(service, ui->action.other);
+    dialog_ask(ui, model);
 }
 
 static bool has_faults(const struct model *model)
@@ -187,17 +268,6 @@ static bool has_faults(const struct model *model)
             return true;
     }
     return false;
-}
-
-/* The nodes that are marked, in this order. */
-static size_t find_marked(const struct ui *ui, const struct model *model, const struct node *marked[UI_MARKS])
-{
-    size_t count = 0;
-    for (int i = 0; i < UI_MARKS; i++) {
-        marked[count] = ui->marked[i][0] ? model_node(model, ui->marked[i]) : NULL;
-        count += marked[count] != NULL;
-    }
-    return count;
 }
 
 /* If not, reports why. */
@@ -222,7 +292,7 @@ static bool can_change_links(struct ui *ui, const struct model *model, const str
 enum action_kind dialog_link_action(const struct ui *ui, const struct model *model)
 {
     const struct node *ends[UI_MARKS];
-    if (find_marked(ui, model, ends) == 2)
+    if (ui_marked(ui, model, ends) == 2)
         return quorum_is_cut(ends[0], ends[1]) ? ACTION_HEAL : ACTION_CUT;
     return has_faults(model) ? ACTION_HEAL : ACTION_NONE;
 }
@@ -230,7 +300,7 @@ enum action_kind dialog_link_action(const struct ui *ui, const struct model *mod
 void dialog_open_link(struct ui *ui, const struct model *model)
 {
     const struct node *ends[UI_MARKS];
-    size_t count = find_marked(ui, model, ends);
+    size_t count = ui_marked(ui, model, ends);
     enum action_kind kind = dialog_link_action(ui, model);
     if (!can_change_links(ui, model, ends, count == 2 ? count : 0))
         return;
@@ -250,18 +320,11 @@ void dialog_open_link(struct ui *ui, const struct model *model)
 void dialog_open_partition(struct ui *ui, const struct model *model)
 {
     const struct node *side[UI_MARKS];
-    size_t count = find_marked(ui, model, side), used = 0;
-    if (count == 0 && (side[0] = ui_selected(ui, model, NULL)))
-        count = 1;
+    size_t count = ui_targets(ui, model, side);
     if (count == 0 || !can_change_links(ui, model, side, count))
         return;
     ui->action = (struct action){.kind = ACTION_PARTITION};
-    for (size_t i = 0; i < count && used < sizeof ui->action.node; i++)
-        used += (size_t)snprintf(ui->action.node + used, sizeof ui->action.node - used, "%s%s", i ? "," : "",
-                                 side[i]->name);
-    if (used >= sizeof ui->action.node)
-        ui_set_status(ui, model, EVENT_WARNING, "the names of the marked nodes are too long for one step");
-    else
+    if (name_nodes(ui, model, side, count))
         dialog_ask(ui, model);
 }
 

@@ -13,8 +13,12 @@ bool dialog_is_possible(struct ui *ui, const struct model *model, const struct n
 /* Opens the dialog for ui->action. */
 void dialog_ask(struct ui *ui, const struct model *model);
 
-/* Opens the dialog for an action on the node, or says in the status line why it is not possible. To start
- * a node that is down needs no question. Returns reactions. */
+/* What REACTION_ACT stands for: `ui->action`, or its parts. */
+struct action *dialog_actions(struct ui *ui, size_t *count);
+
+/* Opens the dialog for an action on the marked nodes, or else on `node`; or says in the status line why it is
+ * not possible. A transfer ignores the marks. To start nodes that are down needs no question. Returns
+ * reactions. */
 unsigned dialog_open(struct ui *ui, const struct model *model, const struct node *node,
                      enum action_kind kind);
 
@@ -26,8 +30,11 @@ void dialog_open_task(struct ui *ui, const struct model *model, enum action_kind
 void dialog_open_service(struct ui *ui, const struct model *model, enum action_kind kind);
 void dialog_take_replicas(struct ui *ui, const struct model *model);
 
-/* The same to drain the selected drone, or to end that. */
+/* The same to drain the marked or selected drones, or to end that. */
 void dialog_open_drain(struct ui *ui, const struct model *model);
+
+/* The same to restart a service whose instances share a drone. */
+void dialog_open_spread(struct ui *ui, const struct model *model);
 
 /* What dialog_open_link does: ACTION_CUT, ACTION_HEAL or, if it has nothing to do, ACTION_NONE. */
 enum action_kind dialog_link_action(const struct ui *ui, const struct model *model);

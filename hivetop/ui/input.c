@@ -203,6 +203,7 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
     if (key == KEYS_CONTROL_L)
         return REACTION_REPAINT;
     ui->status[0] = '\0';
+    ui->awaits_leader = false;
     char *field = open_field(ui, &capacity);
     enum line_result result = field ? line_key(field, capacity, &ui->behind, key) : LINE_NOT_MINE;
     if (result == LINE_MOVED)

@@ -21,7 +21,7 @@ static const char *const group_names[KEYS_GROUPS] = {[KEYS_CHANGE] =
                                                      [KEYS_TIME] = "Time",
                                                      [KEYS_MOVE] = "Moving around",
                                                      [KEYS_PROGRAM] = "The dashboard",
-                                                     [KEYS_MESSAGES] = "In the messages",
+                                                     [KEYS_MESSAGES] = "In the logs",
                                                      [KEYS_TASKS] = "In the tasks",
                                                      [KEYS_STORE] = "In the keys of the store"};
 
@@ -206,7 +206,7 @@ static unsigned open_screen(struct ui *ui, const struct model *model, int screen
         ui_open_screen(ui, (enum ui_screen)screen);
     else
         ui_set_status(ui, model, EVENT_WARNING, "there are no %s here",
-                      screen == UI_SCREEN_MESSAGES ? "messages" : "tasks");
+                      screen == UI_SCREEN_MESSAGES ? "logs" : "tasks");
     return REACTION_NONE;
 }
 
@@ -309,9 +309,12 @@ static unsigned ask(struct ui *ui, const struct model *model, int kind)
 static unsigned ask_pause(struct ui *ui, const struct model *model, int argument)
 {
     (void)argument;
-    const struct node *node = ui_selected(ui, model, NULL);
-    return dialog_open(ui, model, node,
-                       node && node->condition == CONDITION_PAUSED ? ACTION_RESUME : ACTION_PAUSE);
+    const struct node *nodes[UI_MARKS];
+    size_t count = ui_targets(ui, model, nodes);
+    bool is_any_paused = false;
+    for (size_t i = 0; i < count; i++)
+        is_any_paused |= nodes[i]->condition == CONDITION_PAUSED;
+    return ask(ui, model, is_any_paused ? ACTION_RESUME : ACTION_PAUSE);
 }
 
 /* Does no harm, so it does not ask. */
@@ -374,6 +377,13 @@ static unsigned ask_drain(struct ui *ui, const struct model *model, int argument
     return REACTION_NONE;
 }
 
+static unsigned ask_spread(struct ui *ui, const struct model *model, int argument)
+{
+    (void)argument;
+    dialog_open_spread(ui, model);
+    return REACTION_NONE;
+}
+
 static unsigned open_output(struct ui *ui, const struct model *model, int argument)
 {
     (void)argument;
@@ -401,7 +411,7 @@ static unsigned open_menu(struct ui *ui, const struct model *model, int kind)
         ui_set_status(ui, model, EVENT_WARNING, "%s", ui->no_actions);
         return REACTION_NONE;
     }
-    if (kind == MENU_SIGNALS) {
+    if (kind == MENU_SIGNALS && !ui->marked[0][0]) {
         if (!dialog_is_possible(ui, model, node, ACTION_KILL))
             return REACTION_NONE;
         snprintf(ui->menu.node, sizeof ui->menu.node, "%.*s", HIVE_NAME_BYTES - 1, node->name);
@@ -495,23 +505,25 @@ const struct key keys_table[] = {
                              .needs = SYSTEM_MEMBERSHIP},
     {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, ask_drain, 0,
                              .needs = SYSTEM_TASKS},
+    {{'B'},         "B",     "Spread",    "restart a service that crowds on few drones", CHANGE, ask_spread, 0,
+                             .needs = SYSTEM_TASKS},
     {{'A'},         "A",     "Add",       "add a node to the cluster", CHANGE, open_menu, MENU_ADD,
                              .needs = SYSTEM_MEMBERSHIP},
     {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, toggle_slow, 0,
                              .needs = SYSTEM_SLOW_MOTION},
-    {{'O'},         "O",     "Load",      "traffic from a client: light, heavy, off", CHANGE, next_load, 0},
+    {{'O'},         "O",     "Load",      "load from a client: light, heavy, off", CHANGE, next_load, 0},
 
     {{'p'},         "p",     "Problem",   "select the next node that is not well", LOOK, go_to_problem, 0},
     {{'f', F(4)},   "f F4",  "Filter",    "only nodes that are not well (on/off)", LOOK, filter, 0},
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, toggle_details, 0},
-    {{'l'},         "l",     "Messages",  "messages of the nodes, from their logs", LOOK_ALL, SCREEN(MESSAGES)},
-    {{'M'},         "M",     "Network",   "what your replicas send, with the contents", LOOK_ALL, open_network, 0,
+    {{'l'},         "l",     "Logs",      "the logs of the nodes", LOOK_ALL, SCREEN(MESSAGES)},
+    {{'M'},         "M",     "Messages",  "what your replicas send, with the contents", LOOK_ALL, open_network, 0,
                              .needs = SYSTEM_MESSAGE_LOG},
     {{'t'},         "t",     "Tasks",     "the tasks", LOOK_ALL, SCREEN(TASKS), .needs = SYSTEM_TASKS},
     {{'b'},         "b",     "Keys",      "browse the keys and values of the store", LOOK_ALL, store_toggle, 0,
                              .needs = SYSTEM_KEYS},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
-    {{'v'},         "v",     "Votes",     "voters, timers and messages in motion (on/off)", LOOK, toggle_picture,
+    {{'v'},         "v",     "Election",  "a picture of the last election (on/off)", LOOK, toggle_picture,
                              UI_PICTURE_MESSAGES, .needs = SYSTEM_MOTION},
     {{'r'},         "r",     "Raft log",  "the last entries of all logs (on/off)", LOOK, toggle_picture, UI_PICTURE_LOG,
                              .needs = SYSTEM_LOG_VIEW},
@@ -522,7 +534,7 @@ const struct key keys_table[] = {
     {{'>', F(6)},   "> F6",  "Sort next", "sort by the next column", LOOK, sort, 1},
     {{'<'},         "<",     "Sort before", "sort by the previous column", LOOK, sort, -1},
     {{'I'},         "I",     "Invert",    "reverse the order", LOOK, sort, 0},
-    {{' '},         "Space", "Mark",      "(un)mark the node for X and |, and move down", LOOK, mark, 0},
+    {{' '},         "Space", "Mark",      "(un)mark the node: actions apply to all marked", LOOK, mark, 0},
     {{'y'},         "y",     "Copy",      "copy the node's address, or its open details", LOOK, copy, 0},
 
     {{'z'},         "z",     "Freeze",    "freeze the picture (on/off)", TIME, seek, SEEK_FREEZE},
@@ -561,7 +573,7 @@ const struct key keys_table[] = {
     {{'1', '2', '3', '4'}, "1 2 3 4",   "Level",  "at least debug, info, warning or error", TEXTS},
     {{'s'},                "s",         "Save",   "save the lines that are shown to a file", TEXTS},
     {{'n'},                "n N",       "Next",   "next match above, below", TEXTS},
-    {{KEYS_TAB},           "Tab S-Tab", "Node",   "messages of the next or previous node", TEXTS},
+    {{KEYS_TAB},           "Tab S-Tab", "Node",   "log of the next or previous node", TEXTS},
     {{'g'},                "g Home",    "First",  "first line", TEXTS},
     {{'G'},                "G End",     "Last",   "last line, and follow", TEXTS},
     {{KEYS_RIGHT},         "Right",     "Sideways", "scroll long lines; Left goes back", TEXTS},
@@ -578,7 +590,7 @@ const struct key keys_table[] = {
     {{'/'},        "/",      "Find",    "find a task by any text in its line", TASKS},
     {{'>', '<'},   "> <",    "Sort",    "sort by age, processor or memory", TASKS},
     {{'n'},        "n N",    "Next",    "next match, previous match", TASKS},
-    {{'g'},        "g Home", "Newest",  "newest task, and follow new ones", TASKS},
+    {{'g'},        "g Home", "Newest",  "newest task", TASKS},
     {{'G'},        "G End",  "Oldest",  "oldest task in the list", TASKS},
 
     {{'/', 'f'},   "/ f",    "Prefix",  "only keys that start with a text", STORE},
@@ -665,11 +677,11 @@ static const char *const legend[] = {
     "                C  candidate   x  down       z  paused",
     "                ?  no answer",
     "Beside a name:  *  leader      !  not well    .  starting",
-    "                +  marked, for X and |; others as above",
+    "                +  marked with Space; others as above",
     "~       the last known value of a node that is not up",
     "BEHIND  log entries that the node has not acknowledged",
     "CPU     100% is one core; a drone includes its programs",
-    "LOAD    tasks, reserved CPUs or memory: the fullest",
+    "SLOTS   tasks, reserved CPUs or memory: the fullest",
 };
 
 static bool begins_group(const struct key *key)
@@ -709,13 +721,45 @@ const char *keys_replay_help(const struct ui *ui, const struct key *key)
     }
 }
 
+/* The keys at the top of the main screen's help, in this order. */
+static const int first_steps[] = {'j', 'k', 'K', 'R', 'P', 'v', KEYS_ENTER, ' ', 'q', 0};
+
+static bool has_first_steps(const struct ui *ui)
+{
+    return ui->screen == UI_SCREEN_MAIN && !ui->shown_ms && !ui->is_frozen;
+}
+
+static bool is_first_step(const struct ui *ui, const struct key *key)
+{
+    for (const int *code = first_steps; *code && has_first_steps(ui); code++) {
+        if (key == keys_find(UI_SCREEN_MAIN, *code))
+            return true;
+    }
+    return false;
+}
+
+static int add_first_steps(const struct ui *ui, struct help_line *lines)
+{
+    int count = 0;
+    lines[count++] = (struct help_line){.text = "First steps", .is_heading = true};
+    for (const int *code = first_steps; *code; code++) {
+        const struct key *key = keys_find(UI_SCREEN_MAIN, *code);
+        const char *in_replay = keys_replay_help(ui, key);
+        if (keys_is_offered(ui->sys, key))
+            lines[count++] = (struct help_line){.key = key, .text = in_replay ? in_replay : key->help};
+    }
+    lines[count++] = (struct help_line){.text = ""};
+    return count;
+}
+
 static int add_group(const struct ui *ui, struct help_line *lines, enum key_group group)
 {
     int count = 0;
     lines[count++] = (struct help_line){.text = group_names[group], .is_heading = true};
     for (const struct key *key = keys_table; key->name; key++) {
         const char *in_replay = keys_replay_help(ui, key);
-        if (key->group == group && keys_is_offered(ui->sys, key) && is_in_help(ui, key))
+        if (key->group == group && keys_is_offered(ui->sys, key) && is_in_help(ui, key) &&
+            !is_first_step(ui, key))
             lines[count++] = (struct help_line){.key = key, .text = in_replay ? in_replay : key->help};
     }
     if (count == 1)
@@ -749,8 +793,8 @@ int keys_help(const struct ui *ui, struct help_line lines[KEYS_HELP_LINES])
                            : ui->screen == UI_SCREEN_TASKS  ? KEYS_TASKS
                            : ui->screen == UI_SCREEN_STORE  ? KEYS_STORE
                            : ui->shown_ms || ui->is_frozen  ? KEYS_TIME
-                                                            : KEYS_CHANGE;
-    int count = add_group(ui, lines, first), kept = 0;
+                                                            : KEYS_GROUPS;
+    int count = has_first_steps(ui) ? add_first_steps(ui, lines) : add_group(ui, lines, first), kept = 0;
     if (ui->screen == UI_SCREEN_MAIN)
         count += add_legend(ui, lines + count);
     for (int group = 0; group < KEYS_GROUPS; group++)

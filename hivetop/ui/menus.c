@@ -18,7 +18,7 @@ const char *menu_title(const struct ui *ui, char *text, size_t bytes)
 {
     switch (ui->menu.kind) {
     case MENU_SIGNALS:
-        snprintf(text, bytes, "Send to %s", ui->menu.node);
+        snprintf(text, bytes, "Send to %s", ui->marked[0][0] ? "the marked nodes" : ui->menu.node);
         break;
     case MENU_ADD:
         snprintf(text, bytes, "Add a node");
@@ -159,6 +159,8 @@ static unsigned choose_action(struct ui *ui, const struct model *model, enum act
         return REACTION_ACT;
     }
     const struct node *node = model_node_named(model, ui->menu.node);
+    if (ui->marked[0][0])
+        return dialog_open(ui, model, NULL, kind);
     if (node && node->process.pid == ui->menu.process.pid &&
         node->process.started_at == ui->menu.process.started_at)
         return dialog_open(ui, model, node, kind);

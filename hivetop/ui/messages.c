@@ -911,7 +911,7 @@ unsigned messages_key(struct messages *messages, int key)
     if (messages->typing != MESSAGES_NOT_TYPING)
         return typing_key(messages, key);
     if (messages_lacks_key(messages, key)) {
-        set_status(messages, EVENT_INFO, "this is the output of one task; l shows the messages of nodes");
+        set_status(messages, EVENT_INFO, "this is the output of one task; l shows the logs of nodes");
         return REACTION_NONE;
     }
     if (move_key(messages, key))

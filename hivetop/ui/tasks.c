@@ -68,9 +68,9 @@ void tasks_update(struct tasks *tasks)
     tasks->shown = hive_realloc(tasks->shown, list->count + 1, sizeof(struct task *));
     tasks->shown_count = 0;
     for (size_t i = list->count; i-- > 0;) {
-        /* Open details stay, also if that task has just been stopped. */
-        bool is_open = tasks->has_details && list->items[i]->number == tasks->selected;
-        if (is_open || task_filter_fits(tasks->filter, list->items[i]->state))
+        /* The selected task stays, also if its state no longer fits the filter. */
+        if (list->items[i]->number == tasks->selected ||
+            task_filter_fits(tasks->filter, list->items[i]->state))
             tasks->shown[tasks->shown_count++] = list->items[i];
     }
     if (tasks->is_tail || tasks->is_unfinished)
@@ -140,6 +140,15 @@ void tasks_keep_selected(struct tasks *tasks)
 {
     if (tasks->shown_count)
         tasks->selected = tasks_find_selected(tasks)->number;
+}
+
+void tasks_scroll(struct tasks *tasks, int height)
+{
+    if (!tasks->selected && tasks->is_complete && !tasks->is_under_way)
+        tasks_keep_selected(tasks);
+    if (tasks->scroll.first == 0) /* it stays at the top, where new tasks appear */
+        tasks->scroll.selected = 0;
+    ui_scroll(&tasks->scroll, tasks->selected, (int)tasks_selected(tasks), (int)tasks->shown_count, height);
 }
 
 static void select_row(struct tasks *tasks, long row)
@@ -466,6 +475,9 @@ static unsigned details_key(struct tasks *tasks, int key)
 
 static void change_filter(struct tasks *tasks, enum task_filter filter)
 {
+    const struct task *selected = task_list_find(&tasks->list, tasks->selected);
+    if (selected && !task_filter_fits(filter, selected->state))
+        tasks->selected = 0;
     tasks->filter = filter;
     tasks_update(tasks);
 }
@@ -541,7 +553,7 @@ unsigned tasks_key(struct tasks *tasks, int key)
     }
     if (read_move(tasks, key, &rows)) {
         if (key == 'g' || key == KEYS_HOME)
-            tasks->selected = 0; /* follows new tasks */
+            tasks->selected = 0; /* the first one that is drawn */
         else
             select_row(tasks, (long)tasks_selected(tasks) + rows);
         return REACTION_NONE;

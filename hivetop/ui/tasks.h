@@ -134,6 +134,9 @@ const struct task *tasks_find_selected(const struct tasks *tasks);
 /* The selection stays on its task when new ones arrive, also in the first row. */
 void tasks_keep_selected(struct tasks *tasks);
 
+/* Call before the list is drawn in `height` rows. The task that is drawn as selected stays selected. */
+void tasks_scroll(struct tasks *tasks, int height);
+
 /* For a search: see task_has. */
 bool tasks_has_text(const struct tasks *tasks, const struct task *task, const char *text);
 

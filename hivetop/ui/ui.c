@@ -32,6 +32,7 @@ void ui_forget(struct ui *ui)
     ui->panel = UI_PANEL_QUEENS;
     ui->event_serial = 0;
     ui->has_all_events = ui->is_filtered = false;
+    ui->awaits_leader = true;
 }
 
 void ui_set_status(struct ui *ui, const struct model *model, enum event_level level, const char *format, ...)
@@ -41,7 +42,7 @@ void ui_set_status(struct ui *ui, const struct model *model, enum event_level le
     vsnprintf(ui->status, sizeof ui->status, format, arguments);
     va_end(arguments);
     ui->status_level = level;
-    ui->status_until_ms = model->now_ms + UI_STATUS_SHOW_MS;
+    ui->status_until_ms = level == EVENT_BAD ? INT64_MAX : model->now_ms + UI_STATUS_SHOW_MS;
 }
 
 bool ui_has_status(const struct ui *ui, const struct model *model)
@@ -299,11 +300,22 @@ void ui_select(struct ui *ui, const struct node *node)
 {
     ui->visited_cause[0] = ui->covered_drone[0] = '\0';
     ui->repeated_move = 0;
+    ui->awaits_leader = false;
     snprintf(ui->selected, sizeof ui->selected, "%s", node->address);
     ui->panel = node->role == HIVE_ROLE_QUEEN ? UI_PANEL_QUEENS : UI_PANEL_DRONES;
     ui->picture = node->role == HIVE_ROLE_QUEEN ? ui->picture : UI_PICTURE_NONE;
     ui->has_all_events = false;
     snprintf(ui->left[ui->panel], sizeof ui->left[ui->panel], "%s", node->address);
+}
+
+void ui_select_first_leader(struct ui *ui, const struct model *model)
+{
+    struct summary summary;
+    if (!ui->awaits_leader)
+        return;
+    summary_of(model, &summary);
+    if (summary.leader)
+        ui_select(ui, summary.leader);
 }
 
 static void move_selection(struct ui *ui, const struct model *model, int distance)
@@ -330,6 +342,25 @@ bool ui_is_marked(const struct ui *ui, const struct node *node)
             return true;
     }
     return false;
+}
+
+size_t ui_marked(const struct ui *ui, const struct model *model, const struct node *nodes[UI_MARKS])
+{
+    size_t count = 0;
+    for (int i = 0; i < UI_MARKS; i++) {
+        nodes[count] = ui->marked[i][0] ? model_node(model, ui->marked[i]) : NULL;
+        count += nodes[count] != NULL;
+    }
+    return count;
+}
+
+size_t ui_targets(const struct ui *ui, const struct model *model, const struct node *nodes[UI_MARKS])
+{
+    size_t count = ui_marked(ui, model, nodes);
+    if (count > 0)
+        return count;
+    nodes[0] = ui_selected(ui, model, NULL);
+    return nodes[0] != NULL;
 }
 
 static void unmark(struct ui *ui, int at)
@@ -514,9 +545,9 @@ void ui_move(struct ui *ui, const struct model *model, int rows)
 
 static void report_order(struct ui *ui, const struct model *model)
 {
-    const char *name = ui->sort == SORT_LAG    ? "entries behind"
-                       : ui->sort == SORT_DONE ? "ended tasks"
-                                               : sort_names[ui->sort];
+    static const char *const words[SORT_COUNT] = {
+        [SORT_LAG] = "entries behind", [SORT_LOAD] = "slots", [SORT_DONE] = "ended tasks"};
+    const char *name = words[ui->sort] ? words[ui->sort] : sort_names[ui->sort];
     ui_set_status(ui, model, EVENT_INFO, "sorted by %s%s", name, ui->is_sort_reversed ? ", reversed" : "");
 }
 
@@ -578,6 +609,12 @@ static bool close_one(struct ui *ui)
     else
         return false;
     return true;
+}
+
+bool ui_can_close(const struct ui *ui)
+{
+    return ui->screen != UI_SCREEN_MAIN || ui->picture || ui->has_all_events ||
+           (ui->has_details && !ui->is_wide);
 }
 
 unsigned ui_quit(struct ui *ui)

@@ -153,6 +153,10 @@ struct ui {
     enum ui_panel panel;
     /* The address of the selected node; empty: the first one. */
     char selected[HIVE_ADDRESS_BYTES];
+    /* The leader is selected as soon as there is one, unless the user has chosen a node before. */
+    bool awaits_leader;
+    /* No action was carried out yet: a line says what to try. */
+    bool has_tip;
     /* The address of the diagnosed node at the last press of p; else empty. */
     char visited_cause[HIVE_ADDRESS_BYTES];
     /* The distance of a move to the first or last node, or 0. The next frame repeats it, as the order of the
@@ -218,6 +222,9 @@ struct ui {
 
     /* The action that the dialog is about, with the process that the node had when it was opened. */
     struct action action;
+    /* If `action.node` is a list of nodes: the action on each of them. */
+    struct action parts[UI_MARKS];
+    size_t part_count;
     bool is_yes_chosen;
     /* The majority would be lost: `action.node` must be typed. */
     bool needs_name;
@@ -278,7 +285,8 @@ void ui_init(struct ui *ui, int64_t interval_ms);
 /* Clears everything that belongs to a cluster, before another one is shown. */
 void ui_forget(struct ui *ui);
 
-/* Shows a message in the last line for some seconds. */
+/* Shows a message above the last line until the next key; unless it is EVENT_BAD, for some seconds at
+ * most. */
 void ui_set_status(struct ui *ui, const struct model *model, enum event_level level, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 bool ui_has_status(const struct ui *ui, const struct model *model);
@@ -298,6 +306,14 @@ size_t ui_rows(const struct ui *ui, const struct model *model, enum ui_panel pan
 const struct node *ui_selected(const struct ui *ui, const struct model *model, size_t *at);
 /* Closes a picture without that node, so that no key changes a node that is not on the screen. */
 void ui_select(struct ui *ui, const struct node *node);
+
+/* Call before each frame: see `awaits_leader`. */
+void ui_select_first_leader(struct ui *ui, const struct model *model);
+
+/* The marked nodes, the oldest mark first. Returns their number. */
+size_t ui_marked(const struct ui *ui, const struct model *model, const struct node *nodes[UI_MARKS]);
+/* The nodes that an action applies to: the marked ones, or else the selected one. */
+size_t ui_targets(const struct ui *ui, const struct model *model, const struct node *nodes[UI_MARKS]);
 
 /* Marks the node, or removes its mark. A third mark replaces the oldest. */
 void ui_mark(struct ui *ui, const struct node *node);
@@ -347,6 +363,9 @@ void ui_show_all_events(struct ui *ui, bool is_shown);
 void ui_open_screen(struct ui *ui, enum ui_screen screen);
 /* Closes the messages or the tasks. */
 void ui_close_screen(struct ui *ui);
+
+/* A screen or panel is open that ui_quit would close. */
+bool ui_can_close(const struct ui *ui);
 
 /* Closes the screen or panel that is open. On the main screen: quits, or asks about the cluster first.
  * Returns reactions. */

@@ -9,10 +9,21 @@
 #define BOX_ROWS     (LINES + 2)
 #define ANSWER_WIDTH 7 /* "[ Yes ]" */
 
+/* The voters that are still up after the action. */
+static int count_left(const struct view *view)
+{
+    int left = view->summary.queens_up;
+    for (size_t i = 0; i < view->model->queen_count && left > 0; i++) {
+        const struct node *node = view->model->nodes[i];
+        bool is_voter = node->condition == CONDITION_UP && strcmp(node->health.standing, "learner") != 0;
+        left -= is_voter && action_names_node(&view->ui->action, node->name);
+    }
+    return left;
+}
+
 static void warn(const struct view *view, char *text, size_t bytes)
 {
     const struct action *action = &view->ui->action;
-    const struct node *node = model_node_named(view->model, action->node);
     const struct summary *summary = &view->summary;
     text[0] = '\0';
     if (quorum_is_lost_by(view->model, action) && !action_is_on_process(action))
@@ -20,10 +31,12 @@ static void warn(const struct view *view, char *text, size_t bytes)
                  model_system(view->model)->member, summary->needed, summary->queens);
     else if (quorum_is_lost_by(view->model, action))
         snprintf(text, bytes, "No majority %s: only %d of %d %ss",
-                 action->kind == ACTION_RESTART ? "until it is back" : "will be left", summary->queens_up - 1,
+                 action->kind == ACTION_RESTART ? "until it is back" : "will be left", count_left(view),
                  summary->queens, model_system(view->model)->member);
-    else if (node && node == summary->leader && action_is_on_process(action) && action->kind != ACTION_RESUME)
-        snprintf(text, bytes, "It is the leader: the others will elect a new one");
+    else if (summary->leader && action_names_node(action, summary->leader->name) &&
+             action_is_on_process(action) && action->kind != ACTION_RESUME)
+        snprintf(text, bytes, "%.60s is the leader: the others will elect a new one",
+                 action->is_on_several ? summary->leader->name : "It");
 }
 
 static void draw_answers(const struct ui *ui, struct cells *cells, int column, int row, int width)

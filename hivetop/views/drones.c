@@ -97,7 +97,7 @@ static const struct column columns[] = {
     {"",          1, 1,    0, false, SORT_COUNT,     view_fill_mark},
     {"",          2, 2,    0, false, SORT_NAME,      view_fill_name},
     {"",          10, 10,  0, false, SORT_STATE,     fill_state},
-    {"LOAD",      4, 8,    3, false, SORT_LOAD,      fill_load},
+    {"SLOTS",     5, 8,    3, false, SORT_LOAD,      fill_load},
     {"RUNS",      20, 200, 2, false, SORT_COUNT,     fill_tasks},
     {"CPU",       5, 5,    6, true,  SORT_CPU,       view_fill_cpu},
     {"MEM",       4, 4,    7, true,  SORT_MEMORY,    view_fill_memory},

@@ -70,7 +70,7 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
     struct heading heading = {"WHAT HAPPENED", view_is_focused(view, UI_PANEL_EVENTS), tail, STYLE_DIM};
     if (first > 0)
         snprintf(tail, sizeof tail, "%d newer", first);
-    else if (!view->is_broken)
+    else if (ui->is_print_out && !view->is_broken) /* on a terminal, c shows them */
         checks_line(&view->model->checks, tail, sizeof tail);
     view_heading(cells, area, &heading);
     for (int i = 0; i < height && first + i < count; i++) {

@@ -14,29 +14,24 @@ struct shown_key {
 };
 
 /* clang-format off */
-static const struct shown_key looking[] = {
-    {'?', NULL, NULL}, {'M', NULL, NULL},
-    {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {'t', NULL, NULL}, {'b', NULL, NULL},
-    {'/', NULL, NULL}, {'e', NULL, NULL}, {'v', NULL, NULL}, {'[', "[ ]", NULL}, {'p', NULL, NULL}, {'f', NULL, NULL},
-    {'z', NULL, NULL}, {':', NULL, NULL}, {'C', NULL, NULL}, {0}};
+static const struct shown_key on_the_main_screen[] = {
+    {'K', NULL, NULL}, {'R', NULL, NULL}, {'P', NULL, NULL}, {'v', NULL, NULL}, {'M', NULL, NULL}, {'l', NULL, NULL},
+    {'t', NULL, NULL}, {'b', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {' ', NULL, NULL}, {'X', NULL, NULL},
+    {'O', NULL, NULL}, {'L', NULL, NULL}, {'A', NULL, NULL}, {'S', NULL, NULL}, {'e', NULL, NULL}, {'/', NULL, NULL},
+    {'[', "[ ]", NULL}, {':', NULL, NULL}, {0}};
 static const struct shown_key in_a_picture[] = {
-    {'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL},
+    {'K', NULL, NULL}, {'R', NULL, NULL}, {'P', NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL},
     {0}};
-static const struct shown_key changing[] = {
-    {'K', NULL, NULL}, {'P', NULL, NULL}, {'R', NULL, NULL}, {'S', NULL, NULL}, {'X', NULL, NULL},
-    {'L', NULL, NULL}, {'A', NULL, NULL}, {0}};
-static const struct shown_key changing_remotely[] = { /* what needs no launcher */
-    {'S', NULL, NULL}, {'L', NULL, NULL}, {0}};
 static const struct shown_key in_the_past[] = {
-    {'0', NULL, "now"}, {'[', "[ ]", "step"}, {'{', "{ }", "election"}, {'z', NULL, "go on"}, {'?', NULL, NULL},
+    {'0', NULL, "now"}, {'[', "[ ]", "step"}, {'{', "{ }", "election"}, {'z', NULL, "go on"},
     {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {0}};
 static const struct shown_key in_the_events[] = {
-    {'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {KEYS_ENTER, NULL, "why"}, {'/', NULL, NULL}, {'n', NULL, NULL},
+    {KEYS_ENTER, NULL, "why"}, {'/', NULL, NULL}, {'n', NULL, NULL},
     {KEYS_PAGE_DOWN, NULL, NULL}, {0}};
 static const struct shown_key in_a_recording[] = {
     {'z', "Space", "play, stop"}, {'[', "[ ]", "step"}, {'M', NULL, NULL},
     {'{', "{ }", "election"}, {'+', "+ -", "speed"},
-    {'0', NULL, "end"}, {'m', NULL, NULL}, {'?', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {0}};
+    {'0', NULL, "end"}, {'m', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {0}};
 /* clang-format on */
 
 /* Draws "word" behind the key's name if both fit at `used`. Returns the columns that are used then. Without
@@ -62,13 +57,20 @@ static int draw_key(const char *names, const char *word, int code, struct cells 
     return column + width;
 }
 
+static bool is_usable(const struct ui *ui, const struct key *key)
+{
+    bool needs_launcher = key->changes && key->codes[0] != 'S' && key->codes[0] != 'L';
+    return keys_is_offered(ui->sys, key) && !(key->changes && ui->is_readonly) &&
+           !(needs_launcher && ui->no_actions);
+}
+
 /* Draws as many keys as there is room for. */
 static int draw_keys(const struct ui *ui, const struct shown_key *keys, struct cells *cells, struct area area)
 {
     int used = 0;
     for (; keys->code; keys++) {
         const struct key *key = keys_find(UI_SCREEN_MAIN, keys->code);
-        if (!keys_is_offered(ui->sys, key))
+        if (!is_usable(ui, key))
             continue;
         char first[16];
         snprintf(first, sizeof first, "%.*s", (int)strcspn(key->name, " "), key->name);
@@ -81,32 +83,32 @@ static int draw_keys(const struct ui *ui, const struct shown_key *keys, struct c
     return used;
 }
 
-/* What looks is at the left, what changes the cluster at the right. */
-static void draw_main_keys(const struct ui *ui, struct cells *cells, struct area area)
+/* Help and the way out are at the right end of every screen. Returns the room that is left. */
+static struct area draw_ways_out(const struct ui *ui, struct cells *cells, struct area area)
 {
-    bool is_past = ui->shown_ms || ui->is_frozen;
-    if (ui->has_all_events) {
-        draw_keys(ui, in_the_events, cells, area);
-        return;
-    }
-    if (ui->replay[0] || is_past || ui->is_readonly) {
-        draw_keys(ui, ui->replay[0] ? in_a_recording : is_past ? in_the_past : looking, cells, area);
-        return;
-    }
-    const struct shown_key *changes = ui->no_actions ? changing_remotely : changing;
-    struct area right = {area.column, area.row, area.columns * 7 / 16, 1}, left = right;
-    right.columns = draw_keys(ui, changes, NULL, right);
-    right.column = area.column + area.columns - right.columns;
-    left.columns = area.columns - right.columns - GAP;
-    draw_keys(ui, ui->picture ? in_a_picture : looking, cells, left);
-    draw_keys(ui, changes, cells, right);
+    const struct shown_key keys[] = {{'?', NULL, NULL}, {'q', NULL, ui_can_close(ui) ? "back" : NULL}, {0}};
+    int width = draw_keys(ui, keys, NULL, area);
+    draw_keys(ui, keys, cells, (struct area){area.column + area.columns - width, area.row, width, 1});
+    area.columns -= width + GAP;
+    return area;
+}
+
+static const struct shown_key *main_keys(const struct ui *ui)
+{
+    if (ui->has_all_events)
+        return in_the_events;
+    if (ui->replay[0])
+        return in_a_recording;
+    if (ui->shown_ms || ui->is_frozen)
+        return in_the_past;
+    return ui->picture ? in_a_picture : on_the_main_screen;
 }
 
 void view_screen_keys(const struct view *view, enum key_group group, const char *left_out,
                       struct cells *cells, struct area area)
 {
-    int used = draw_keys(view->ui, (struct shown_key[]){{'?', NULL, NULL}, {KEYS_ESCAPE, NULL, NULL}, {0}},
-                         cells, area);
+    int used = 0;
+    area = draw_ways_out(view->ui, cells, area);
     for (const struct key *key = keys_table; key->name; key++) {
         char first[16];
         snprintf(first, sizeof first, "%.*s", (int)strcspn(key->name, " "), key->name);
@@ -144,11 +146,6 @@ static void draw_find(const struct ui *ui, struct cells *cells, struct area area
     view_input(ui, "find: ", ui->find, cells, area);
 }
 
-void view_status(enum event_level level, const char *text, struct cells *cells, struct area area)
-{
-    cells_put(cells, area.column, area.row, area.columns, view_event_styles[level], text);
-}
-
 void view_footer(const struct view *view, struct cells *cells, struct area area)
 {
     const struct ui *ui = view->ui;
@@ -158,8 +155,6 @@ void view_footer(const struct view *view, struct cells *cells, struct area area)
         view_input(ui, ui_prompts[ui->purpose], ui->input, cells, area);
     else if (ui->mode == UI_FIND)
         draw_find(ui, cells, area);
-    else if (ui_has_status(ui, view->model))
-        view_status(ui->status_level, ui->status, cells, area);
     else
-        draw_main_keys(ui, cells, area);
+        draw_keys(ui, main_keys(ui), cells, draw_ways_out(ui, cells, area));
 }

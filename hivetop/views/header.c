@@ -2,10 +2,12 @@
  * narrow, parts are left out. */
 #include "hive/clock.h"
 
+#include "model/crowding.h"
 #include "model/format.h"
 #include "ui/dialog.h"
 #include "ui/keys.h"
 #include "ui/program_output.h"
+#include "ui/tasks.h"
 #include "views/view.h"
 
 /* ---- the first line ---- */
@@ -136,8 +138,13 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
 void view_line(const struct view *view, struct cells *cells, struct area area)
 {
     const struct summary *summary = &view->summary;
-    if (view->ui->mode == UI_INPUT || view->ui->mode == UI_FIND || ui_has_status(view->ui, view->model)) {
+    if (view->ui->mode == UI_INPUT || view->ui->mode == UI_FIND) {
         view_footer(view, cells, area);
+        return;
+    }
+    if (ui_has_status(view->ui, view->model)) {
+        cells_put(cells, area.column, area.row, area.columns, view_event_styles[view->ui->status_level],
+                  view->ui->status);
         return;
     }
     const char *old = summary->is_old ? "~" : "";
@@ -218,13 +225,21 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
     } else if (node && can_act && diagnosis->remedy == ACTION_HEAL) {
         if (dialog_link_action(ui, view->model) == ACTION_HEAL) /* and does not cut the marked one */
             *hint = (struct hint){.code = 'X', .word = "heal the links"};
+    } else if (is_launchers && can_act && diagnosis->remedy && ui->marked[0][0]) {
+        if (ui_is_marked(ui, node)) { /* otherwise, the key would not reach it */
+            hint->code = remedies[diagnosis->remedy].code;
+            snprintf(hint->word, sizeof hint->word, "%s the marked", remedies[diagnosis->remedy].word);
+        }
     } else if (is_launchers && can_act && diagnosis->remedy) {
         offer(hint, node, is_selected, remedies[diagnosis->remedy].code, remedies[diagnosis->remedy].word,
               "");
-    } else if (is_launchers && !ui->replay[0]) { /* a recording has no messages */
-        offer(hint, node, is_selected, 'l', "messages", " of");
+    } else if (is_launchers && !ui->replay[0]) { /* a recording has no logs */
+        offer(hint, node, is_selected, 'l', "log", " of");
     } else if (node && !is_selected) {
         offer(hint, node, false, 0, "", "");
+    } else if (!node && !ui->is_readonly && ui->unfinished && ui->screen == UI_SCREEN_MAIN &&
+               crowding_find(&view->summary, &ui->unfinished->list)) {
+        *hint = (struct hint){.code = 'B', .word = "spread"};
     } else if (!node && diagnosis->has_task_problem && !ui->replay[0]) {
         *hint = (struct hint){.code = 't', .word = "tasks"};
     }
@@ -273,11 +288,12 @@ static void write_sentence(const struct view *view, const struct diagnosis *diag
              is_new ? diagnosis->leader : "", is_new ? " leads now" : "");
 }
 
+#define MORE " ..."
+
 /* Leaves out the last causes, so that the text fits. False: not even the first one does, and the text is
  * no longer usable. */
 static bool fit_causes(const struct diagnosis *diagnosis, char *text, size_t causes_at, int columns)
 {
-    static const char sign[] = " ...";
     if (cells_width(text) <= columns)
         return true;
     for (size_t end = strlen(diagnosis->text + diagnosis->causes_at); end-- > 0;) {
@@ -285,8 +301,8 @@ static bool fit_causes(const struct diagnosis *diagnosis, char *text, size_t cau
         if (!diagnosis->ends_cause[end])
             continue;
         *at = '\0';
-        if (cells_width(text) + (int)strlen(sign) <= columns) {
-            memcpy(at, sign, sizeof sign); /* `text` is larger than that of the diagnosis */
+        if (cells_width(text) + (int)strlen(MORE) <= columns) {
+            memcpy(at, MORE, sizeof MORE); /* `text` is larger than that of the diagnosis */
             return true;
         }
     }
@@ -295,7 +311,8 @@ static bool fit_causes(const struct diagnosis *diagnosis, char *text, size_t cau
 
 #define TEXT_COLUMNS 60 /* for which the hint is shortened */
 
-void view_alert(const struct view *view, struct cells *cells, struct area area)
+/* Returns the text for which there was no room, or NULL. */
+static const char *draw_alert(const struct view *view, struct cells *cells, struct area area)
 {
     static const struct {
         const char *sign;
@@ -307,8 +324,6 @@ void view_alert(const struct view *view, struct cells *cells, struct area area)
     const struct diagnosis *diagnosis = view->is_past ? &view->ui->live : &view->diagnosis;
     struct hint hint;
     char label[64] = "";
-    if (area.rows < 1)
-        return;
     find_hint(view, diagnosis, &hint);
     if (diagnosis->label && diagnosis->label[0])
         snprintf(label, sizeof label, "%s%s ", looks[diagnosis->severity].sign, diagnosis->label);
@@ -327,6 +342,28 @@ void view_alert(const struct view *view, struct cells *cells, struct area area)
         if (!fit_causes(diagnosis, text, 0, right - used - 1))
             write_sentence(view, diagnosis, causes_at, text, sizeof text);
     }
-    if (used + 1 < right)
-        cells_put(cells, area.column + used + 1, area.row, right - used - 1, STYLE_NORMAL, text);
+    int room = right - used - 1;
+    bool is_cut = cells_width(text) > room;
+    if (is_cut && room > (int)strlen(MORE)) {
+        text[cells_fitting(text, room - (int)strlen(MORE))] = '\0';
+        format_append(text, sizeof text, MORE);
+    }
+    if (room > 0)
+        cells_put(cells, area.column + used + 1, area.row, room, STYLE_NORMAL, text);
+    return is_cut && diagnosis->severity > SEVERITY_WELL ? diagnosis->text + causes_at : NULL;
+}
+
+void view_alert(const struct view *view, struct cells *cells, struct area area)
+{
+    if (area.rows > 0)
+        draw_alert(view, cells, area);
+}
+
+const char *view_alert_overflow(const struct view *view, int columns)
+{
+    struct cells line;
+    cells_init(&line, columns, 1, false);
+    const char *text = draw_alert(view, &line, (struct area){0, 0, columns, 1});
+    cells_finish(&line);
+    return text;
 }

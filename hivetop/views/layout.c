@@ -12,6 +12,7 @@
 #include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
+#include "views/notice.h"
 #include "views/view.h"
 
 #define PANEL_ROWS         2  /* a heading and one line; a panel with less is left out */
@@ -88,7 +89,7 @@ static void make_details(struct area body, const struct panels_content *content,
 static void make_body(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
                       struct panels *panels)
 {
-    int gap = body.rows >= AIRY_ROWS - 3, part = is_full ? body.rows / 4 : 0;
+    int gap = body.rows + content->notice_rows >= AIRY_ROWS - 3, part = is_full ? body.rows / 4 : 0;
     int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
     bool has_commits = is_wide && is_full;
     if (has_commits)
@@ -150,10 +151,12 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     panels->alert = (struct area){0, 1, columns, 1};
     panels->footer = (struct area){0, rows - content->has_footer, columns, content->has_footer};
     struct area body = {0, 2, columns, rows - 2 - content->has_footer};
-    if (content->has_load && body.rows > 2 * PANEL_ROWS) {
+    if (content->has_load && body.rows - content->notice_rows > 2 * PANEL_ROWS) {
         body.rows--;
         panels->load = (struct area){0, body.row + body.rows, columns, 1};
     }
+    body.rows -= content->notice_rows;
+    panels->notice = (struct area){0, body.row + body.rows, columns, content->notice_rows};
     bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
     if (content->has_all_events)
         panels->events = body;
@@ -195,9 +198,8 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
               (int)count, ui->room[UI_PANEL_EVENTS]);
     if (ui->store)
         store_resize(ui->store, screen.columns, messages_area(screen.columns, screen.rows).rows);
-    if (ui->tasks)
-        ui_scroll(&ui->tasks->scroll, ui->tasks->selected, (int)tasks_selected(ui->tasks),
-                  (int)ui->tasks->shown_count, tasks_area(screen.columns, screen.rows).rows);
+    if (ui->tasks && ui->screen == UI_SCREEN_TASKS)
+        tasks_scroll(ui->tasks, tasks_area(screen.columns, screen.rows).rows);
 }
 
 /* The page keys scroll details that are cut off. But if these are only beside a list that is cut off too, or
@@ -216,7 +218,7 @@ static void scroll_details(const struct view *view, struct ui *ui, struct area a
     ui->details_first = larger(smaller(ui->details_first, ui->details_first_max), 0);
 }
 
-static void place_panels(const struct model *model, struct ui *ui, int columns, int rows,
+static void place_panels(const struct model *model, struct ui *ui, int columns, int rows, int notice_rows,
                          struct panels *panels)
 {
     const struct node *selected = ui_selected(ui, model, NULL);
@@ -231,6 +233,7 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
         .lacks_drones = !hive_system_has(ui->sys, SYSTEM_TASKS),
         .has_load = model->load.rate > 0,
+        .notice_rows = notice_rows,
         .has_footer = !ui->is_print_out,
         .has_details = ui_shows_details(ui) && !ui->is_print_out,
         .has_all_events = ui->has_all_events,
@@ -258,7 +261,7 @@ static void draw_panels(const struct view *view, struct cells *cells, const stru
     view_load(view, cells, panels->load);
     if (view->ui->picture && !panels->is_line) {
         int row = panels->alert.row + panels->alert.rows;
-        struct area body = {0, row, cells->columns, panels->footer.row - panels->load.rows - row};
+        struct area body = {0, row, cells->columns, panels->notice.row - row};
         if (view->ui->picture == UI_PICTURE_LOG)
             view_raft_log(view, cells, body);
         else
@@ -281,26 +284,32 @@ void render(const struct model *model, struct ui *ui, int columns, int rows, boo
 {
     struct view view = {.model = model, .ui = ui};
     struct panels panels;
-    place_panels(model, ui, columns, rows, &panels);
+    struct notice notice;
     summary_of(model, &view.summary);
     diagnosis_make(model, &view.summary, &view.diagnosis);
     view.selected = ui_selected(ui, model, NULL);
     view.is_broken = checks_is_broken(&model->checks);
     view.is_past = (ui->shown_ms || ui->is_frozen) && !ui->replay[0];
+    notice_make(&view, columns, rows, &notice);
+    place_panels(model, ui, columns, rows, notice.rows, &panels);
+    view.selected = ui_selected(ui, model, NULL); /* a move to the end depends on the panels */
     make_rows(&view);
-    struct area all = {0, 0, columns, rows};
-    scroll_lists(&view, ui, view.rows, all);
+    struct area all = {0, 0, columns, rows}, page = {0, 0, columns, rows - notice.rows};
+    if (ui->screen != UI_SCREEN_MAIN)
+        panels.notice = (struct area){0, page.rows - 1, columns, notice.rows};
+    scroll_lists(&view, ui, view.rows, page);
     scroll_details(&view, ui, panels.details);
 
     cells_init(cells, columns, rows, unicode);
     if (ui->screen == UI_SCREEN_MESSAGES && ui->messages)
-        view_messages(&view, cells, all);
+        view_messages(&view, cells, page);
     else if (ui->screen == UI_SCREEN_TASKS && ui->tasks)
-        view_tasks(&view, cells, all);
+        view_tasks(&view, cells, page);
     else if (ui->screen == UI_SCREEN_STORE)
-        view_store(&view, cells, all);
+        view_store(&view, cells, page);
     else
         draw_panels(&view, cells, &panels);
+    notice_draw(&notice, cells, panels.notice);
     if (model->highlight[0] && !ui->shown_ms)
         cells_highlight(cells, model->highlight, STYLE_FOUND);
     if (ui->mode == UI_HELP)

@@ -24,6 +24,7 @@ struct panels {
     struct area details;
     /* The last messages of the selected node. */
     struct area messages;
+    struct area notice;
     /* What a client sees. */
     struct area load;
     /* The keys. */
@@ -38,6 +39,7 @@ struct panels_content {
     bool lacks_drones;
     /* A drone is selected: if there is not enough room, drones come before queens. */
     bool drones_first;
+    int notice_rows;
     bool has_footer;
     bool has_details;
     /* The events have the whole screen. */

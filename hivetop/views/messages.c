@@ -126,17 +126,16 @@ static void draw_nothing(const struct view *view, const struct messages *message
     char text[MESSAGES_PATH_BYTES + 256];
     area.columns--;
     if (view->ui->replay[0] && !messages->file_count)
-        snprintf(text, sizeof text, "A recording has no messages of the nodes.");
+        snprintf(text, sizeof text, "A recording has no logs of the nodes.");
     else if (messages_is_output(messages) && messages->output->problem[0])
         snprintf(text, sizeof text, "%s", messages->output->problem);
     else if (!messages->cluster[0] && !messages->file_count && !messages_is_output(messages))
-        snprintf(
-            text, sizeof text,
-            "There are no messages here. They are read from the log files of the launcher: run hivetop on "
-            "its machine, without --connect and HIVE_CONNECT. Nodes started without a launcher write to "
-            "standard error; if they are services, 'journalctl -u %s' shows that.",
-            model_system(view->model)->unit ? model_system(view->model)->unit
-                                            : model_system(view->model)->name);
+        snprintf(text, sizeof text,
+                 "There are no logs here. They are read from the files of the launcher: run hivetop on "
+                 "its machine, without --connect and HIVE_CONNECT. Nodes started without a launcher write to "
+                 "standard error; if they are services, 'journalctl -u %s' shows that.",
+                 model_system(view->model)->unit ? model_system(view->model)->unit
+                                                 : model_system(view->model)->name);
     else if (messages->list.unfiltered > 0)
         snprintf(text, sizeof text, "searching ...");
     else if (messages->list.all_count > 0 && messages->filter.problem)
@@ -155,13 +154,27 @@ static void draw_nothing(const struct view *view, const struct messages *message
     else if (messages_is_output(messages))
         snprintf(text, sizeof text, "%s", explain_no_output(messages->output));
     else if (messages->file_count == 0)
-        snprintf(
-            text, sizeof text,
-            "The launcher did not start this node. Its messages are on its standard error or, if it is a "
-            "service, in the journal of its machine.");
+        snprintf(text, sizeof text,
+                 "The launcher did not start this node. Its log is on its standard error or, if it is a "
+                 "service, in the journal of its machine.");
     else
-        snprintf(text, sizeof text, "There are no messages yet.");
+        snprintf(text, sizeof text, "Nothing was logged yet.");
     view_paragraph(cells, area, 0, "", 0, STYLE_DIM, text);
+}
+
+/* A notice takes the last rows. If the match of a search is there, so many lines at the top give way. */
+static size_t count_pushed_out(const struct messages *messages, size_t top, size_t end, int above,
+                               struct area area)
+{
+    int width = messages_layout_make(messages, area.columns).width, row = -above;
+    for (size_t at = top; at < end && row < messages->rows; at++) {
+        if (row >= area.rows && messages_is_found(messages, messages->list.shown[at])) {
+            size_t lacking = (size_t)(row - area.rows) + 1;
+            return lacking < at - top ? lacking : at - top;
+        }
+        row += messages_line_rows(messages, messages->list.shown[at], width);
+    }
+    return 0;
 }
 
 static void draw_lines(const struct view *view, const struct messages *messages, struct cells *cells,
@@ -174,6 +187,11 @@ static void draw_lines(const struct view *view, const struct messages *messages,
     if (!messages_top(messages, area.columns, area.rows, &index, &above)) {
         draw_nothing(view, messages, cells, area);
         return;
+    }
+    size_t skipped = count_pushed_out(messages, index, end, above, area);
+    if (skipped > 0) {
+        index += skipped;
+        above = 0;
     }
     for (; index < end && row < area.rows; index++, above = 0) {
         struct area rest = {area.column, area.row + row, area.columns, area.rows - row};
@@ -206,7 +224,7 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
         snprintf(text, bytes, "OUTPUT %s %s%s%s", output->task, output->name, output->state[0] ? ", " : "",
                  output->state);
     else
-        snprintf(text, bytes, "%s", messages->is_network ? "NETWORK" : "MESSAGES");
+        snprintf(text, bytes, "%s", messages->is_network ? "MESSAGES" : "LOGS");
     if (output && output->is_drone_silent)
         format_append(text, bytes, " (drone does not answer)");
     if (is_all)
@@ -270,10 +288,6 @@ static void draw_footer(const struct view *view, struct cells *cells, struct are
                  pattern->problem ? pattern->problem : "");
         snprintf(prompt + strlen(prompt), sizeof prompt - strlen(prompt), ": ");
         view_input(view->ui, prompt, pattern->source, cells, area);
-    } else if (messages->status[0]) {
-        view_status(messages->status_level, messages->status, cells, area);
-    } else if (ui_has_status(view->ui, view->model)) {
-        view_status(view->ui->status_level, view->ui->status, cells, area);
     } else {
         view_screen_keys(view, KEYS_MESSAGES, messages_is_output(messages) ? "a1\t" : "", cells, area);
     }
@@ -291,7 +305,7 @@ void view_messages(const struct view *view, struct cells *cells, struct area are
     draw_heading(messages, cells, heading, count_newer(messages, lines));
     draw_lines(view, messages, cells, lines);
     if (area.rows > lines.row)
-        draw_footer(view, cells, (struct area){0, area.rows - 1, area.columns, 1});
+        draw_footer(view, cells, (struct area){0, cells->rows - 1, area.columns, 1});
 }
 
 void view_messages_tail(const struct view *view, struct cells *cells, struct area area)

@@ -241,7 +241,7 @@ void view_store(const struct view *view, struct cells *cells, struct area area)
                                           [STORE_TYPING_KEY] = "put the key: ",
                                           [STORE_TYPING_VALUE] = "with the value: "};
     const struct store *store = view->ui->store;
-    struct area body = messages_area(area.columns, area.rows), last = {0, area.rows - 1, area.columns, 1};
+    struct area body = messages_area(area.columns, area.rows), last = {0, cells->rows - 1, area.columns, 1};
     if (body.row > 1) {
         view_header(view, cells, (struct area){0, 0, area.columns, 1});
         view_alert(view, cells, (struct area){0, 1, area.columns, 1});
@@ -251,7 +251,7 @@ void view_store(const struct view *view, struct cells *cells, struct area area)
         return;
     if (store->typing)
         view_input(view->ui, prompts[store->typing], store->input, cells, last);
-    else if (view->ui->mode == UI_INPUT || ui_has_status(view->ui, view->model))
+    else if (view->ui->mode == UI_INPUT)
         view_footer(view, cells, last);
     else
         view_screen_keys(view, KEYS_STORE, store->browser.key.size ? "\rgG" : "xgG", cells, last);

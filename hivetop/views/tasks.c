@@ -473,10 +473,6 @@ static void draw_footer(const struct view *view, struct cells *cells, struct are
         view_footer(view, cells, area);
     else if (tasks->is_typing)
         view_input(view->ui, tasks->status[0] ? "find (not found): " : "find: ", tasks->find, cells, area);
-    else if (tasks->status[0])
-        view_status(EVENT_WARNING, tasks->status, cells, area);
-    else if (ui_has_status(view->ui, view->model))
-        view_status(view->ui->status_level, view->ui->status, cells, area);
     else if (view->ui->shown_ms) /* the past has no tasks */
         view_screen_keys(view, KEYS_TIME, "z[]{}", cells, area);
     else
@@ -499,7 +495,7 @@ void view_tasks(const struct view *view, struct cells *cells, struct area area)
     else
         draw_table(view, cells, titles, rows);
     if (area.rows > rows.row)
-        draw_footer(view, cells, (struct area){0, area.rows - 1, area.columns, 1});
+        draw_footer(view, cells, (struct area){0, cells->rows - 1, area.columns, 1});
 }
 
 /* ---- on the main screen ---- */

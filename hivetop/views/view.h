@@ -44,6 +44,8 @@ struct view {
 void view_header(const struct view *view, struct cells *cells, struct area area);
 /* How the cluster is, and which keys help. */
 void view_alert(const struct view *view, struct cells *cells, struct area area);
+/* The text for which that line has no room at this width, or NULL. */
+const char *view_alert_overflow(const struct view *view, int columns);
 void view_queens(const struct view *view, struct cells *cells, struct area area);
 void view_commits(const struct view *view, struct cells *cells, struct area area);
 void view_drones(const struct view *view, struct cells *cells, struct area area);
@@ -179,11 +181,10 @@ bool view_is_focused(const struct view *view, enum ui_panel panel);
 int view_paragraph(struct cells *cells, struct area area, int row, const char *label, int label_columns,
                    enum style style, const char *text);
 
-/* The last line: a text field, the keys of a screen, or a status. */
+/* The last line: a text field, or the keys of a screen. */
 void view_input(const struct ui *ui, const char *prompt, const char *text, struct cells *cells,
                 struct area area);
 void view_screen_keys(const struct view *view, enum key_group group, const char *left_out,
                       struct cells *cells, struct area area);
-void view_status(enum event_level level, const char *text, struct cells *cells, struct area area);
 
 #endif

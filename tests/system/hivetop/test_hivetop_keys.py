@@ -117,7 +117,7 @@ def test_quitting_asks_whether_to_end_the_cluster(start_local, open_terminal, ke
     terminal.start("--ends-cluster")
     terminal.await_text("leader q1")
     terminal.press("l")
-    terminal.await_text("^═ MESSAGES q1")
+    terminal.await_text("^═ LOGS q1")
     terminal.press("q")  # closes one level
     terminal.await_text("^─ WHAT HAPPENED")
     terminal.press(keys[0])

@@ -27,11 +27,11 @@ def test_logs_are_merged_followed_filtered_searched_and_saved(start_local, open_
     leader = await_(terminal.leader, "a leader shows")[0]
     terminal.select(leader)
     terminal.press("l")
-    terminal.await_text(f"MESSAGES {leader} .* following")
+    terminal.await_text(f"LOGS {leader} .* following")
     terminal.await_text("I started mode=QUEEN")
     terminal.await_text("state=LEADER")
     terminal.press("a")
-    terminal.await_text("MESSAGES of all 5 nodes")
+    terminal.await_text("LOGS of all 5 nodes")
     terminal.await_text(r"^d1 .* registered")
     assert shown_times(terminal) == sorted(shown_times(terminal)) and len(shown_times(terminal)) > 5
 
@@ -120,16 +120,16 @@ def test_a_large_screen_has_the_end_of_the_selected_nodes_log(start_local, open_
     terminal.start()
     terminal.await_queens(3)
     terminal.select("q1")
-    terminal.await_text("MESSAGES q1 ")
+    terminal.await_text("LOGS q1 ")
     terminal.select("d1")
-    terminal.await_text("MESSAGES d1 ")
+    terminal.await_text("LOGS d1 ")
     terminal.await_text(r"I registered queen=")
     terminal.press("S")
     terminal.type("a new task")
     terminal.press("Enter")
     terminal.await_text(r"TASKS 1 done(.*\n)+ +\d+s +d1 +a new task")
     terminal.resize(120, 40)
-    await_(lambda: "MESSAGES d1" not in terminal.text(), "the panel is gone")
+    await_(lambda: "LOGS d1" not in terminal.text(), "the panel is gone")
 
 
 def test_a_large_screen_has_the_newest_tasks_even_if_they_are_old(start_local, open_terminal):
@@ -150,7 +150,7 @@ def test_without_a_launcher_the_screen_explains_why_there_are_no_messages(shared
     terminal.start("--connect", shared.queens[0].address)
     terminal.await_queens(3)
     terminal.press("l")
-    terminal.await_text("There are no messages here")
+    terminal.await_text("There are no logs here")
     terminal.press("l")
     terminal.await_text("WHAT HAPPENED")
 

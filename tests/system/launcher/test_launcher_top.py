@@ -62,7 +62,7 @@ def dashboard(state, open_terminal):
 def test_quitting_can_end_the_cluster(state, dashboard):
     """Version 0.3.0 ended it without a question, also if q was pressed to leave the log."""
     dashboard.press("l")
-    dashboard.await_text("^═ MESSAGES q1")
+    dashboard.await_text("^═ LOGS q1")
     dashboard.press("q")
     dashboard.await_text("^─ WHAT HAPPENED")
     dashboard.press("q")
@@ -90,7 +90,7 @@ def test_ctrl_backslash_ends_the_launcher_only_after_the_dashboard(state, dashbo
     front = dashboard.program()
     os.kill(front, signal.SIGQUIT)
     dashboard.press("l")
-    dashboard.await_text("^═ MESSAGES q1")
+    dashboard.await_text("^═ LOGS q1")
     assert is_alive(front)
     dashboard.press("C-\\")
     dashboard.await_text("status-131")

@@ -59,7 +59,7 @@ TEST(impossible_actions_are_refused_with_a_reason)
         assert_int_equal(scene->ui.mode, UI_TABLES);
     }
     press_key(scene, KEYS_ESCAPE);
-    assert_shows(scene, " S submit  L lead\n");
+    assert_shows_at(scene, 120, 35, " L lead  S submit ");
     assert_null(strstr(screen_text(scene, 80, 24, false), "K kill"));
 }
 
@@ -92,7 +92,7 @@ static void expect_refusals(struct scene *scene, const char *reason)
         assert_non_null(strstr(scene->ui.status, reason));
     }
     scene->ui.screen = UI_SCREEN_MAIN;
-    assert_int_equal(count, strlen("SPRKTX|LAWOD") + 1 + strlen("TR#UPD")); /* F9; for tasks and keys */
+    assert_int_equal(count, strlen("SPRKTX|LAWODB") + 1 + strlen("TR#UPD")); /* F9; for tasks and keys */
 }
 
 TEST(neither_the_past_nor_a_read_only_dashboard_can_change_anything)

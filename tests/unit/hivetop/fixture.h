@@ -433,7 +433,7 @@ static inline void print_without_keys(struct scene *scene, int columns, int rows
 {
     struct cells cells;
     render(&scene->model, &scene->ui, columns, rows, is_unicode, &cells);
-    bool has_keys = TAG_KIND_OF(cells.grid[(rows - 1) * columns].tag) == TAG_KEY;
+    bool has_keys = TAG_KIND_OF(cells.grid[rows * columns - 1].tag) == TAG_KEY;
     if (has_keys) {
         for (int column = 0; column < columns; column++)
             cells.grid[(rows - 1) * columns + column].rune = L' ';

@@ -148,6 +148,7 @@ TEST(every_key_has_one_entry_which_help_and_manual_show)
         assert_true(key == keys_table || key->group >= key[-1].group); /* each section once */
         if (!keys_is_offered(scene->ui.sys, key))
             continue;
+        at = 0;
         while (at < count && lines[at].key != key)
             at++;
         assert_true(at < count);
@@ -199,8 +200,8 @@ TEST(the_help_begins_with_the_open_screen_and_is_searched)
     static const struct {
         enum ui_screen screen;
         const char *first;
-    } cases[] = {{UI_SCREEN_MAIN, "Changing the cluster"},
-                 {UI_SCREEN_MESSAGES, "In the messages"},
+    } cases[] = {{UI_SCREEN_MAIN, "First steps"},
+                 {UI_SCREEN_MESSAGES, "In the logs"},
                  {UI_SCREEN_TASKS, "In the tasks"}};
     struct help_line lines[KEYS_HELP_LINES];
     for (size_t i = 0; i < LENGTH(cases); i++) {
@@ -266,7 +267,7 @@ TEST(q_closes_one_thing_at_a_time_then_quits)
     static const char *const opens[] = {"l", "t", "e", "c", "?", "K", "\r"};
     struct tasks tasks;
     struct messages messages;
-    expect_status(scene, "l", "there are no messages here");
+    expect_status(scene, "l", "there are no logs here");
     expect_status(scene, "t", "there are no tasks here");
     tasks_init(&tasks, NULL, NULL, &scene->model);
     messages_init(&messages, false);

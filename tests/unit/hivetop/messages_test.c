@@ -446,10 +446,10 @@ SCREEN_TEST(nodes_are_merged_by_time)
     log_at("d1", 2000, "info third");
     append("q1", "Assertion failed\n");
     log_at("q1", 3000, "info fourth");
-    shows(scene, "= MESSAGES q1 ==");
+    shows(scene, "= LOGS q1 ==");
     shows(scene, "14:13:21.000 I first\n               A"); /* one node needs no name */
     type(scene, "a");
-    shows(scene, "MESSAGES of all 4 nodes");
+    shows(scene, "LOGS of all 4 nodes");
     shows(scene, "q1 14:13:21.000 I first\n"
                  "q1                Assertion failed\n"
                  "q2 14:13:22.000 I second\n"
@@ -465,20 +465,20 @@ SCREEN_TEST(marked_nodes_are_shown_else_the_selected_one)
 {
     ui_mark(&scene->ui, fixture_node(&scene->model, "q3"));
     ui_mark(&scene->ui, fixture_node(&scene->model, "d1"));
-    shows(scene, "= MESSAGES q3 d1 ==");
+    shows(scene, "= LOGS q3 d1 ==");
     scene->ui.screen = UI_SCREEN_MAIN;
     turn(scene);
     assert_int_equal(messages.file_count, 0); /* no file is open */
     memset(scene->ui.marked, 0, sizeof scene->ui.marked);
     ui_select(&scene->ui, fixture_node(&scene->model, "q2"));
     scene->ui.screen = UI_SCREEN_MESSAGES;
-    shows(scene, "= MESSAGES q2 ==");
+    shows(scene, "= LOGS q2 ==");
     type(scene, "\t");
-    shows(scene, "= MESSAGES q3 ==");
+    shows(scene, "= LOGS q3 ==");
     type(scene, "\t\t");
-    shows(scene, "= MESSAGES q1 ==");
+    shows(scene, "= LOGS q1 ==");
     type_key(scene, KEYS_BACK_TAB);
-    shows(scene, "= MESSAGES d1 ==");
+    shows(scene, "= LOGS d1 ==");
 }
 
 SCREEN_TEST(new_lines_are_followed_until_the_user_scrolls)
@@ -576,7 +576,7 @@ SCREEN_TEST(matches_are_highlighted_and_selected)
     int found = 0;
     for (int i = 0; i < 80 * 24; i++)
         found += cells.grid[i].style == STYLE_FOUND;
-    assert_int_equal(found, 10 * 4); /* "ne 2" in the lines 20 to 29 */
+    assert_int_equal(found, 9 * 4); /* "ne 2" in the lines 21 to 29 */
     cells_finish(&cells);
     type(scene, "\033");
     assert_int_equal(messages.find.source[0], 0);
@@ -841,7 +841,7 @@ SCREEN_TEST(only_the_time_that_all_files_cover_is_shown)
 
 SCREEN_TEST(without_log_files_the_screen_says_why)
 {
-    shows(scene, "There are no messages yet.");
+    shows(scene, "Nothing was logged yet.");
     unlink(source.logs[0].path);
     scene->ui.screen = UI_SCREEN_MAIN;
     turn(scene);
@@ -853,7 +853,7 @@ SCREEN_TEST(without_log_files_the_screen_says_why)
     source.logs[0].node[0] = '\0'; /* q1 has joined from elsewhere */
     shows(scene, "The launcher did not start this node.");
     source_finish(&source);
-    shows(scene, "There are no messages here");
+    shows(scene, "There are no logs here");
     shows(scene, "without --connect");
 }
 

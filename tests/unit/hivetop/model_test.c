@@ -740,7 +740,7 @@ TEST(nodes_that_others_have_started_are_there_while_the_leader_names_them)
     assert_int_equal(model->node_count, 6);
     expect_status(scene, "gjjjK", "was not started by the launcher");
     fixture_fail(model, ":5003", -ECONNREFUSED);
-    assert_null(strstr(screen_text(scene, 120, 40, false), "R restart"));
+    assert_null(strstr(screen_text(scene, 120, 40, false), "then R restart"));
     fixture_answer_queen(model, 1, 3, 2, &leader);
     assert_int_equal(model->node_count, 5);
     file.node_count--; /* the launcher has removed d2, and the leader does not know it yet */

@@ -396,7 +396,7 @@ TEST(actions_are_sent_to_the_launcher)
     for (size_t i = 0; i < LENGTH(cases); i++) {
         set_answer(&launcher, cases[i].status, cases[i].problem);
         app.poller.quick_until_ms = 0;
-        action_client_act(&app.action_client, &cases[i].action);
+        action_client_act(&app.action_client, &cases[i].action, 1);
         assert_true(app.poller.quick_until_ms > app.model.now_ms);
         app.ui.status[0] = '\0';
         UNTIL_STATUS(cases[i].shown);
@@ -404,7 +404,7 @@ TEST(actions_are_sent_to_the_launcher)
         assert_int_equal(count_events(&app.model, cases[i].shown), 1);
     }
     stop_fake(&launcher);
-    action_client_act(&app.action_client, &cases[0].action);
+    action_client_act(&app.action_client, &cases[0].action, 1);
     UNTIL_STATUS("q1 was not killed: the launcher does not answer: ");
     close_desk();
 }
@@ -441,7 +441,7 @@ TEST(tasks_and_transfers_follow_redirects_within_the_cluster)
 
     redirect(1, "/members/7/transfer");
     action_client_act(&app.action_client,
-                      &(struct action){.kind = ACTION_TRANSFER, .node = "q2", .member = "7"});
+                      &(struct action){.kind = ACTION_TRANSFER, .node = "q2", .member = "7"}, 1);
     UNTIL_STATUS("q2 made leader");
     assert_post(&nodes[1], "/members/7/transfer", "");
     assert_signed(&nodes[1]);
@@ -464,7 +464,7 @@ TEST(the_number_of_pending_actions_is_limited)
     struct action action = {.kind = ACTION_KILL, .node = "q1", .process = {4711, 1}};
     open_desk(1, 1, 60000);
     for (int i = 0; i < 2 * ACTION_CLIENT_REQUESTS; i++)
-        action_client_act(&app.action_client, &action);
+        action_client_act(&app.action_client, &action, 1);
     assert_int_equal(hive_http_client_pending(app.client), ACTION_CLIENT_REQUESTS);
     assert_non_null(strstr(app.ui.status, "too many requests are pending"));
     close_desk(); /* with all of them */

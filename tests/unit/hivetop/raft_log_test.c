@@ -203,7 +203,7 @@ TEST(a_drone_is_selected_again_after_a_picture)
 TEST(the_footer_of_a_picture_has_the_help)
 {
     open_log(scene);
-    assert_shows(scene, "? help  Esc back");
-    assert_shows_at(scene, 60, 15, "? help  Esc back");
+    assert_shows(scene, "? help  q back");
+    assert_shows_at(scene, 60, 15, "? help  q back");
     raft_log_finish(&raft_log);
 }

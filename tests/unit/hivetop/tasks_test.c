@@ -230,7 +230,7 @@ SCREEN_TEST(the_title_counts_the_newer_tasks_above_the_screen)
     expect_task(scene, "\r\r", 100); /* stays selected */
     assert_shows(scene, "TASKS 100 =");
     add_tasks(101, 12);
-    assert_shows(scene, "TASKS 112, 12 newer above =");
+    assert_shows_at(scene, 80, 12, "TASKS 112, 6 newer above =");
     assert_shows_at(scene, 80, 120, "TASKS 112 ="); /* there is room for all */
     press(scene, "G");
     assert_shows(scene, "newer above");
@@ -291,7 +291,15 @@ SCREEN_TEST(open_details_stay_when_the_task_leaves_the_filter)
     take(&tasks.list, 99, 1, TASK_STOPPED, true);
     tasks_update(&tasks);
     expect_task(scene, "", 99);
-    expect_task(scene, "\033", 98);
+    expect_task(scene, "\033", 99);
+}
+
+SCREEN_TEST(a_new_task_does_not_take_the_selection)
+{
+    assert_shows(scene, "task-100");
+    add_tasks(101, 1);
+    assert_shows(scene, "task-101");
+    expect_task(scene, "", 100);
 }
 
 SCREEN_TEST(an_instance_that_has_ended_is_not_offered_for_a_restart)

@@ -1,0 +1,87 @@
+/* One notice is shown at a time: the most urgent. */
+#include "views/notice.h"
+
+#include "ui/messages.h"
+#include "ui/tasks.h"
+
+#define KEPT_ROWS  5  /* for the first two lines, a heading, one row and the footer */
+#define ROOMY_ROWS 12 /* a lower screen has notices only in reply to a key */
+
+static bool set(struct notice *notice, enum style style, const char *text)
+{
+    notice->style = style;
+    snprintf(notice->text, sizeof notice->text, "%s", text);
+    return true;
+}
+
+static bool write_status(const struct view *view, struct notice *notice)
+{
+    const struct ui *ui = view->ui;
+    if (ui->screen == UI_SCREEN_MESSAGES && ui->messages && ui->messages->status[0])
+        return set(notice, view_event_styles[ui->messages->status_level], ui->messages->status);
+    if (ui->screen == UI_SCREEN_TASKS && ui->tasks && ui->tasks->status[0] && !ui->tasks->is_typing)
+        return set(notice, STYLE_WARNING, ui->tasks->status);
+    return ui_has_status(ui, view->model) && set(notice, view_event_styles[ui->status_level], ui->status);
+}
+
+static bool write_advice(const struct view *view, int columns, struct notice *notice)
+{
+    const char *text = view_alert_overflow(view, columns);
+    return text && set(notice, STYLE_WARNING, text);
+}
+
+static bool can_act(const struct view *view)
+{
+    const struct ui *ui = view->ui;
+    return ui->screen == UI_SCREEN_MAIN && !ui->no_actions && !ui->is_readonly && !ui->is_print_out &&
+           !view->is_past;
+}
+
+static bool write_marks(const struct view *view, struct notice *notice)
+{
+    const struct node *marked[UI_MARKS];
+    size_t count = ui_marked(view->ui, view->model, marked);
+    if (count == 0)
+        return false;
+    set(notice, STYLE_NORMAL, "Actions apply to the marked nodes:");
+    for (size_t i = 0; i < count; i++)
+        format_append(notice->text, sizeof notice->text, " %s", marked[i]->name);
+    format_append(notice->text, sizeof notice->text, ". Esc unmarks them.");
+    return true;
+}
+
+static void write_tip(const struct view *view, struct notice *notice)
+{
+    const struct node *leader = view->summary.leader;
+    if (!view->ui->has_tip || !leader || !leader->is_supervised)
+        return;
+    if (view->summary.spare < 1 && view->summary.queens_up < view->summary.queens)
+        return;
+    if (view->summary.spare < 1)
+        set(notice, STYLE_FOCUS, "Try it: K kills the selected node, and R brings it back.");
+    else if (view->selected == leader)
+        set(notice, STYLE_FOCUS, "Try it: press K to kill the leader, and watch the election.");
+    else
+        set(notice, STYLE_FOCUS, "Try it: select the leader with the arrow keys, and press K to kill it.");
+}
+
+void notice_make(const struct view *view, int columns, int rows, struct notice *notice)
+{
+    *notice = (struct notice){0};
+    if (!write_status(view, notice) && rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
+        if (!write_advice(view, columns, notice) && can_act(view) && !write_marks(view, notice))
+            write_tip(view, notice);
+    }
+    if (!notice->text[0] || rows < 2)
+        return;
+    int most = rows > KEPT_ROWS ? rows - KEPT_ROWS : 1;
+    int needed =
+        view_paragraph(NULL, (struct area){.columns = columns}, 0, "", 0, notice->style, notice->text);
+    notice->rows = needed < most ? needed : most;
+}
+
+void notice_draw(const struct notice *notice, struct cells *cells, struct area area)
+{
+    cells_wipe(cells, area, STYLE_NORMAL); /* on a tiny screen, it covers a heading */
+    view_paragraph(cells, area, 0, "", 0, notice->style, notice->text);
+}
