@@ -19,7 +19,7 @@ CC      ?= cc
 PYTHON  ?= python3
 PREFIX  ?= /usr/local
 
-PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv yaml-0.1
+PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv yaml-0.1 libzstd
 SCREEN   := ncursesw
 UNIT     := cmocka
 

@@ -197,7 +197,8 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
         return true;
     case QUEEN_FULL:
         hive_request_reply_problem(request, 429, "full",
-                                   "all keys and values together count as %" PRIu64 " bytes, and %" PRIu64
+                                   "all keys, values and projects together count as %" PRIu64
+                                   " bytes, and %" PRIu64
                                    " is the limit (--max-store-bytes of the leader): delete keys, or write "
                                    "less; nothing was changed",
                                    answer->store_bytes, answer->store_bytes_max);
@@ -245,6 +246,13 @@ bool answer_unless_applied(struct hive_request *request, const struct queen_answ
         return true;
     if (answer->result->status == FSM_KEY_REUSED) {
         answer_key_reused(request);
+        return true;
+    }
+    if (answer->result->status == FSM_NO_PROJECT) {
+        hive_request_reply_problem(
+            request, 409, "no-project",
+            "the cluster does not have the files of this task, as it frees those that no "
+            "task needs (--keep-files): send them with 'hive apply' or --copy");
         return true;
     }
     if (answer->result->replayed)

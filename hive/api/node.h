@@ -79,6 +79,8 @@ struct node_config {
     int64_t request_timeout_ms;
     /* Maximum size of all keys and values; 0: unlimited. */
     int64_t max_store_bytes;
+    /* See sweeper_start. */
+    int64_t keep_files_ms;
     /* The users' own state machine (queen/state_program.h); or NULL. */
     const char *state_machine;
     /* A snapshot is taken after this many entries or bytes of the log; 0: never. */
@@ -126,9 +128,11 @@ struct node {
     struct hive_process process;
     /* Network faults of messages to other nodes. */
     struct faults *faults;
-    /* Both are NULL on a drone. */
+    /* These are NULL on a drone. */
     struct queen *queen;
     struct controller *controller;
+    struct sweeper *sweeper;
+    struct project_fetches *fetches;
     /* Drones whose registration is being written: see drones.c. */
     LIST_HEAD(, registration) registrations;
     /* Commands that read values for clients without the token: see answer_propose_reading. */

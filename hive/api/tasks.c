@@ -7,6 +7,7 @@
 #include "api/answer.h"
 #include "api/drone_tasks.h"
 #include "api/node.h"
+#include "api/projects.h"
 #include "api/routes.h"
 #include "api/task_fields.h"
 #include "base/cron.h"
@@ -117,7 +118,7 @@ static int parse_work(cJSON *json, struct fsm_command *command, char **spec, str
         command->replicas = (uint32_t)replicas;
         if (replicas)
             command->restart = FSM_RESTART_ALWAYS; /* the number of instances is to be kept */
-        *spec = hive_json_print_sorted(work);      /* a repetition may have its fields in another order */
+        *spec = projects_print_spec(work);         /* a repetition may have its fields in another order */
         command->type = FSM_TASK_CREATE;
         command->kind = (struct fsm_bytes){.data = program->name, .size = strlen(program->name)};
         command->spec = (struct fsm_bytes){.data = *spec, .size = strlen(*spec)};

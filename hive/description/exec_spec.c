@@ -10,6 +10,7 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "project/pieces.h"
 #include "relay/relay.h"
 
 #define SPEC_BYTES (2 * HIVE_TASK_TEXT_BYTES)
@@ -204,7 +205,12 @@ static int check_data(const struct exec_spec *spec, struct hive_error *error)
 
 static int check_files(const struct exec_spec *spec, struct hive_error *error)
 {
-    if (spec->cwd && cJSON_GetArraySize(spec->files))
+    if (spec->project && !pieces_is_id(spec->project))
+        return hive_error_set(error, -EINVAL,
+                              "\"project\" must be the id of an upload: 64 hexadecimal digits");
+    if (spec->project && spec->files)
+        return hive_error_set(error, -EINVAL, "a program cannot have both \"files\" and a \"project\"");
+    if (spec->cwd && (spec->project || cJSON_GetArraySize(spec->files)))
         return hive_error_set(
             error, -EINVAL,
             "a program with \"files\" runs in its own directory, so it cannot have a \"cwd\"");

@@ -50,6 +50,8 @@ struct exec_spec {
     const cJSON *ports;
     /* For its own directory (base/task_files.h); or NULL. */
     const cJSON *files;
+    /* Instead of these: the id of a project (state/projects.h); or NULL. */
+    const char *project;
     struct check_spec check;
     /* Its output is a terminal; or a client sends its input, and its errors are kept apart. */
     bool has_tty, is_piped;

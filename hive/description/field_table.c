@@ -70,9 +70,12 @@ const struct field field_table[] = {
              "at the end, or the image's)"},
     {ROW("files", "copy", "files", FILES, 1_1), AT(files), .traits = FIELD_GROWS,
      .argument = "FILE[:PATH]", .completion = "file",
-     .help = "Copy a local file or directory into the working directory; can be repeated, up to 40 KiB",
+     .help = "Copy a local file or directory into the working directory, without .git and what "
+             ".hiveignore names; can be repeated, up to 256 MiB",
      .update_help = "Add or replace a file in the working directory, or those of a directory; can be "
                     "repeated"},
+    {ROW("project", NULL, NULL, TEXT, 1_2), AT(project),
+     .help = "Instead of files: the id of a project that was uploaded to /projects"},
     {ROW("user", "user", "user", TEXT, 1_0), AT(user), .traits = FIELD_FOR_ENGINE,
      .letter = 'u', .argument = "USER",
      .help = "User on the drone, which must run as root for that, or in the container (default: the "

@@ -20,6 +20,8 @@
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "project/cache.h"
+#include "project/unpack.h"
 #include "supervisor/supervisor.h"
 #include "supervisor/task_directory.h"
 
@@ -34,6 +36,9 @@
 
 /* The working directory of a container that has files and names none. */
 #define FILES_MOUNT "/hive-files"
+
+/* The most mounts for the parts of a project. */
+#define PROJECT_MOUNTS 256
 
 static void add_word(cJSON *argv, const char *word)
 {
@@ -216,18 +221,38 @@ static void mount_work(cJSON *argv, const char *directory, const char *target, c
     free(mount);
 }
 
+/* Mounts what is at the top of the project. But the engine would follow a link on this machine, and split a
+ * name at a colon: then the project is mounted as a whole. */
+static void mount_project(cJSON *argv, const char *directory, const char *target, const char *id)
+{
+    struct listing listing = {0};
+    char *cache = cache_beside(directory);
+    bool is_whole = unpack_listing(cache, id, &listing, NULL) != 0;
+    for (size_t i = 0, count = 1; i < listing.count && !is_whole; i = listing_skip(&listing, i), count++)
+        is_whole = count > PROJECT_MOUNTS || listing.entries[i].type == ENTRY_LINK ||
+                   strchr(listing.entries[i].path, ':');
+    for (size_t i = 0; i < listing.count && !is_whole; i = listing_skip(&listing, i))
+        mount_work(argv, directory, target, listing.entries[i].path);
+    if (is_whole)
+        mount_work(argv, directory, target, "");
+    listing_finish(&listing);
+    free(cache);
+}
+
 /* The supervisor writes the files. In a directory of the image, they are mounted one by one, which hides
  * nothing else. */
 static void add_working_directory(cJSON *argv, const cJSON *spec, const char *directory)
 {
     const cJSON *files = hive_json_find(spec, "files"), *file;
-    const char *cwd;
+    const char *cwd, *project = cJSON_GetStringValue(hive_json_find(spec, "project"));
     if (hive_json_string(spec, "cwd", &cwd, NULL) == 0) {
         add_option(argv, "--workdir", cwd);
         cJSON_ArrayForEach(file, files) {
             mount_work(argv, directory, cwd, hive_task_file_path(file));
         }
-    } else if (cJSON_GetArraySize(files)) {
+        if (project)
+            mount_project(argv, directory, cwd, project);
+    } else if (project || cJSON_GetArraySize(files)) {
         add_option(argv, "--workdir", FILES_MOUNT);
         mount_work(argv, directory, FILES_MOUNT, "");
     }

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/projects.h"
 #include "api/usage.h"
 #include "drone/drone.h"
 #include "faults/faults.h"
@@ -38,6 +39,7 @@
 #include "queen/force_new_cluster.h"
 #include "queen/queen.h"
 #include "queen/state_program.h"
+#include "queen/sweeper.h"
 #include "scheduler/controller.h"
 
 /* How often to check that the data directory is still there. */
@@ -155,6 +157,8 @@ static void start_controller(struct node *node)
         .is_loss_final = config->has_drone_lost,
     };
     node->controller = controller_start(&controller);
+    node->sweeper = sweeper_start(node->loop, node->queen, (uint32_t)config->keep_files_ms);
+    node->fetches = hive_calloc(1, sizeof *node->fetches);
 }
 
 static int start_queen(struct node *node, struct hive_error *error)
@@ -324,6 +328,7 @@ void node_stop(struct node *node)
     node_usage_stop(node);
     name_keeper_stop(node->name_keeper);
     controller_stop(node->controller);
+    sweeper_stop(node->sweeper);
     if (node->queen)
         queen_stop(node->queen);
     if (node->state_program)
@@ -340,6 +345,8 @@ void node_stop(struct node *node)
     hive_http_client_destroy(node->client);
     state_program_destroy(node->state_program);
     controller_destroy(node->controller);
+    sweeper_destroy(node->sweeper);
+    free(node->fetches);
     queen_destroy(node->queen);
     if (node->drone)
         drone_destroy(node->drone);

@@ -540,6 +540,7 @@ int cli_node_configure(struct cli_node *node, struct node_config *config, struct
         .snapshot_bytes = node->snapshot_bytes,
         .snapshot_interval_ms = node->snapshot_interval_ms,
         .max_store_bytes = node->max_store_bytes,
+        .keep_files_ms = node->keep_files_ms,
         .state_machine = node->state_machine,
         .read_lease = node->read_lease,
         .clock_drift_percent = (int)node->clock_drift_percent,
@@ -701,10 +702,13 @@ const struct hive_option cli_node_options[] = {
      .min = 1000, .max = 366 * (int64_t)DAY_MS},
     {OPTION("max-store-bytes", INT, max_store_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
      .help =
-         "Limit for the total size of keys and values, where each key counts at least 128 bytes: the leader "
-         "refuses writes that exceed it, but those in flight can overshoot it (1073741824, which is 1 GiB; "
-         "0: no limit)",
+         "Limit for the total size of keys, values and projects, where each key counts at least 128 bytes: "
+         "the leader refuses writes that exceed it, but those in flight can overshoot it (1073741824, "
+         "which is 1 GiB; 0: no limit)",
      .max = INT64_C(1) << 50},
+    {OPTION("keep-files", MS, keep_files_ms, "TIME"), .group = QUEENS,
+     .help = "How long the project of an ended task or of an interrupted upload is kept (5m)", .min = 1000,
+     .max = 30 * (int64_t)DAY_MS},
     {OPTION("state-machine", STRING, state_machine, "COMMAND"), .group = QUEENS,
      .help = "Run COMMAND beside this queen, and pass it the entries of 'hive append' (see "
              "docs/state-machine.md). Use it on all queens of a group, or on none"},

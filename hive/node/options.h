@@ -22,6 +22,7 @@ struct cli_node {
     int64_t hollow;   /* 0: a real drone */
     int64_t capacity; /* 0: the default */
     int64_t snapshot_entries, snapshot_bytes, snapshot_interval_ms, max_store_bytes, clock_drift_percent;
+    int64_t keep_files_ms;
     int64_t certificate_lifetime_ms;
     int log_level, log_format;
     struct hive_strings allow, labels;
@@ -50,6 +51,7 @@ struct cli_node {
                        .snapshot_bytes = 64 * 1024 * 1024,                                                   \
                        .snapshot_interval_ms = 10 * 60 * 1000,                                               \
                        .max_store_bytes = HIVE_STORE_BYTES,                                                  \
+                       .keep_files_ms = 5 * 60 * 1000,                                                       \
                        .clock_drift_percent = 10,                                                            \
                        .certificate_lifetime_ms = (int64_t)90 * 24 * 3600 * 1000,                            \
                        .log_level = HIVE_LOG_INFO})

@@ -17,6 +17,8 @@
 
 #include "base/task_files.h"
 #include "hive/memory.h"
+#include "project/cache.h"
+#include "project/unpack.h"
 #include "supervisor/cgroup.h"
 #include "supervisor/data_access.h"
 
@@ -53,16 +55,25 @@ static void pass_data(const struct launch *launch)
     pass_variable(launch, EXEC_SPEC_DATA, launch->data);
 }
 
-/* Becomes the user that the program wants. Its own directory is below one that only the drone's user can
- * enter, so it is made the present one before. 0, or -1 and errno, which is 0 if there is no such user. */
-static int become_user(const struct launch *launch)
+static const struct passwd *find_user(const char *name)
 {
-    const char *name = launch->spec->user;
     char *end;
     unsigned long number = strtoul(name, &end, 10);
     errno = 0;
     bool is_number = !*end && number <= UINT32_MAX; /* else 2^32 would be root */
-    const struct passwd *user = is_number ? getpwuid((uid_t)number) : getpwnam(name);
+    return is_number ? getpwuid((uid_t)number) : getpwnam(name);
+}
+
+static bool has_files(const struct exec_spec *spec)
+{
+    return spec->files || spec->project;
+}
+
+/* Becomes the user that the program wants. Its own directory is below one that only the drone's user can
+ * enter, so it is made the present one before. 0, or -1 and errno, which is 0 if there is no such user. */
+static int become_user(const struct launch *launch)
+{
+    const struct passwd *user = find_user(launch->spec->user);
     if (!user)
         return -1;
     if (user->pw_uid == geteuid())
@@ -73,11 +84,11 @@ static int become_user(const struct launch *launch)
             fchown(i, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
             return -1;
     if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
-        (launch->spec->files && data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
+        (has_files(launch->spec) && data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0)
         return -1;
-    data_access_open_way((const char *[]){launch->data, launch->spec->files ? launch->work : ""},
+    data_access_open_way((const char *[]){launch->data, has_files(launch->spec) ? launch->work : ""},
                          user->pw_uid);
     if (setuid(user->pw_uid) < 0)
         return -1;
@@ -135,7 +146,7 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
         return STEP_USER;
     reset_signals();                  /* setuid needs signal 33 if a library has started a thread */
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user resets it */
-    if (spec->files && !write_files(launch))
+    if (has_files(spec) && !write_files(launch))
         return STEP_FILES;
     cJSON_ArrayForEach(variable, spec->env) {
         setenv(variable->string, variable->valuestring, 1);
@@ -170,7 +181,7 @@ static const char *explain_missing(const struct exec_spec *spec, enum start_step
         return cJSON_GetObjectItemCaseSensitive(spec->env, "PATH")
                    ? " (it is in no directory of the $PATH that the task sets)"
                    : " (it is in no directory of the drone's $PATH)";
-    return *name != '/' && !spec->cwd && !spec->files
+    return *name != '/' && !spec->cwd && !has_files(spec)
                ? " (it was looked for in an empty directory: give the full path, or --cwd DIR)"
                : "";
 }
@@ -185,6 +196,31 @@ void launch_fail(struct task_status *status, uint32_t exit_code, const char *wha
              code ? strerror(code) : "there is no such user", hint);
 }
 
+/* Only the drone's user can read the cache. The program's user gets the directory afterwards. */
+static bool write_project(const struct launch *launch, struct task_status *status)
+{
+    const struct passwd *user = launch->spec->user && geteuid() == 0 ? find_user(launch->spec->user) : NULL;
+    char *directory = hive_format("%s/..", launch->work), *cache = cache_beside(directory);
+    struct unpack unpack = {cache, launch->spec->project, launch->work,
+                            .is_for_anybody = launch->is_container};
+    struct hive_error error;
+    if (user) {
+        unpack.has_owner = true;
+        unpack.user = user->pw_uid;
+        unpack.group = user->pw_gid;
+    }
+    int result = unpack_project(&unpack, &error);
+    if (result) {
+        status->state = FSM_TASK_FAILED;
+        status->is_starting = false;
+        status->exit_code = 126;
+        snprintf(status->detail, sizeof status->detail, "cannot write its files: %.400s", error.message);
+    }
+    free(cache);
+    free(directory);
+    return !result;
+}
+
 pid_t launch_program(const struct launch *launch, const int streams[3], struct task_status *status)
 {
     const struct exec_spec *spec = launch->spec;
@@ -193,6 +229,8 @@ pid_t launch_program(const struct launch *launch, const int streams[3], struct t
         int code;
     } failed = {0};
     int failure[2];
+    if (spec->project && !write_project(launch, status))
+        return 0;
     if (pipe2(failure, O_CLOEXEC) < 0) {
         launch_fail(status, FSM_NO_EXIT_CODE, "run", spec->argv[0], errno, "");
         return 0;

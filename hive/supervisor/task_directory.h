@@ -7,6 +7,7 @@
  *     terms         the rest of that order (terms.h); missing if an older version has started it
  *     restarts      see terms.h; missing if there were none
  *     data          the path of its lasting directory, if it has one
+ *     project       the id of its project, if it has one, which the cache then keeps (project/cache.h)
  *     cgroup        its control group, or why it has none
  *     claimed       exists once a supervisor has begun
  *     session       the name of the program's session
@@ -31,6 +32,7 @@
 
 #define TASK_CLUSTER_FILE "cluster"
 #define TASK_DATA_FILE    "data"
+#define TASK_PROJECT_FILE "project"
 
 struct task_status {
     enum fsm_task_state state;

@@ -6,7 +6,7 @@ import subprocess
 from cluster import BUILD
 
 # Clients turn these into other fields, or make them from others. They have tests of their own.
-OF_CLIENT = {"env_file"}
+OF_CLIENT = {"env_file", "project"}
 
 # As an option, in an application file, and in JSON. Only a field with rules beyond its type needs its name here.
 BY_TYPE = {

@@ -73,10 +73,19 @@ static void add_field(const char *name, const cJSON *old, const cJSON *wanted, c
     }
 }
 
+/* For programs with a project, whose files cli_copies_compare describes. */
+static void add_other_field(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
+{
+    if (strcmp(name, "files") != 0 && strcmp(name, "project") != 0)
+        add_field(name, old, wanted, lines);
+}
+
 void application_compare(const cJSON *task, const cJSON *request, cJSON *lines)
 {
     static const char *const fields[] = {"replicas", "restart", "schedule", "timezone"};
-    compare_objects(application_program(task), application_program(request), add_field, lines);
+    const cJSON *before = application_program(task), *after = application_program(request);
+    bool has_project = hive_json_has(before, "project") || hive_json_has(after, "project");
+    compare_objects(before, after, has_project ? add_other_field : add_field, lines);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
         const cJSON *old = hive_json_find(task, fields[i]), *wanted = hive_json_find(request, fields[i]);
         if (wanted && !cJSON_Compare(old, wanted, true))

@@ -6,6 +6,7 @@
 #include "base/nearest.h"
 #include "base/parse.h"
 #include "cli/applications/application.h"
+#include "cli/tasks/copies.h"
 #include "cli/tasks/draft.h"
 #include "drone/drivers.h"
 #include "hive/encoding.h"
@@ -43,7 +44,7 @@ static int refuse_substitution(struct reader *reader, const char *text)
 static int read_scalar(struct reader *reader, const struct field *field, const cJSON *node)
 {
     int64_t number;
-    bool is_literal = (field->traits & (FIELD_FOR_SHELL | FIELD_OF_CLIENT)) || field->type == FIELD_FILES;
+    bool is_literal = field->traits & (FIELD_FOR_SHELL | FIELD_OF_CLIENT);
     if (need_scalar(reader, node) || (!is_literal && refuse_substitution(reader, node->valuestring)))
         return -EINVAL;
     /* A bare number is bytes for Compose, but megabytes for 'hive run'. */
@@ -142,6 +143,28 @@ static int read_publish(struct reader *reader, const struct field *field, const 
     return 0;
 }
 
+static int read_files(struct reader *reader, const struct field *field, const cJSON *node)
+{
+    struct hive_strings entries = {0};
+    size_t culprit;
+    (void)field;
+    if (cJSON_IsObject(node))
+        return REFUSE("must be a list");
+    for (const cJSON *item = node->child; item; item = item->next)
+        if (need_scalar(reader, item))
+            return -EINVAL;
+    for (const cJSON *item = node->child; item; item = item->next)
+        hive_strings_append(&entries, item->valuestring, strlen(item->valuestring));
+    if (cJSON_IsString(node))
+        hive_strings_append(&entries, node->valuestring, strlen(node->valuestring));
+    int result = cli_copies_add(NULL, reader->draft.program, reader->draft.directory, &entries, &culprit,
+                                reader->error);
+    const cJSON *item = cJSON_GetArrayItem(node, (int)culprit);
+    reader->at = item ? item : node;
+    hive_strings_finish(&entries);
+    return result;
+}
+
 static int read_restart(struct reader *reader, const struct field *field, const cJSON *node)
 {
     static const char *const of_services[] = {"always", "unless-stopped", NULL};
@@ -173,6 +196,7 @@ static const struct {
 } own_forms[] = {
     {"command", read_command}, {"environment", read_environment}, {"publish", read_publish},
     {"restart", read_restart}, {"schedule", read_schedule},       {"timezone", read_schedule},
+    {"files", read_files},
 };
 
 /* ---- an entry ---- */
@@ -240,7 +264,7 @@ static int read_key(struct reader *reader, const struct field *field, const cJSO
     for (size_t i = 0; i < sizeof own_forms / sizeof *own_forms; i++)
         if (strcmp(own_forms[i].key, field->key) == 0)
             return own_forms[i].read(reader, field, node);
-    bool is_list = field->type == FIELD_LIST || field->type == FIELD_SET || field->type == FIELD_FILES;
+    bool is_list = field->type == FIELD_LIST || field->type == FIELD_SET;
     return is_list ? read_list(reader, field, node) : read_scalar(reader, field, node);
 }
 

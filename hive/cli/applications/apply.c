@@ -1,7 +1,9 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
  * its own, so the next run finishes one that was interrupted. */
 #include "cli/applications/application.h"
+#include "cli/tasks/copies.h"
 #include "cli/tasks/program.h"
+#include "cli/tasks/projects.h"
 #include "cli/tasks/wait.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -154,6 +156,8 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     step->revision = task.revision;
     step->differences = cJSON_CreateArray();
     application_compare(step->task, entry->request, step->differences);
+    cli_copies_compare(&apply->cli, application_program(step->task), application_program(entry->request),
+                       step->differences);
     if (!step->task)
         step->action = CREATE;
     else if (task.is_service != entry->is_service || runs_once(step->task) != is_once || task.is_stopping)
@@ -300,6 +304,17 @@ static enum hive_exit stop(struct apply *apply, struct step *step)
     return result ? result : await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
 }
 
+static enum hive_exit send_files(const struct apply *apply, const struct application_entry *entry,
+                                 const struct step *step)
+{
+    if (apply->is_dry || step->action == KEEP || step->action == STOP)
+        return HIVE_EXIT_OK;
+    char *request = cJSON_PrintUnformatted(entry->request);
+    enum hive_exit result = cli_projects_send(&apply->cli, request);
+    cJSON_free(request);
+    return result;
+}
+
 static enum hive_exit change(struct apply *apply, const struct application_entry *entry, struct step *step)
 {
     const cJSON *request = entry->request, *replicas = hive_json_find(request, "replicas");
@@ -307,6 +322,8 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     bool keeps_instances = is_update && replicas &&
                            cJSON_Compare(application_program(step->task), application_program(request), true);
     enum hive_exit result = step->action == REPLACE ? stop(apply, step) : HIVE_EXIT_OK;
+    if (!result && !keeps_instances) /* they may have been freed during a long wait */
+        result = send_files(apply, entry, step);
     if (!result && !keeps_instances)
         result = post(apply, step, is_update ? "/update" : NULL,
                       cli_program_seal(&apply->cli, cJSON_PrintUnformatted(request)));
@@ -375,6 +392,8 @@ static enum hive_exit bring_up(struct apply *apply)
         result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
     for (size_t i = 0; i < count && !result; i++)
         result = check_ports(apply, i);
+    for (size_t i = 0; i < count && !result; i++) /* nothing is stopped unless all files fit */
+        result = send_files(apply, &apply->application.entries[i], &apply->steps[i]);
     for (size_t i = 0; i < count && !result; i++)
         result = take_step(apply, i);
     /* Old instances may still use what is pruned. */

@@ -7,7 +7,6 @@
 #include "base/assignments.h"
 #include "base/parse.h"
 #include "base/task_files.h"
-#include "cli/tasks/files.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "relay/relay.h"
@@ -52,6 +51,8 @@ void draft_init(struct draft *draft, bool is_container, const cJSON *program, co
 void draft_clear(struct draft *draft, const struct field *field)
 {
     cJSON_DeleteItemFromObjectCaseSensitive(parent_of(draft, field), field->name);
+    if (field->type == FIELD_FILES)
+        cJSON_DeleteItemFromObjectCaseSensitive(draft->program, "project");
     draft->env = items_of(draft, "env", cJSON_CreateObject);
 }
 
@@ -226,7 +227,7 @@ int draft_set(struct draft *draft, const struct field *field, const char *text, 
     case FIELD_MAP:
         return add_assignment(draft, field, text, error);
     case FIELD_FILES:
-        return cli_files_add(draft->program, draft->directory, text, error);
+        break;
     }
     abort();
 }

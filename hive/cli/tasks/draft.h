@@ -16,7 +16,7 @@ struct draft {
 void draft_init(struct draft *draft, bool is_container, const cJSON *program, const char *directory);
 
 /* Sets the field, or adds an item to it: NAME=VALUE to a map. A flag that is false is cleared. Returns 0, or
- * a negative errno and a message that does not name the field. */
+ * a negative errno and a message that does not name the field. Not for files: see copies.h. */
 int draft_set(struct draft *draft, const struct field *field, const char *text, struct hive_error *error);
 
 /* The same for an item of a map. */

@@ -45,8 +45,7 @@ static void insert_sorted(cJSON *files, cJSON *file)
         cJSON_AddItemToArray(files, file);
 }
 
-/* Without empty parts and ".". A leading slash stays. Owned by the caller. */
-static char *normalize(const char *path)
+char *cli_files_normalize(const char *path)
 {
     struct hive_buffer clean = {0};
     hive_buffer_append_text(&clean, *path == '/' ? "/" : "");
@@ -74,7 +73,7 @@ static int add_file(cJSON *files, const FTSENT *source, const char *path, struct
     int result = hive_file_read(source->fts_path, HIVE_TASK_FILES_BYTES, &content, error);
     if (!result) {
         cJSON *file = cJSON_CreateObject();
-        char *clean = normalize(path);
+        char *clean = cli_files_normalize(path);
         cJSON_AddStringToObject(file, "path", clean);
         free(clean);
         add_content(file, &content);
@@ -104,19 +103,34 @@ static int add_tree(cJSON *files, char *root, const char *path, struct hive_erro
     return result;
 }
 
-int cli_files_add(cJSON *spec, const char *base, const char *entry, struct hive_error *error)
+int cli_files_parse(const char *base, const char *entry, struct scan_source *source, struct hive_error *error)
 {
     size_t bytes = strcspn(entry, ":");
+    *source = (struct scan_source){0};
     if (!bytes)
         return hive_error_set(error, -EINVAL, "the name of a file is empty");
-    cJSON *files = cJSON_GetObjectItemCaseSensitive(spec, "files");
-    char *source = hive_memdup(entry, bytes), *clean = normalize(source);
-    char *root = base && *source != '/' ? hive_format("%s/%s", base, source) : hive_strdup(source);
-    const char *own_path = *clean == '/' || strstr(clean, "../") ? strrchr(clean, '/') + 1 : clean;
-    int result = add_tree(files ? files : cJSON_AddArrayToObject(spec, "files"), root,
-                          entry[bytes] ? entry + bytes + 1 : own_path, error);
-    free(root);
+    char *written = hive_memdup(entry, bytes), *clean = cli_files_normalize(written);
+    bool is_outside = *clean == '/' || strstr(clean, "../");
+    const char *own_path = is_outside ? strrchr(clean, '/') + 1 : clean;
+    if (!*clean)
+        source->root = hive_strdup(base ? base : ".");
+    else
+        source->root = base && *clean != '/' ? hive_format("%s/%s", base, clean) : hive_strdup(clean);
+    source->base_bytes = strlen(source->root) - (listing_is_path(clean) ? strlen(clean) : 0);
+    source->path = cli_files_normalize(entry[bytes] ? entry + bytes + 1 : own_path);
     free(clean);
-    free(source);
+    free(written);
+    return 0;
+}
+
+int cli_files_add(cJSON *spec, const char *base, const char *entry, struct hive_error *error)
+{
+    struct scan_source source;
+    cJSON *files = cJSON_GetObjectItemCaseSensitive(spec, "files");
+    int result = cli_files_parse(base, entry, &source, error);
+    if (!result)
+        result =
+            add_tree(files ? files : cJSON_AddArrayToObject(spec, "files"), source.root, source.path, error);
+    scan_source_finish(&source);
     return result;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/cron.h"
+#include "cli/tasks/copies.h"
 #include "cli/tasks/draft.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
@@ -39,17 +40,20 @@ static int set_given(const struct run *run, struct draft *draft, struct hive_err
         const struct hive_strings *texts = given(run, field->name);
         if (texts->count && !(field->traits & FIELD_GROWS))
             draft_clear(draft, field);
-        for (size_t i = 0; i < texts->count; i++)
+        for (size_t i = 0; i < texts->count && field->type != FIELD_FILES; i++)
             if (set_field(draft, field, texts->items[i], error))
                 return -EINVAL;
     }
+    size_t culprit;
+    if (cli_copies_add(&run->cli, draft->program, NULL, given(run, "files"), &culprit, error))
+        return hive_error_prefix(error, -EINVAL, "--copy");
     return 0;
 }
 
 /* ---- what an update drops ---- */
 
 /* `text` is OPTION or OPTION=ITEM. The program has no option, and goes by its key. */
-static int unset(struct draft *draft, const char *text, struct hive_error *error)
+static int unset(const struct run *run, struct draft *draft, const char *text, struct hive_error *error)
 {
     text += strspn(text, "-");
     size_t bytes = strcspn(text, "=");
@@ -61,6 +65,8 @@ static int unset(struct draft *draft, const char *text, struct hive_error *error
             return REFUSE("--unset: an update cannot remove --%s", name);
         if (!text[bytes])
             draft_clear(draft, field);
+        else if (field->type == FIELD_FILES && hive_json_has(draft->program, "project"))
+            return cli_copies_remove(&run->cli, draft->program, text + bytes + 1, error);
         else if (!draft_clear_item(draft, field, text + bytes + 1))
             return REFUSE("--unset: the task has no item '%s' in --%s", text + bytes + 1, name);
         return 0;
@@ -220,7 +226,7 @@ static int build(const struct run *run, const cJSON *service, struct draft *draf
     if (hive_json_has(service, "schedule"))
         keep_schedule(draft, service);
     for (size_t i = 0; i < run->unset.count; i++)
-        if (unset(draft, run->unset.items[i], error))
+        if (unset(run, draft, run->unset.items[i], error))
             return -EINVAL;
     if (set_given(run, draft, error) || settle_ports(run, draft, old, error) ||
         complete_schedule(draft, error))

@@ -4,6 +4,7 @@
 
 #include "base/parse.h"
 #include "cli/tasks/program.h"
+#include "cli/tasks/projects.h"
 #include "cli/tasks/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -70,6 +71,8 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     update = body ? hive_json_parse_object(body, strlen(body), NULL) : NULL;
     if (hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, &error) == -EINVAL)
         result = cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
+    if (body && result == HIVE_EXIT_OK)
+        result = cli_projects_send(&run.cli, body);
     if (body && result == HIVE_EXIT_OK) {
         body = cli_program_seal(&run.cli, body);
         int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &wait.revision, &result);

@@ -11,6 +11,7 @@
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "security/seal.h"
 
 #define SCHEME           "Hive-HMAC "
 #define TIME_FORMAT      "%s %016" PRId64
@@ -197,34 +198,46 @@ static gnutls_aead_cipher_hd_t begin_seal(const char *key)
     return cipher;
 }
 
-void hive_seal(const char *key, const void *data, size_t bytes, struct hive_buffer *text)
+void seal_bytes(const char *key, const void *data, size_t bytes, struct hive_buffer *out)
 {
     gnutls_aead_cipher_hd_t cipher = begin_seal(key);
     size_t sealed_bytes = bytes + SEAL_TAG_BYTES;
-    uint8_t *sealed = hive_malloc(SEAL_NONCE_BYTES + sealed_bytes);
+    uint8_t *sealed = hive_buffer_reserve(out, SEAL_NONCE_BYTES + sealed_bytes);
     if (gnutls_rnd(GNUTLS_RND_NONCE, sealed, SEAL_NONCE_BYTES) ||
         gnutls_aead_cipher_encrypt(cipher, sealed, SEAL_NONCE_BYTES, NULL, 0, SEAL_TAG_BYTES, data, bytes,
                                    sealed + SEAL_NONCE_BYTES, &sealed_bytes))
         abort(); /* out of memory */
     gnutls_aead_cipher_deinit(cipher);
-    hive_base64_append(text, sealed, SEAL_NONCE_BYTES + sealed_bytes);
-    free(sealed);
+    out->size += SEAL_NONCE_BYTES + sealed_bytes;
+}
+
+void hive_seal(const char *key, const void *data, size_t bytes, struct hive_buffer *text)
+{
+    struct hive_buffer sealed = {0};
+    seal_bytes(key, data, bytes, &sealed);
+    hive_base64_append(text, sealed.data, sealed.size);
+    hive_buffer_finish(&sealed);
 }
 
 int hive_unseal(const char *key, const char *text, struct hive_buffer *data)
 {
     struct hive_buffer sealed = {0};
-    if (hive_base64_decode(&sealed, text, strlen(text)) || sealed.size < SEAL_NONCE_BYTES + SEAL_TAG_BYTES) {
-        hive_buffer_finish(&sealed);
+    bool is_base64 = hive_base64_decode(&sealed, text, strlen(text)) == 0;
+    int result = is_base64 ? seal_open(key, sealed.data, sealed.size, data) : -EBADMSG;
+    hive_buffer_finish(&sealed);
+    return result;
+}
+
+int seal_open(const char *key, const char *sealed, size_t sealed_bytes, struct hive_buffer *data)
+{
+    if (sealed_bytes < SEAL_NONCE_BYTES + SEAL_TAG_BYTES)
         return -EBADMSG;
-    }
     gnutls_aead_cipher_hd_t cipher = begin_seal(key);
-    size_t bytes = sealed.size - SEAL_NONCE_BYTES - SEAL_TAG_BYTES;
-    int failed = gnutls_aead_cipher_decrypt(cipher, sealed.data, SEAL_NONCE_BYTES, NULL, 0, SEAL_TAG_BYTES,
-                                            sealed.data + SEAL_NONCE_BYTES, bytes + SEAL_TAG_BYTES,
+    size_t bytes = sealed_bytes - SEAL_NONCE_BYTES - SEAL_TAG_BYTES;
+    int failed = gnutls_aead_cipher_decrypt(cipher, sealed, SEAL_NONCE_BYTES, NULL, 0, SEAL_TAG_BYTES,
+                                            sealed + SEAL_NONCE_BYTES, bytes + SEAL_TAG_BYTES,
                                             hive_buffer_reserve(data, bytes), &bytes);
     gnutls_aead_cipher_deinit(cipher);
-    hive_buffer_finish(&sealed);
     data->size += failed ? 0 : bytes;
     hive_buffer_append(data, "", 0); /* the NUL */
     return failed ? -EBADMSG : 0;

@@ -47,7 +47,6 @@ def test_an_update_replaces_one_file_and_keeps_the_others(cluster, tmp_path):
 
 
 def test_mistakes_are_named(cluster, tmp_path):
-    (tmp_path / "half").write_bytes(b"x" * 20481)
     os.mkfifo(tmp_path / "pipe")
     for options, message in (
         (["--copy=missing"], b"cannot read missing: No such file"),
@@ -55,7 +54,6 @@ def test_mistakes_are_named(cluster, tmp_path):
         (["--copy=show:../show"], b"relative paths"),
         (["--copy=show:/show"], b"relative paths"),
         (["--copy=show:conf", "--copy=conf"], b"cannot have both"),
-        (["--copy=half", "--copy=half:again"], b"40 KiB"),
         (["--copy=show", f"--cwd={tmp_path}"], b'"cwd"'),
     ):
         result = verb(cluster, "run", *options, "--", "true")

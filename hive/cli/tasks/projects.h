@@ -1,0 +1,28 @@
+/* Projects between this client and its cluster. A description has only the id of its project, so those that
+ * were read from local files are kept here until the process ends. Thread: main. */
+#ifndef CLI_PROJECTS_H
+#define CLI_PROJECTS_H
+
+#include "cli/cli.h"
+#include "project/project.h"
+
+/* Takes the members of a project that was built. `recipe` is any text from which the same project would
+ * result, and is copied. */
+const struct project *cli_projects_keep(struct project *project, const char *recipe);
+
+/* A kept project with this id or recipe; or NULL. */
+const struct project *cli_projects_find(const char *name);
+
+/* If the request for a task has a kept project, uploads what the cluster lacks of it. Errors are printed. */
+enum hive_exit cli_projects_send(const struct cli *cli, const char *request);
+
+/* Fetches the index and the listing of a project, which the caller finishes in every case. Returns 0 or a
+ * negative errno, as the next one. */
+int cli_projects_fetch_listing(const struct cli *cli, const char *id, struct project *project,
+                               struct hive_error *error);
+
+/* After that: fetches the contents of those `entries` that have no local source. */
+int cli_projects_fetch_contents(const struct cli *cli, struct project *project, const struct listing *entries,
+                                struct hive_error *error);
+
+#endif

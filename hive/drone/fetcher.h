@@ -1,0 +1,35 @@
+/* Brings the projects of tasks into the drone's cache (project/cache.h), before their supervisors start.
+ * Thread-safe, except for fetcher_destroy. */
+#ifndef DRONE_FETCHER_H
+#define DRONE_FETCHER_H
+
+#include "drone/registration.h"
+#include "drone/task_runner.h"
+
+struct fetcher;
+
+/* Everything must outlive the fetcher. */
+struct fetcher_config {
+    /* Of the tasks. */
+    const char *directory;
+    struct registration *registration;
+    /* As in struct registration_config. */
+    const char *key;
+    struct faults *faults;
+    /* Starts a task whose project is in the cache. Called by any thread. */
+    void (*start)(struct task *task);
+};
+
+struct fetcher *fetcher_create(const struct fetcher_config *config);
+
+/* Returns at once. Later the task is started, refused, or reported as ended. */
+void fetcher_add(struct fetcher *fetcher, struct task *task, const char *project);
+
+/* Reports this attempt as stopped if it has not been started. */
+void fetcher_cancel(struct fetcher *fetcher, const char *id, uint32_t attempt);
+
+/* Refuses all tasks that wait. Call it after task_runner_stop. When it returns, no more are started. */
+void fetcher_stop(struct fetcher *fetcher);
+void fetcher_destroy(struct fetcher *fetcher);
+
+#endif

@@ -1,0 +1,86 @@
+/* Turns a listing of local files into a stream and its index. */
+#include "project/project.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+
+/* `place` has room for one more byte, which shows that the file has grown. */
+static int read_content(const struct project_entry *entry, char *place, struct hive_error *error)
+{
+    int file = open(entry->source, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    size_t used = 0;
+    ssize_t bytes = -1;
+    while (file >= 0 && (bytes = read(file, place + used, entry->size + 1 - used)) > 0)
+        used += (size_t)bytes;
+    int code = errno;
+    if (file >= 0)
+        close(file);
+    if (bytes < 0)
+        return hive_error_set(error, -code, "cannot read %s: %s", entry->source, strerror(code));
+    if (used != entry->size)
+        return hive_error_set(error, -EAGAIN,
+                              "%s changed while it was read: try again, or name it in .hiveignore",
+                              entry->source);
+    return 0;
+}
+
+static int read_contents(struct project *project, size_t at, const char *old_stream, struct hive_error *error)
+{
+    for (size_t i = 0; i < project->listing.count; i++) {
+        struct project_entry *entry = &project->listing.entries[i];
+        if (entry->type != ENTRY_FILE)
+            continue;
+        int result = entry->source ? read_content(entry, project->stream + at, error) : 0;
+        if (result)
+            return result;
+        if (!entry->source)
+            memcpy(project->stream + at, old_stream + entry->offset, entry->size);
+        pieces_hash(project->stream + at, entry->size, entry->hash);
+        at += entry->size;
+    }
+    return 0;
+}
+
+int project_build(struct project *project, const char *old_stream, struct hive_error *error)
+{
+    struct hive_buffer listing = {0};
+    hive_buffer_append_text(&listing, "");
+    listing_encode(&project->listing, &listing); /* its size does not depend on the hashes */
+    size_t bytes = listing.size + listing_content_bytes(&project->listing);
+    project->stream = hive_malloc(bytes + 1);
+    int result = listing.size <= PROJECT_LISTING_BYTES
+                     ? read_contents(project, listing.size, old_stream, error)
+                     : hive_error_set(error, -EFBIG, "the paths of a project can have at most %d MiB in all",
+                                      PROJECT_LISTING_BYTES >> 20);
+    if (!result) {
+        hive_buffer_clear(&listing);
+        listing_encode(&project->listing, &listing);
+        memcpy(project->stream, listing.data, listing.size);
+        pieces_cut((struct fsm_bytes){project->stream, bytes}, listing.size, &project->index);
+        hive_digest(project->index.data, project->index.size, project->id);
+        project_locate_pieces(project);
+    }
+    hive_buffer_finish(&listing);
+    return result;
+}
+
+void project_locate_pieces(struct project *project)
+{
+    struct fsm_bytes index = pieces_view(&project->index);
+    project->count = fsm_index_count(index);
+    project->offsets = hive_calloc(project->count + 1, sizeof *project->offsets);
+    for (size_t i = 0; i < project->count; i++)
+        project->offsets[i + 1] = project->offsets[i] + pieces_size(index, i);
+}
+
+void project_finish(struct project *project)
+{
+    listing_finish(&project->listing);
+    hive_buffer_finish(&project->index);
+    free(project->stream);
+    free(project->offsets);
+    *project = (struct project){0};
+}

@@ -1,0 +1,84 @@
+/* Proposes one sweep at a time, and only if it would free something, so an idle cluster writes nothing. */
+#include "queen/sweeper.h"
+
+#include <sys/param.h>
+
+#include "hive/clock.h"
+#include "hive/memory.h"
+#include "state/projects.h"
+
+#define LOOK_MS 10000U
+/* Longer than a client waits for one piece, so that no upload displaces another one. */
+#define SHORT_KEEP_MS 30000U
+
+struct sweeper {
+    uv_timer_t timer;
+    struct queen *queen;
+    uint32_t keep_ms;
+    bool is_proposing, needs_room, is_stopping;
+};
+
+static bool sweep(struct sweeper *sweeper);
+
+static void on_swept(const struct queen_answer *answer, void *context)
+{
+    struct sweeper *sweeper = context;
+    sweeper->is_proposing = false;
+    if (answer->outcome == QUEEN_DONE && answer->result->status == FSM_OK)
+        sweep(sweeper);
+}
+
+/* True if a sweep is under way. */
+static bool sweep(struct sweeper *sweeper)
+{
+    raft_term term;
+    if (sweeper->is_proposing)
+        return true;
+    uint32_t keep_ms = sweeper->needs_room ? MIN(sweeper->keep_ms, SHORT_KEEP_MS) : sweeper->keep_ms;
+    int64_t stamp_ms = hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
+    if (sweeper->is_stopping || !queen_is_leader(sweeper->queen, &term) ||
+        !fsm_projects_have_garbage(queen_state(sweeper->queen), stamp_ms, keep_ms)) {
+        sweeper->needs_room = false;
+        return false;
+    }
+    sweeper->is_proposing = true;
+    queen_propose(sweeper->queen, &(struct fsm_command){.type = FSM_PROJECTS_SWEEP, .ttl_ms = keep_ms},
+                  on_swept, sweeper);
+    return true;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    sweep(timer->data);
+}
+
+struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms)
+{
+    struct sweeper *sweeper = hive_calloc(1, sizeof *sweeper);
+    uint64_t look_ms = MIN(keep_ms / 4, LOOK_MS);
+    sweeper->queen = queen;
+    sweeper->keep_ms = keep_ms;
+    uv_timer_init(loop, &sweeper->timer);
+    sweeper->timer.data = sweeper;
+    uv_timer_start(&sweeper->timer, on_timer, look_ms, look_ms);
+    return sweeper;
+}
+
+bool sweeper_make_room(struct sweeper *sweeper)
+{
+    sweeper->needs_room = true;
+    return sweep(sweeper);
+}
+
+void sweeper_stop(struct sweeper *sweeper)
+{
+    if (!sweeper)
+        return;
+    sweeper->is_stopping = true;
+    uv_close((uv_handle_t *)&sweeper->timer, NULL);
+}
+
+void sweeper_destroy(struct sweeper *sweeper)
+{
+    free(sweeper);
+}
