@@ -1,45 +1,115 @@
-/* /data: where the lasting directories of services are, and their deletion. */
-#include "api/answer.h"
-#include "api/drone_tasks.h"
+/* GET /data and GET /data/NAME: where the lasting directories are, and in which condition. */
+#include "api/data.h"
+
 #include "api/routes.h"
-#include "state/services.h"
+#include "hive/encoding.h"
+#include "scheduler/controller.h"
+#include "scheduler/data_places.h"
+#include "state/bytes.h"
 #include "supervisor/terms.h"
 
-static cJSON *describe(const struct fsm *fsm, const struct fsm_data *data)
+static void reply(struct hive_request *request, cJSON *json)
 {
-    struct fsm_task task;
-    char id[HIVE_ID_BYTES];
-    bool is_used = fsm_task_get(fsm, data->task, &task) && !fsm_task_is_finished(task.state);
-    fsm_task_id(data->task, id);
+    char *text = hive_json_print_and_delete(json);
+    hive_request_reply(request, 200, "application/json", text, strlen(text));
+    free(text);
+}
+
+static void add_text_or_null(cJSON *json, const char *name, const char *text)
+{
+    cJSON_AddItemToObject(json, name, *text ? cJSON_CreateString(text) : cJSON_CreateNull());
+}
+
+/* The fields that data and other copies share. `drone` may be NULL. */
+static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data,
+                              const struct live_drone *drone, enum data_condition condition)
+{
+    char label[FSM_FULL_NAME_BYTES];
+    const struct data_copy *copy = drone ? data_copies_find(&drone->copies.list, data->directory) : NULL;
     cJSON *json = cJSON_CreateObject();
-    cJSON_AddStringToObject(json, "name", data->name);
+    fsm_data_label(fsm, &data->owner, label);
+    cJSON_AddStringToObject(json, "name", data->issued ? label : data->owner.name);
+    add_text_or_null(json, "application", data->owner.application);
     cJSON_AddStringToObject(json, "directory", data->directory);
-    cJSON_AddStringToObject(json, "drone", data->drone);
-    cJSON_AddStringToObject(json, "drone_name", data->drone_name);
-    cJSON_AddItemToObject(json, "task", is_used ? cJSON_CreateString(id) : cJSON_CreateNull());
-    cJSON_AddBoolToObject(json, "deleting", data->is_deleting);
+    cJSON_AddStringToObject(json, "drone", drone ? drone->address : data->drone);
+    cJSON_AddStringToObject(json, "drone_name", drone ? drone->name : data->drone_name);
+    cJSON_AddNumberToObject(json, "generation", (double)data->issued);
+    cJSON_AddStringToObject(json, "condition", data_condition_names[condition]);
+    cJSON_AddItemToObject(json, "bytes",
+                          copy && copy->has_bytes ? cJSON_CreateNumber((double)copy->bytes)
+                                                  : cJSON_CreateNull());
     return json;
+}
+
+static cJSON *describe(const struct node *node, const struct fsm *fsm, const struct fsm_data *data)
+{
+    const struct scheduler *scheduler = controller_scheduler(node->controller);
+    const struct answer_clock clock = answer_clock(node);
+    struct data_place place = {.condition = DATA_UNKNOWN};
+    struct fsm_task task;
+    char id[HIVE_ID_BYTES] = "";
+    if (scheduler)
+        place = data_place_find(scheduler, &data->owner);
+    if (fsm_task_get(fsm, data->task, &task) && !fsm_task_is_finished(task.state))
+        fsm_task_id(data->task, id);
+    cJSON *json = describe_folder(fsm, data, place.drone, place.condition);
+    add_text_or_null(json, "task", id);
+    cJSON_AddBoolToObject(json, "deleting", data->is_deleting);
+    cJSON_AddBoolToObject(json, "busy", fsm_data_is_busy(fsm, data));
+    cJSON_AddBoolToObject(json, "held", fsm_data_is_held(data, clock.now_ms - clock.ahead_ms));
+    cJSON_AddNumberToObject(json, "created_index", (double)data->created_index);
+    return json;
+}
+
+static void add_other_copies(const struct scheduler *scheduler, const struct live_drone *drone,
+                             cJSON *entries)
+{
+    for (size_t i = 0; i < drone->copies.list.count; i++) {
+        const struct data_copy *copy = &drone->copies.list.items[i];
+        const struct fsm_data *there = fsm_data_at(scheduler->fsm, drone->offer.store, copy->directory);
+        if (there && data_place_drone(scheduler, there) == drone)
+            continue;
+        struct fsm_data folder = {.owner = data_owner_of_copy(copy), .issued = copy->generation};
+        memcpy(folder.directory, copy->directory, sizeof copy->directory);
+        cJSON_AddItemToArray(entries, describe_folder(scheduler->fsm, &folder, drone,
+                                                      data_condition_of_copy(scheduler->fsm, copy)));
+    }
+}
+
+/* A name alone is followed by the next name, whatever its application is. */
+static const struct fsm_data *first_after(const struct fsm *fsm, const char *word)
+{
+    const struct fsm_data_owner last = fsm_data_owner_parse(fsm_bytes_of(word));
+    const struct fsm_data *data = fsm_data_after(fsm, &last);
+    while (data && strcmp(data->owner.name, word) == 0)
+        data = fsm_data_after(fsm, &data->owner);
+    return data;
 }
 
 static void on_list(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
+    const struct node *node = hive_request_context(request);
+    char last[FSM_FULL_NAME_BYTES] = "";
     int64_t left;
     if (answer_unless_done(request, answer) || !answer_limit(request, &left))
         return;
-    const char *last = hive_request_query(request, "after");
-    const struct fsm_data *data;
+    const char *after = hive_request_query(request, "after");
+    const struct fsm_data *data = first_after(answer->fsm, after ? after : "");
     cJSON *page = cJSON_CreateObject(), *entries = cJSON_AddArrayToObject(page, "directories");
-    while ((data = fsm_data_after(answer->fsm, last ? last : "")) && left-- > 0) {
-        cJSON_AddItemToArray(entries, describe(answer->fsm, data));
-        last = data->name;
+    for (; data && left-- > 0; data = fsm_data_after(answer->fsm, &data->owner)) {
+        cJSON_AddItemToArray(entries, describe(node, answer->fsm, data));
+        fsm_data_label(answer->fsm, &data->owner, last);
     }
-    cJSON_AddItemToObject(page, "next", data ? cJSON_CreateString(last) : cJSON_CreateNull());
-    struct hive_buffer json = {0};
-    char *text = hive_json_print_and_delete(page);
-    hive_buffer_append_text(&json, text);
-    free(text);
-    hive_request_reply_json(request, 200, &json);
+    const struct scheduler *scheduler = controller_scheduler(node->controller);
+    entries = data ? NULL : cJSON_AddArrayToObject(page, "copies");
+    const struct live_drone *drone = NULL;
+    while (entries && scheduler &&
+           (drone = drone_health_after(scheduler->health, drone ? drone->address : "")))
+        if (!drone->is_suspect)
+            add_other_copies(scheduler, drone, entries);
+    add_text_or_null(page, "next", data ? last : "");
+    reply(request, page);
 }
 
 void handle_list_data(struct hive_request *request, void *context)
@@ -49,46 +119,53 @@ void handle_list_data(struct hive_request *request, void *context)
         answer_read(request, context, stale, on_list, request);
 }
 
-static void answer_no_data(struct hive_request *request)
+void data_answer_unresolved(struct hive_request *request, unsigned owners)
 {
-    hive_request_reply_problem(request, 404, "not-found",
-                               "no such data: 'hive data' lists the names, such as redis.1");
-}
-
-static void on_deleted(const struct queen_answer *answer, void *context)
-{
-    struct hive_request *request = context;
-    struct hive_buffer json = {0};
-    if (answer_unless_applied(request, answer))
-        return;
-    if (answer->result->status == FSM_OK) {
-        hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
-        hive_request_reply_json(request, 200, &json);
-    } else if (answer->result->status == FSM_NOT_FOUND) {
-        answer_no_data(request);
-    } else if (answer->result->status == FSM_FULL) {
-        answer_full(request, 0, NULL);
-    } else {
+    const char *word = hive_request_segment(request, 0, NULL);
+    if (owners > 1)
         hive_request_reply_problem(
             request, 409, "conflict",
-            "this data is in use: first stop its service, or scale it down, with --wait");
-    }
+            "several applications have %s: write APPLICATION/%s, as 'hive data' lists it", word, word);
+    else
+        hive_request_reply_problem(request, 404, "not-found",
+                                   "no such data: 'hive data' lists the names, such as redis.1");
 }
 
-void handle_delete_data(struct hive_request *request, void *context)
+bool data_read_name(struct hive_request *request, struct fsm_bytes *name)
 {
-    struct node *node = context;
-    struct fsm_command command = {0};
-    const char *name = hive_request_segment(request, 0, NULL);
-    bool abandon = false;
-    if (node->drone) {
-        drone_tasks_delete_data(request, node);
-    } else if (!task_terms_is_data_name(name) || strlen(name) >= FSM_DATA_NAME_BYTES) {
-        answer_no_data(request);
-    } else if (answer_flag(request, "abandon", &abandon) &&
-               answer_idempotency_key(request, &command.idempotency_key)) {
-        command.type = abandon ? FSM_DATA_ABANDON : FSM_DATA_DELETE;
-        command.key = (struct fsm_bytes){name, strlen(name)};
-        queen_propose(node->queen, &command, on_deleted, request);
-    }
+    *name = fsm_bytes_of(hive_request_segment(request, 0, NULL));
+    const struct fsm_data_owner owner = fsm_data_owner_parse(*name);
+    bool has_application = *owner.application && strcmp(owner.application, FSM_UNKNOWN_APPLICATION) != 0;
+    if (fsm_name_matches(name->data, owner.application, owner.name) && task_terms_is_data_name(owner.name) &&
+        (!has_application || hive_is_name(owner.application)))
+        return true;
+    data_answer_unresolved(request, 0);
+    return false;
+}
+
+void data_answer_document(struct hive_request *request, const struct fsm *fsm)
+{
+    struct fsm_data_owner owner;
+    struct fsm_bytes name;
+    if (!data_read_name(request, &name))
+        return;
+    unsigned owners = fsm_data_resolve(fsm, name, &owner);
+    const struct fsm_data *data = owners == 1 ? fsm_data_find(fsm, &owner) : NULL;
+    if (data)
+        reply(request, describe(hive_request_context(request), fsm, data));
+    else
+        data_answer_unresolved(request, owners);
+}
+
+static void on_get(const struct queen_answer *answer, void *request)
+{
+    if (!answer_unless_done(request, answer))
+        data_answer_document(request, answer->fsm);
+}
+
+void handle_get_data(struct hive_request *request, void *context)
+{
+    bool stale;
+    if (!answer_if_drone(request, context) && answer_reads_stale(request, &stale))
+        answer_read(request, context, stale, on_get, request);
 }

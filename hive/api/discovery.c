@@ -78,13 +78,15 @@ static bool add_service(const struct fsm_task *task, void *context)
     if (task->state != FSM_TASK_SERVICE)
         return true;
     fsm_task_id(task->number, id);
-    if (!matches(listing->name, task->name) && !matches(listing->name, id))
+    if (!matches(listing->name, id) && !fsm_name_matches(listing->name, task->application, task->name))
         return true;
+    char label[FSM_FULL_NAME_BYTES];
+    fsm_task_label(listing->fsm, task, label);
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
     cJSON *service = append_object(listing->services), *publish = publisher_read_ports(task->spec);
     const cJSON *port;
     cJSON_AddStringToObject(service, "id", id);
-    cJSON_AddStringToObject(service, "name", *task->name ? task->name : id);
+    cJSON_AddStringToObject(service, "name", *label ? label : id);
     cJSON_AddNumberToObject(service, "replicas", task->replicas);
     cJSON_AddNumberToObject(service, "running", fsm_ready_instances(listing->fsm, task->number));
     cJSON_AddItemToObject(service, "publish", publish ? publish : cJSON_CreateObject());

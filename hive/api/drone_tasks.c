@@ -7,6 +7,7 @@
 #include "api/answer.h"
 #include "api/routes.h"
 #include "api/task_fields.h"
+#include "drone/copies.h"
 #include "drone/drone.h"
 #include "hive/address.h"
 #include "hive/encoding.h"
@@ -34,7 +35,7 @@ static const struct refusal {
      "this drone is at its capacity, or the data is in use; use another drone, or try again later"},
     {-ESHUTDOWN, 503, "stopping", "this drone is stopping; assign the task to another one"},
     {-ESTALE, 409, "conflict",
-     "this request is out of date: the drone has already received a later attempt of this task"},
+     "this request is out of date: the drone has received a later attempt of this task, or has other data"},
     {-EPERM, 409, "not-leader", "this drone takes orders from a newer leader, or belongs to another cluster"},
     {-EAGAIN, 503, "busy", "this drone is not registered yet, and does not know who leads"},
     {-EACCES, 403, "forbidden",
@@ -248,7 +249,10 @@ void drone_tasks_delete_data(struct hive_request *request, struct node *node)
         return;
     }
     order.term = strtoull(term, NULL, 10);
-    int code = drone_delete_data(node->drone, &order, name, &error);
+    const char *generation = hive_request_query(request, "generation");
+    bool is_other =
+        generation && copies_check(drone_copies(node->drone), name, strtoull(generation, NULL, 10));
+    int code = is_other ? -ESTALE : drone_delete_data(node->drone, &order, name, &error);
     if (code) {
         reply_refusal(request, code, error.message);
         return;
@@ -256,6 +260,58 @@ void drone_tasks_delete_data(struct hive_request *request, struct node *node)
     struct hive_buffer json = {0};
     hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
     hive_request_reply_json(request, 200, &json);
+}
+
+static bool answer_unless_keeper(struct hive_request *request, const struct node *node)
+{
+    if (node->drone && drone_copies(node->drone))
+        return false;
+    hive_request_reply_problem(request, 400, "wrong-mode",
+                               "this node keeps no data of services: GET /data on a queen lists all copies");
+    return true;
+}
+
+void handle_list_copies(struct hive_request *request, void *context)
+{
+    const struct node *node = context;
+    const char *after = hive_request_query(request, "after");
+    struct hive_buffer json = {0};
+    if (answer_unless_keeper(request, node))
+        return;
+    int code = copies_append(drone_copies(node->drone), after ? after : "", &json);
+    if (code)
+        hive_request_reply_problem(request, 500, "internal", "cannot read " DRONE_STORE_FOLDER ": %s",
+                                   strerror(-code));
+    else
+        hive_request_reply_json(request, 200, &json);
+}
+
+void handle_mark_copy(struct hive_request *request, void *context)
+{
+    static const char done[] = "{\"result\":\"OK\"}";
+    const struct node *node = context;
+    if (answer_unless_keeper(request, node))
+        return;
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    struct hive_error error = {{0}};
+    struct task_order order = {0};
+    struct data_mark mark = {0};
+    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    int code = !json || parse_leadership(json, &order, &error)
+                   ? -EINVAL
+                   : hive_json_read(json, data_mark_fields, &mark, &error);
+    if (!code && !task_terms_is_data_name(mark.copy.directory))
+        code = hive_error_set(&error, -EINVAL, "\"directory\" must be a name such as \"redis.1\"");
+    if (!code)
+        code = drone_mark_data(node->drone, &order, &mark, &error);
+    if (code == -EINVAL)
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    else if (code)
+        reply_refusal(request, code, error.message);
+    else
+        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+    cJSON_Delete(json);
 }
 
 /* ---- output and input ---- */

@@ -6,6 +6,7 @@
 #include "api/routes.h"
 #include "api/usage.h"
 #include "drone/drone.h"
+#include "state/services.h"
 #include "hive/clock.h"
 #include "hive/version.h"
 #include "io/disk_thread.h"
@@ -151,11 +152,12 @@ static bool add_service(const struct fsm_task *task, void *context)
     char id[HIVE_ID_BYTES];
     if (task->state != FSM_TASK_SERVICE)
         return true;
+    char label[FSM_FULL_NAME_BYTES];
+    fsm_task_label(metric->fsm, task, label);
     fsm_task_id(task->number, id);
-    hive_buffer_format(metric->text, "%s{service=\"%s\",task=\"%s\"} %" PRIu32 "\n", metric->name,
-                       *task->name ? task->name : id, id,
-                       metric->counts_ready ? fsm_ready_instances(metric->fsm, task->number)
-                                            : task->replicas);
+    hive_buffer_format(
+        metric->text, "%s{service=\"%s\",task=\"%s\"} %" PRIu32 "\n", metric->name, *label ? label : id, id,
+        metric->counts_ready ? fsm_ready_instances(metric->fsm, task->number) : task->replicas);
     return true;
 }
 

@@ -114,8 +114,6 @@ static void fill_instance(struct hive_task *document, const struct fsm *fsm, con
     fsm_task_id(task->service, service_id);
     document->is_instance = true;
     document->service = service_id;
-    const struct fsm_data *data = fsm_data_of(fsm, task);
-    document->data = data ? data->name : NULL;
     document->is_superseded =
         fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
 }
@@ -176,6 +174,15 @@ static void append_task(struct hive_buffer *json, const struct node *node, const
     fsm_task_id(task->number, id);
     document.id = id;
     document.name = task->name;
+    char label[FSM_FULL_NAME_BYTES], data_label[FSM_FULL_NAME_BYTES];
+    const struct fsm_data *data = fsm_data_of(fsm, task);
+    fsm_task_label(fsm, task, label);
+    if (data)
+        fsm_data_label(fsm, &data->owner, data_label);
+    document.has_application = *task->application;
+    document.application = task->application;
+    document.label = label;
+    document.data = data ? data_label : NULL;
     document.kind = task->kind;
     document.text = text;
     document.state = fsm_task_state_name(task->state);
@@ -322,7 +329,8 @@ struct page {
 static bool add_task(const struct fsm_task *task, void *context)
 {
     struct page *page = context;
-    if (task->number <= page->after || (page->name && strcmp(task->name, page->name) != 0) ||
+    if (task->number <= page->after ||
+        (page->name && !fsm_name_matches(page->name, task->application, task->name)) ||
         (page->state && task->state != page->state))
         return true;
     if (page->left == 0 || page->json.size + page->read > HIVE_BODY_BYTES) {

@@ -186,13 +186,14 @@ static bool answer_if_unfit(struct hive_request *request, const struct node *nod
     if (!command->spec.size)
         return false;
     policy_read(&(struct fsm_task){.kind = command->kind.data, .spec = command->spec}, &policy);
-    bool is_named_service =
-        command->task ? !fsm_task_get(fsm, command->task, &service) || (*service.name && !service.schedule)
-                      : command->replicas && command->name.size;
-    if (policy.needs.data && !is_named_service) {
-        hive_request_reply_problem(
-            request, 400, "bad-request",
-            "only a service with a name can have data: it needs \"name\" and \"replicas\"");
+    if (!fsm_task_get(fsm, command->task, &service))
+        service =
+            (struct fsm_task){.name = command->name.data, .is_service = command->replicas || command->task};
+    if (policy.needs.data && !service.is_service && policy.format < 5)
+        policy.format = 5;
+    if (policy.needs.data && service.name && !*service.name) {
+        hive_request_reply_problem(request, 400, "bad-request",
+                                   "only a task with a name can have data: it needs \"name\"");
         return true;
     }
     if (answer_if_port_taken(request, node, command))

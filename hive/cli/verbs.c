@@ -22,14 +22,18 @@ const struct hive_command cli_verbs[] = {
      .arguments_max = 1,
      .examples = "hive apply hive.yaml --wait\n    Start the application, and wait until it is ready\nhive "
                  "apply --dry-run --prune\n    Show what would be created, updated and stopped\n"},
-    {VERB(data), .known_as = "volume volumes", .completion = "delete|abandon -",
-     .summary = "List, delete or abandon the data of services", .synopsis = "[delete NAME | abandon NAME]",
+    {VERB(data), .known_as = "volume volumes", .completion = "adopt|delete|abandon - drone -",
+     .summary = "List and manage the data of services",
+     .synopsis = "[adopt NAME DRONE [DIRECTORY] | delete NAME | abandon NAME]",
      .description = "Each instance of a service with --data has a directory in the --data-dir of its drone. "
-                    "It stays when the service is stopped, and the next service with that name gets it.\n\n"
+                    "It stays when the service is stopped, and the next service with that name and "
+                    "application gets it. The list has every copy, with its size and condition. An instance "
+                    "starts only on the current one; see docs/data.md.\n\n"
+                    "'adopt' makes another copy the current one, and restarts the instance on it. "
                     "'delete' removes one that no instance uses, as soon as its drone can be reached. "
                     "'abandon' is for a drone that will not return: the cluster forgets the directory, and "
-                    "its instance starts again with an empty one. Neither can be undone.",
-     .arguments_max = 2,
+                    "its instance starts again with an empty one. Its files stay.",
+     .arguments_max = 4,
      .examples = "hive stop --wait redis && hive data delete redis.1\n    Remove a service and its data\n"},
     {VERB(del), .known_as = "delete rm unset", .completion = "key", .summary = "Remove keys from the store",
      .synopsis = "KEY | --prefix PREFIX | --all",

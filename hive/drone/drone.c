@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "drone/copies.h"
 #include "drone/exec.h"
 #include "drone/hollow.h"
 #include "drone/registration.h"
@@ -263,6 +264,11 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
         published_append(drone->published, json);
     if (*store)
         hive_buffer_format(json, ",\"store\":\"%.*s\"", DRONE_STORE_BYTES - 1, store);
+    if (drone_copies(drone)) {
+        char digest[DATA_COPIES_DIGEST_BYTES];
+        copies_digest(drone_copies(drone), digest);
+        hive_buffer_format(json, ",\"copies\":\"%s\"", digest);
+    }
     hive_buffer_append_text(json, "},\"warnings\":");
     struct hive_warning warnings[DRONE_WARNINGS];
     hive_warnings_append(json, warnings, drone_warnings(drone, warnings));
@@ -321,6 +327,22 @@ int drone_delete_data(struct drone *drone, const struct task_order *order, const
     if (task_runner_uses_data(drone->task_runner, name))
         return -EBUSY;
     return drone->exec && data_store_delete(exec_data(drone->exec), name, error) ? -EIO : 0;
+}
+
+struct copies *drone_copies(const struct drone *drone)
+{
+    return drone->exec ? exec_copies(drone->exec) : NULL;
+}
+
+int drone_mark_data(struct drone *drone, const struct task_order *order, struct data_mark *mark,
+                    struct hive_error *error)
+{
+    int code = drone_copies(drone) ? check_order(drone, order) : -EACCES;
+    if (code)
+        return code;
+    mark->is_starting |= task_runner_uses_data(drone->task_runner, mark->copy.directory);
+    code = copies_mark(drone_copies(drone), mark, error);
+    return code && code != -ESTALE ? -EIO : code;
 }
 
 int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,

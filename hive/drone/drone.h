@@ -97,6 +97,12 @@ void drone_stop_task(struct drone *drone, const struct task_order *order, task_r
 int drone_delete_data(struct drone *drone, const struct task_order *order, const char *name,
                       struct hive_error *error);
 
+/* For the functions of copies.h; NULL: it keeps no data. */
+struct copies *drone_copies(const struct drone *drone);
+/* An order for copies_mark. Returns the same as drone_delete_data, or -ESTALE. */
+int drone_mark_data(struct drone *drone, const struct task_order *order, struct data_mark *mark,
+                    struct hive_error *error);
+
 /* Calls published_set if the queen may order that. Order, codes and thread are as above. */
 int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,
                   published_reply *reply, void *context, struct hive_error *error);

@@ -44,6 +44,7 @@ struct exec {
     struct restarts *restarts;
     struct programs *programs;
     struct data_store data;
+    struct copies *copies;
 };
 
 /* ---- the driver ---- */
@@ -106,6 +107,12 @@ static void start(struct task *task)
     const char *store = task_terms(task)->store;
     if (*store && strcmp(store, exec->data.id) != 0) {
         task_refuse(task, "its data is in another --data-dir than the one that this drone has now");
+        return;
+    }
+    int entered = copies_enter(exec->copies, task_terms(task)->data, task_terms(task)->generation);
+    if (entered) {
+        task_refuse(task, entered == -ESTALE ? "its data has changed or vanished since it was checked"
+                                             : strerror(-entered));
         return;
     }
     char *directory = task_directory_path(exec->directory, task_id(task), task_attempt(task));
@@ -195,11 +202,12 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     int result = prepare(exec, error);
     exec->archive = archive_create(exec->directory, config->capacity);
     exec->restarts = restarts_create(config->task_runner, config->registration, exec->archive);
-    exec->programs = programs_create(exec->archive, exec->restarts);
     struct hive_error problem;
     if (!result &&
         data_store_open(&exec->data, config->directory, &problem)) /* a full disk must not prevent a start */
         hive_log_error("this drone runs no services with data", LOG_S("reason", problem.message));
+    exec->copies = exec->data.directory ? copies_start(&exec->data) : NULL;
+    exec->programs = programs_create(exec->archive, exec->restarts, exec->copies);
     struct adoption adoption = {exec->directory, config->task_runner, &exec->exec, exec->programs};
     if (!result)
         result =
@@ -255,6 +263,7 @@ void exec_destroy(struct exec *exec)
     exec_stop(exec);
     programs_destroy(exec->programs);
     restarts_destroy(exec->restarts);
+    copies_destroy(exec->copies);
     data_store_finish(&exec->data);
     archive_destroy(exec->archive);
     machine_destroy(exec->machine);
@@ -276,6 +285,11 @@ const struct driver *exec_driver(const struct exec *exec, const struct driver *d
 const struct data_store *exec_data(const struct exec *exec)
 {
     return &exec->data;
+}
+
+struct copies *exec_copies(const struct exec *exec)
+{
+    return exec->copies;
 }
 
 void exec_problems(const struct exec *exec, struct machine_problems *problems)

@@ -49,6 +49,8 @@ void exec_destroy(struct exec *exec);
 const struct driver *exec_driver(const struct exec *exec, const struct driver *driver);
 
 const struct data_store *exec_data(const struct exec *exec);
+/* NULL: that store is not open. */
+struct copies *exec_copies(const struct exec *exec);
 
 /* See programs_usage. */
 void exec_usage(struct exec *exec, struct hive_usage *usage);

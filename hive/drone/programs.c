@@ -73,6 +73,7 @@ struct program {
 struct programs {
     struct archive *archive;
     struct restarts *restarts;
+    struct copies *copies;
     int wake;
     pthread_t thread;
     bool is_started, is_stopping;
@@ -233,8 +234,9 @@ static void take_end(struct programs *programs, struct program *program)
         }
         archive_add(programs->archive, hive_strdup(program->directory));
         int64_t now_ms = hive_clock_monotonic_ms();
-        restarts_add(programs->restarts, program->task, program->directory, &status,
-                     now_ms - program->began_ms, now_ms);
+        if (!restarts_add(programs->restarts, program->task, program->directory, &status,
+                          now_ms - program->began_ms, now_ms))
+            copies_leave(programs->copies, program->terms.data);
         task_report_status(program->task, &status);
     }
     pthread_mutex_lock(&programs->lock);
@@ -308,9 +310,11 @@ static bool watch_once(struct programs *programs)
     return !is_over;
 }
 
-static int respawn(void *programs, struct task *task, const char *directory)
+static int respawn(void *context, struct task *task, const char *directory)
 {
-    return programs_spawn(programs, task, directory);
+    struct programs *programs = context;
+    int result = copies_enter(programs->copies, task_terms(task)->data, task_terms(task)->generation);
+    return result ? result : programs_spawn(programs, task, directory);
 }
 
 static void *watch(void *argument)
@@ -468,11 +472,12 @@ bool programs_has_any(struct programs *programs)
     return has_any;
 }
 
-struct programs *programs_create(struct archive *archive, struct restarts *restarts)
+struct programs *programs_create(struct archive *archive, struct restarts *restarts, struct copies *copies)
 {
     struct programs *programs = hive_calloc(1, sizeof *programs);
     programs->archive = archive;
     programs->restarts = restarts;
+    programs->copies = copies;
     programs->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     pthread_mutex_init(&programs->lock, NULL);
     TAILQ_INIT(&programs->running);

@@ -6,6 +6,7 @@
 #define DRONE_PROGRAMS_H
 
 #include "drone/archive.h"
+#include "drone/copies.h"
 #include "drone/restarts.h"
 #include "drone/task_runner.h"
 #include "supervisor/task_directory.h"
@@ -13,8 +14,8 @@
 struct hive_usage;
 struct programs;
 
-/* Those that end are added to both. */
-struct programs *programs_create(struct archive *archive, struct restarts *restarts);
+/* Those that end are added to the first two. `copies` may be NULL. */
+struct programs *programs_create(struct archive *archive, struct restarts *restarts, struct copies *copies);
 /* Starts the thread that watches them. 0 or a negative errno. */
 int programs_start(struct programs *programs, struct hive_error *error);
 /* Ends that thread once no program is left, or after `wait_ms`. Allowed without a start, and repeatedly. */

@@ -59,7 +59,7 @@ static int64_t pause_ms(int in_a_row)
     return ms < HIVE_RESTART_MOST_MS ? ms : HIVE_RESTART_MOST_MS;
 }
 
-void restarts_add(struct restarts *restarts, const struct task *task, const char *directory,
+bool restarts_add(struct restarts *restarts, const struct task *task, const char *directory,
                   const struct task_status *status, int64_t ran_ms, int64_t now_ms)
 {
     struct task_restarts next;
@@ -68,7 +68,7 @@ void restarts_add(struct restarts *restarts, const struct task *task, const char
     bool is_wanted = has_succeeded ? policy == FSM_RESTART_ALWAYS
                                    : status->state == FSM_TASK_FAILED && policy != FSM_RESTART_NEVER;
     if (!is_wanted || task_restarts_read(directory, &next))
-        return;
+        return false;
     if (ran_ms >= (has_succeeded ? HIVE_RESTART_DONE_MS : HIVE_RESTART_STABLE_MS))
         next.in_a_row = 0;
     int64_t due_ms = now_ms + pause_ms(next.in_a_row++);
@@ -84,6 +84,7 @@ void restarts_add(struct restarts *restarts, const struct task *task, const char
                                     .renewals = registration_renewals(restarts->registration)};
     snprintf(candidate->id, sizeof candidate->id, "%s", task_id(task));
     LIST_INSERT_HEAD(&restarts->candidates, candidate, link);
+    return true;
 }
 
 bool restarts_are_pending(const struct restarts *restarts)

@@ -15,8 +15,8 @@ struct restarts *restarts_create(struct task_runner *task_runner, struct registr
                                  struct archive *archive);
 void restarts_destroy(struct restarts *restarts);
 
-/* Call before the end of a program is reported. It becomes a candidate if its terms allow a restart. */
-void restarts_add(struct restarts *restarts, const struct task *task, const char *directory,
+/* Call before the end of a program is reported. True: it is a candidate, as its terms allow a restart. */
+bool restarts_add(struct restarts *restarts, const struct task *task, const char *directory,
                   const struct task_status *status, int64_t ran_ms, int64_t now_ms);
 
 /* True as long as restarts_run must be called regularly. */

@@ -9,6 +9,7 @@
 #include "scheduler/drone_health.h"
 #include "scheduler/publisher.h"
 #include "scheduler/scheduler.h"
+#include "state/bytes.h"
 
 /* Requests to drones that are begun in one turn of the loop: each takes up to 0.1 ms. The others follow. */
 #define REQUESTS_AT_ONCE 20
@@ -43,7 +44,8 @@ struct pending_request {
     bool is_first_order;       /* no earlier order of this attempt can have reached the drone */
     bool has_second_key;       /* signed with the drone's key of the second token */
     hive_http_done *done;
-    char data[FSM_DATA_NAME_BYTES]; /* that is being deleted */
+    char data[FSM_FULL_NAME_BYTES]; /* that is being marked or deleted */
+    struct data_copy copy;          /* as it is once it is marked */
     char address[HIVE_ADDRESS_BYTES];
 };
 
@@ -85,11 +87,6 @@ struct drone_report {
     uint32_t restarts;
 };
 
-static inline struct fsm_bytes text_bytes(const char *text)
-{
-    return (struct fsm_bytes){.data = text, .size = strlen(text)};
-}
-
 /* ---- controller.c ---- */
 
 /* Something is due at that time: the timer may be set to a later one. */
@@ -124,8 +121,21 @@ void control_send_stop(struct pending_request *request, const char *drone, uint6
 /* Sends the task to its drone. The answer to a repeated order is the task's state, but the order of a program
  * is not repeated once it runs: a drone that has lost its data would start it again. */
 void control_send_task(struct pending_request *request, const struct fsm_task *task,
-                       const struct live_drone *drone);
+                       struct live_drone *drone);
 struct pending_request *control_new_task_request(struct controller *controller, const struct fsm_task *task,
                                                  const struct live_drone *drone, int64_t now_ms);
+
+/* The drone is alive, and does not take the task. */
+void control_take_refusal(struct pending_request *request, int status, const char *reason);
+
+/* ---- data_requests.c ---- */
+
+/* After a heartbeat, which has this digest of the drone's copies. */
+void control_take_copies(struct controller *controller, struct live_drone *drone, const char *digest);
+/* The drone's list is not used until it was requested again. */
+void control_refresh_copies(struct controller *controller, struct live_drone *drone);
+/* True if the order to start the task must wait for its data. The request is taken then. */
+bool control_prepare_data(struct pending_request *request, const struct fsm_task *task,
+                          struct live_drone *drone);
 
 #endif

@@ -6,6 +6,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "scheduler/control.h"
+#include "scheduler/data_places.h"
 #include "scheduler/services.h"
 
 /* The time for other work in one turn. */
@@ -88,9 +89,7 @@ static void on_proposed(const struct queen_answer *answer, void *context)
         scheduler_set_unsent(&controller->scheduler, request->task, true);
     if (request->task)
         scheduler_done(&controller->scheduler, request->task, retry_ms);
-    else if (drone && *request->data)
-        drone->is_deleting = false;
-    else if (drone)
+    else if (drone && !*request->data)
         drone_health_keep(&controller->drone_health, drone, retry_ms);
     control_finish_request(request);
     run_soon(controller);
@@ -133,6 +132,21 @@ static void propose_step(struct controller *controller, uint64_t task, const str
     control_propose(request, command);
 }
 
+static void propose_assignment(struct controller *controller, const struct fsm_task *task,
+                               const struct live_drone *drone)
+{
+    struct fsm_command command = {.type = task->slot ? FSM_DATA_ASSIGN : FSM_TASK_ASSIGN,
+                                  .task = task->number,
+                                  .drone = fsm_bytes_of(drone->address),
+                                  .store = fsm_bytes_of(drone->offer.store)};
+    if (task->slot && controller->format >= 5 && drone->copies.is_supported) {
+        const struct fsm_data_owner owner = fsm_data_owner_of(task);
+        command.type = FSM_DATA_START;
+        command.generation = data_place_find(&controller->scheduler, &owner).generation;
+    }
+    propose_step(controller, task->number, &command);
+}
+
 static void plan_service(struct controller *controller, const struct fsm_task *service, int64_t now_ms)
 {
     struct fsm_command commands[SERVICES_STEPS];
@@ -170,11 +184,7 @@ static void begin_step(struct controller *controller, const struct fsm *fsm, uin
     case SCHEDULER_NOTHING:
         break;
     case SCHEDULER_ASSIGN:
-        propose_step(controller, number,
-                     &(struct fsm_command){.type = task.slot ? FSM_DATA_ASSIGN : FSM_TASK_ASSIGN,
-                                           .task = number,
-                                           .drone = text_bytes(drone->address),
-                                           .store = text_bytes(drone->offer.store)});
+        propose_assignment(controller, &task, drone);
         break;
     case SCHEDULER_PLAN:
         plan_service(controller, &task, now_ms);
@@ -245,6 +255,7 @@ static void take_drone(struct controller *controller, const struct fsm *fsm, con
         }
         while ((item = LIST_FIRST(&drone->reservations)))
             scheduler_reserve(&controller->scheduler, item, NULL);
+        health->news += drone->copies.list.count > 0;
         drone_health_remove(health, drone);
     }
 }
@@ -284,6 +295,8 @@ static void take_drone_command(struct controller *controller, const struct fsm *
     struct live_drone *drone = drone_health_find(&controller->drone_health, address);
     if (!drone || !controller->is_leading || command->task)
         return;
+    if (command->type == FSM_DATA_ADOPT)
+        control_refresh_copies(controller, drone);
     fsm_task_each_on_drone(fsm, address, take_visited, controller);
     scheduler_wake(&controller->scheduler, drone);
 }
@@ -302,6 +315,8 @@ static void on_applied(void *context, const struct fsm *fsm, const struct fsm_co
     if (command->type == FSM_TASK_RELEASE ||
         (has_children && (command->type == FSM_TASK_STOP || command->type == FSM_TASK_SCALE)))
         controller->load_from = 1; /* it may have changed any number of tasks */
+    if (command->key.size)         /* tasks that wait for this data may have a place now */
+        controller->drone_health.news++;
     if (command->task)
         take_task(controller, fsm, command->task);
     if (result->task)
@@ -525,6 +540,11 @@ const char *controller_explain_pending(struct controller *controller, const stru
     return controller->is_leading
                ? progress_explain_pending(&controller->scheduler, task, controller->explanation)
                : NULL;
+}
+
+const struct scheduler *controller_scheduler(const struct controller *controller)
+{
+    return controller->is_leading ? &controller->scheduler : NULL;
 }
 
 bool controller_is_up(struct controller *controller, uint64_t task)

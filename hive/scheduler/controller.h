@@ -78,6 +78,9 @@ int64_t controller_lost_ms(struct controller *controller);
  * call. */
 const char *controller_explain_pending(struct controller *controller, const struct fsm_task *task);
 
+/* For the functions of data_places.h; NULL on a follower. */
+const struct scheduler *controller_scheduler(const struct controller *controller);
+
 /* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */
 bool controller_is_up(struct controller *controller, uint64_t task);
 

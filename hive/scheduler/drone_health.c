@@ -161,12 +161,20 @@ struct live_drone *drone_health_register(struct drone_health *health, const stru
     return drone;
 }
 
+void drone_copies_clear(struct drone_copies *copies)
+{
+    free(copies->list.items);
+    free(copies->incoming.items);
+    *copies = (struct drone_copies){0};
+}
+
 static void free_drone(struct live_drone *drone)
 {
     free(drone->address);
     free(drone->name);
     free(drone->warnings);
     hive_usage_finish(&drone->usage);
+    drone_copies_clear(&drone->copies);
     free(drone->table.draining);
     free(drone);
 }
@@ -245,7 +253,8 @@ void drone_health_start_leading(struct drone_health *health, int64_t now_ms)
         free(drone->warnings); /* of an earlier term */
         drone->warnings = NULL;
         hive_usage_finish(&drone->usage);
-        drone->was_seen = drone->is_deleting = drone->is_leaving = drone->has_renewed = false;
+        drone_copies_clear(&drone->copies);
+        drone->was_seen = drone->is_leaving = drone->has_renewed = false;
         drone->is_suspect = drone->is_awaited = true;
         health->awaited++;
         drone->missed = 0;
@@ -427,7 +436,7 @@ static bool has_labels(const char *offered, const char *wanted)
 
 static bool has_store(const struct live_drone *drone, const struct resources *needs)
 {
-    return (drone->offer.data || !needs->data) &&
+    return (drone->offer.data || !needs->data) && (!needs->drone || needs->drone == drone) &&
            (!*needs->store || strcmp(drone->offer.store, needs->store) == 0);
 }
 

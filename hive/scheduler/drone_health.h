@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "base/usage.h"
+#include "client/data_copy.h"
 #include "client/drone_features.h"
 #include "state/services.h"
 
@@ -28,6 +29,8 @@ struct resources {
     /* Lasting data, and its store (struct fsm_data). A program whose store is empty takes any. */
     bool data;
     char store[FSM_STORE_BYTES];
+    /* Only of a program: the one drone whose copy of its data it may use; NULL: any. */
+    const struct live_drone *drone;
 };
 
 /* The drones on which a task has failed lately, once for each time. */
@@ -48,6 +51,20 @@ struct drone_table {
     char unopened[DRONE_UNOPENED_BYTES];
 };
 
+/* What a drone has reported of its directories with data; for data_requests.c. */
+struct drone_copies {
+    /* It can list and mark them; `list` can be used; the last request for it has failed. */
+    bool is_supported, is_known, has_failed;
+    /* There was a heartbeat since the last change that no task waits for. */
+    bool is_due;
+    /* The last complete list, and the pages of the next one. Owned. */
+    struct data_copies list, incoming;
+    /* Identifies the request in progress; NULL: none. */
+    const void *request;
+};
+
+void drone_copies_clear(struct drone_copies *copies);
+
 struct scheduler_item;
 
 struct live_drone {
@@ -65,8 +82,6 @@ struct live_drone {
     bool is_leaving;
     /* An administrator has requested that it gets no more tasks; see struct fsm_drone. */
     bool is_draining, is_forced;
-    /* A request to delete data is in progress. */
-    bool is_deleting;
     /* It still runs tasks that were assigned to others since. It gets no new ones until they have ended. */
     bool has_strays;
     /* It has refused the key of the cluster's token: its key is that of the second one. */
@@ -77,6 +92,7 @@ struct live_drone {
     char *warnings;
     struct hive_usage usage; /* owned */
     struct drone_table table;
+    struct drone_copies copies;
     /* Monotonic; at first the time of its registration, or when this queen became leader. */
     int64_t last_seen_ms;
     int64_t renewed_ms; /* the same for its last registration */

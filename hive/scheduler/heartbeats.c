@@ -1,4 +1,4 @@
-/* Heartbeats to drones, and the requests that follow from their answers: stops of strays, deletions of data,
+/* Heartbeats to drones, and the requests that follow from their answers: stops of strays
  * and tables of published ports. */
 #include <inttypes.h>
 
@@ -125,37 +125,6 @@ static void take_running(const struct queen_answer *answer, void *context)
     queen_read(controller->config.queen, false, on_stray_confirmed, request);
 }
 
-/* ---- deleting data ---- */
-
-static void on_deleted(struct hive_http_response *response, void *context)
-{
-    struct pending_request *request = context;
-    struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
-    if (response->status == 200) {
-        control_propose(request,
-                        &(struct fsm_command){.type = FSM_DATA_DELETED, .key = text_bytes(request->data)});
-        return;
-    }
-    if (drone)
-        drone->is_deleting = false; /* its next heartbeat repeats the request */
-    control_finish_request(request);
-}
-
-static void delete_data(struct controller *controller, struct live_drone *drone)
-{
-    const struct fsm_data *data =
-        fsm_data_to_delete(queen_state(controller->config.queen), drone->offer.store);
-    if (!data || drone->is_deleting)
-        return;
-    struct pending_request *request = control_new_request(controller, drone->address);
-    char *path = hive_format("/data/%s?cluster=%016" PRIx64 "&term=%" PRIu64, data->directory,
-                             controller->cluster, controller->term);
-    memcpy(request->data, data->name, sizeof request->data);
-    drone->is_deleting = true;
-    control_send_request(request, drone->name, "DELETE", path, NULL, on_deleted);
-    free(path);
-}
-
 /* ---- published ports ---- */
 
 static void on_published(struct hive_http_response *response, void *context)
@@ -271,7 +240,7 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         hive_usage_finish(&drone->usage);
         if (report.health.running)
             hive_usage_of_health(&response->body, &drone->usage);
-        delete_data(controller, drone);
+        control_take_copies(controller, drone, report.features.copies);
         publisher_seen(controller->publisher, drone, report.features.published);
         memcpy(drone->table.unopened, report.features.unopened, sizeof report.features.unopened);
         control_run_by(controller, publisher_due_ms(controller->publisher));
@@ -304,7 +273,7 @@ void control_remove_lost(struct controller *controller, int64_t now_ms)
         controller->requests_left--;
         hive_log_warning("drone is lost, removing it", LOG_S("drone", lost->name),
                          LOG_S("address", lost->address));
-        struct fsm_command command = {.type = FSM_DRONE_REMOVE, .drone = text_bytes(lost->address)};
+        struct fsm_command command = {.type = FSM_DRONE_REMOVE, .drone = fsm_bytes_of(lost->address)};
         control_propose(control_new_request(controller, lost->address), &command);
     }
 }

@@ -12,14 +12,14 @@ static void record(struct pending_request *request, const struct drone_report *r
 {
     struct fsm_command command = {
         .type = request->is_program ? FSM_TASK_REPORT : FSM_TASK_UPDATE,
-        .drone = text_bytes(request->address),
+        .drone = fsm_bytes_of(request->address),
         .task = request->task,
         .attempt = request->attempt,
         .state = report->state,
-        .detail = text_bytes(report->detail),
+        .detail = fsm_bytes_of(report->detail),
         .exit_code = report->exit_code,
         .signal = report->signal,
-        .ports = text_bytes(report->ports),
+        .ports = fsm_bytes_of(report->ports),
     };
     control_propose(request, &command);
 }
@@ -34,13 +34,13 @@ static bool record_progress(struct pending_request *request, const struct drone_
         (!is_newly_unready && report->restarts <= request->local_restarts))
         return false;
     control_propose(request, &(struct fsm_command){.type = FSM_TASK_PROGRESS,
-                                                   .drone = text_bytes(request->address),
+                                                   .drone = fsm_bytes_of(request->address),
                                                    .task = request->task,
                                                    .attempt = request->attempt,
                                                    .ready = is_running && report->is_ready,
                                                    .restarts = report->restarts,
-                                                   .detail = text_bytes(report->detail),
-                                                   .ports = text_bytes(report->ports)});
+                                                   .detail = fsm_bytes_of(report->detail),
+                                                   .ports = fsm_bytes_of(report->ports)});
     return true;
 }
 
@@ -49,8 +49,7 @@ void control_give_back(struct pending_request *request)
     record(request, &(struct drone_report){.state = FSM_TASK_PENDING, .exit_code = FSM_NO_EXIT_CODE});
 }
 
-/* The drone is alive, and does not take the task. */
-static void take_refusal(struct pending_request *request, int status, const char *reason)
+void control_take_refusal(struct pending_request *request, int status, const char *reason)
 {
     struct controller *controller = request->controller;
     struct live_drone *drone = drone_health_find(&controller->drone_health, request->address);
@@ -103,7 +102,7 @@ static void on_sent(struct hive_http_response *response, void *context)
         (response->status == 500 || scheduler_is_refused(&controller->scheduler, request->task))) {
         struct hive_problem problem;
         hive_problem_read(response, &problem);
-        take_refusal(request, response->status, *report.detail ? report.detail : problem.detail);
+        control_take_refusal(request, response->status, *report.detail ? report.detail : problem.detail);
         return;
     }
     if (drone && response->error_number == -ETIMEDOUT && !request->has_started)
@@ -174,10 +173,11 @@ static void append_terms(struct controller *controller, const struct fsm_task *t
                            task->restart == FSM_RESTART_ALWAYS ? "always" : "on-failure");
     if (data)
         hive_buffer_format(body, "\"data\":\"%s\",\"store\":\"%s\",", data->directory, data->store);
+    if (data && data->generation)
+        hive_buffer_format(body, "\"generation\":%" PRIu64 ",", data->generation);
 }
 
-void control_send_task(struct pending_request *request, const struct fsm_task *task,
-                       const struct live_drone *drone)
+void control_send_task(struct pending_request *request, const struct fsm_task *task, struct live_drone *drone)
 {
     char id[HIVE_ID_BYTES], path[HIVE_ID_BYTES + 64];
     struct hive_buffer body = {0};
@@ -193,6 +193,8 @@ void control_send_task(struct pending_request *request, const struct fsm_task *t
         control_send_request(request, drone->name, "GET", path, NULL, on_sent);
         return;
     }
+    if (control_prepare_data(request, task, drone))
+        return;
     begin_order(request->controller, task->attempt, &body);
     hive_buffer_format(&body, ",\"id\":\"%s\",\"queen\":\"%s\"%s,", id, request->controller->config.address,
                        task->service ? ",\"instance\":true" : "");

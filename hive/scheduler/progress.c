@@ -3,7 +3,8 @@
 
 #include <inttypes.h>
 
-#include "client/drone_features.h"
+#include "hive/clock.h"
+#include "scheduler/data_places.h"
 #include "scheduler/publisher.h"
 #include "scheduler/services.h"
 
@@ -15,18 +16,19 @@ const char *progress_explain_pending(struct scheduler *scheduler, const struct f
     const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
     struct policy policy;
     policy_read(task, &policy);
-    if (!data)
-        return drone_health_explain(scheduler->health, &policy.needs);
-    if (fsm_data_is_busy(scheduler->fsm, data))
+    if (data && fsm_data_is_busy(scheduler->fsm, data) && !fsm_task_is_on_drone(task))
         return data->is_deleting ? "its old data is being deleted: see 'hive data'"
-                                 : "the last instance with its data has not ended yet";
-    memcpy(policy.needs.store, data->store, sizeof data->store);
-    if (!drone_health_explain(scheduler->health, &policy.needs))
-        return NULL;
-    snprintf(text, HIVE_ERROR_BYTES,
-             "its data is on %s, which is away, drained, full or without its old folder " DRONE_STORE_FOLDER
-             "; to start without the data, use 'hive data abandon %s'",
-             data->drone_name, data->name);
+                                 : "the last task with its data has not ended yet";
+    if (data && fsm_data_is_held(data, hive_clock_monotonic_ms() + scheduler->offset_ms))
+        return "its data is being moved, saved or restored";
+    if (scheduler_narrow_to_data(scheduler, task, &policy.needs)) {
+        const char *reason = drone_health_explain(scheduler->health, &policy.needs);
+        if (!reason || !data)
+            return reason;
+    }
+    const struct fsm_data_owner owner = fsm_data_owner_of(task);
+    const struct data_place place = data_place_find(scheduler, &owner);
+    data_place_explain(scheduler->fsm, &owner, &place, text);
     return text;
 }
 
@@ -66,7 +68,7 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
         hive_buffer_format(text, "does not stay up: %.380s; see 'hive logs " ID "'", last_end(&task),
                            task.number);
     else if (plan->obstacle == PLAN_TIED_TO_DATA)
-        hive_buffer_format(text, "stays with its data, on a drone that %s",
+        hive_buffer_format(text, "stays with its data, on a drone that %s: 'hive data move' moves both",
                            plan->instance->is_draining ? "is draining" : "cannot take its replacement");
     else if (plan->instance->health == PLAN_HOMELESS)
         hive_buffer_format(text, "is waiting: %s", explain_no_room(scheduler, &task, reason));

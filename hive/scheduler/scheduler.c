@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "hive/memory.h"
+#include "scheduler/data_places.h"
 
 /* After this number of refusals, a task goes to another drone. A drone that is busy for a moment may keep
  * it. */
@@ -321,23 +322,37 @@ void scheduler_count_instances(struct scheduler *scheduler, uint64_t service,
             item->drone->instances += (uint32_t)change;
 }
 
+bool scheduler_narrow_to_data(const struct scheduler *scheduler, const struct fsm_task *task,
+                              struct resources *needs)
+{
+    if (!task->slot)
+        return true;
+    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
+    snprintf(needs->store, sizeof needs->store, "%s", data ? data->store : "");
+    if (fsm_format(scheduler->fsm) < 5)
+        return true;
+    const struct fsm_data_owner owner = fsm_data_owner_of(task);
+    const struct data_place place = data_place_find(scheduler, &owner);
+    needs->drone = place.drone;
+    return place.is_open;
+}
+
 /* The best drone for the next attempt, or NULL. */
 static struct live_drone *pick(struct scheduler *scheduler, struct scheduler_item *item,
                                const struct fsm_task *task, int64_t now_ms)
 {
-    struct resources *needs = &item->policy.needs;
+    struct resources needs = item->policy.needs;
     struct failures failures = {.count = 0};
-    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
-    if (task->slot)
-        snprintf(needs->store, sizeof needs->store, "%s", data ? data->store : "");
+    if (!scheduler_narrow_to_data(scheduler, task, &needs))
+        return NULL;
     fsm_task_each_event(task, add_failure, &failures);
     /* Outdated instances will be gone soon, and only matter if they may hold a port. */
     const struct scheduler_item *like = item->policy.is_start_first ? item : NULL;
-    bool is_kept_apart = item->service && !needs->binpack && scheduler->health->open_count;
+    bool is_kept_apart = item->service && !needs.binpack && scheduler->health->open_count;
     if (is_kept_apart)
         scheduler_count_instances(scheduler, item->service, like, 1);
     struct live_drone *drone =
-        drone_health_pick(scheduler->health, item->is_program ? needs : NULL, &failures, now_ms);
+        drone_health_pick(scheduler->health, item->is_program ? &needs : NULL, &failures, now_ms);
     if (is_kept_apart)
         scheduler_count_instances(scheduler, item->service, like, -1);
     return drone;
@@ -351,6 +366,17 @@ static enum scheduler_step begin(struct scheduler *scheduler, struct scheduler_i
     return step;
 }
 
+/* True if the task must wait for its data, but only for a moment or for a user's transfer. */
+static bool awaits_data(const struct scheduler *scheduler, const struct fsm_task *task, int64_t now_ms)
+{
+    const struct fsm_data_owner owner = fsm_data_owner_of(task);
+    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
+    if (data &&
+        (fsm_data_is_busy(scheduler->fsm, data) || fsm_data_is_held(data, now_ms + scheduler->offset_ms)))
+        return true;
+    return data_place_find(scheduler, &owner).is_undecided;
+}
+
 /* Finds a drone for a pending task, which otherwise waits until one has room. */
 static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_item *item,
                                   const struct fsm_task *task, int64_t now_ms, struct live_drone **drone)
@@ -359,8 +385,7 @@ static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_
         move_to(scheduler, item, now_ms + FIRST_PAUSE_MS);
         return SCHEDULER_NOTHING;
     }
-    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
-    if (data && fsm_data_is_busy(scheduler->fsm, data)) {
+    if (task->slot && awaits_data(scheduler, task, now_ms)) {
         move_to(scheduler, item, now_ms + SCHEDULER_LOOK_MS);
         return SCHEDULER_NOTHING;
     }

@@ -177,4 +177,8 @@ void scheduler_confirm(struct scheduler *scheduler, uint64_t task, int64_t most_
 /* When the next delayed step is due; INT64_MAX: there is none. */
 int64_t scheduler_due_ms(struct scheduler *scheduler);
 
+/* Limits `needs` to the drone with the task's data, if it has any. False: it may not start anywhere. */
+bool scheduler_narrow_to_data(const struct scheduler *scheduler, const struct fsm_task *task,
+                              struct resources *needs);
+
 #endif

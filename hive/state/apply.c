@@ -43,8 +43,8 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_TASK_GIVE_UP] = tasks_give_up,
     [FSM_DATA_ASSIGN] = tasks_assign,
     [FSM_DATA_DELETE] = data_delete,
-    [FSM_DATA_DELETED] = data_forget,
-    [FSM_DATA_ABANDON] = data_forget,
+    [FSM_DATA_DELETED] = data_deleted,
+    [FSM_DATA_ABANDON] = data_abandon,
     [FSM_SCHEDULE_CREATE] = tasks_submit,
     [FSM_SCHEDULE_CHANGE] = tasks_change_schedule,
     [FSM_SCHEDULE_STEP] = tasks_step_schedule,
@@ -52,6 +52,10 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_PROJECT_OPEN] = projects_open,
     [FSM_PROJECT_PIECE] = projects_put_piece,
     [FSM_PROJECTS_SWEEP] = projects_sweep,
+    [FSM_DATA_START] = tasks_assign,
+    [FSM_DATA_MARKED] = data_marked,
+    [FSM_DATA_HOLD] = data_hold,
+    [FSM_DATA_ADOPT] = data_adopt,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {
@@ -172,6 +176,10 @@ void fsm_apply(struct fsm *fsm, uint64_t index, const void *command, size_t byte
 
 void fsm_set_format(struct fsm *fsm, unsigned format)
 {
+    if (fsm->format < 5 && format >= 5) {
+        names_upgrade(fsm);
+        data_upgrade(fsm);
+    }
     fsm->format = format;
 }
 
@@ -284,12 +292,13 @@ void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format)
 {
     struct fsm_log_hash *log_hash = &fsm->log_hash;
 
-    fsm->format = format;
+    fsm_set_format(fsm, format);
     if (log_hash->index == index)
         return;
     if (format >= 1) { /* else some members may not know held tasks */
         tasks_hold(fsm);
         drones_clear(fsm);
+        data_on_restored(fsm);
         kv_delete(fsm, index,
                   &(struct fsm_command){.type = FSM_KV_DELETE, .key = fsm_bytes_of(FSM_JOIN_TOKENS_KEY)},
                   &(struct fsm_result){0});

@@ -52,13 +52,17 @@
  *     PROJECT_OPEN    key value
  *     PROJECT_PIECE   key slot value
  *     PROJECTS_SWEEP  ttl_ms
+ *     DATA_START      task drone store generation
+ *     DATA_MARKED     key generation
+ *     DATA_HOLD       key condition ttl_ms
+ *     DATA_ADOPT      key condition drone store value generation
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
  *     drone, name, version, store, cron, zone,
  *     kind, detail, ports    the same, without NUL
  *     unused                 the same, written empty and ignored: the drone's secret, up to version 0.3
  *     condition              1 byte: enum fsm_condition; FSM_IF_INDEX alone is followed by 8: the index
- *     changed_index, served_ms,
+ *     changed_index, served_ms, generation,
  *     task, lease, instance  8 bytes
  *     capacity, attempt,
  *     exit_code, signal,
@@ -192,9 +196,9 @@ static const struct field fields[][FIELDS_MAX] = {
     [FSM_DATA_ASSIGN] = {{FIELD(KIND_U64, task), 0, 0},
                          {FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
                          {FIELD(KIND_TEXT, store), 1, FSM_STORE_BYTES - 1}},
-    [FSM_DATA_DELETE] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
-    [FSM_DATA_DELETED] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
-    [FSM_DATA_ABANDON] = {{FIELD(KIND_TEXT, key), 1, FSM_DATA_NAME_BYTES - 1}},
+    [FSM_DATA_DELETE] = {{FIELD(KIND_TEXT, key), 1, FSM_FULL_NAME_BYTES - 1}},
+    [FSM_DATA_DELETED] = {{FIELD(KIND_TEXT, key), 1, FSM_FULL_NAME_BYTES - 1}},
+    [FSM_DATA_ABANDON] = {{FIELD(KIND_TEXT, key), 1, FSM_FULL_NAME_BYTES - 1}},
     [FSM_SCHEDULE_CREATE] = {{FIELD(KIND_TEXT, name), 0, HIVE_NAME_BYTES - 1},
                              {FIELD(KIND_TEXT, kind), 1, HIVE_TASK_KIND_BYTES - 1},
                              {.kind = KIND_RESTART, .name = "restart"},
@@ -219,6 +223,21 @@ static const struct field fields[][FIELDS_MAX] = {
                            {FIELD(KIND_U32, slot), 0, 0},
                            {FIELD(KIND_BYTES, value), 1, PROJECT_PACKED_BYTES}},
     [FSM_PROJECTS_SWEEP] = {{FIELD(KIND_U32, ttl_ms), 0, 0}},
+    [FSM_DATA_START] = {{FIELD(KIND_U64, task), 0, 0},
+                        {FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
+                        {FIELD(KIND_TEXT, store), 1, FSM_STORE_BYTES - 1},
+                        {FIELD(KIND_U64, generation), 0, 0}},
+    [FSM_DATA_MARKED] = {{FIELD(KIND_TEXT, key), 1, FSM_FULL_NAME_BYTES - 1},
+                         {FIELD(KIND_U64, generation), 0, 0}},
+    [FSM_DATA_HOLD] = {{FIELD(KIND_TEXT, key), 1, FSM_FULL_NAME_BYTES - 1},
+                       {.kind = KIND_CONDITION, .name = "condition"},
+                       {FIELD(KIND_U32, ttl_ms), 0, 0}},
+    [FSM_DATA_ADOPT] = {{FIELD(KIND_TEXT, key), 1, FSM_FULL_NAME_BYTES - 1},
+                        {.kind = KIND_CONDITION, .name = "condition"},
+                        {FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
+                        {FIELD(KIND_TEXT, store), 1, FSM_STORE_BYTES - 1},
+                        {FIELD(KIND_TEXT, value), 1, FSM_DIRECTORY_BYTES - 1},
+                        {FIELD(KIND_U64, generation), 0, 0}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)
@@ -381,7 +400,8 @@ unsigned fsm_command_format(const void *data, size_t bytes)
 bool fsm_is_for_scheduler(enum fsm_command_type type)
 {
     return (type >= FSM_DRONE_REGISTER && type <= FSM_TASK_RESTART) ||
-           (type >= FSM_SERVICE_STEP && type <= FSM_SCHEDULE_STEP);
+           (type >= FSM_SERVICE_STEP && type <= FSM_SCHEDULE_STEP) ||
+           (type >= FSM_DATA_START && type <= FSM_DATA_ADOPT);
 }
 
 uint64_t fsm_command_fingerprint(const void *data, size_t bytes)

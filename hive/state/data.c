@@ -1,13 +1,12 @@
-/* The table of lasting directories: which drone has the data of which instance. A row is made by the first
- * assignment for its slot, and only a user's command removes it. */
+/* The table of lasting directories: which drone has the data of which owner, and in which generation.
+ * data_changes.c has the commands. */
 #include <assert.h>
-#include <inttypes.h>
 
 #include "hive/memory.h"
-#include "state/tables.h"
+#include "state/data_rows.h"
 
 struct data_row {
-    RB_ENTRY(data_row) by_name;
+    RB_ENTRY(data_row) by_owner, by_place;
     /* Only while it is being deleted. */
     LIST_ENTRY(data_row) link;
     /* See struct dump. */
@@ -16,23 +15,39 @@ struct data_row {
 };
 
 RB_HEAD(data_tree, data_row);
+RB_HEAD(place_tree, data_row);
 
 struct data {
     struct data_tree rows;
+    /* Begins with those that were given up, as they have no store. */
+    struct place_tree places;
     LIST_HEAD(, data_row) deleting;
     size_t count;
     /* The next row of the dump. */
     struct data_row *dump_next;
 };
 
-static int row_compare(const struct data_row *a, const struct data_row *b)
+static int owner_compare(const struct fsm_data_owner *a, const struct fsm_data_owner *b)
 {
-    return strcmp(a->data.name, b->data.name);
+    int order = strcmp(a->name, b->name);
+    return order ? order : strcmp(a->application, b->application);
 }
 
-TABLE_TREE(data_tree, data_row, by_name, row_compare)
+static int row_compare(const struct data_row *a, const struct data_row *b)
+{
+    return owner_compare(&a->data.owner, &b->data.owner);
+}
 
-#define COPY(array, bytes) snprintf(array, sizeof(array), "%.*s", (int)(bytes).size, (bytes).data)
+static int row_compare_place(const struct data_row *a, const struct data_row *b)
+{
+    int order = strcmp(a->data.store, b->data.store);
+    if (!order)
+        order = strcmp(a->data.directory, b->data.directory);
+    return order ? order : row_compare(a, b);
+}
+
+TABLE_TREE(data_tree, data_row, by_owner, row_compare)
+TABLE_TREE(place_tree, data_row, by_place, row_compare_place)
 
 struct data *data_create(void)
 {
@@ -46,6 +61,7 @@ static void row_remove(struct data *table, struct data_row *row)
     if (row->data.is_deleting)
         LIST_REMOVE(row, link);
     RB_REMOVE(data_tree, &table->rows, row);
+    RB_REMOVE(place_tree, &table->places, row);
     table->count--;
     free(row);
 }
@@ -58,96 +74,151 @@ void data_destroy(struct data *table)
     free(table);
 }
 
-/* The first row whose name is not less. */
-static struct data_row *row_from(const struct fsm *fsm, struct fsm_bytes name)
+/* The first row whose owner is not less. */
+static struct data_row *row_from(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
     struct data_row key;
-    COPY(key.data.name, name);
+    key.data.owner = *owner;
     return RB_NFIND(data_tree, &fsm->data->rows, &key);
 }
 
-static struct data_row *row_find(const struct fsm *fsm, struct fsm_bytes name)
+static struct data_row *row_find(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
-    struct data_row *row = row_from(fsm, name);
-    return row && fsm_bytes_compare(fsm_bytes_of(row->data.name), name) == 0 ? row : NULL;
+    struct data_row *row = row_from(fsm, owner);
+    return row && owner_compare(&row->data.owner, owner) == 0 ? row : NULL;
 }
 
-static struct data_row *row_add(struct fsm *fsm, struct fsm_bytes name, struct fsm_bytes store)
+static bool is_given_up(const struct data_row *row)
 {
-    struct data_row *row = hive_calloc(1, sizeof *row);
-    row->dump = fsm->dump.number;
-    COPY(row->data.name, name);
-    COPY(row->data.store, store);
-    RB_INSERT(data_tree, &fsm->data->rows, row);
-    fsm->data->count++;
-    return row;
+    return row && row->data.phase == FSM_DATA_IS_GIVEN_UP;
 }
 
-static void row_encode(const struct data_row *row, struct hive_buffer *out)
+static void row_encode(const struct data_row *row, unsigned format, struct hive_buffer *out)
 {
+    const struct fsm_data *data = &row->data;
     size_t at = dump_row_begin(out, &data_table);
-    bytes_put_number(out, row->data.task, 8);
-    bytes_put_number(out, row->data.is_deleting, 1);
-    bytes_put_string(out, fsm_bytes_of(row->data.name));
-    bytes_put_string(out, fsm_bytes_of(row->data.directory));
-    bytes_put_string(out, fsm_bytes_of(row->data.store));
-    bytes_put_string(out, fsm_bytes_of(row->data.drone));
-    bytes_put_string(out, fsm_bytes_of(row->data.drone_name));
+    bytes_put_number(out, data->task, 8);
+    bytes_put_number(out, data->is_deleting, 1);
+    bytes_put_string(out, fsm_bytes_of(data->owner.name));
+    bytes_put_string(out, fsm_bytes_of(data->directory));
+    bytes_put_string(out, fsm_bytes_of(data->store));
+    bytes_put_string(out, fsm_bytes_of(data->drone));
+    bytes_put_string(out, fsm_bytes_of(data->drone_name));
+    if (format >= 5) {
+        bytes_put_number(out, data->phase, 1);
+        bytes_put_number(out, data->generation, 8);
+        bytes_put_number(out, data->issued, 8);
+        bytes_put_number(out, data->created_index, 8);
+        bytes_put_number(out, (uint64_t)data->held_until_ms, 8);
+        bytes_put_string(out, fsm_bytes_of(data->owner.application));
+    }
     dump_row_end(out, at);
 }
 
-/* Called before the row changes or is removed, so that a dump gets the old version. */
-static void row_save(struct fsm *fsm, struct data_row *row)
+/* ---- changes ---- */
+
+void data_remove(struct fsm *fsm, const struct fsm_data_owner *owner)
 {
+    struct data_row *row = row_find(fsm, owner);
+    if (!row)
+        return;
     if (dump_lacks(&fsm->dump, &data_table, &row->dump))
-        row_encode(row, dump_saved(&fsm->dump));
+        row_encode(row, fsm->dump.format, dump_saved(&fsm->dump));
+    row_remove(fsm->data, row);
 }
 
-static void mark_deleting(struct data *table, struct data_row *row)
+/* Removes one row that was given up. That is safe: copies of it then make its owner wait. False: there is none. */
+static bool remove_given_up(struct fsm *fsm)
 {
-    if (!row->data.is_deleting)
+    const struct data_row *row = RB_MIN(place_tree, &fsm->data->places);
+    if (!is_given_up(row))
+        return false;
+    data_remove(fsm, &row->data.owner);
+    return true;
+}
+
+void data_on_restored(struct fsm *fsm)
+{
+    while (remove_given_up(fsm))
+        continue;
+}
+
+bool data_has_room(const struct fsm *fsm, const struct fsm_data_owner *owner)
+{
+    return fsm->data->count < FSM_DATA_MOST || row_find(fsm, owner) ||
+           is_given_up(RB_MIN(place_tree, &fsm->data->places));
+}
+
+void data_put(struct fsm *fsm, const struct fsm_data *data)
+{
+    struct data *table = fsm->data;
+    data_remove(fsm, &data->owner);
+    if (table->count == FSM_DATA_MOST)
+        remove_given_up(fsm);
+    assert(table->count < FSM_DATA_MOST && data->generation <= data->issued);
+    struct data_row *row = hive_calloc(1, sizeof *row);
+    row->dump = fsm->dump.number;
+    row->data = *data;
+    RB_INSERT(data_tree, &table->rows, row);
+    RB_INSERT(place_tree, &table->places, row);
+    if (data->is_deleting)
         LIST_INSERT_HEAD(&table->deleting, row, link);
-    row->data.is_deleting = true;
+    table->count++;
 }
 
 /* ---- reading ---- */
 
-void fsm_data_name(const struct fsm_task *instance, char name[FSM_DATA_NAME_BYTES])
+const struct fsm_data *fsm_data_find(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
-    assert(instance->slot);
-    snprintf(name, FSM_DATA_NAME_BYTES, "%s.%" PRIu32, instance->name, instance->slot);
+    const struct data_row *row = row_find(fsm, owner);
+    return row && !is_given_up(row) ? &row->data : NULL;
 }
 
-const struct fsm_data *fsm_data_find(const struct fsm *fsm, const char *name)
+bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
-    const struct data_row *row = row_find(fsm, fsm_bytes_of(name));
-    return row ? &row->data : NULL;
+    return is_given_up(row_find(fsm, owner));
 }
 
-const struct fsm_data *fsm_data_of(const struct fsm *fsm, const struct fsm_task *instance)
+bool fsm_data_knows_name(const struct fsm *fsm, const char *name)
 {
-    char name[FSM_DATA_NAME_BYTES];
-    if (!instance->slot)
+    const struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(name));
+    const struct data_row *row = row_from(fsm, &least);
+    return row && strcmp(row->data.owner.name, name) == 0;
+}
+
+const struct fsm_data *fsm_data_of(const struct fsm *fsm, const struct fsm_task *task)
+{
+    if (!task->slot)
         return NULL;
-    fsm_data_name(instance, name);
-    return fsm_data_find(fsm, name);
+    const struct fsm_data_owner owner = fsm_data_owner_of(task);
+    return fsm_data_find(fsm, &owner);
 }
 
-const struct fsm_data *fsm_data_after(const struct fsm *fsm, const char *name)
+const struct fsm_data *fsm_data_after(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
-    struct data_row *row = row_from(fsm, fsm_bytes_of(name));
-    if (row && strcmp(row->data.name, name) <= 0)
+    struct data_row *row = owner ? row_from(fsm, owner) : RB_MIN(data_tree, &fsm->data->rows);
+    if (row && owner && owner_compare(&row->data.owner, owner) == 0)
+        row = RB_NEXT(data_tree, , row);
+    while (is_given_up(row))
         row = RB_NEXT(data_tree, , row);
     return row ? &row->data : NULL;
 }
 
-const struct fsm_data *fsm_data_to_delete(const struct fsm *fsm, const char *store)
+const struct fsm_data *fsm_data_at(const struct fsm *fsm, const char *store, const char *directory)
 {
-    const struct data_row *row;
-    LIST_FOREACH(row, &fsm->data->deleting, link)
-        if (strcmp(row->data.store, store) == 0)
-            return &row->data;
-    return NULL;
+    struct data_row key = {.dump = 0};
+    snprintf(key.data.store, sizeof key.data.store, "%s", store);
+    snprintf(key.data.directory, sizeof key.data.directory, "%s", directory);
+    const struct data_row *row = RB_NFIND(place_tree, &fsm->data->places, &key);
+    bool is_there = row && strcmp(row->data.store, store) == 0 && strcmp(row->data.directory, directory) == 0;
+    return is_there && !is_given_up(row) ? &row->data : NULL;
+}
+
+const struct fsm_data *fsm_data_next_deleting(const struct fsm *fsm, const struct fsm_data *data)
+{
+    const struct data_row *before = data ? row_find(fsm, &data->owner) : NULL;
+    const struct data_row *row = before ? LIST_NEXT(before, link) : LIST_FIRST(&fsm->data->deleting);
+    return row ? &row->data : NULL;
 }
 
 bool fsm_data_is_busy(const struct fsm *fsm, const struct fsm_data *data)
@@ -156,73 +227,16 @@ bool fsm_data_is_busy(const struct fsm *fsm, const struct fsm_data *data)
     return data->is_deleting || (fsm_task_get(fsm, data->task, &task) && fsm_task_is_on_drone(&task));
 }
 
-/* ---- changes ---- */
-
-enum fsm_status data_check(const struct fsm *fsm, const struct fsm_task *instance, struct fsm_bytes store)
+/* No hold is that long unless the clock was set back. */
+bool fsm_data_is_held(const struct fsm_data *data, int64_t time_ms)
 {
-    const struct fsm_data *data = fsm_data_of(fsm, instance);
-    if (!store.size)
-        return FSM_CONFLICT;
-    if (!data)
-        return fsm->data->count < FSM_DATA_MOST ? FSM_OK : FSM_FULL;
-    bool is_there = fsm_bytes_compare(fsm_bytes_of(data->store), store) == 0;
-    return is_there && !fsm_data_is_busy(fsm, data) ? FSM_OK : FSM_CONFLICT;
+    return time_ms < data->held_until_ms && data->held_until_ms - INT64_C(2) * FSM_HOLD_MOST_MS <= time_ms;
 }
 
-void data_bind(struct fsm *fsm, const struct fsm_task *instance, struct fsm_bytes store)
+bool fsm_data_is_home(const struct fsm_data *data, const char *store, const char *address, const char *name)
 {
-    char name[FSM_DATA_NAME_BYTES];
-    struct fsm_drone drone = {.name = ""};
-    fsm_data_name(instance, name);
-    fsm_drone_get(fsm, instance->drone, &drone);
-    struct data_row *row = row_find(fsm, fsm_bytes_of(name));
-    if (!row) {
-        row = row_add(fsm, fsm_bytes_of(name), store);
-        snprintf(row->data.directory, sizeof row->data.directory, "%s-%" PRIu64, name, instance->number);
-    }
-    row_save(fsm, row);
-    row->data.task = instance->number;
-    snprintf(row->data.drone, sizeof row->data.drone, "%s", instance->drone);
-    snprintf(row->data.drone_name, sizeof row->data.drone_name, "%s", drone.name);
-}
-
-/* True if an instance has the data, or will have it once it is replaced. */
-static bool is_in_use(const struct fsm *fsm, const struct fsm_data *data)
-{
-    struct fsm_task task, service;
-    return tasks_find_with_data(fsm, data->name) ||
-           (fsm_task_get(fsm, data->task, &task) && fsm_task_get(fsm, task.service, &service) &&
-            service.state == FSM_TASK_SERVICE && service.instances < service.replicas &&
-            task.slot <= service.replicas);
-}
-
-void data_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
-                 struct fsm_result *result)
-{
-    struct data_row *row = row_find(fsm, command->key);
-    (void)index;
-    if (!row || (!row->data.is_deleting && is_in_use(fsm, &row->data))) {
-        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
-        return;
-    }
-    row_save(fsm, row);
-    mark_deleting(fsm->data, row);
-}
-
-void data_forget(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
-                 struct fsm_result *result)
-{
-    struct data_row *row = row_find(fsm, command->key);
-    if (!row || (command->type == FSM_DATA_DELETED && !row->data.is_deleting)) {
-        result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
-        return;
-    }
-    result->task = tasks_find_with_data(fsm, row->data.name);
-    if (result->task && command->type == FSM_DATA_ABANDON)
-        tasks_stop(fsm, index, &(struct fsm_command){.task = result->task, .time_ms = command->time_ms},
-                   result);
-    row_save(fsm, row);
-    row_remove(fsm->data, row);
+    return strcmp(data->store, store) == 0 &&
+           (strcmp(data->drone, address) == 0 || strcmp(data->drone_name, name) == 0);
 }
 
 /* ---- dumps ---- */
@@ -242,32 +256,49 @@ static void dump_next(struct fsm *fsm, struct hive_buffer *out)
     struct data_row *row = fsm->data->dump_next;
     fsm->data->dump_next = RB_NEXT(data_tree, , row);
     if (dump_lacks(&fsm->dump, &data_table, &row->dump))
-        row_encode(row, out);
+        row_encode(row, fsm->dump.format, out);
+}
+
+static bool load_text(struct bytes_reader *reader, char *text, size_t bytes)
+{
+    struct fsm_bytes found;
+    return bytes_get_text(reader, 0, bytes - 1, &found) &&
+           snprintf(text, bytes, "%.*s", (int)found.size, found.data) >= 0;
+}
+
+#define LOAD_TEXT(array) load_text(reader, array, sizeof(array))
+
+static bool load_format_5(struct bytes_reader *reader, struct fsm_data *data)
+{
+    data->phase = (enum fsm_data_phase)bytes_get_number(reader, 1);
+    data->generation = bytes_get_number(reader, 8);
+    data->issued = bytes_get_number(reader, 8);
+    data->created_index = bytes_get_number(reader, 8);
+    data->held_until_ms = (int64_t)bytes_get_number(reader, 8);
+    return LOAD_TEXT(data->owner.application) && data->phase <= FSM_DATA_IS_GIVEN_UP &&
+           data->generation <= data->issued && data->issued < INT64_MAX && data->held_until_ms >= 0;
 }
 
 static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
-    struct fsm_bytes name, directory, store, drone, drone_name;
-    uint64_t task = bytes_get_number(reader, 8), is_deleting = bytes_get_number(reader, 1);
-    if (!bytes_get_text(reader, 1, FSM_DATA_NAME_BYTES - 1, &name) ||
-        !bytes_get_text(reader, 1, FSM_DIRECTORY_BYTES - 1, &directory) ||
-        !bytes_get_text(reader, 1, FSM_STORE_BYTES - 1, &store) ||
-        !bytes_get_text(reader, 1, HIVE_ADDRESS_BYTES - 1, &drone) ||
-        !bytes_get_text(reader, 1, HIVE_NAME_BYTES - 1, &drone_name))
-        return "one of its texts is too long, too short or not valid text";
-    if (task < 1 || task > fsm->applied_index || is_deleting > 1)
+    struct fsm_data data = {.task = bytes_get_number(reader, 8)};
+    uint64_t is_deleting = bytes_get_number(reader, 1);
+    data.is_deleting = is_deleting;
+    if (!LOAD_TEXT(data.owner.name) || !LOAD_TEXT(data.directory) || !LOAD_TEXT(data.store) ||
+        !LOAD_TEXT(data.drone) || !LOAD_TEXT(data.drone_name))
+        return "one of its texts is too long or not valid text";
+    if (fsm->format >= 5 && !load_format_5(reader, &data))
+        return "its owner, phase or generation is not valid";
+    bool has_place = *data.directory && *data.store && *data.drone && *data.drone_name;
+    if (!*data.owner.name || has_place == (data.phase == FSM_DATA_IS_GIVEN_UP))
+        return "it has no name, or its place does not match its phase";
+    if ((!data.task && fsm->format < 5) || data.task > fsm->applied_index || is_deleting > 1)
         return "its task or state is out of range";
     if (fsm->data->count >= FSM_DATA_MOST)
         return "there are too many";
-    if (row_find(fsm, name))
+    if (row_find(fsm, &data.owner))
         return "it appears twice";
-    struct data_row *row = row_add(fsm, name, store);
-    row->data.task = task;
-    COPY(row->data.directory, directory);
-    COPY(row->data.drone, drone);
-    COPY(row->data.drone_name, drone_name);
-    if (is_deleting)
-        mark_deleting(fsm->data, row);
+    data_put(fsm, &data);
     return NULL;
 }
 
@@ -282,7 +313,7 @@ static uint64_t digest(const struct fsm *fsm, uint64_t hash, struct hive_buffer 
     struct data_row *row;
     RB_FOREACH(row, data_tree, &fsm->data->rows) {
         hive_buffer_clear(scratch);
-        row_encode(row, scratch);
+        row_encode(row, fsm->format, scratch);
         hash = bytes_hash(hash, scratch->data, scratch->size);
     }
     return hash;

@@ -43,14 +43,16 @@
  *               is_service 1, replicas 4, service 8, changed_index 8, ports; and for programs in version 4:
  *               flags 1 (task_dump.c), failures 4, local_restarts 4, slot 4, replaces 8, revision 4,
  *               good_revision 4, rolled_back_from 4, drained_from, revisions (revisions.c); for a run:
- *               scheduled_by 8; for a schedule: cron, zone, changed_at_ms 8, served_ms 8, last_run 8
+ *               scheduled_by 8; for a schedule: cron, zone, changed_at_ms 8, served_ms 8, last_run 8; and for
+ *               programs from version 5 on: application
  *     sessions  index 8 (of the log entry), time_ms 8 signed, fingerprint 8, and the result: status 1 (enum
  *               fsm_status), type 1 (enum fsm_command_type), created 1, index 8, task 8, attempt 4; then the
  *               idempotency key; and from the cluster's format 3 on: details, as bytes (txn.c)
  *
  *     entries   0 1, index 8, term 8, is_external 1, text; or, for a part of the program's state: 1 1, bytes
  *     leases    id 8, ttl_ms 8, ends_at_ms 8 signed (by their clock)
- *     data      task 8, is_deleting 1, name, directory, store, drone, drone_name
+ *     data      task 8, is_deleting 1, name, directory, store, drone, drone_name; and from version 5 on: phase 1
+ *               (enum fsm_data_phase), generation 8, issued 8, created_index 8, held_until_ms 8, application
  *     projects  uploaded_at_ms 8 signed, id, index; or for a piece: 0 8, hash, bytes (empty: it is missing)
  *
  * Keys, values and texts are their length in 4 bytes, then the bytes; command.c has the limits. A fingerprint

@@ -30,7 +30,8 @@ void fsm_destroy(struct fsm *fsm);
  *   3: transactions; more results of commands with an idempotency key
  *   4: the commands from FSM_SERVICE_STEP on. Scaling and draining stop nothing by themselves; programs
  *      outlive the loss of their drone; revisions and data of services (services.h)
- *   5: the commands after FSM_KV_DELETE_PREFIX */
+ *   5: the commands after FSM_KV_DELETE_PREFIX. Names belong to applications; data has an owner and a
+ *      generation, and jobs can have it */
 #define FSM_FORMAT 5
 
 /* The cluster uses this format from the next command on. */
@@ -80,6 +81,10 @@ enum fsm_command_type {
     FSM_PROJECT_OPEN = 39,     /* begins or resumes the upload of project `key`, whose index is `value` */
     FSM_PROJECT_PIECE = 40,    /* stores `value` as its piece number `slot` */
     FSM_PROJECTS_SWEEP = 41,   /* frees a part of what nothing has used for `ttl_ms` */
+    FSM_DATA_START = 42,       /* like FSM_DATA_ASSIGN, to a drone that marks its copy before the start */
+    FSM_DATA_MARKED = 43,      /* that drone has the issued generation on disk */
+    FSM_DATA_HOLD = 44,        /* stops its instance, and starts nothing on it for `ttl_ms` */
+    FSM_DATA_ADOPT = 45,       /* the directory `value` on `drone` is its current copy from now on */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 
@@ -213,6 +218,9 @@ struct fsm_command {
     uint64_t changed_index;
     /* DATA_ASSIGN: see struct fsm_data. */
     struct fsm_bytes store;
+    /* DATA_MARKED: the issued one. DATA_START, DATA_ADOPT: the highest among the copies that the leader has seen.
+     * The condition of DATA_HOLD and DATA_ADOPT is about the issued one. */
+    uint64_t generation;
     /* TASK_REPORT: "NAME=PORT NAME=PORT…", up to HIVE_TASK_PORTS_BYTES - 1. */
     struct fsm_bytes ports;
     /* TASK_UPDATE, TASK_REPORT: why it failed, up to HIVE_ERROR_BYTES - 1. */
@@ -270,7 +278,7 @@ struct fsm_result {
     uint64_t task;
     /* TASK_ASSIGN: number of this assignment, from 1; TASK_RELEASE: how many tasks were released; TXN: the
      * first comparison that did not hold, from 1, or 0: all did; TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK:
-     * the service's revision, from format 4 on; KV_DELETE_PREFIX: how many keys were deleted. */
+     * the service's revision, from format 4 on; KV_DELETE_PREFIX: how many keys were deleted; DATA_ (NOT_FOUND): see fsm_data_resolve. */
     uint32_t attempt;
     /* TXN: for fsm_txn_each. KV_DELETE_PREFIX, for fsm_keys_next: the locks that were spared, then the key
      * after which the next page begins (empty: there is none). Valid until the next fsm_apply. */
@@ -495,6 +503,11 @@ struct fsm_task {
     struct fsm_schedule *schedule;
     /* Of a run: the number of its schedule; else 0. */
     uint64_t scheduled_by;
+
+    /* ---- from format 5 on ---- */
+
+    /* Never NULL; empty: none. It never changes. A job with data has the `slot` 1. */
+    const char *application;
 };
 
 /* A change of a task's state. Only the newest HIVE_TASK_EVENTS are kept. */

@@ -141,7 +141,7 @@ fsm_apply_function drones_register, drones_remove, drones_drain;
 fsm_apply_function tasks_submit, tasks_assign, tasks_update, tasks_release, tasks_stop, tasks_spawn,
     tasks_scale, tasks_change, tasks_restart, tasks_step, tasks_rollback, tasks_progress, tasks_move,
     tasks_give_up, tasks_change_schedule, tasks_step_schedule;
-fsm_apply_function data_delete, data_forget;
+fsm_apply_function data_delete, data_deleted, data_abandon, data_marked, data_hold, data_adopt;
 fsm_apply_function entries_append;
 fsm_apply_function leases_grant, leases_renew, leases_revoke;
 fsm_apply_function projects_open, projects_put_piece, projects_sweep;
@@ -189,12 +189,17 @@ void drones_clear(struct fsm *fsm);
 /* Sets the numbers of all tasks that ever finished, from the head of a dump. The rows give the others. */
 void tasks_load_counts(struct tasks *tasks, const struct fsm_task_counts *ever);
 
-/* The newest unfinished instance whose data has this name; 0: none. */
-uint64_t tasks_find_with_data(const struct fsm *fsm, const char *name);
-/* Whether a pending instance with a slot may be assigned to the drone that has this store. */
-enum fsm_status data_check(const struct fsm *fsm, const struct fsm_task *instance, struct fsm_bytes store);
+/* Whether the command may assign this pending task, which has a slot. */
+enum fsm_status data_check(const struct fsm *fsm, const struct fsm_task *task,
+                           const struct fsm_command *command);
 /* It was assigned. */
-void data_bind(struct fsm *fsm, const struct fsm_task *instance, struct fsm_bytes store);
+void data_bind(struct fsm *fsm, uint64_t index, const struct fsm_task *task,
+               const struct fsm_command *command);
+/* What was given up before a backup may have begun again since, so its copies matter again. */
+void data_on_restored(struct fsm *fsm);
+/* From format 4 to 5, in this order: tasks and data get their application. */
+void names_upgrade(struct fsm *fsm);
+void data_upgrade(struct fsm *fsm);
 
 /* Gives the service a new revision: the command's description, or its own again if the command has none. */
 void revisions_add(struct fsm_task *service, uint64_t index, const struct fsm_command *command);

@@ -73,6 +73,8 @@ static void row_encode(const struct task_row *row, unsigned format, struct hive_
     }
     if (format >= 4 && task->spec.size)
         encode_format_4(task, out);
+    if (format >= 5 && task->spec.size)
+        bytes_put_string(out, fsm_bytes_of(task->application));
     dump_row_end(out, at);
 }
 
@@ -217,7 +219,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     struct tasks *tasks = fsm->tasks;
     struct fsm_task task = {.exit_code = FSM_NO_EXIT_CODE, .revision = 1};
     struct fsm_schedule schedule = {0};
-    struct fsm_bytes drained_from = fsm_bytes_of("");
+    struct fsm_bytes drained_from = fsm_bytes_of(""), application = fsm_bytes_of("");
     struct fsm_bytes name, drone, detail, kind = fsm_bytes_of("text"), ports = fsm_bytes_of("");
 
     task.number = bytes_get_number(reader, 8);
@@ -235,6 +237,9 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     const char *fault = fsm->format >= 2 ? load_more(reader, &task, &kind, &ports) : NULL;
     if (!fault && fsm->format >= 4 && task.spec.size)
         fault = load_format_4(reader, &task, &drained_from, &schedule);
+    if (!fault && fsm->format >= 5 && task.spec.size &&
+        !bytes_get_text(reader, 0, HIVE_NAME_BYTES - 1, &application))
+        fault = "its application is too long or not valid text";
     if (!fault)
         fault = check(fsm, &task, end);
     if (fault)
@@ -250,6 +255,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     row->task.kind = hive_memdup(kind.data, kind.size);
     row->task.ports = hive_memdup(ports.data, ports.size);
     row->task.name = hive_memdup(name.data, name.size);
+    row->task.application = hive_memdup(application.data, application.size);
     row->task.drone = hive_memdup(drone.data, drone.size);
     row->task.detail = hive_memdup(detail.data, detail.size);
     row->task.drained_from = hive_memdup(drained_from.data, drained_from.size);
@@ -272,6 +278,8 @@ static const char *add_unfinished(struct fsm *fsm, struct task_row *row)
     ++*task_count_of(&tasks->counts, row->task.state);
     if (!row->task.is_stopping)
         task_row_count_instance(fsm, row, 1);
+    if (row->task.is_service || row->task.schedule)
+        RB_INSERT(name_tree, &tasks->names, row);
     if (row->task.service)
         RB_INSERT(instance_tree, &tasks->instances, row);
     if (!task_state_is_on_drone(row->task.state))

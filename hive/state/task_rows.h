@@ -1,4 +1,4 @@
-/* The rows of the table of tasks. Private to tasks.c and task_*.c. */
+/* The rows of the table of tasks. Private to this folder. */
 #ifndef STATE_TASK_ROWS_H
 #define STATE_TASK_ROWS_H
 
@@ -10,6 +10,8 @@ struct task_row {
     RB_ENTRY(task_row) by_drone;
     /* Only while it is an unfinished instance. */
     RB_ENTRY(task_row) by_service;
+    /* Only while it is an unfinished service or schedule. */
+    RB_ENTRY(task_row) by_name;
     /* In one of the three lists. */
     TAILQ_ENTRY(task_row) link;
     /* See struct dump. */
@@ -23,6 +25,7 @@ struct task_row {
 RB_HEAD(task_tree, task_row);
 RB_HEAD(drone_tasks, task_row);
 RB_HEAD(instance_tree, task_row);
+RB_HEAD(name_tree, task_row);
 TAILQ_HEAD(task_list, task_row);
 
 /* Ordered by their end. Only the newest are kept. */
@@ -37,6 +40,7 @@ struct tasks {
     size_t count;
     struct drone_tasks on_drones;
     struct instance_tree instances;
+    struct name_tree names;
     /* Ordered by number. */
     struct task_list unfinished;
     uint64_t unfinished_bytes; /* sum of row_bytes */
@@ -49,6 +53,7 @@ struct tasks {
 };
 
 RB_PROTOTYPE(instance_tree, task_row, by_service, row_compare_service)
+RB_PROTOTYPE(name_tree, task_row, by_name, row_compare_name)
 RB_PROTOTYPE(task_tree, task_row, by_number, row_compare)
 RB_PROTOTYPE(drone_tasks, task_row, by_drone, row_compare_drone)
 
@@ -69,9 +74,9 @@ int task_count_events(struct bytes_reader events);
 /* An instance was added to its service (1), or is finished or stopping (-1). */
 void task_row_count_instance(struct fsm *fsm, const struct task_row *row, int change);
 struct finished_tasks *task_row_add_finished(struct tasks *tasks, struct task_row *row);
-/* Adds a task, or an instance of `service`. */
+/* Adds a task. `origin` is its service, its schedule, the finished task that it repeats, or NULL. */
 void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
-                  const struct fsm_task *service, struct fsm_result *result);
+                  const struct fsm_task *origin, struct fsm_result *result);
 void task_row_add_instance(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                            const struct fsm_task *service, struct fsm_result *result);
 void task_row_stop(struct fsm *fsm, struct task_row *row, int64_t time_ms);
@@ -92,7 +97,8 @@ void task_row_replace_program(struct fsm *fsm, uint64_t index, struct task_row *
 void task_schedule_set_times(struct fsm_schedule *schedule, struct fsm_bytes cron, struct fsm_bytes zone,
                              int64_t time_ms);
 /* It waits for a run that a stopped schedule of the same name has left. */
-struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const struct fsm_command *command);
+struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const char *application,
+                                          const struct fsm_command *command);
 /* The unfinished run of a schedule, or NULL. */
 struct task_row *task_schedule_find_run(const struct fsm *fsm, const struct fsm_task *task);
 void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *schedule, int64_t time_ms,
@@ -102,5 +108,15 @@ void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *sch
 
 /* Called before the row changes or is removed, so that a dump gets the old version. */
 void task_row_save(struct fsm *fsm, struct task_row *row);
+
+/* ---- names.c ---- */
+
+/* The first unfinished service or schedule of this name, or the one after `row`; NULL: there is none. */
+struct task_row *task_row_next_named(struct tasks *tasks, const char *name, struct task_row *row);
+/* Services and schedules share a name only if they belong to different applications. */
+bool names_is_taken(const struct fsm *fsm, struct fsm_bytes application, struct fsm_bytes name);
+/* Empty: none. */
+struct fsm_bytes names_application_in(struct fsm_bytes spec);
+bool names_has_data(struct fsm_bytes spec);
 
 #endif

@@ -14,14 +14,16 @@ void task_schedule_set_times(struct fsm_schedule *schedule, struct fsm_bytes cro
     schedule->served_ms = 0;
 }
 
-struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const struct fsm_command *command)
+struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const char *application,
+                                          const struct fsm_command *command)
 {
     struct fsm_schedule *schedule = hive_calloc(1, sizeof *schedule);
     const struct task_row *row;
 
     task_schedule_set_times(schedule, command->cron, command->zone, command->time_ms);
     TAILQ_FOREACH(row, &tasks->unfinished, link) {
-        if (row->task.scheduled_by && fsm_bytes_compare(fsm_bytes_of(row->task.name), command->name) == 0)
+        if (row->task.scheduled_by && strcmp(row->task.application, application) == 0 &&
+            fsm_bytes_compare(fsm_bytes_of(row->task.name), command->name) == 0)
             schedule->last_run = row->task.number;
     }
     return schedule;
@@ -46,7 +48,7 @@ void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *sch
     if (task_schedule_find_run(fsm, task))
         result->status = FSM_CONFLICT;
     else
-        task_row_add(fsm, index, &run, NULL, result);
+        task_row_add(fsm, index, &run, task, result);
     if (result->status != FSM_OK)
         return;
     task_row_save(fsm, schedule);

@@ -30,6 +30,13 @@ static int row_compare_service(const struct task_row *a, const struct task_row *
     return order ? order : row_compare(a, b);
 }
 
+static int row_compare_name(const struct task_row *a, const struct task_row *b)
+{
+    int order = strcmp(a->task.name, b->task.name);
+    return order ? order : row_compare(a, b);
+}
+
+RB_GENERATE(name_tree, task_row, by_name, row_compare_name)
 RB_GENERATE(instance_tree, task_row, by_service, row_compare_service)
 RB_GENERATE(task_tree, task_row, by_number, row_compare)
 RB_GENERATE(drone_tasks, task_row, by_drone, row_compare_drone)
@@ -46,6 +53,7 @@ struct tasks *tasks_create(void)
 static void row_destroy(struct task_row *row)
 {
     free((void *)row->task.name);
+    free((void *)row->task.application);
     free((void *)row->task.kind);
     free((void *)row->task.text.data);
     free((void *)row->task.spec.data);
@@ -232,6 +240,8 @@ static void finish(struct fsm *fsm, struct task_row *row, enum fsm_task_state st
     row->end = ++tasks->finished_ever;
     if (row->task.service)
         RB_REMOVE(instance_tree, &tasks->instances, row);
+    if (row->task.is_service || row->task.schedule)
+        RB_REMOVE(name_tree, &tasks->names, row);
     TAILQ_REMOVE(&tasks->unfinished, row, link);
     tasks->unfinished_bytes -= task_row_bytes(row);
     struct finished_tasks *finished = task_row_add_finished(tasks, row);
@@ -243,18 +253,6 @@ static void finish(struct fsm *fsm, struct task_row *row, enum fsm_task_state st
         finished->bytes -= task_row_bytes(oldest);
         row_remove(tasks, oldest);
     }
-}
-
-static bool is_name_taken(const struct tasks *tasks, struct fsm_bytes name)
-{
-    const struct task_row *row;
-
-    TAILQ_FOREACH(row, &tasks->unfinished, link) {
-        if ((row->task.is_service || row->task.schedule) &&
-            fsm_bytes_compare(fsm_bytes_of(row->task.name), name) == 0)
-            return true;
-    }
-    return false;
 }
 
 enum fsm_task_room fsm_task_room(const struct fsm *fsm, size_t bytes)
@@ -274,10 +272,27 @@ static enum fsm_task_state first_state(const struct fsm_task *task)
     return task->schedule ? FSM_TASK_SCHEDULED : task->is_service ? FSM_TASK_SERVICE : FSM_TASK_PENDING;
 }
 
+static struct fsm_bytes application_of(const struct fsm *fsm, const struct fsm_command *command,
+                                       const struct fsm_task *origin)
+{
+    if (origin)
+        return fsm_bytes_of(origin->application);
+    return fsm->format >= 5 ? names_application_in(command->spec) : fsm_bytes_of("");
+}
+
+/* The leader chooses the slots of instances. All runs of a job have the first one. */
+static uint32_t slot_of(const struct fsm *fsm, const struct fsm_task *task, const struct fsm_command *command)
+{
+    bool is_job = task->state == FSM_TASK_PENDING && !task->service && command->name.size;
+    return fsm->format >= 5 && is_job && names_has_data(command->spec) ? 1 : command->slot;
+}
+
 void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
-                  const struct fsm_task *service, struct fsm_result *result)
+                  const struct fsm_task *origin, struct fsm_result *result)
 {
     struct tasks *tasks = fsm->tasks;
+    const struct fsm_task *service = origin && origin->state == FSM_TASK_SERVICE ? origin : NULL;
+    struct fsm_bytes application = application_of(fsm, command, origin);
 
     if (fsm_task_room(fsm, command->text.size + command->spec.size) != FSM_TASKS_HAVE_ROOM) {
         result->status = FSM_FULL;
@@ -286,20 +301,22 @@ void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     /* Names of services and schedules are unique, so that a repeated 'hive run' does not start a second
      * one. */
     if ((command->replicas || command->cron.size) && command->name.size &&
-        is_name_taken(tasks, command->name)) {
+        names_is_taken(fsm, application, command->name)) {
         result->status = FSM_CONFLICT;
         return;
     }
     struct task_row *row = hive_calloc(1, sizeof *row);
     row->task.number = index;
+    fsm_text_replace(&row->task.application, application);
     row->task.is_service = command->replicas;
-    row->task.schedule = command->cron.size ? task_schedule_create(tasks, command) : NULL;
+    row->task.schedule =
+        command->cron.size ? task_schedule_create(tasks, row->task.application, command) : NULL;
     row->task.state = first_state(&row->task);
     row->task.replicas = command->replicas;
     row->task.service = service ? service->number : 0;
     row->task.changed_index = service ? service->changed_index : 0;
     row->task.revision = service ? service->revision : 1;
-    row->task.slot = command->slot;
+    row->task.slot = slot_of(fsm, &row->task, command);
     row->task.replaces = command->instance;
     row->task.submitted_at_ms = command->time_ms;
     row->task.restart = command->restart;
@@ -314,6 +331,8 @@ void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     fsm_text_replace(&row->task.drained_from, fsm_bytes_of(""));
     if (service)
         RB_INSERT(instance_tree, &tasks->instances, row);
+    if (row->task.is_service || row->task.schedule)
+        RB_INSERT(name_tree, &tasks->names, row);
     row->dump = fsm->dump.number;
     RB_INSERT(task_tree, &tasks->rows, row);
     tasks->count++;
@@ -362,14 +381,11 @@ void tasks_assign(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 {
     struct task_row *row = task_row_find(fsm->tasks, command->task);
 
-    (void)index;
     if (row && row->task.state != FSM_TASK_PENDING) {
         result->status = FSM_CONFLICT;
         return;
     }
-    result->status = !row             ? FSM_NOT_FOUND
-                     : row->task.slot ? data_check(fsm, &row->task, command->store)
-                                      : FSM_OK;
+    result->status = !row ? FSM_NOT_FOUND : row->task.slot ? data_check(fsm, &row->task, command) : FSM_OK;
     if (result->status == FSM_OK)
         result->status = drones_add_task(fsm->drones, command->drone);
     if (result->status != FSM_OK)
@@ -381,7 +397,7 @@ void tasks_assign(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     row->task.attempt++;
     result->attempt = row->task.attempt;
     if (row->task.slot)
-        data_bind(fsm, &row->task, command->store);
+        data_bind(fsm, index, &row->task, command);
     if (fsm->format < 2)
         return;
     fsm_text_replace(&row->task.detail, fsm_bytes_of(""));
@@ -597,7 +613,7 @@ void tasks_restart(struct fsm *fsm, uint64_t index, const struct fsm_command *co
                                           .restart = task->restart,
                                           .replicas =
                                               task->is_service && !task->replicas ? 1 : task->replicas};
-        task_row_add(fsm, index, &again, NULL, result);
+        task_row_add(fsm, index, &again, task, result);
         return;
     }
     if (is_finished || task->is_stopping || task->state == FSM_TASK_HELD) {
@@ -905,18 +921,6 @@ void fsm_task_each_on_drone(const struct fsm *fsm, const char *address,
 
     while (row && visit(&row->task, context))
         row = next_on_drone(fsm, address, row);
-}
-
-uint64_t tasks_find_with_data(const struct fsm *fsm, const char *name)
-{
-    const struct task_row *row;
-
-    TAILQ_FOREACH_REVERSE(row, &fsm->tasks->unfinished, task_list, link) {
-        const struct fsm_data *data = fsm_data_of(fsm, &row->task);
-        if (data && strcmp(data->name, name) == 0)
-            return row->task.number;
-    }
-    return 0;
 }
 
 bool fsm_task_get(const struct fsm *fsm, uint64_t number, struct fsm_task *task)

@@ -17,6 +17,7 @@ static const struct hive_json_field terms_fields[] = {
     {"restart", HIVE_JSON_CHOICE, HIVE_JSON_AT(struct task_terms, restart), .names = restart_names},
     {"data", HIVE_JSON_TEXT, HIVE_JSON_AT(struct task_terms, data)},
     {"store", HIVE_JSON_TEXT, HIVE_JSON_AT(struct task_terms, store)},
+    {"generation", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct task_terms, generation)},
     {0},
 };
 

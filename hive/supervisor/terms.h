@@ -22,6 +22,8 @@ struct task_terms {
     enum fsm_restart restart;
     /* The name of its lasting directory, and the id of the store in which the leader expects it; or empty. */
     char data[TASK_DATA_NAME_BYTES], store[DRONE_STORE_BYTES];
+    /* That the directory must have; 0: any, and it is created if it is missing. */
+    uint64_t generation;
 };
 
 /* Reads the fields of an order. 0 or -EINVAL. */

@@ -8,6 +8,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "state/state_machine.h"
 
 enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
 
@@ -29,6 +30,8 @@ struct step {
     char id[HIVE_ID_BYTES];
     int revision;
     bool is_ready;
+    /* Of the newest data that it has or depends on, also through others; see application_data_index. */
+    int64_t data_index;
 };
 
 struct apply {
@@ -40,6 +43,7 @@ struct apply {
     struct step steps[APPLICATION_ENTRIES];
     cJSON *others; /* the unfinished tasks of the application that no step has */
     cJSON *report;
+    cJSON *data; /* the answer to GET /data, once an entry has needed it */
     bool has_changed;
 };
 
@@ -89,6 +93,7 @@ static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJ
     if (!result && !application_program(*task))
         result = cli_fail(HIVE_EXIT_FAILED, "this needs the cluster's token: set HIVE_TOKEN");
     hive_json_string(hive_json_find(application_program(*task), "env"), APPLICATION_VARIABLE, &owner, NULL);
+    hive_json_string(*task, "application", &owner, NULL);
     if (result || strcmp(owner, apply->application.name) != 0) {
         cJSON_Delete(*task);
         *task = NULL;
@@ -113,7 +118,8 @@ static enum hive_exit find_unfinished(struct apply *apply)
             step->task = task;
         else if (task)
             cJSON_AddItemToArray(apply->others, task);
-        else if (!result && entry && entry->request && !runs_once(listed))
+        else if (!result && entry && entry->request && !runs_once(listed) &&
+                 !hive_json_has(listed, "application"))
             result = cli_fail(
                 HIVE_EXIT_CONFLICT,
                 "'%s' exists, but is no part of %s: choose another name, or end it with 'hive stop %s'",
@@ -170,6 +176,31 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
         step->action = step->task ? STOP : KEEP;
         cJSON_Delete(step->differences);
         step->differences = NULL;
+    }
+    return result;
+}
+
+/* A job's success does not count for data that is newer than the job, or if its own data is gone. */
+static enum hive_exit plan_for_data(struct apply *apply, size_t index)
+{
+    const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
+    struct step *step = &apply->steps[index];
+    enum hive_exit result = HIVE_EXIT_OK;
+    char path[32];
+    snprintf(path, sizeof path, "/data?limit=%d", HIVE_LIST_ENTRIES);
+    if (!apply->data && application_has_data(entry))
+        apply->data = cli_get_pages(&apply->cli, path, "directories", &result);
+    int64_t own = application_data_index(&apply->application, entry,
+                                         hive_json_find(apply->data, "directories")),
+            needed = 0;
+    for (size_t i = 0; i < index; i++)
+        if (application_depends_on(entry, entries[i].name) && apply->steps[i].data_index > needed)
+            needed = apply->steps[i].data_index;
+    step->data_index = own > needed ? own : needed;
+    bool is_new = own == APPLICATION_DATA_TO_COME || (uint64_t)needed > fsm_task_number(step->id);
+    if (is_new && strcmp(hive_task_of(step->task).state, "succeeded") == 0) {
+        step->action = REPLACE;
+        cJSON_AddItemToArray(step->differences, cJSON_CreateString("data that it depends on is new"));
     }
     return result;
 }
@@ -391,6 +422,8 @@ static enum hive_exit bring_up(struct apply *apply)
     for (size_t i = 0; i < count && !result; i++)
         result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
     for (size_t i = 0; i < count && !result; i++)
+        result = plan_for_data(apply, i);
+    for (size_t i = 0; i < count && !result; i++)
         result = check_ports(apply, i);
     for (size_t i = 0; i < count && !result; i++) /* nothing is stopped unless all files fit */
         result = send_files(apply, &apply->application.entries[i], &apply->steps[i]);
@@ -461,6 +494,7 @@ static int run_verb(const struct hive_command *command, int argc, char **argv, b
         cJSON_Delete(apply.steps[i].differences);
     }
     cJSON_Delete(apply.others);
+    cJSON_Delete(apply.data);
     application_finish(&apply.application);
     cli_end(&apply.cli);
     return (int)result;

@@ -128,7 +128,7 @@ enum hive_exit cli_merge_logs(const struct cli *cli, const char *id, bool follow
                           .lines = lines,
                           .skips_ended = !hive_task_is_finished(&service)};
     char *start = hive_format("/tasks?limit=%d&name=", HIVE_LIST_ENTRIES);
-    char *path = cli_path(start, service.name, "");
+    char *path = cli_path(start, hive_task_label(&service), "");
     for (int pause_ms = 0; exit_status == HIVE_EXIT_OK;) {
         exit_status = read_round(&merge, path, json);
         if (!merge.is_active)

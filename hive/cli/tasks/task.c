@@ -7,7 +7,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "state/state_machine.h"
+#include "state/services.h"
 
 const char *cli_task_failure(const struct hive_task *task)
 {
@@ -99,6 +99,23 @@ static void report_siblings(const cJSON *entries, const cJSON *chosen, const cha
                  instance.id, count, name);
 }
 
+/* Fails if services or schedules of two applications have the name now. */
+static enum hive_exit check_unique(const cJSON *entries, const char *name)
+{
+    const cJSON *entry;
+    const char *first = NULL;
+    cJSON_ArrayForEach(entry, entries) {
+        struct hive_task task = hive_task_of(entry);
+        if (!*task.application || (!task.is_service && !task.is_schedule) || hive_task_is_finished(&task))
+            continue;
+        if (first && strcmp(first, task.application) != 0)
+            return cli_fail(HIVE_EXIT_USAGE, "several applications have a '%s': write %s/%s or %s/%s", name,
+                            first, name, task.application, name);
+        first = task.application;
+    }
+    return HIVE_EXIT_OK;
+}
+
 static enum hive_exit find_by_name(const struct cli *cli, const char *name, bool is_program,
                                    char id[HIVE_ID_BYTES])
 {
@@ -110,13 +127,15 @@ static enum hive_exit find_by_name(const struct cli *cli, const char *name, bool
     cJSON_ArrayForEach(entry, entries) {
         struct hive_task task = hive_task_of(entry);
         int rank = rank_of(&task, is_program);
-        if (strcmp(task.name, name) == 0 && rank >= best && *task.id) {
+        if (fsm_name_matches(name, task.application, task.name) && rank >= best && *task.id) {
             snprintf(id, HIVE_ID_BYTES, "%s", task.id);
             best = rank;
             chosen = entry;
         }
     }
-    if (chosen && is_program)
+    if (chosen)
+        exit_status = check_unique(entries, name);
+    if (chosen && is_program && !exit_status)
         report_siblings(entries, chosen, name);
     cJSON_Delete(json);
     if (json && !*id)

@@ -175,7 +175,7 @@ static enum hive_exit print_task(const cJSON *json)
         char attempt[16];
         snprintf(attempt, sizeof attempt, "%d", task.attempt);
         print_line("id", task.id);
-        print_line("name", task.name);
+        print_line("name", hive_task_label(&task));
         print_line("state", cli_task_state(&task));
         print_line(*task.restart ? "command" : "text", task.text);
         if (needs_drone) {
@@ -325,7 +325,7 @@ enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wa
     struct hive_task task = hive_task_of(json);
     bool has_instances = task.is_service && !cli->json;
     int replicas = hive_task_is_finished(&task) ? -1 : task.replicas;
-    char *schedule = task.is_schedule && !cli->json ? hive_strdup(task.name) : NULL;
+    char *schedule = task.is_schedule && !cli->json ? hive_strdup(hive_task_label(&task)) : NULL;
     enum hive_exit printed = json ? cli_print(cli, json, print_task) : HIVE_EXIT_OK;
     if (has_instances && printed == HIVE_EXIT_OK)
         printed = list_instances(cli, id, replicas);

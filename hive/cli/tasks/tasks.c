@@ -79,7 +79,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     if (table->columns == usage_columns)
         add_usage(table, &task);
     cli_table_add(table, "%s", cli_task_drone(&task));
-    cli_table_add(table, "%s", cli_or_dash(task.name));
+    cli_table_add(table, "%s", cli_or_dash(hive_task_label(&task)));
     cli_table_add(table, "%s", cli_or_dash(task.text));
     return result;
 }

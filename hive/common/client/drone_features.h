@@ -2,6 +2,7 @@
 #ifndef INTERNAL_DRONE_FEATURES_H
 #define INTERNAL_DRONE_FEATURES_H
 
+#include "client/data_copy.h"
 #include "hive/api.h"
 
 /* Versions of the leader's orders and of the answers to them. Release 1.0.0 sends none. */
@@ -20,6 +21,8 @@ struct drone_features {
     int protocol;
     /* Identifies the directory with the data of its services; empty: it has none. */
     char store[DRONE_STORE_BYTES];
+    /* The digest of the list of what is in there; empty: it can neither list nor mark data. */
+    char copies[DATA_COPIES_DIGEST_BYTES];
     /* The digest of its table of published ports; empty: it has none. */
     char published[DRONE_PUBLISHED_BYTES];
     /* The addresses in that table at which it cannot listen, as many as fit, with spaces between them. */

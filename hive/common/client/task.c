@@ -89,7 +89,7 @@ const struct json_view_field hive_task_fields[] = {
     {INSTANCE("service", STRING, service), .meaning = "The id of the service of this instance"},
     {INSTANCE("superseded", FLAG, is_superseded),
         .meaning = "The instance is from before the last update or restart of its service"},
-    {INSTANCE("data", STRING, data), .is_nullable = true,
+    {PROGRAM("data", STRING, data), .is_nullable = true,
         .meaning = "The name of its lasting directory; or null"},
 
     {SCHEDULE("schedule", STRING, schedule), .meaning = "When it starts a run: five cron fields"},
@@ -102,6 +102,10 @@ const struct json_view_field hive_task_fields[] = {
         .meaning = "The state of that run; or null"},
     {IF(is_run, "scheduled_by", STRING, scheduled_by), .meaning = "The id of the schedule of this run"},
 
+    {IF(has_application, "application", STRING, application),
+        .meaning = "The application that it belongs to"},
+    {IF(has_application, "label", STRING, label),
+        .meaning = "Its name; APPLICATION/NAME while another application uses that name, too"},
     {IF(has_up, "up", FLAG, is_up),
         .meaning = "The leader has confirmed that it still runs 3 seconds after its start"},
     {IF(has_usage, "usage", OBJECT, usage), .schema = "Usage",
@@ -192,4 +196,9 @@ bool hive_task_keeps_failing(const struct hive_task *task, int64_t now_ms)
     if (hive_task_is(task, "running"))
         return now_ms - task->started_at_ms < HIVE_RESTART_STABLE_MS;
     return hive_task_is(task, "pending") || hive_task_is(task, "assigned");
+}
+
+const char *hive_task_label(const struct hive_task *task)
+{
+    return *task->label ? task->label : task->name;
 }

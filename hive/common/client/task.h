@@ -32,6 +32,9 @@ struct hive_task {
     bool has_revision;
     int revision;
 
+    bool has_application;
+    const char *application, *label;
+
     bool has_progress;
     const char *phase, *obstacle, *progress;
 
@@ -85,5 +88,8 @@ bool hive_task_is_finished(const struct hive_task *task);
 /* It should run, has ended by itself many times in a row, and has not run for long since. `now_ms` is on the
  * clock of `started_at_ms`. */
 bool hive_task_keeps_failing(const struct hive_task *task, int64_t now_ms);
+
+/* Its name, with its application if that is needed to tell it from others. */
+const char *hive_task_label(const struct hive_task *task);
 
 #endif

@@ -67,21 +67,38 @@ static bool stop(struct drone *drone, uint64_t task, uint32_t number)
     return is_alive;
 }
 
-/* NULL: the drone is busy. */
-static struct attempt *start(struct drone *drone, uint64_t id, uint32_t number)
+/* NULL: the drone is busy, or does not have that data. */
+static struct attempt *start(struct drone *drone, uint64_t id, uint32_t number, const char *order)
 {
     struct fsm_task task;
-    if (!fsm_task_get(world->fsm, id, &task) || stop(drone, id, number - 1) ||
-        (task.slot && !check_data(drone, &task)))
+    char directory[DATA_COPY_DIRECTORY_BYTES];
+    directory_after(order, "\"data\":\"", directory);
+    struct folder *folder = folder_find(drone, directory);
+    if (!fsm_task_get(world->fsm, id, &task) || stop(drone, id, number - 1))
+        return NULL;
+    if (task.slot && (!data_copy_admits(folder ? &folder->copy : NULL, number_after(order, "generation")) ||
+                      folder_user(drone, directory)))
         return NULL;
     struct attempt *attempt = add(drone, id, number);
+    if (folder) {
+        memcpy(attempt->directory, directory, sizeof directory);
+        folder->is_reserved = false;
+        check_data(attempt, folder);
+    }
     attempt->ready_ms = world->now_ms + world_between(0, 1) * world_between(0, 4000);
     attempt->end_ms = strstr(task.spec.data, "broken") ? world->now_ms + world_between(0, 2900) : INT64_MAX;
     attempt->end = FSM_TASK_FAILED;
     return attempt;
 }
 
-static uint64_t number_after(const char *text, const char *word)
+bool directory_after(const char *text, const char *word, char directory[DATA_COPY_DIRECTORY_BYTES])
+{
+    const char *at = strstr(text, word), *name = at ? at + strlen(word) : "";
+    snprintf(directory, DATA_COPY_DIRECTORY_BYTES, "%.*s", (int)strcspn(name, "\"? "), name);
+    return at;
+}
+
+uint64_t number_after(const char *text, const char *word)
 {
     const char *at = strstr(text, word);
     return at ? strtoull(at + strcspn(at, "0123456789"), NULL, 10) : 0;
@@ -97,7 +114,7 @@ static int answer_task(struct drone *drone, const char *request, struct hive_buf
         stop(drone, task, number);
         attempt = attempt ? attempt : add(drone, task, number);
     } else if (is_order && !attempt) {
-        attempt = start(drone, task, number);
+        attempt = start(drone, task, number, request);
     }
     if (!attempt)
         return is_order ? 503 : 404;
@@ -110,16 +127,27 @@ static int answer_task(struct drone *drone, const char *request, struct hive_buf
 static int answer_heartbeat(const struct drone *drone, struct hive_buffer *body)
 {
     int running = 0;
+    struct data_copies list = folders_list(drone);
+    free(list.items);
     hive_buffer_format(body,
                        "{\"status\":\"READY\",\"mode\":\"%s\",\"allow\":{\"exec\":true,\"protocol\":2,"
-                       "\"store\":\"%s\"},\"tasks\":[",
-                       hive_mode_names[HIVE_MODE_DRONE], drone->store);
+                       "\"store\":\"%s\",\"copies\":\"%s\"},\"tasks\":[",
+                       hive_mode_names[HIVE_MODE_DRONE], drone->store, list.digest);
     for (size_t i = 0; i < drone->count; i++)
         if (attempt_is_alive(&drone->attempts[i]))
             hive_buffer_format(body, "%s{\"id\":\"task-%" PRIu64 "\"}", running++ ? "," : "",
                                drone->attempts[i].task);
     hive_buffer_format(body, "],\"running\":%d}", running);
     return 200;
+}
+
+static int answer(struct drone *drone, const char *request, struct hive_buffer *body)
+{
+    if (strstr(request, "/healthz"))
+        return answer_heartbeat(drone, body);
+    if (strstr(request, "/copies") || strstr(request, "/data/"))
+        return folders_answer(drone, request, body);
+    return answer_task(drone, request, body);
 }
 
 /* ---- the network ---- */
@@ -142,8 +170,7 @@ EVENT(on_request)
     struct drone *drone = exchange->drone;
     struct hive_buffer body = {0};
     if (world->now_ms >= drone->cut_until_ms)
-        exchange->status = strstr(exchange->text, "/healthz") ? answer_heartbeat(drone, &body)
-                                                              : answer_task(drone, exchange->text, &body);
+        exchange->status = answer(drone, exchange->text, &body);
     if (!world->is_healed && drone != world->drones && !world_between(0, 50))
         exchange->status = 0; /* only the answer is lost */
     snprintf(exchange->text, sizeof exchange->text, "%s", body.data ? body.data : "");

@@ -2,10 +2,12 @@
  *
  *   availability  with start-first and room, Hive's own steps never bring the ready instances below the
  *                 wanted number
- *   data          an instance with data never runs twice or elsewhere
+ *   data          an instance with data never runs twice. It never starts on data that is older than its last
+ *                 start, or another owner's, unless a user has chosen that. Only current copies are deleted
  *   convergence   once faults end, exactly the wanted programs run, and start-first services are spread */
 #include <inttypes.h>
 
+#include "scheduler/data_places.h"
 #include "sim/services/world.h"
 
 static bool check_readiness(const struct fsm_task *task, void *context)
@@ -34,24 +36,55 @@ void check_availability(const struct fsm_command *command, uint32_t ready_before
     fsm_task_each_instance(world->fsm, web.number, check_readiness, NULL);
 }
 
-bool check_data(const struct drone *drone, const struct fsm_task *instance)
+static struct expected *expected_of(struct fsm_data_owner owner)
 {
-    const struct drone **home = &world->homes[instance->slot];
-    if (*home && *home != drone)
-        world_fail("data: task-%" PRIu64 " starts on %s, but its data is on %s", instance->number,
-                   drone->address, (*home)->address);
-    *home = drone;
-    for (const struct attempt *attempt = drone->attempts; attempt < drone->attempts + drone->count;
-         attempt++) {
-        struct fsm_task other = {0};
-        bool is_expected = attempt_is_expected(attempt, &other);
-        if (!attempt_is_alive(attempt) || other.slot != instance->slot)
-            continue;
-        if (is_expected && fsm_task_is_on_drone(instance))
-            world_fail("data: task-%" PRIu64 " starts beside task-%" PRIu64, instance->number, other.number);
-        return false; /* only the drone knows of an attempt that was given up */
-    }
+    return &world->expected[strcmp(owner.application, "shop") == 0]
+                           [strtoul(strchr(owner.name, '.') + 1, NULL, 10)];
+}
+
+void expect_choice(const struct fsm_command *command)
+{
+    if (command->type == FSM_DATA_ABANDON || command->type == FSM_DATA_DELETED)
+        *expected_of(fsm_data_owner_parse(command->key)) = (struct expected){0};
+    else if (command->type == FSM_DATA_ADOPT && command->condition == FSM_ALWAYS)
+        expected_of(fsm_data_owner_parse(command->key))->is_chosen = true;
+    else if (command->type == FSM_DATA_ADOPT)
+        world->counts->moves++;
+}
+
+static bool check_alone(const struct fsm_task *other, void *context)
+{
+    const struct fsm_task *task = context;
+    if (other->number != task->number && other->slot == task->slot && fsm_task_is_on_drone(other))
+        world_fail("data: task-%" PRIu64 " starts beside task-%" PRIu64, task->number, other->number);
     return true;
+}
+
+void check_data(const struct attempt *attempt, struct folder *folder)
+{
+    struct fsm_task task;
+    attempt_is_expected(attempt, &task);
+    struct expected *expected = expected_of(fsm_data_owner_of(&task));
+    const struct fsm_data *data = fsm_data_of(world->fsm, &task);
+    if (!data || data->phase == FSM_DATA_IS_ADOPTED)
+        return; /* the user has chosen other data while the order was on its way */
+    fsm_task_each_instance(world->fsm, task.service, check_alone, &task);
+    if (!expected->is_chosen && folder->content != expected->content)
+        world_fail("data: task-%" PRIu64 " starts on content %" PRIu64 " instead of %" PRIu64, task.number,
+                   folder->content, expected->content);
+    folder->content = ++world->last_content;
+    *expected = (struct expected){.content = folder->content};
+}
+
+void check_deletion(const struct folder *folder)
+{
+    const struct fsm_data_owner owner = data_owner_of_copy(&folder->copy);
+    const struct fsm_data *data = fsm_data_find(world->fsm, &owner);
+    const struct expected *expected = expected_of(owner);
+    if (data && folder->copy.generation && !expected->is_chosen &&
+        (!data->is_deleting || folder->content != expected->content))
+        world_fail("data: %s is deleted, but is not the copy that the user has meant",
+                   folder->copy.directory);
 }
 
 /* Compares the programs on the drones with the service. */

@@ -48,6 +48,8 @@ static struct fsm_result apply(const struct hive_buffer *bytes)
     world->counts->steps[command.step] += result.status == FSM_OK;
     world->counts->refused_steps += command.step && result.status != FSM_OK;
     check_availability(&command, ready);
+    if (result.status == FSM_OK)
+        expect_choice(&command);
     if (observing)
         observing->applied(observing_context, world->fsm, &command, &result);
     return result;

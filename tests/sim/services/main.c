@@ -71,8 +71,10 @@ static void run_for(int64_t time_ms)
 /* Valid until the next call. */
 static struct fsm_command describe(enum fsm_command_type type, enum service_kind kind, bool is_broken)
 {
-    static const char *const names[] = {"web", "worker", "database"};
-    static const char *const options[] = {",\"ports\":[\"http\"]", "", ",\"data\":true"};
+    static const char *const names[] = {"web", "worker", "database", "database"};
+    static const char *const options[] = {",\"ports\":[\"http\"]", "",
+                                          ",\"data\":true,\"env\":{\"HIVE_APPLICATION\":\"shop\"}",
+                                          ",\"data\":true,\"env\":{\"HIVE_APPLICATION\":\"blog\"}"};
     static char spec[128];
     snprintf(spec, sizeof spec, "{\"argv\":[\"%s\",\"%" PRId64 "\"]%s}", is_broken ? "broken" : "good",
              world->now_ms, options[kind]);
@@ -115,8 +117,10 @@ static void end_programs(struct drone *drone, enum fsm_task_state end, unsigned 
 static void disturb(void)
 {
     struct drone *drone = &world->drones[world_between(world->is_roomy, DRONES - 1)];
-    int64_t choice = world_between(0, 11);
-    if (choice < 5) {
+    int64_t choice = world_between(0, 19);
+    if (choice > 11) {
+        data_disturb();
+    } else if (choice < 5) {
         change_service();
     } else if (choice < 8) {
         drain(drone, (enum fsm_drain)world_between(FSM_DRAIN_END,
@@ -136,8 +140,7 @@ static void disturb(void)
 static void repair(void)
 {
     drain(&world->drones[0], FSM_DRAIN_END);
-    for (const struct fsm_data *data = NULL; (data = fsm_data_after(world->fsm, data ? data->name : ""));)
-        leader_write(&(struct fsm_command){.type = FSM_DRONE_DRAIN, .drone = fsm_bytes_of(data->drone)});
+    data_repair();
     for (enum service_kind kind = WEB; kind < SERVICES; kind++) {
         struct fsm_task service;
         struct fsm_revisions revisions;
@@ -170,6 +173,7 @@ static void run(uint64_t seed, bool is_traced, struct counts *counts)
     world->now_ms = 1000;
     world->is_traced = is_traced;
     world->is_roomy = seed % 3;
+    world->is_careless = seed % 2;
     world->counts = counts;
     world->fsm = fsm_create();
     fsm_set_format(world->fsm, FSM_FORMAT);
@@ -180,7 +184,7 @@ static void run(uint64_t seed, bool is_traced, struct counts *counts)
     leader_start();
     drones_start();
     run_for(2000);
-    for (int64_t pause_ms = world_between(1000, 12000); world->now_ms < FAULTS_MS; disturb())
+    for (int64_t pause_ms = world_between(600, 7200); world->now_ms < FAULTS_MS; disturb())
         run_for(world_between(0, world_between(0, 3) ? pause_ms : 50));
 
     world->is_healed = true;
@@ -255,7 +259,14 @@ int main(int argc, char **argv)
         {"steps that came too late", counts.refused_steps},
         {"lost drones", counts.commands[FSM_DRONE_REMOVE]},
         {"attempts that were given up", counts.commands[FSM_TASK_GIVE_UP]},
-        {"assignments with data", counts.commands[FSM_DATA_ASSIGN]},
+        {"assignments with data", counts.commands[FSM_DATA_START]},
+        {"copied stores", counts.copied_stores},
+        {"folders that were put back", counts.outdated_folders},
+        {"folders in the place of another", counts.foreign_folders},
+        {"missing folders", counts.missing_folders},
+        {"moves of data", counts.moves},
+        {"interrupted moves", counts.interrupted_moves},
+        {"deletions of data", counts.commands[FSM_DATA_DELETED]},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
         printf("%10" PRIu64 " %s\n", rows[i].count, rows[i].name);

@@ -4,14 +4,15 @@
 #ifndef SIM_SERVICES_WORLD_H
 #define SIM_SERVICES_WORLD_H
 
+#include "client/data_copy.h"
 #include "scheduler/controller.h"
 #include "sim/events.h"
 #include "sim/random.h"
 #include "state/services.h"
 
-enum { DRONES = 4, ATTEMPTS = 1024, ROOMY_CAPACITY = 64, REPLICAS_MOST = 4 };
-/* Start-first, stop-first, and with data. */
-enum service_kind { WEB, WORKER, DATABASE, SERVICES };
+enum { DRONES = 4, ATTEMPTS = 1024, ROOMY_CAPACITY = 64, REPLICAS_MOST = 4, FOLDERS = 128 };
+/* Start-first, stop-first, and two with data, which differ only in their application. */
+enum service_kind { WEB, WORKER, DATABASE, NAMESAKE, SERVICES };
 
 /* A program on a drone. */
 struct attempt {
@@ -20,6 +21,24 @@ struct attempt {
     /* INT64_MAX: never. */
     int64_t ready_ms, end_ms;
     enum fsm_task_state end;
+    /* Empty: it has no data. */
+    char directory[DATA_COPY_DIRECTORY_BYTES];
+};
+
+struct folder {
+    /* All that Hive knows of it. */
+    struct data_copy copy;
+    /* It was marked for a start that has not come yet. */
+    bool is_reserved;
+    /* Stands for the files. Each start writes a number that no other one does; 0: it is empty. */
+    uint64_t content;
+};
+
+/* What the next start of an owner must find. */
+struct expected {
+    uint64_t content;
+    /* A user has adopted a copy, whatever it has. */
+    bool is_chosen;
 };
 
 struct drone {
@@ -29,11 +48,14 @@ struct drone {
     int64_t cut_until_ms;
     struct attempt attempts[ATTEMPTS];
     size_t count;
+    struct folder folders[FOLDERS], backups[FOLDERS];
+    size_t folder_count, backup_count;
 };
 
 /* What has happened in all runs. */
 struct counts {
     uint64_t steps[FSM_STEP_FAIL + 1], commands[FSM_COMMAND_TYPES], refused_steps;
+    uint64_t copied_stores, outdated_folders, missing_folders, foreign_folders, moves, interrupted_moves;
 };
 
 struct world {
@@ -49,8 +71,11 @@ struct world {
     struct controller *controller;
     struct drone drones[DRONES];
     uint64_t services[SERVICES];
-    /* By slot: the drone that has first run an instance with that data. */
-    const struct drone *homes[REPLICAS_MOST + 1];
+    /* The user copies and removes folders. Otherwise, no data may ever need a repair. */
+    bool is_careless;
+    /* By application and slot. */
+    struct expected expected[2][REPLICAS_MOST + 1];
+    uint64_t last_content;
     struct counts *counts;
 };
 
@@ -78,16 +103,43 @@ uint64_t leader_apply(const struct fsm_command *command);
 /* ---- drones.c ---- */
 
 void drones_start(void);
+/* Both read what follows `word` in a request: 0 or false if it is missing. */
+uint64_t number_after(const char *text, const char *word);
+bool directory_after(const char *text, const char *word, char directory[DATA_COPY_DIRECTORY_BYTES]);
 bool attempt_is_alive(const struct attempt *attempt);
 /* True if the state has this attempt on a drone. */
 bool attempt_is_expected(const struct attempt *attempt, struct fsm_task *task);
+
+/* ---- folders.c ---- */
+
+/* NULL: there is none. */
+struct folder *folder_find(struct drone *drone, const char *directory);
+/* Adds it, or replaces the one with its directory. */
+void folder_put(struct drone *drone, struct folder folder);
+void folder_remove(struct drone *drone, struct folder *folder);
+/* The program that runs in it, or NULL. */
+struct attempt *folder_user(struct drone *drone, const char *directory);
+/* The caller frees the items. */
+struct data_copies folders_list(const struct drone *drone);
+/* Answers a request for /copies or /data, and returns its status. */
+int folders_answer(struct drone *drone, const char *request, struct hive_buffer *body);
+
+/* ---- data_faults.c ---- */
+
+void data_disturb(void);
+/* Abandons data that has no usable copy. */
+void data_repair(void);
 
 /* ---- invariants.c ---- */
 
 /* After a command, before which this many instances of WEB were ready. */
 void check_availability(const struct fsm_command *command, uint32_t ready_before);
-/* Before the drone starts an instance with data. False: it must refuse for now. */
-bool check_data(const struct drone *drone, const struct fsm_task *instance);
+/* Before the attempt starts in the folder, which it then changes. */
+void check_data(const struct attempt *attempt, struct folder *folder);
+/* Before the leader deletes the folder. */
+void check_deletion(const struct folder *folder);
+/* After a command has succeeded. */
+void expect_choice(const struct fsm_command *command);
 /* What has not converged, or NULL. Without `has_room`, instances may be missing. */
 const char *find_divergence(bool has_room);
 

@@ -50,7 +50,7 @@ def test_data_outlives_updates_and_its_service_until_it_is_deleted(cluster):
     assert verb(cluster, *RUN, *PROGRAM).returncode == 0
     await_runs(cluster, 3)
     assert verb(cluster, "stop", "--wait", "db").returncode == 0
-    name, user, _, directory = verb(cluster, "data").stdout.decode().splitlines()[1].split()
+    name, user, _, directory, *_ = verb(cluster, "data").stdout.decode().splitlines()[1].split()
     assert (name, user) == ("db.1", "-") and str(logs(cluster)[0].parent).endswith(directory)
     assert verb(cluster, "data", "delete", "db.1").returncode == 0
     await_(lambda: not data(cluster) and not logs(cluster), "it is deleted")

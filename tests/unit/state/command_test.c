@@ -131,6 +131,21 @@ static struct fsm_command random_command(enum fsm_command_type type)
     case FSM_TASK_GIVE_UP:
         c.attempt = (uint32_t)random_bits();
         break;
+    case FSM_DATA_HOLD:
+        c.key = random_text(1, 20);
+        c.ttl_ms = (uint32_t)random_bits();
+        break;
+    case FSM_DATA_MARKED:
+        c.key = random_text(1, 20);
+        c.generation = random_bits();
+        break;
+    case FSM_DATA_ADOPT:
+        c.key = random_text(1, 20);
+        c.value = random_text(1, 20);
+        /* fall through */
+    case FSM_DATA_START:
+        c.generation = random_bits();
+        /* fall through */
     case FSM_DATA_ASSIGN:
         c.drone = random_text(1, HIVE_ADDRESS_BYTES - 1);
         c.store = random_text(1, 16);

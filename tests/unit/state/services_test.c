@@ -178,9 +178,10 @@ TEST(data_outlives_its_service_and_has_one_instance_and_one_store)
     assert_int_equal(APPLY(FSM_DATA_DELETE, .key = bytes_of("db.1")).status, FSM_CONFLICT);
     assert_int_equal(APPLY(FSM_DATA_DELETED, .key = bytes_of("db.1")).status, FSM_CONFLICT);
 
-    const struct fsm_data old = *fsm_data_find(fsm, "db.1");
+    const struct fsm_data old = *fsm_data_find(fsm, &(struct fsm_data_owner){.name = "db.1"});
     APPLY(FSM_DATA_ABANDON, .key = bytes_of("db.1"));
     assert_true(task_of(second).is_stopping);
     assert_int_equal(assign_data(add_instance(1), "a:1", "empty"), FSM_OK);
-    assert_string_not_equal(fsm_data_find(fsm, "db.1")->directory, old.directory);
+    assert_string_not_equal(fsm_data_find(fsm, &(struct fsm_data_owner){.name = "db.1"})->directory,
+                            old.directory);
 }

@@ -1,0 +1,234 @@
+/* Changes of data on a queen: deletes, abandons, holds and adopts it. */
+#include <errno.h>
+
+#include "api/data.h"
+#include "api/drone_tasks.h"
+#include "api/routes.h"
+#include "scheduler/controller.h"
+#include "scheduler/data_places.h"
+#include "state/bytes.h"
+#include "supervisor/terms.h"
+
+static const char *explain_conflict(enum fsm_command_type type)
+{
+    if (type == FSM_DATA_HOLD)
+        return "this data is being deleted, or was used or replaced since that generation";
+    if (type == FSM_DATA_ADOPT)
+        return "this data is being deleted or was used since that generation, or another service uses the "
+               "directory";
+    return "this data is in use: first stop its service, or scale it down, with --wait";
+}
+
+static void on_changed(const struct queen_answer *answer, void *context)
+{
+    static const char done[] = "{\"result\":\"OK\"}";
+    struct hive_request *request = context;
+    const struct node *node = hive_request_context(request);
+    if (answer_unless_applied(request, answer))
+        return;
+    const struct fsm_result *result = answer->result;
+    if (result->status == FSM_NOT_FOUND)
+        data_answer_unresolved(request, result->attempt);
+    else if (result->status == FSM_FULL)
+        answer_full(request, FSM_DATA_MOST, "directories have data, which is the limit: delete some");
+    else if (result->status != FSM_OK)
+        hive_request_reply_problem(request, 409, "conflict", "%s", explain_conflict(result->type));
+    else if (result->type == FSM_DATA_HOLD || result->type == FSM_DATA_ADOPT)
+        data_answer_document(request, queen_state(node->queen));
+    else
+        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+}
+
+void handle_delete_data(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    struct fsm_command command = {0};
+    bool abandon = false;
+    if (node->drone) {
+        drone_tasks_delete_data(request, node);
+        return;
+    }
+    if (!data_read_name(request, &command.key) || !answer_flag(request, "abandon", &abandon) ||
+        !answer_idempotency_key(request, &command.idempotency_key))
+        return;
+    command.type = abandon ? FSM_DATA_ABANDON : FSM_DATA_DELETE;
+    if (command.key.size >= FSM_DATA_NAME_BYTES && fsm_format(queen_state(node->queen)) < 5)
+        data_answer_unresolved(request, 0); /* older queens could not decode it */
+    else
+        queen_propose(node->queen, &command, on_changed, request);
+}
+
+/* The body of a hold or an adoption. */
+struct change {
+    int ttl_ms;
+    bool has_generation;
+    uint64_t generation;
+    char drone[HIVE_ADDRESS_BYTES], directory[DATA_COPY_DIRECTORY_BYTES];
+};
+
+#define AT(member) HIVE_JSON_AT(struct change, member)
+#define GENERATION                                                                                           \
+    "generation", HIVE_JSON_NUMBER, AT(generation), .present = offsetof(struct change, has_generation)
+
+static const struct hive_json_field hold_fields[] = {
+    {"ttl_ms", HIVE_JSON_INT, AT(ttl_ms), .is_required = true, .max = FSM_HOLD_MOST_MS},
+    {GENERATION},
+    {0},
+};
+
+static const struct hive_json_field adoption_fields[] = {
+    {"drone", HIVE_JSON_TEXT, AT(drone), .is_required = true},
+    {"directory", HIVE_JSON_TEXT, AT(directory)},
+    {GENERATION},
+    {0},
+};
+
+/* Sets the name and the condition of the command. Answers and returns false if the request is not valid. */
+static bool read_change(struct hive_request *request, const struct hive_json_field *fields,
+                        struct change *change, struct fsm_command *command)
+{
+    struct hive_error error;
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    int result = hive_json_read_body(body, bytes, fields, change, &error);
+    if (!result && *change->directory && !task_terms_is_data_name(change->directory))
+        result =
+            hive_error_set(&error, -EINVAL, "\"directory\" must be a name in the folder " DRONE_STORE_FOLDER);
+    if (result) {
+        hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+        return false;
+    }
+    command->condition = change->has_generation ? FSM_IF_INDEX : FSM_ALWAYS;
+    command->condition_index = change->generation;
+    command->ttl_ms = (uint32_t)change->ttl_ms;
+    return data_read_name(request, &command->key);
+}
+
+void handle_hold_data(struct hive_request *request, void *context)
+{
+    const struct node *node = context;
+    struct fsm_command command = {.type = FSM_DATA_HOLD};
+    struct change change = {0};
+    if (!answer_if_drone(request, node) && read_change(request, hold_fields, &change, &command))
+        queen_propose(node->queen, &command, on_changed, request);
+}
+
+/* ---- adoption ---- */
+
+/* By name or address. Answers and returns NULL if its copies are not known. */
+static const struct live_drone *find_drone(struct hive_request *request, const struct drone_health *health,
+                                           const char *word)
+{
+    const struct live_drone *drone = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < health->count; i++) {
+        if (strcmp(health->drones[i]->address, word) == 0 || strcmp(health->drones[i]->name, word) == 0) {
+            drone = health->drones[i];
+            count++;
+        }
+    }
+    if (!drone)
+        hive_request_reply_problem(request, 404, "not-found",
+                                   "there is no such drone: 'hive drones' lists them");
+    else if (count > 1)
+        hive_request_reply_problem(request, 409, "conflict",
+                                   "several drones have this name: give the address");
+    else if (drone->was_seen && !drone->copies.is_supported)
+        hive_request_reply_problem(request, 409, "conflict", "%s keeps no data, or must be upgraded first",
+                                   drone->name);
+    else if (!drone->copies.is_known)
+        answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_NOT_READY});
+    else
+        return drone;
+    return NULL;
+}
+
+/* The copy in `directory`; without one, the drone's only copy that can be this owner's. Answers and returns
+ * NULL otherwise. */
+static const struct data_copy *find_copy(struct hive_request *request, const struct live_drone *drone,
+                                         const char *directory, const char *word)
+{
+    const struct fsm_data_owner owner = fsm_data_owner_parse(fsm_bytes_of(word));
+    const struct data_copy *found = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < drone->copies.list.count; i++) {
+        const struct data_copy *copy = &drone->copies.list.items[i];
+        bool is_named =
+            fsm_name_matches(word, copy->generation ? copy->application : owner.application, copy->name);
+        if (copy->flaw != DATA_FLAW_NO_FILES &&
+            (*directory ? strcmp(copy->directory, directory) == 0 : is_named)) {
+            found = copy;
+            count++;
+        }
+    }
+    if (!count)
+        hive_request_reply_problem(request, 404, "not-found",
+                                   "%s has no such copy: give a drone and a directory that 'hive data' lists",
+                                   drone->name);
+    else if (count > 1)
+        hive_request_reply_problem(
+            request, 409, "conflict",
+            "%s has %zu such copies: add one of the directories that 'hive data' lists", drone->name, count);
+    return count == 1 ? found : NULL;
+}
+
+/* No task could ever use data whose name has no slot. */
+static bool has_slot(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot && dot[1] > '0' && !dot[1 + strspn(dot + 1, "0123456789")];
+}
+
+static void adopt(struct hive_request *request, const struct node *node, const struct scheduler *scheduler)
+{
+    struct fsm_command command = {.type = FSM_DATA_ADOPT};
+    struct change change = {0};
+    struct fsm_data_owner owner;
+    char key[FSM_FULL_NAME_BYTES];
+    if (!read_change(request, adoption_fields, &change, &command))
+        return;
+    unsigned owners = fsm_data_resolve(scheduler->fsm, command.key, &owner);
+    if (owners > 1 || !has_slot(owner.name)) {
+        data_answer_unresolved(request, owners);
+        return;
+    }
+    const struct live_drone *drone = find_drone(request, scheduler->health, change.drone);
+    if (!drone)
+        return;
+    /* A client that has just made the directory knows more than the drone's last list. */
+    bool is_vouched = change.has_generation && *change.directory;
+    fsm_data_key(scheduler->fsm, &owner, key);
+    const struct data_copy *copy =
+        is_vouched ? NULL : find_copy(request, drone, change.directory, owners ? key : command.key.data);
+    if (!copy && !is_vouched)
+        return;
+    if (copy && !owners && strcmp(command.key.data, copy->name) == 0)
+        owner = data_owner_of_copy(copy);
+    fsm_data_key(scheduler->fsm, &owner, key);
+    command.key = fsm_bytes_of(key);
+    command.drone = fsm_bytes_of(drone->address);
+    command.store = fsm_bytes_of(drone->offer.store);
+    command.value = fsm_bytes_of(copy ? copy->directory : change.directory);
+    command.generation = data_place_find(scheduler, &owner).generation;
+    if (copy && copy->generation > command.generation)
+        command.generation = copy->generation;
+    queen_propose(node->queen, &command, on_changed, request);
+}
+
+static void on_leadership(const struct queen_answer *answer, void *request)
+{
+    const struct node *node = hive_request_context(request);
+    if (answer_unless_done(request, answer))
+        return;
+    const struct scheduler *scheduler = controller_scheduler(node->controller);
+    if (scheduler)
+        adopt(request, node, scheduler);
+    else
+        answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_NOT_READY});
+}
+
+void handle_adopt_data(struct hive_request *request, void *context)
+{
+    if (!answer_if_drone(request, context))
+        answer_read(request, context, false, on_leadership, request);
+}

@@ -1,0 +1,92 @@
+/* The documents about copies of data, and the checks that a drone makes before it changes or uses one. */
+#include "client/data_copy.h"
+
+#include "hive/memory.h"
+
+static const char *const flaw_names[] = {"none", "torn", "damaged", "no-files", NULL};
+
+#define COPY(member) HIVE_JSON_AT(struct data_copy, member)
+#define MARK(member) HIVE_JSON_AT(struct data_mark, member)
+
+const struct hive_json_field data_identity_fields[] = {
+    {"application", HIVE_JSON_TEXT, COPY(application)},
+    {"name", HIVE_JSON_TEXT, COPY(name), .is_required = true},
+    {"generation", HIVE_JSON_NUMBER, COPY(generation), .is_required = true, .max = INT64_C(1) << 52},
+    {0},
+};
+
+static const struct hive_json_field copy_fields[] = {
+    {"directory", HIVE_JSON_TEXT, COPY(directory), .is_required = true},
+    {"identity", HIVE_JSON_OBJECT, .fields = data_identity_fields, .is_required = true},
+    {"flaw", HIVE_JSON_CHOICE, COPY(flaw), .names = flaw_names},
+    {"bytes", HIVE_JSON_NUMBER, COPY(bytes), .present = offsetof(struct data_copy, has_bytes)},
+    {0},
+};
+
+const struct hive_json_field data_copies_fields[] = {
+    {"digest", HIVE_JSON_TEXT, HIVE_JSON_AT(struct data_copies, digest), .is_required = true},
+    {"copies", HIVE_JSON_LIST, HIVE_JSON_LIST_AT(struct data_copies, items, count), .fields = copy_fields},
+    {"more", HIVE_JSON_FLAG, HIVE_JSON_AT(struct data_copies, has_more)},
+    {0},
+};
+
+const struct hive_json_field data_mark_fields[] = {
+    {"copy", HIVE_JSON_OBJECT, MARK(copy), .fields = copy_fields, .is_required = true},
+    {"seen_generation", HIVE_JSON_NUMBER, MARK(seen_generation)},
+    {"seen_flaw", HIVE_JSON_CHOICE, MARK(seen_flaw), .names = flaw_names},
+    {"new", HIVE_JSON_FLAG, MARK(is_new)},
+    {"starting", HIVE_JSON_FLAG, MARK(is_starting)},
+    {"for_container", HIVE_JSON_FLAG, MARK(is_for_container)},
+    {0},
+};
+
+static int compare_directory(const void *directory, const void *copy)
+{
+    return strcmp(directory, ((const struct data_copy *)copy)->directory);
+}
+
+struct data_copy *data_copies_find(const struct data_copies *copies, const char *directory)
+{
+    if (!copies->count)
+        return NULL;
+    return bsearch(directory, copies->items, copies->count, sizeof *copies->items, compare_directory);
+}
+
+void data_copies_put(struct data_copies *copies, const struct data_copy *copy)
+{
+    struct data_copy *place = data_copies_find(copies, copy->directory);
+    if (!place) {
+        copies->items = hive_realloc(copies->items, copies->count + 1, sizeof *copies->items);
+        place = &copies->items[copies->count++];
+        for (; place > copies->items && compare_directory(copy->directory, place - 1) < 0; place--)
+            place[0] = place[-1];
+    }
+    *place = *copy;
+}
+
+void data_copies_append_page(const struct data_copies *copies, const char *after, size_t most,
+                             struct hive_buffer *json)
+{
+    struct data_copies page = *copies;
+    for (; page.count && strcmp(page.items->directory, after) <= 0; page.count--)
+        page.items++;
+    page.has_more = page.count > most;
+    if (page.has_more)
+        page.count = most;
+    hive_buffer_append_text(json, "{");
+    hive_json_append_fields(json, data_copies_fields, NULL, &page);
+    hive_buffer_append_text(json, "}");
+}
+
+bool data_copy_admits(const struct data_copy *found, uint64_t generation)
+{
+    return found && !found->flaw && found->generation == generation;
+}
+
+bool data_mark_fits(const struct data_mark *mark, const struct data_copy *found)
+{
+    if (!found)
+        return mark->is_new;
+    return data_copy_admits(found, mark->copy.generation) ||
+           (found->generation == mark->seen_generation && found->flaw == mark->seen_flaw);
+}

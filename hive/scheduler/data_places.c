@@ -1,0 +1,227 @@
+/* A task starts only on a copy that has its owner and is not older than the state knows. A directory without an
+ * identity is trusted only on the drone that had it last. New data begins only if no drone reports a copy that
+ * could be this owner's. */
+#include "scheduler/data_places.h"
+
+_Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
+
+const char *const data_condition_names[] = {
+    [DATA_CURRENT] = "current", [DATA_UNMARKED] = "unmarked",   [DATA_UNKNOWN] = "unknown",
+    [DATA_MISSING] = "missing", [DATA_OUTDATED] = "outdated",   [DATA_TORN] = "torn",
+    [DATA_DAMAGED] = "damaged", [DATA_FOREIGN] = "foreign",     [DATA_DUPLICATE] = "duplicate",
+    [DATA_NEWER] = "newer",     [DATA_ABANDONED] = "abandoned", [DATA_UNCLAIMED] = "unclaimed",
+};
+
+struct fsm_data_owner data_owner_of_copy(const struct data_copy *copy)
+{
+    struct fsm_data_owner owner;
+    memcpy(owner.application, copy->application, sizeof owner.application);
+    memcpy(owner.name, copy->name, sizeof owner.name);
+    return owner;
+}
+
+static bool may_belong_to(const struct data_copy *copy, const struct fsm_data_owner *owner)
+{
+    return strcmp(copy->name, owner->name) == 0 &&
+           (!copy->generation || strcmp(copy->application, owner->application) == 0);
+}
+
+static bool is_home(const struct fsm_data *data, const struct live_drone *drone)
+{
+    return fsm_data_is_home(data, drone->offer.store, drone->address, drone->name);
+}
+
+enum data_condition data_condition_on(const struct fsm_data *data, const struct live_drone *drone)
+{
+    const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
+    if (!drone->was_seen || !drone->copies.is_known)
+        return DATA_UNKNOWN;
+    if (strcmp(drone->offer.store, data->store) != 0)
+        return DATA_MISSING;
+    if (!copy || copy->flaw == DATA_FLAW_NO_FILES)
+        return data->phase == FSM_DATA_IS_NEW ? DATA_UNMARKED : DATA_MISSING;
+    if (data->phase == FSM_DATA_IS_ADOPTED)
+        return is_home(data, drone) ? DATA_UNMARKED : DATA_OUTDATED;
+    if (copy->flaw == DATA_FLAW_DAMAGED)
+        return DATA_DAMAGED;
+    if (copy->generation && !may_belong_to(copy, &data->owner))
+        return DATA_FOREIGN;
+    if (copy->generation < data->generation)
+        return DATA_OUTDATED;
+    if (copy->flaw == DATA_FLAW_TORN)
+        return DATA_TORN;
+    if (data->phase == FSM_DATA_IS_MARKED)
+        return DATA_CURRENT;
+    return data->phase == FSM_DATA_IS_NEW || is_home(data, drone) ? DATA_UNMARKED : DATA_UNCLAIMED;
+}
+
+enum data_condition data_condition_of_copy(const struct fsm *fsm, const struct data_copy *copy)
+{
+    const struct fsm_data_owner owner = data_owner_of_copy(copy);
+    const struct fsm_data *data = fsm_data_find(fsm, &owner);
+    if (copy->flaw == DATA_FLAW_DAMAGED || copy->flaw == DATA_FLAW_NO_FILES)
+        return DATA_DAMAGED;
+    if (!copy->generation)
+        return DATA_UNCLAIMED;
+    if (!data)
+        return fsm_data_was_given_up(fsm, &owner) ? DATA_ABANDONED : DATA_UNCLAIMED;
+    if (copy->generation > data->issued)
+        return DATA_NEWER;
+    if (data->phase != FSM_DATA_IS_MARKED || copy->generation < data->generation)
+        return DATA_OUTDATED;
+    return copy->flaw == DATA_FLAW_TORN ? DATA_TORN : DATA_DUPLICATE;
+}
+
+bool data_is_usable_on(const struct fsm_data *data, const struct live_drone *drone)
+{
+    if (!drone->copies.is_supported)
+        return drone->was_seen && data->phase == FSM_DATA_IS_UNMARKED && is_home(data, drone);
+    return data_condition_on(data, drone) <= DATA_UNMARKED;
+}
+
+enum { RANK_USABLE = 2 };
+
+/* How well the drone serves as the place of the data; 0: not at all. */
+static int rank(const struct fsm_data *data, const struct live_drone *drone)
+{
+    bool had_it = strcmp(data->drone, drone->address) == 0 || strcmp(data->drone_name, drone->name) == 0;
+    if (drone->is_suspect)
+        return 0;
+    return RANK_USABLE * data_is_usable_on(data, drone) + had_it;
+}
+
+const struct live_drone *data_place_drone(const struct scheduler *scheduler, const struct fsm_data *data)
+{
+    const struct live_drone *best = drone_health_find(scheduler->health, data->drone);
+    int best_rank = best ? rank(data, best) : 0;
+    for (size_t i = 0; i < scheduler->health->count && best_rank < RANK_USABLE; i++) {
+        const struct live_drone *drone = scheduler->health->drones[i];
+        if (rank(data, drone) > best_rank) {
+            best = drone;
+            best_rank = rank(data, drone);
+        }
+    }
+    return best_rank ? best : NULL;
+}
+
+static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owner,
+                        const struct live_drone *drone, struct data_place *place)
+{
+    for (size_t i = 0; i < drone->copies.list.count; i++) {
+        const struct data_copy *copy = &drone->copies.list.items[i];
+        if (!may_belong_to(copy, owner))
+            continue;
+        if (copy->generation > place->generation)
+            place->generation = copy->generation;
+        const struct fsm_data *there = fsm_data_at(fsm, drone->offer.store, copy->directory);
+        bool is_other = !there || (there == place->data && drone != place->drone);
+        if (is_other && copy->flaw != DATA_FLAW_NO_FILES &&
+            (!place->other || copy->generation > place->other->generation)) {
+            place->other = copy;
+            place->other_drone = drone;
+        }
+    }
+}
+
+static void judge_new(const struct fsm *fsm, const struct fsm_data_owner *owner, struct data_place *place)
+{
+    struct fsm_data_owner unknown = {.application = FSM_UNKNOWN_APPLICATION};
+    memcpy(unknown.name, owner->name, sizeof unknown.name);
+    if (fsm_data_was_given_up(fsm, owner)) {
+        place->is_open = !place->is_undecided;
+        return;
+    }
+    if (place->other && !place->other->generation && !place->other->flaw &&
+        fsm_data_knows_name(fsm, owner->name))
+        place->other = NULL; /* it is left from a transfer for another application */
+    place->orphan = fsm_data_find(fsm, &unknown);
+    place->is_open = !place->is_undecided && !place->other && !place->orphan;
+}
+
+static void judge_existing(struct data_place *place)
+{
+    const struct fsm_data *data = place->data;
+    if (!place->drone)
+        return;
+    const struct data_copy *copy = data_copies_find(&place->drone->copies.list, data->directory);
+    uint64_t generation = copy ? copy->generation : 0;
+    bool is_usable = data_is_usable_on(data, place->drone);
+    bool is_overtaken = is_usable && place->other && place->other->generation > data->issued &&
+                        place->other->generation > generation;
+    if (generation > place->generation)
+        place->generation = generation;
+    place->condition = is_overtaken ? DATA_OUTDATED : data_condition_on(data, place->drone);
+    place->is_open = is_usable && !is_overtaken && !place->is_undecided;
+}
+
+struct data_place data_place_find(const struct scheduler *scheduler, const struct fsm_data_owner *owner)
+{
+    const struct drone_health *health = scheduler->health;
+    struct data_place place = {.data = fsm_data_find(scheduler->fsm, owner), .condition = DATA_UNKNOWN};
+    if (place.data)
+        place.drone = data_place_drone(scheduler, place.data);
+    for (size_t i = 0; i < health->count; i++) {
+        const struct live_drone *drone = health->drones[i];
+        /* A drone that cannot send its list must not keep services from the data that they have elsewhere. */
+        place.is_undecided |= !drone->is_suspect && drone->copies.is_supported && !drone->copies.is_known &&
+                              !(place.data && drone->copies.has_failed);
+        find_others(scheduler->fsm, owner, drone, &place);
+    }
+    if (place.data)
+        judge_existing(&place);
+    else
+        judge_new(scheduler->fsm, owner, &place);
+    return place;
+}
+
+/* ---- for people ---- */
+
+static void append_obstacle(const struct data_place *place, struct hive_buffer *text)
+{
+    if (place->orphan)
+        hive_buffer_format(text, "%s has data of this name, whose application is not known",
+                           place->orphan->drone_name);
+    else if (!place->data)
+        hive_buffer_append_text(text, "the cluster has no record of its data");
+    else if (!place->drone)
+        hive_buffer_format(text, "its data is on %s, which is away", place->data->drone_name);
+    else if (place->is_open)
+        hive_buffer_format(text, "its data is on %s, which is drained, full or cannot run it",
+                           place->drone->name);
+    else if (place->condition == DATA_UNKNOWN)
+        hive_buffer_format(text, "%s cannot check its data: see that drone's version and log",
+                           place->drone->name);
+    else
+        hive_buffer_format(text, "its data on %s is %s", place->drone->name,
+                           data_condition_names[place->condition]);
+}
+
+void data_place_explain(const struct fsm *fsm, const struct fsm_data_owner *owner,
+                        const struct data_place *place, char text[HIVE_ERROR_BYTES])
+{
+    char label[FSM_FULL_NAME_BYTES];
+    struct hive_buffer line = {0};
+    if (place->is_undecided) {
+        snprintf(text, HIVE_ERROR_BYTES, "a drone has not reported which data it has");
+        return;
+    }
+    fsm_data_label(fsm, owner, label);
+    append_obstacle(place, &line);
+    const char *candidate = place->orphan ? place->orphan->drone_name : NULL;
+    if (place->other && !place->is_open) {
+        candidate = place->other_drone->name;
+        hive_buffer_format(&line, ", and the copy on %s is %s", candidate,
+                           data_condition_names[data_condition_of_copy(fsm, place->other)]);
+    } else if (place->drone && place->condition > DATA_MISSING) {
+        candidate = place->drone->name;
+    }
+    if (place->is_open)
+        hive_buffer_format(&line, "; 'hive data move %s DRONE' moves it", label);
+    else if (candidate)
+        hive_buffer_format(&line, "; 'hive data adopt %s %s' starts on that copy", label, candidate);
+    else
+        hive_buffer_append_text(&line, "; it starts when the data is back, or after 'hive data restore'");
+    hive_buffer_format(&line, ", and 'hive data abandon %s' starts it empty", label);
+    snprintf(text, HIVE_ERROR_BYTES, "%s", line.data);
+    hive_buffer_finish(&line);
+}

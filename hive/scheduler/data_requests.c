@@ -1,0 +1,277 @@
+/* The leader's requests about data: for a drone's list of copies, to mark a copy with a new generation, and to
+ * delete one. Each drone has one of them at a time, so an older list never replaces the result of a change. */
+#include <assert.h>
+#include <inttypes.h>
+
+#include "hive/api.h"
+#include "hive/clock.h"
+#include "hive/memory.h"
+#include "scheduler/control.h"
+#include "scheduler/data_places.h"
+
+/* How long a start waits before it checks again whether it is its turn. */
+#define TURN_PAUSE_MS 10
+
+static void send_to(struct live_drone *drone, struct pending_request *request, const char *method,
+                    const char *path, const struct hive_buffer *body, hive_http_done *done)
+{
+    assert(!drone->copies.request);
+    drone->copies.request = request;
+    control_send_request(request, drone->name, method, path, body, done);
+}
+
+/* The drone, or NULL if it was removed or this queen has begun to lead again since the request. */
+static struct live_drone *end_turn(const struct pending_request *request)
+{
+    struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
+    if (!drone || drone->copies.request != request)
+        return NULL;
+    drone->copies.request = NULL;
+    return drone;
+}
+
+/* Ends the request. The step of its task, if it has one, is repeated after the pause. */
+static void postpone(struct pending_request *request, int64_t pause_ms)
+{
+    struct controller *controller = request->controller;
+    scheduler_done(&controller->scheduler, request->task, hive_clock_monotonic_ms() + pause_ms);
+    control_finish_request(request);
+    control_run_by(controller, scheduler_due_ms(&controller->scheduler));
+}
+
+/* ---- lists ---- */
+
+static void request_page(struct controller *controller, struct live_drone *drone);
+static void tend(struct controller *controller, struct live_drone *drone);
+
+static void take_list(struct controller *controller, struct drone_copies *copies)
+{
+    free(copies->list.items);
+    copies->list = copies->incoming;
+    copies->incoming = (struct data_copies){0};
+    copies->is_known = true;
+    controller->drone_health.news++;
+    control_run_by(controller, hive_clock_monotonic_ms());
+}
+
+/* False if the page does not continue the list. */
+static bool add_page(struct data_copies *list, const struct data_copies *page)
+{
+    if (!list->count) /* if it changes before the last page, the next heartbeat differs from this */
+        memcpy(list->digest, page->digest, sizeof list->digest);
+    for (size_t i = 0; i < page->count; i++) {
+        if (list->count && strcmp(page->items[i].directory, list->items[list->count - 1].directory) <= 0)
+            return false;
+        data_copies_put(list, &page->items[i]);
+    }
+    return list->count <= (size_t)2 * FSM_DATA_MOST && (page->count || !page->has_more);
+}
+
+static void on_page(struct hive_http_response *response, void *context)
+{
+    struct pending_request *request = context;
+    struct controller *controller = request->controller;
+    struct live_drone *drone = end_turn(request);
+    struct data_copies page = {0};
+    control_finish_request(request);
+    if (!drone)
+        return;
+    drone->copies.has_failed =
+        response->status != 200 ||
+        hive_json_parse(response->body.data, response->body.size, data_copies_fields, &page, NULL) ||
+        !add_page(&drone->copies.incoming, &page);
+    if (drone->copies.has_failed)
+        drone->copies.incoming.count = 0; /* the next heartbeat begins again */
+    else if (page.has_more)
+        request_page(controller, drone);
+    else
+        take_list(controller, &drone->copies);
+    hive_json_finish(data_copies_fields, &page);
+    tend(controller, drone);
+}
+
+static void request_page(struct controller *controller, struct live_drone *drone)
+{
+    const struct data_copies *list = &drone->copies.incoming;
+    char *path = hive_format("/copies?after=%s", list->count ? list->items[list->count - 1].directory : "");
+    send_to(drone, control_new_request(controller, drone->address), "GET", path, NULL, on_page);
+    free(path);
+}
+
+void control_refresh_copies(struct controller *controller, struct live_drone *drone)
+{
+    drone->copies.is_known = false;
+    if (drone->copies.is_supported && !drone->copies.request)
+        request_page(controller, drone);
+}
+
+/* ---- marks ---- */
+
+static void on_marked(struct hive_http_response *response, void *context)
+{
+    struct pending_request *request = context;
+    struct live_drone *drone = end_turn(request);
+    if (drone && response->status == 200) {
+        data_copies_put(&drone->copies.list, &request->copy);
+        drone->copies.list.digest[0] = '\0';
+        control_propose(request, &(struct fsm_command){.type = FSM_DATA_MARKED,
+                                                       .key = fsm_bytes_of(request->data),
+                                                       .generation = request->copy.generation});
+        return;
+    }
+    if (drone && response->status)
+        control_refresh_copies(request->controller, drone);
+    if (drone && response->status == 500 && request->task) {
+        struct hive_problem problem;
+        hive_problem_read(response, &problem);
+        control_take_refusal(request, response->status, problem.detail);
+    } else {
+        postpone(request, RETRY_MS);
+    }
+}
+
+/* True if the issued generation is meant for this drone's copy, and would not set it back. */
+static bool can_mark(const struct fsm_data *data, const struct live_drone *drone)
+{
+    const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
+    return strcmp(data->drone, drone->address) == 0 && data_is_usable_on(data, drone) &&
+           (!copy || copy->generation <= data->issued);
+}
+
+static void send_mark(struct pending_request *request, const struct fsm_data *data, struct live_drone *drone)
+{
+    struct controller *controller = request->controller;
+    const struct scheduler_item *item = scheduler_find(&controller->scheduler, request->task);
+    const struct data_copy *seen = data_copies_find(&drone->copies.list, data->directory);
+    struct data_mark mark = {.is_new = data->phase == FSM_DATA_IS_NEW,
+                             .is_starting = item != NULL,
+                             .is_for_container = item && item->policy.needs.container};
+    struct hive_buffer body = {0};
+    if (seen) {
+        mark.copy = *seen;
+        mark.seen_generation = seen->generation;
+        mark.seen_flaw = seen->flaw;
+    }
+    memcpy(mark.copy.directory, data->directory, sizeof mark.copy.directory - 1);
+    memcpy(mark.copy.application, data->owner.application, sizeof mark.copy.application);
+    memcpy(mark.copy.name, data->owner.name, sizeof mark.copy.name);
+    mark.copy.generation = data->issued;
+    mark.copy.flaw = DATA_FLAW_NONE;
+    request->copy = mark.copy;
+    fsm_data_key(controller->scheduler.fsm, &data->owner, request->data);
+    hive_buffer_format(&body, "{\"cluster\":\"%016" PRIx64 "\",\"term\":%" PRIu64, controller->cluster,
+                       controller->term);
+    hive_json_append_fields(&body, data_mark_fields, NULL, &mark);
+    hive_buffer_append_text(&body, "}");
+    send_to(drone, request, "POST", "/copies", &body, on_marked);
+    hive_buffer_finish(&body);
+}
+
+bool control_prepare_data(struct pending_request *request, const struct fsm_task *task,
+                          struct live_drone *drone)
+{
+    struct controller *controller = request->controller;
+    const struct fsm_data *data = fsm_data_of(controller->scheduler.fsm, task);
+    if (!data || controller->format < 5)
+        return false;
+    const struct drone_copies *copies = &drone->copies;
+    if (drone->was_seen &&
+        (copies->is_supported ? data->generation == data->issued : data_is_usable_on(data, drone)))
+        return false;
+    scheduler_set_unsent(&controller->scheduler, task->number, request->is_first_order);
+    if (!drone->was_seen || copies->request || (copies->is_supported && !copies->is_known))
+        postpone(request, TURN_PAUSE_MS);
+    else if (can_mark(data, drone))
+        send_mark(request, data, drone);
+    else
+        control_give_back(request);
+    return true;
+}
+
+/* Data of format 4 and adopted data get their identity without waiting for a start. */
+static void mark_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
+{
+    for (size_t i = 0; i < drone->copies.list.count && !drone->copies.request; i++) {
+        const struct fsm_data *data =
+            fsm_data_at(fsm, drone->offer.store, drone->copies.list.items[i].directory);
+        if (data && (data->phase == FSM_DATA_IS_UNMARKED || data->phase == FSM_DATA_IS_ADOPTED) &&
+            !data->is_deleting && strcmp(data->owner.application, FSM_UNKNOWN_APPLICATION) != 0 &&
+            can_mark(data, drone))
+            send_mark(control_new_request(controller, drone->address), data, drone);
+    }
+}
+
+/* ---- deletions ---- */
+
+static void record_deletion(struct pending_request *request)
+{
+    control_propose(request,
+                    &(struct fsm_command){.type = FSM_DATA_DELETED, .key = fsm_bytes_of(request->data)});
+}
+
+static void on_deleted(struct hive_http_response *response, void *context)
+{
+    struct pending_request *request = context;
+    struct live_drone *drone = end_turn(request);
+    if (drone)
+        control_refresh_copies(request->controller, drone);
+    if (response->status == 200)
+        record_deletion(request);
+    else
+        control_finish_request(request); /* the next heartbeat repeats it */
+}
+
+/* Only the current copy is deleted, on the drone that had it last. Anything else in its place stays. */
+static void delete_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
+{
+    const struct fsm_data *data = fsm_data_next_deleting(fsm, NULL);
+    while (data && !fsm_data_is_home(data, drone->offer.store, drone->address, drone->name))
+        data = fsm_data_next_deleting(fsm, data);
+    if (!data)
+        return;
+    struct pending_request *request = control_new_request(controller, drone->address);
+    const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
+    fsm_data_key(fsm, &data->owner, request->data);
+    if (!data_is_usable_on(data, drone)) {
+        record_deletion(request);
+        return;
+    }
+    struct hive_buffer path = {0};
+    hive_buffer_format(&path, "/data/%s?cluster=%016" PRIx64 "&term=%" PRIu64, data->directory,
+                       controller->cluster, controller->term);
+    if (drone->copies.is_supported)
+        hive_buffer_format(&path, "&generation=%" PRIu64, copy ? copy->generation : 0);
+    send_to(drone, request, "DELETE", path.data, NULL, on_deleted);
+    hive_buffer_finish(&path);
+}
+
+/* Makes the next change that no task waits for. At most one follows each heartbeat, as it may fail again. */
+static void tend(struct controller *controller, struct live_drone *drone)
+{
+    const struct fsm *fsm = queen_state(controller->config.queen);
+    if (!drone->copies.is_due || drone->copies.request ||
+        (drone->copies.is_supported && !drone->copies.is_known) || queen_is_behind(controller->config.queen))
+        return;
+    drone->copies.is_due = false;
+    delete_next(controller, fsm, drone);
+    if (fsm_format(fsm) >= 5)
+        mark_next(controller, fsm, drone);
+}
+
+void control_take_copies(struct controller *controller, struct live_drone *drone, const char *digest)
+{
+    struct drone_copies *copies = &drone->copies;
+    if (!*digest && copies->is_supported)
+        drone_copies_clear(copies);
+    if (!copies->is_supported && strcmp(digest, DATA_COPIES_NONE) == 0) { /* most drones need no request */
+        memcpy(copies->incoming.digest, DATA_COPIES_NONE, sizeof DATA_COPIES_NONE);
+        take_list(controller, copies);
+    }
+    copies->is_supported = *digest;
+    copies->is_due = true;
+    if (copies->is_supported && !copies->request &&
+        (!copies->is_known || strcmp(digest, copies->list.digest) != 0))
+        request_page(controller, drone);
+    else
+        tend(controller, drone);
+}

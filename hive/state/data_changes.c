@@ -1,0 +1,293 @@
+/* The commands for lasting directories. Data begins with the first assignment for its owner, or with an
+ * adoption, and only a user's command ends it. */
+#include <inttypes.h>
+
+#include "state/data_rows.h"
+#include "state/task_rows.h"
+
+/* JSON has no greater whole numbers. */
+#define GENERATION_END (UINT64_C(1) << 53)
+
+/* The log index is greater than all that this cluster has issued. Copies of other clusters can be ahead. */
+static void issue(struct fsm_data *data, uint64_t index, uint64_t seen)
+{
+    if (seen > data->issued && seen < GENERATION_END)
+        data->issued = seen;
+    data->issued = index > data->issued ? index : data->issued + 1;
+}
+
+/* Takes the drone and the store of the command. False: there is no such drone. */
+static bool set_place(const struct fsm *fsm, struct fsm_data *data, const struct fsm_command *command)
+{
+    struct fsm_drone drone;
+    COPY_BYTES(data->drone, command->drone);
+    COPY_BYTES(data->store, command->store);
+    if (!fsm_drone_get(fsm, data->drone, &drone))
+        return false;
+    snprintf(data->drone_name, sizeof data->drone_name, "%s", drone.name);
+    return true;
+}
+
+/* ---- assignments ---- */
+
+enum fsm_status data_check(const struct fsm *fsm, const struct fsm_task *task,
+                           const struct fsm_command *command)
+{
+    struct fsm_data next = {.owner = fsm_data_owner_of(task)};
+    const struct fsm_data *data = fsm_data_of(fsm, task);
+    if (!command->store.size)
+        return FSM_CONFLICT;
+    if (!data)
+        return data_has_room(fsm, &next.owner) ? FSM_OK : FSM_FULL;
+    set_place(fsm, &next, command);
+    if (strcmp(data->store, next.store) != 0 || fsm_data_is_busy(fsm, data))
+        return FSM_CONFLICT;
+    if (fsm->format < 5)
+        return FSM_OK;
+    bool is_checked = command->type == FSM_DATA_START || data->phase == FSM_DATA_IS_UNMARKED;
+    bool is_identified = data->phase == FSM_DATA_IS_MARKED || data->phase == FSM_DATA_IS_NEW ||
+                         fsm_data_is_home(data, next.store, next.drone, next.drone_name);
+    return is_checked && is_identified && !fsm_data_is_held(data, command->time_ms) ? FSM_OK : FSM_CONFLICT;
+}
+
+static struct fsm_data new_data(const struct fsm *fsm, uint64_t index, const struct fsm_task *task,
+                                const struct fsm_command *command)
+{
+    const struct fsm_data_owner owner = fsm_data_owner_of(task);
+    struct fsm_data data = {.owner = owner};
+    if (fsm->format < 5) {
+        snprintf(data.directory, sizeof data.directory, "%s-%" PRIu64, owner.name, task->number);
+        return data;
+    }
+    /* The drone may have directories from another cluster, which has used the same indexes. */
+    snprintf(data.directory, sizeof data.directory, "%s-%010" PRIx64, owner.name,
+             bytes_hash_number(fsm->log_hash.hash, index) >> 24);
+    data.phase = command->type == FSM_DATA_START ? FSM_DATA_IS_NEW : FSM_DATA_IS_UNMARKED;
+    data.created_index = index;
+    return data;
+}
+
+void data_bind(struct fsm *fsm, uint64_t index, const struct fsm_task *task,
+               const struct fsm_command *command)
+{
+    const struct fsm_data *old = fsm_data_of(fsm, task);
+    struct fsm_data data = old ? *old : new_data(fsm, index, task, command);
+    data.task = task->number;
+    set_place(fsm, &data, command);
+    if (fsm->format >= 5)
+        issue(&data, index, command->generation);
+    data_put(fsm, &data);
+}
+
+/* Copies the row that the command names. If there is none, it sets the status and returns false. */
+static bool get_named(const struct fsm *fsm, const struct fsm_command *command, struct fsm_data *data,
+                      struct fsm_result *result)
+{
+    *data = (struct fsm_data){0};
+    unsigned owners = fsm_data_resolve(fsm, command->key, &data->owner);
+    const struct fsm_data *found = owners == 1 ? fsm_data_find(fsm, &data->owner) : NULL;
+    if (found) {
+        *data = *found;
+        return true;
+    }
+    result->status = FSM_NOT_FOUND;
+    result->attempt = owners;
+    return false;
+}
+
+void data_marked(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                 struct fsm_result *result)
+{
+    struct fsm_data data;
+    (void)index;
+    if (!get_named(fsm, command, &data, result))
+        return;
+    if (command->generation != data.issued) {
+        result->status = FSM_CONFLICT;
+        return;
+    }
+    data.phase = FSM_DATA_IS_MARKED;
+    data.generation = data.issued;
+    data_put(fsm, &data);
+}
+
+/* ---- deleting and abandoning ---- */
+
+/* The newest unfinished task that has this data; 0: none. */
+static uint64_t find_user(const struct fsm *fsm, const struct fsm_data_owner *owner)
+{
+    const struct fsm_data *data = fsm_data_find(fsm, owner);
+    const struct task_row *row;
+    TAILQ_FOREACH_REVERSE(row, &fsm->tasks->unfinished, task_list, link)
+        if (data && fsm_data_of(fsm, &row->task) == data)
+            return row->task.number;
+    return 0;
+}
+
+/* The task that has the data on a drone, or NULL. */
+static struct task_row *find_program(const struct fsm *fsm, const struct fsm_data *data)
+{
+    struct task_row *row = task_row_find(fsm->tasks, data->task);
+    return row && fsm_task_is_on_drone(&row->task) ? row : NULL;
+}
+
+/* True if a task has the data, or an instance will have it once it is replaced. */
+static bool is_in_use(const struct fsm *fsm, const struct fsm_data *data)
+{
+    struct fsm_task task, service;
+    return find_user(fsm, &data->owner) ||
+           (fsm_task_get(fsm, data->task, &task) && fsm_task_get(fsm, task.service, &service) &&
+            service.state == FSM_TASK_SERVICE && service.instances < service.replicas &&
+            task.slot <= service.replicas);
+}
+
+static void give_up(struct fsm *fsm, const struct fsm_data_owner *owner)
+{
+    if (fsm->format >= 5)
+        data_put(fsm, &(struct fsm_data){.owner = *owner, .phase = FSM_DATA_IS_GIVEN_UP});
+    else
+        data_remove(fsm, owner);
+}
+
+void data_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                 struct fsm_result *result)
+{
+    struct fsm_data data;
+    (void)index;
+    if (!get_named(fsm, command, &data, result) || data.is_deleting)
+        return;
+    if (is_in_use(fsm, &data) || (fsm->format >= 5 && fsm_data_is_held(&data, command->time_ms))) {
+        result->status = FSM_CONFLICT;
+        return;
+    }
+    data.is_deleting = true;
+    data_put(fsm, &data);
+}
+
+void data_deleted(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                  struct fsm_result *result)
+{
+    struct fsm_data data;
+    (void)index;
+    if (!get_named(fsm, command, &data, result))
+        return;
+    if (!data.is_deleting) {
+        result->status = FSM_CONFLICT;
+        return;
+    }
+    result->task = find_user(fsm, &data.owner);
+    give_up(fsm, &data.owner);
+}
+
+/* A task without a row may wait because of copies that the cluster does not know. These are abandoned then. */
+void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                  struct fsm_result *result)
+{
+    struct fsm_data data;
+    if (!get_named(fsm, command, &data, result) && result->attempt != 1)
+        return;
+    result->status = data_has_room(fsm, &data.owner) ? FSM_OK : FSM_FULL;
+    if (result->status != FSM_OK)
+        return;
+    if (fsm->format < 5)
+        result->task = find_user(fsm, &data.owner);
+    else if (find_program(fsm, &data))
+        result->task = data.task;
+    if (result->task)
+        tasks_stop(fsm, index, &(struct fsm_command){.task = result->task, .time_ms = command->time_ms},
+                   result);
+    give_up(fsm, &data.owner);
+}
+
+/* ---- holding and adopting ---- */
+
+/* Its attempt is stopped, and then it is pending again. */
+static void evict(struct fsm *fsm, struct task_row *row, struct fsm_result *result)
+{
+    task_row_save(fsm, row);
+    row->task.is_moving = true;
+    result->task = row->task.number;
+}
+
+static bool is_as_expected(const struct fsm_data *data, const struct fsm_command *command)
+{
+    return !data->is_deleting &&
+           (command->condition != FSM_IF_INDEX || command->condition_index == data->issued);
+}
+
+void data_hold(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
+{
+    struct fsm_data data;
+    (void)index;
+    if (!get_named(fsm, command, &data, result))
+        return;
+    if (!is_as_expected(&data, command) || command->time_ms < 0 || command->time_ms > INT64_MAX / 2) {
+        result->status = FSM_CONFLICT;
+        return;
+    }
+    struct task_row *program = find_program(fsm, &data);
+    if (command->ttl_ms && program && program->task.restart == FSM_RESTART_ALWAYS) /* a job may finish */
+        evict(fsm, program, result);
+    data.held_until_ms = command->ttl_ms ? command->time_ms + command->ttl_ms : 0;
+    data_put(fsm, &data);
+}
+
+void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
+{
+    const struct fsm_data_owner owner = fsm_data_owner_parse(command->key);
+    const struct fsm_data *old = fsm_data_find(fsm, &owner);
+    struct fsm_data data = old ? *old : (struct fsm_data){.owner = owner};
+    struct task_row *program = find_program(fsm, &data);
+    COPY_BYTES(data.directory, command->value);
+    if (fsm->format < 5 || !*owner.name || !set_place(fsm, &data, command)) {
+        result->status = FSM_NOT_FOUND;
+        return;
+    }
+    const struct fsm_data *there = fsm_data_at(fsm, data.store, data.directory);
+    const struct fsm_data *other = there == old ? NULL : there;
+    if (!is_as_expected(&data, command) || (program && command->condition == FSM_IF_INDEX) ||
+        (other && (other->is_deleting || is_in_use(fsm, other))))
+        result->status = FSM_CONFLICT;
+    else if (!data_has_room(fsm, &owner))
+        result->status = FSM_FULL;
+    if (result->status != FSM_OK)
+        return;
+    if (other) /* a directory has one owner */
+        give_up(fsm, &other->owner);
+    if (program)
+        evict(fsm, program, result);
+    issue(&data, index, command->generation);
+    data.phase = FSM_DATA_IS_ADOPTED;
+    data.held_until_ms = 0;
+    data_put(fsm, &data);
+}
+
+/* ---- from format 4 to 5 ---- */
+
+/* That of its last task. If that is forgotten, that of a service which was already there at the time. */
+static const char *find_application(const struct fsm *fsm, const struct fsm_data *data)
+{
+    const struct task_row *row = task_row_find(fsm->tasks, data->task);
+    if (row)
+        return row->task.application;
+    struct fsm_bytes service = fsm_bytes_of(data->owner.name);
+    while (service.size && service.data[--service.size] != '.')
+        continue;
+    char name[FSM_DATA_NAME_BYTES];
+    COPY_BYTES(name, service);
+    row = task_row_next_named(fsm->tasks, name, NULL);
+    return row && row->task.number < data->task ? row->task.application : FSM_UNKNOWN_APPLICATION;
+}
+
+void data_upgrade(struct fsm *fsm)
+{
+    struct fsm_data data;
+    for (const struct fsm_data *old = fsm_data_after(fsm, NULL); old;
+         old = fsm_data_after(fsm, &data.owner)) {
+        data = *old;
+        data_remove(fsm, &data.owner);
+        snprintf(data.owner.application, sizeof data.owner.application, "%s", find_application(fsm, &data));
+        issue(&data, fsm->applied_index, 0);
+        data_put(fsm, &data);
+    }
+}

@@ -1,0 +1,199 @@
+/* Names belong to their application: "shop/web" for a task, and "shop/db.1" for data. A name alone is enough
+ * while it is unique.
+ *
+ * A description is opaque to the state, but for its application and whether it has data. These two are read
+ * from it, so that tasks from older logs and older clients have them, too. */
+#include <assert.h>
+#include <inttypes.h>
+
+#include "state/data_rows.h"
+#include "state/task_rows.h"
+
+/* ---- descriptions ---- */
+
+static bool starts_with(struct fsm_bytes bytes, const char *text)
+{
+    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
+}
+
+/* What follows `start`, the beginning of a member, in the JSON object with which `json` begins; or nothing.
+ * Descriptions are stored without white space. */
+static struct fsm_bytes after_member(struct fsm_bytes json, const char *start)
+{
+    bool is_quoted = false;
+    int depth = 0;
+    for (size_t at = 0; at < json.size && (depth > 0 || !at); at++) {
+        char byte = json.data[at];
+        struct fsm_bytes rest = {json.data + at, json.size - at};
+        if (byte == '"' && !is_quoted && depth == 1 && starts_with(rest, start))
+            return (struct fsm_bytes){rest.data + strlen(start), rest.size - strlen(start)};
+        if (byte == '"')
+            is_quoted = !is_quoted;
+        else if (is_quoted)
+            at += byte == '\\';
+        else
+            depth += (byte == '{') - (byte == '}');
+    }
+    return fsm_bytes_of("");
+}
+
+struct fsm_bytes names_application_in(struct fsm_bytes spec)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    struct fsm_bytes value = after_member(after_member(spec, "\"env\":"), "\"HIVE_APPLICATION\":\"");
+    size_t size = 0;
+    while (size < value.size && memchr(allowed, value.data[size], sizeof allowed - 1))
+        size++;
+    bool is_name = size < value.size && size < HIVE_NAME_BYTES && value.data[size] == '"';
+    return (struct fsm_bytes){value.data, is_name ? size : 0};
+}
+
+bool names_has_data(struct fsm_bytes spec)
+{
+    return after_member(spec, "\"data\":true").size > 0;
+}
+
+/* ---- tasks ---- */
+
+struct task_row *task_row_next_named(struct tasks *tasks, const char *name, struct task_row *row)
+{
+    struct task_row *next = row ? RB_NEXT(name_tree, , row)
+                                : RB_NFIND(name_tree, &tasks->names, &(struct task_row){.task.name = name});
+    return next && strcmp(next->task.name, name) == 0 ? next : NULL;
+}
+
+bool names_is_taken(const struct fsm *fsm, struct fsm_bytes application, struct fsm_bytes name)
+{
+    char text[HIVE_NAME_BYTES];
+    COPY_BYTES(text, name);
+    for (struct task_row *row = NULL; (row = task_row_next_named(fsm->tasks, text, row));)
+        if (!application.size || !*row->task.application ||
+            fsm_bytes_compare(fsm_bytes_of(row->task.application), application) == 0)
+            return true;
+    return false;
+}
+
+void names_upgrade(struct fsm *fsm)
+{
+    struct task_row *row;
+    RB_FOREACH(row, task_tree, &fsm->tasks->rows) {
+        struct fsm_task *task = &row->task;
+        const struct task_row *parent =
+            task_row_find(fsm->tasks, task->service ? task->service : task->scheduled_by);
+        /* A dump of format 4 lacks this field, so the row need not be saved. */
+        fsm_text_replace(&task->application,
+                         parent ? fsm_bytes_of(parent->task.application) : names_application_in(task->spec));
+    }
+}
+
+bool fsm_name_matches(const char *word, const char *application, const char *name)
+{
+    size_t bytes = strlen(application);
+    if (strncmp(word, application, bytes) == 0 && word[bytes] == '/')
+        word += bytes + 1;
+    return strcmp(word, name) == 0;
+}
+
+void fsm_task_label(const struct fsm *fsm, const struct fsm_task *task, char label[FSM_FULL_NAME_BYTES])
+{
+    bool is_shared = false;
+    struct task_row *row = NULL;
+    while (*task->application && *task->name && !is_shared &&
+           (row = task_row_next_named(fsm->tasks, task->name, row)))
+        is_shared = strcmp(row->task.application, task->application) != 0;
+    snprintf(label, FSM_FULL_NAME_BYTES, "%s%s%s", is_shared ? task->application : "", is_shared ? "/" : "",
+             task->name);
+}
+
+/* ---- data ---- */
+
+struct fsm_data_owner fsm_data_owner_of(const struct fsm_task *task)
+{
+    struct fsm_data_owner owner;
+    assert(task->slot);
+    snprintf(owner.application, sizeof owner.application, "%s", task->application);
+    snprintf(owner.name, sizeof owner.name, "%s.%" PRIu32, task->name, task->slot);
+    return owner;
+}
+
+struct fsm_data_owner fsm_data_owner_parse(struct fsm_bytes word)
+{
+    struct fsm_data_owner owner = {.application = ""};
+    const char *slash = memchr(word.data, '/', word.size);
+    if (slash) {
+        struct fsm_bytes application = {word.data, (size_t)(slash - word.data)};
+        COPY_BYTES(owner.application, application);
+        word = (struct fsm_bytes){slash + 1, word.size - application.size - 1};
+    }
+    COPY_BYTES(owner.name, word);
+    return owner;
+}
+
+/* The owners that a word can mean. */
+struct meanings {
+    const char *word;
+    struct fsm_data_owner first;
+    unsigned count;
+};
+
+static void consider(struct meanings *meanings, const struct fsm_data_owner *owner)
+{
+    if (!fsm_name_matches(meanings->word, owner->application, owner->name))
+        return;
+    if (!meanings->count)
+        meanings->first = *owner;
+    if (meanings->count < 2)
+        meanings->count = strcmp(owner->application, meanings->first.application) == 0 ? 1 : 2;
+}
+
+static void consider_rows(const struct fsm *fsm, struct meanings *meanings)
+{
+    struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(meanings->word));
+    least.application[0] = '\0';
+    const struct fsm_data *data = fsm_data_find(fsm, &least);
+    if (!data)
+        data = fsm_data_after(fsm, &least);
+    for (; data && meanings->count < 2 && strcmp(data->owner.name, least.name) == 0;
+         data = fsm_data_after(fsm, &data->owner))
+        consider(meanings, &data->owner);
+}
+
+unsigned fsm_data_resolve(const struct fsm *fsm, struct fsm_bytes word, struct fsm_data_owner *owner)
+{
+    char text[FSM_FULL_NAME_BYTES];
+    const struct task_row *row;
+    COPY_BYTES(text, word);
+    *owner = fsm_data_owner_parse(word);
+    bool is_full = strchr(text, '/'), exists = fsm_data_find(fsm, owner);
+    if (fsm->format < 5)
+        return exists && !is_full;
+    if (exists && is_full)
+        return 1;
+    struct meanings meanings = {.word = text, .first = *owner};
+    consider_rows(fsm, &meanings);
+    TAILQ_FOREACH(row, &fsm->tasks->unfinished, link) {
+        if (!row->task.slot)
+            continue;
+        const struct fsm_data_owner wanted = fsm_data_owner_of(&row->task);
+        consider(&meanings, &wanted);
+    }
+    *owner = meanings.first;
+    return meanings.count;
+}
+
+void fsm_data_key(const struct fsm *fsm, const struct fsm_data_owner *owner, char key[FSM_FULL_NAME_BYTES])
+{
+    snprintf(key, FSM_FULL_NAME_BYTES, "%s%s%s", owner->application, fsm->format >= 5 ? "/" : "",
+             owner->name);
+}
+
+void fsm_data_label(const struct fsm *fsm, const struct fsm_data_owner *owner,
+                    char label[FSM_FULL_NAME_BYTES])
+{
+    struct meanings meanings = {.word = owner->name, .first = *owner, .count = 1};
+    consider_rows(fsm, &meanings);
+    if (meanings.count > 1)
+        fsm_data_key(fsm, owner, label);
+    else
+        snprintf(label, FSM_FULL_NAME_BYTES, "%s", owner->name);
+}
