@@ -58,7 +58,7 @@ struct app_options {
     int64_t timeout_ms;
     /* To find out the system before the first frame. */
     int64_t recognition_ms;
-    bool is_once, is_json;
+    bool is_once, is_json, requires_well;
     bool is_readonly, allows_changes;
     struct access_options access;
     bool has_no_mouse;

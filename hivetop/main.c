@@ -52,6 +52,10 @@ static const struct hive_option options[] = {
      .type = HIVE_OPTION_FLAG,
      .offset = OPTION(is_json),
      .help = "Like --once, but print each frame as a JSON object"},
+    {.name = "require-well",
+     .type = HIVE_OPTION_FLAG,
+     .offset = OPTION(requires_well),
+     .help = "Like --once, but exit with status 6 unless the cluster is WELL within --timeout"},
     {.name = "record",
      .type = HIVE_OPTION_STRING,
      .offset = OPTION(record),
@@ -125,6 +129,13 @@ static const struct hive_option options[] = {
      .help = "With --once and --json, wait at most TIME for a leader (default 5s)",
      .min = 0,
      .max = 3600000},
+    {.name = "endpoints",
+     .type = HIVE_OPTION_WORDS,
+     .offset = OPTION(connect),
+     .argument = "HOST:PORT",
+     .help = "The same as --connect",
+     .group = "For etcd",
+     .completion = "address"},
     {.name = "allow-changes",
      .type = HIVE_OPTION_FLAG,
      .offset = OPTION(allows_changes),
@@ -277,6 +288,15 @@ static int check(struct app_options *given, struct hive_error *error)
     return 0;
 }
 
+static int add_addresses(struct hive_strings *addresses, const char *list, struct hive_error *error)
+{
+    size_t before = addresses->count;
+    const char *rest = list;
+    for (char *item; (item = hive_parse_item(&rest)); free(item))
+        hive_strings_append(addresses, item, strlen(item));
+    return addresses->count > before ? 0 : hive_error_set(error, -EINVAL, "'%s' is not HOST:PORT", list);
+}
+
 static int run(const struct app_options *app_options, int64_t interval_ms, struct hive_error *error)
 {
     bool is_printing = app_options->is_once || app_options->is_json;
@@ -327,7 +347,8 @@ int main(int argc, char **argv)
     int result = hive_options_parse(&command, argc, argv, &app_options, &arguments, &error);
     access_hide_password(&app_options.access);
     for (size_t i = 0; result == 0 && i < arguments.count; i++)
-        hive_strings_append(&app_options.connect, arguments.items[i], strlen(arguments.items[i]));
+        result = add_addresses(&app_options.connect, arguments.items[i], &error);
+    app_options.is_once |= app_options.requires_well;
     if (result == 0 && app_options.interval)
         result = interval_parse(app_options.interval, &interval_ms, &error);
     if (result == 0)

@@ -20,28 +20,61 @@
 #define PRINT_COLUMNS 80
 #define PRINT_ROWS    24
 
+#define EVIDENCE_MS 400 /* several heartbeats */
+
 static bool all_were_polled(const struct model *model)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
-        if (node->is_due || node->is_polled || node->condition == CONDITION_STARTING)
+        bool is_awaited = (node->is_due || node->is_polled) && node->condition != CONDITION_SILENT;
+        if (is_awaited || node->condition == CONDITION_STARTING)
             return false;
     }
     return true;
 }
 
+/* 0 if the cluster is well, or need not be. */
+static enum hive_exit check_well(const struct model *model, const struct app_options *options,
+                                 struct hive_error *error)
+{
+    struct summary summary;
+    struct diagnosis diagnosis;
+    if (!options->requires_well)
+        return HIVE_EXIT_OK;
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    if (diagnosis.severity == SEVERITY_WELL)
+        return HIVE_EXIT_OK;
+    hive_error_set(error, -EIO, "%s: %s", diagnosis.label[0] ? diagnosis.label : "UNKNOWN", diagnosis.text);
+    return HIVE_EXIT_CONFLICT;
+}
+
+/* Further polls may supply what is missing: a login is under way, or the leader may still receive from nodes that do not answer us. */
+static bool expects_evidence(const struct model *model, const struct summary *summary)
+{
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (!node->is_supervised && node->failing_ms &&
+            summary->leader->answered_ms < node->failing_ms + EVIDENCE_MS)
+            return true;
+    }
+    return summary->members.state == FACT_UNKNOWN || summary->alarms.state == FACT_UNKNOWN;
+}
+
 /* Polls until every node has answered or failed, there is a leader, and it has listed what the drones run, or
  * until the time is up. */
-static void gather(struct app *app, int64_t timeout_ms)
+static void gather(struct app *app, const struct app_options *options)
 {
-    int64_t until_ms = hive_clock_monotonic_ms() + timeout_ms;
+    int64_t until_ms = hive_clock_monotonic_ms() + options->timeout_ms;
     for (;;) {
         int wait_ms = app_turn(app);
         struct summary summary;
         summary_of(&app->model, &summary);
         int64_t left_ms = until_ms - app->model.now_ms;
         bool is_listed = summary.running == 0 || app->unfinished.is_complete || app->unfinished.problem[0];
-        if (left_ms <= 0 || (summary.leader && all_were_polled(&app->model) && is_listed))
+        bool is_complete = summary.leader && all_were_polled(&app->model) && is_listed &&
+                           !expects_evidence(&app->model, &summary);
+        if (left_ms <= 0 || (is_complete && check_well(&app->model, options, NULL) == HIVE_EXIT_OK))
             return;
         hive_http_client_wait(app->client, NULL, 0, wait_ms < left_ms ? wait_ms : (int)left_ms);
     }
@@ -134,7 +167,8 @@ static int print_replay(struct app *app, const struct app_options *options, stru
     }
     if (app_check_damage(playback->replay, error))
         return HIVE_EXIT_FAILED;
-    return is_broken(app, error) ? HIVE_EXIT_BROKEN : HIVE_EXIT_OK;
+    return is_broken(app, error) ? HIVE_EXIT_BROKEN
+                                 : (int)check_well(playback_model(playback), options, error);
 }
 
 int app_run_export(struct app *app, const struct app_options *options, struct hive_error *error)
@@ -162,7 +196,7 @@ int app_run_print(struct app *app, const struct app_options *options, struct hiv
     if (app->playback.replay)
         return print_replay(app, options, error);
     int64_t count = options->count > 0 ? options->count : 1;
-    gather(app, options->timeout_ms);
+    gather(app, options);
     for (int64_t i = 0; i < count; i++) {
         if (i > 0)
             wait_for_next_frame(app);
@@ -175,7 +209,7 @@ int app_run_print(struct app *app, const struct app_options *options, struct hiv
     if (is_broken(app, error))
         return HIVE_EXIT_BROKEN;
     if (anybody_answered(&app->model))
-        return HIVE_EXIT_OK;
+        return (int)check_well(&app->model, options, error);
     const struct node *first = app->model.node_count ? app->model.nodes[0] : NULL;
     hive_error_set(error, -EHOSTUNREACH, "none of the %zu nodes answered%s%s%s%s", app->model.node_count,
                    first ? ": " : "", first ? first->address : "", first && first->failure[0] ? ": " : "",

@@ -16,6 +16,20 @@ bool node_has_ended(const struct node *node)
     return node->is_supervised && (node->state == HIVE_NODE_STOPPED || node->state == HIVE_NODE_DEAD);
 }
 
+bool node_refuses(const struct node *node)
+{
+    return node->condition == CONDITION_SILENT && node->error_number == -EPERM;
+}
+
+struct fact node_fact(const struct model *model, const struct node *node)
+{
+    if (node->condition == CONDITION_UP)
+        return (struct fact){.age_ms = model->now_ms - node->answered_ms};
+    struct fact fact = {.state = node_refuses(node) ? FACT_REFUSED : FACT_UNKNOWN};
+    node_reason(node, fact.reason, sizeof fact.reason);
+    return fact;
+}
+
 static enum condition condition_of(const struct node *node)
 {
     bool answers = node->has_health && node->failures == 0;
@@ -143,8 +157,8 @@ static void report_condition(struct model *model, const struct node *node, enum 
                        node->name, reason);
         break;
     case CONDITION_SILENT:
-        events_add(events, node->since_ms, EVENT_BAD, EVENT_LOST, node->name, "%s does not answer: %s",
-                   node->name, node->failure);
+        events_add(events, node->since_ms, EVENT_BAD, EVENT_LOST, node->name, "%s %s: %s", node->name,
+                   node_refuses(node) ? "refuses" : "does not answer", node->failure);
         break;
     case CONDITION_UP:
         report_up(model, node, before);

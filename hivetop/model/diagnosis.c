@@ -176,15 +176,16 @@ static bool explain(const struct model *model, const struct summary *summary, co
         return false;
     if (node->condition != CONDITION_UP)
         return true;
-    if (node->failures > 0 || (node->action && !node->action_is_done))
-        return false; /* a single answer is missing, or the user has just requested something */
     text[0] = '\0';
     if (node->role == HIVE_ROLE_QUEEN)
         explain_queen(model, summary, node, is_own, text, bytes);
     else
         explain_drone(summary, node, text, bytes);
     bool is_problem = text[0];
-    if (!is_problem && is_electing(&node->health))
+    /* A single missing answer, or a request of the user, is no problem, and ends none. */
+    if ((node->failures > 0 && !is_problem) || (node->action && !node->action_is_done))
+        node_reason(node, text, bytes);
+    else if (!is_problem && is_electing(&node->health))
         format_append(text, bytes, "%s", node->health.reason);
     return is_problem;
 }
@@ -442,13 +443,18 @@ static void append_tasks(const struct summary *summary, struct diagnosis *diagno
 static bool append_alarms(const struct summary *summary, struct diagnosis *diagnosis)
 {
     bool has_alarm = false;
-    for (size_t i = 0; summary->leader && i < summary->leader->health.warning_count; i++) {
-        const struct hive_warning *warning = &summary->leader->health.warnings[i];
+    for (size_t i = 0; summary->alarmer && i < summary->alarmer->health.warning_count; i++) {
+        const struct hive_warning *warning = &summary->alarmer->health.warnings[i];
         if (!summary_is_alarm(warning))
             continue;
         has_alarm = true;
         separate_causes(diagnosis);
         format_append(diagnosis->text, sizeof diagnosis->text, "%s", warning->detail);
+    }
+    if (has_alarm && summary->alarmer->report.parts.remedy[0]) {
+        memset(diagnosis->ends_cause, 0,
+               sizeof diagnosis->ends_cause); /* one cause, which keeps its remedy */
+        format_append(diagnosis->text, sizeof diagnosis->text, "; %s", summary->alarmer->report.parts.remedy);
     }
     return has_alarm;
 }
@@ -460,6 +466,20 @@ static void append_states(const struct model *model, enum hive_role role, struct
     append_state(model, role, CONDITION_PAUSED, diagnosis);
 }
 
+static void append_addressless(const struct model *model, const struct summary *summary,
+                               struct diagnosis *diagnosis)
+{
+    int count = 0;
+    for (size_t i = 0; summary->lister && i < summary->lister->health.peer_count; i++)
+        count += !summary->lister->health.peers[i].address[0];
+    if (!count)
+        return;
+    separate_causes(diagnosis);
+    format_append(diagnosis->text, sizeof diagnosis->text,
+                  "%d %s%s no address that works here (name all with --connect)", count,
+                  model_system(model)->member, count == 1 ? " advertises" : "s advertise");
+}
+
 static void append_causes(const struct model *model, const struct summary *summary,
                           struct diagnosis *diagnosis)
 {
@@ -468,6 +488,7 @@ static void append_causes(const struct model *model, const struct summary *summa
     if (are_drones_first)
         append_states(model, HIVE_ROLE_DRONE, diagnosis);
     append_states(model, HIVE_ROLE_QUEEN, diagnosis);
+    append_addressless(model, summary, diagnosis);
     bool has_links = append_links(model, summary, diagnosis);
     if (summary->leader)
         has_links |= append_slow_links(model, summary, diagnosis);
@@ -550,7 +571,7 @@ static const char *describe_counted(const struct model *model, const struct summ
     if (summary->leader && running > summary->queens_up)
         return "are in contact";
     /* A silent queen may be up, and this machine cut off from it. */
-    return is_any_queen(model, CONDITION_SILENT) ? "answer" : "are up";
+    return summary->queens_unseen || is_any_queen(model, CONDITION_SILENT) ? "answer" : "are up";
 }
 
 /* The queens that answer have no data yet. To form a group, they need all others once, and not only a
@@ -582,36 +603,110 @@ static bool is_leader_unseen(const struct model *model)
     return false;
 }
 
-/* The state if writes are possible. */
-static void judge_working(const struct summary *summary, const char *member, bool has_cause,
+/* The node with the most telling failure, if none has ever answered; else NULL. */
+static const struct node *find_unreached(const struct model *model)
+{
+    const struct node *found = NULL;
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (node->has_health || node->is_supervised)
+            return NULL;
+        if (!found || node_refuses(node) ||
+            (found->condition == CONDITION_DOWN && node->condition == CONDITION_SILENT))
+            found = node;
+    }
+    return found;
+}
+
+/* A voter that answers, if all that do have been without a leader for longer than an election takes; else NULL. */
+static const struct node *find_stranded(const struct model *model)
+{
+    const struct node *found = NULL;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (node->condition != CONDITION_UP)
+            continue;
+        if (!node->leaderless_ms || node->answered_ms - node->leaderless_ms < election_ms(model))
+            return NULL;
+        if (!found && node->health.raft_state != HIVE_RAFT_LEARNER)
+            found = node;
+    }
+    return found;
+}
+
+/* The state if a fact is missing that any other verdict would rest on. False: none is. */
+static bool judge_ignorance(const struct model *model, const struct summary *summary,
+                            struct diagnosis *diagnosis)
+{
+    const char *member = model_system(model)->member;
+    const struct node *unreached = find_unreached(model), *stranded = find_stranded(model);
+    const char *reason = summary->members.reason;
+    if (unreached && !node_refuses(unreached)) {
+        set(diagnosis, SEVERITY_UNKNOWN, "UNKNOWN", "cannot connect to %s", unreached->address);
+        reason = unreached->failure;
+    } else if (stranded && summary->may_work_unseen) {
+        set(diagnosis, SEVERITY_BAD, "NO MAJORITY", "%s reaches none", stranded->name);
+        reason = "start the others, or check the network";
+    } else if (summary->members.state != FACT_OBSERVED) {
+        set(diagnosis, SEVERITY_UNKNOWN, "UNKNOWN", "cannot list the %ss", member);
+    } else if (summary->alarms.state != FACT_OBSERVED && summary->leader && summary->spare >= 0) {
+        set(diagnosis, SEVERITY_UNKNOWN, "UNKNOWN", "cannot read the alarms");
+        reason = summary->alarms.reason;
+    } else {
+        return false;
+    }
+    format_append(diagnosis->text, sizeof diagnosis->text, ": %s",
+                  reason[0] ? reason : "name one of them with --connect");
+    return true;
+}
+
+/* A node whose first answer is still to come; or NULL. */
+static const struct node *find_awaited(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++)
+        if (model->nodes[i]->condition < CONDITION_UP)
+            return model->nodes[i];
+    return NULL;
+}
+
+/* The state if there is a leader with a majority. */
+static void judge_working(const struct model *model, const struct summary *summary, bool has_cause,
                           struct diagnosis *diagnosis)
 {
+    const char *member = model_system(model)->member;
+    const struct node *awaited = find_awaited(model);
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long waiting = tasks->pending + tasks->assigned;
     const char *plural = summary->spare == 1 ? "" : "s";
+    bool is_complete = summary->queens_up == summary->queens;
     const char *others = summary->drones > 0 ? " and drones" : "";
     /* Lost drones are soon no longer listed, and a key-value store needs none. */
-    bool lacks_drones = summary->drones_up == 0 && (summary->drones > 0 || waiting > 0);
+    bool lacks_drones =
+        summary->drones_up + summary->drones_unseen == 0 && (summary->drones > 0 || waiting > 0);
     if (lacks_drones && waiting < 2)
         set(diagnosis, SEVERITY_BAD, "NO DRONES",
             waiting ? "a task waits, and none can run" : "no task can run");
     else if (lacks_drones)
         set(diagnosis, SEVERITY_BAD, "NO DRONES", "%lld tasks wait, and none can run", waiting);
-    else if (summary->spare == 0 && summary->queens_up < summary->queens)
-        set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure stops all writes");
-    else if (summary->queens_up < summary->queens)
-        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "writes work, and %d more %s%s may fail", summary->spare,
-            member, plural);
+    else if (awaited && !has_cause && (is_complete || summary->queens_unseen))
+        set(diagnosis, SEVERITY_UNKNOWN, "", "contacting %s", awaited->name);
+    else if (summary->spare == 0 && !is_complete)
+        set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure %s all writes",
+            summary->queens_unseen ? "may stop" : "stops");
+    else if (!is_complete)
+        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "the cluster survives %d more failure%s", summary->spare,
+            plural);
     else if (summary->drones_up < summary->drones)
-        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "%d of %d drones are up", summary->drones_up,
-            summary->drones);
+        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "%d of %d drones %s", summary->drones_up,
+            summary->drones, summary->drones_unseen ? "answer" : "are up");
     else if (has_cause)
-        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "writes work, but not all is well");
+        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
     else if (summary->spare > 0)
-        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up, and %d %s%s may fail", member, others,
-            summary->spare, member, plural);
+        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up; the cluster survives %d more failure%s",
+            member, others, summary->spare, plural);
     else
-        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up, but no %s may fail", member, others, member);
+        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up, but one failure stops all writes", member,
+            others);
 }
 
 void diagnosis_make(const struct model *model, const struct summary *summary, struct diagnosis *diagnosis)
@@ -639,7 +734,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
             format_append(diagnosis->text, sizeof diagnosis->text, "'launcher' starts a new, empty cluster");
         return;
     }
-    if (!summary->leader && is_any_queen(model, CONDITION_NEW)) {
+    if ((!summary->leader || summary->spare < 0) && is_any_queen(model, CONDITION_NEW)) {
         set(diagnosis, SEVERITY_UNKNOWN, "", "contacting %zu %s%s", model->queen_count, member,
             model->queen_count == 1 ? "" : "s");
         return;
@@ -649,8 +744,15 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
             "other %ss follow it, but it does not answer this machine", member);
         return;
     }
+    if (!has_alarm && !is_unformed(model) && judge_ignorance(model, summary, diagnosis))
+        return;
+    bool lacks_majority = !summary->leader || summary->spare < 0;
     if (is_unformed(model))
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "a new cluster starts once all its queens are up");
+    else if (has_alarm && (summary->leader || summary->may_work_unseen))
+        set(diagnosis, SEVERITY_BAD, "NO WRITES", "they are refused");
+    else if (lacks_majority && summary->may_work_unseen)
+        set(diagnosis, SEVERITY_UNKNOWN, "UNKNOWN", "cannot tell from this machine whether writes work");
     else if (is_unstable(model, summary) && quorum_exists(model, summary->needed))
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "leaders do not last");
     else if (summary->spare < 0 && !summary->is_divided)
@@ -663,13 +765,11 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "the %ss are electing one", member);
     else if (!summary->leader)
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "%s", describe_elections(model));
-    else if (has_alarm)
-        set(diagnosis, SEVERITY_BAD, "NO WRITES", "they are refused");
     else if (model->cluster[0] && !model->has_launcher)
         set(diagnosis, SEVERITY_WARNING, "LAUNCHER GONE",
             "nodes can no longer be killed, paused or restarted from here");
     else
-        judge_working(summary, member, causes.text[0], diagnosis);
+        judge_working(model, summary, causes.text[0], diagnosis);
     diagnosis->causes_at = causes.text[0] ? strlen(diagnosis->text) + 2 : 0;
     format_append(diagnosis->text, sizeof diagnosis->text, "%s", causes.text);
     memcpy(diagnosis->ends_cause, causes.ends_cause, sizeof diagnosis->ends_cause);

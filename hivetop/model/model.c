@@ -402,6 +402,8 @@ bool model_has_newer_leader(const struct model *model, uint64_t term)
 static void take_named_nodes(struct model *model, const struct node *node, bool is_new_leader)
 {
     const struct hive_health *health = &node->health;
+    if (node->report.parts.members.state != FACT_OBSERVED)
+        return;
     bool leads = health->raft_state == HIVE_RAFT_LEADER && !model_has_newer_leader(model, health->term);
     if (leads) { /* followers are not asked for their drones, so the first answer may lack them */
         drop_former_nodes(model, node, !is_new_leader || health->drone_count);
@@ -574,7 +576,7 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
     take_clock(model, node, health, round_trip_us);
     model_report_transitions(model, node, health);
     if (!hive_system_has(model_system(model), SYSTEM_EVENTS))
-        model_observe(model, node, health);
+        model_observe(model, node, report);
     report_lost_drones(model, &node->health, health);
     report_drains(model, &node->health, health);
     bool has_new_nodes = !node->has_health || !has_same_nodes(&node->health, health),
@@ -588,6 +590,11 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
     node->answered_ms = model->now_ms;
     node->round_trip_us = round_trip_us;
     node->usual_trip_us += (round_trip_us - node->usual_trip_us) / (is_first ? 1 : 8);
+    if (node->health.leader[0] || node->health.ready)
+        node->leaderless_ms = 0;
+    else if (!node->leaderless_ms)
+        node->leaderless_ms = model->now_ms;
+    node->failing_ms = 0;
     node->failures = 0;
     node->error_number = 0;
     node->failure[0] = '\0';
@@ -635,6 +642,9 @@ void model_take_failure(struct model *model, struct node *node, int error_number
     bool was_guess =
         node->condition == CONDITION_DOWN && !node_has_ended(node) && node->error_number != MODEL_ENDED;
     node->failures++;
+    if (!node->failing_ms)
+        node->failing_ms = model->now_ms;
+    node->leaderless_ms = 0;
     node->error_number = error_number;
     snprintf(node->failure, sizeof node->failure, "%s", failure);
     if (was_guess && error_number == MODEL_ENDED)

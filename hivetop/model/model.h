@@ -75,6 +75,8 @@ struct node {
     int64_t clock_ms;
     /* If it reports no changes of its role: when it was seen to become leader (monotonic); or 0. */
     int64_t elected_ms;
+    /* The first of the answers in a row that name no leader, and of the failed polls (monotonic); or 0. */
+    int64_t leaderless_ms, failing_ms;
 
     struct usage usage;
 
@@ -285,6 +287,16 @@ double model_rate(const struct model *model);
 
 /* What it uses now, with its programs; negative: not known. */
 double node_usage(const struct node *node, enum usage_figure figure);
+
+/* It runs, but refuses to report its health. */
+bool node_refuses(const struct node *node);
+
+/* How its health is known. */
+struct fact node_fact(const struct model *model, const struct node *node);
+
+/* Its name in at most `width` columns, with ~ for what is left out, and unlike that of any other node. */
+void node_short_name(const struct model *model, const struct node *node, int width,
+                     char text[HIVE_ADDRESS_BYTES]);
 
 /* True if the launcher reports that its process has ended. */
 bool node_has_ended(const struct node *node);

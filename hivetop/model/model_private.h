@@ -33,7 +33,7 @@ void model_expire_answer(struct node *node);
 /* ---- observed.c ---- */
 
 /* Adds events for what has changed since the node's last answer. */
-void model_observe(struct model *model, struct node *node, const struct hive_health *health);
+void model_observe(struct model *model, struct node *node, const struct health_report *report);
 
 /* ---- story.c ---- */
 

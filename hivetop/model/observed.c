@@ -25,7 +25,7 @@ static void observe_role(struct model *model, struct node *node, const struct hi
         return;
     if (before->raft_state == HIVE_RAFT_LEADER)
         ADD(EVENT_WARNING, EVENT_OTHER, "%s is no longer leader", node->name);
-    else if (before->leader[0] && !now->leader[0])
+    else if (before->leader[0] && !now->leader[0] && !now->ready)
         ADD(EVENT_WARNING, EVENT_OTHER, "%s has no leader", node->name);
     if (before->raft_state == HIVE_RAFT_LEARNER && !is_same_role)
         ADD(EVENT_GOOD, EVENT_OTHER, "%s was promoted to a voter", node->name);
@@ -72,13 +72,17 @@ static void observe_members(struct model *model, const struct node *node, const 
     }
 }
 
-void model_observe(struct model *model, struct node *node, const struct hive_health *health)
+void model_observe(struct model *model, struct node *node, const struct health_report *report)
 {
+    const struct hive_health *health = &report->health;
     if (!health->transition_count)
         observe_role(model, node, health);
     if (health->raft_state != HIVE_RAFT_LEADER) /* all nodes report the rest */
         return;
-    observe_warnings(model, node, health);
-    if (node->has_health && !node->is_supervised)
+    if (report->parts.alarms.state == FACT_OBSERVED)
+        observe_warnings(model, node, health);
+    bool has_lists =
+        report->parts.members.state == FACT_OBSERVED && node->report.parts.members.state == FACT_OBSERVED;
+    if (node->has_health && !node->is_supervised && has_lists)
         observe_members(model, node, health);
 }

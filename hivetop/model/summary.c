@@ -4,11 +4,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/reason.h"
-#include "hive/buffer.h"
-#include "hive/json.h"
 #include "model/timeline.h"
 
 /* A leader receives replies from each follower several times a second. After this time without one, the
@@ -20,6 +20,8 @@
 /* After an election, all queens that can know the new leader know it within this time. */
 #define SETTLE_MS      200
 #define SETTLE_SLOW_MS 40
+
+#define TRANSIT_MS 1000 /* of an entry to a follower that keeps up */
 
 static bool is_up(const struct node *node)
 {
@@ -42,15 +44,82 @@ static void add_queen(struct summary *summary, const struct node *node)
         summary->leader = node;
 }
 
-/* Without a leader, all queens count that do not report to be learners or removed. */
+static const struct hive_peer_health *find_peer(const struct node *node, const char *address)
+{
+    for (size_t i = 0; node && i < node->health.peer_count; i++) {
+        if (strcmp(node->health.peers[i].address, address) == 0)
+            return &node->health.peers[i];
+    }
+    return NULL;
+}
+
+static bool claims_vote(const struct node *node)
+{
+    return strcmp(node->health.standing, "learner") != 0 && strcmp(node->health.standing, "removed") != 0;
+}
+
+/* Without a list of members, all queens count that do not report to be learners or removed. */
 static bool has_vote(const struct summary *summary, const struct node *node)
 {
-    const struct hive_peer_health *peer = summary_peer(summary, node->address);
-    if (summary->leader)
-        return node == summary->leader || (peer && (!peer->kind[0] || strcmp(peer->kind, "voter") == 0));
-    return !node->has_health ||
-           (strcmp(node->health.standing, "learner") != 0 && strcmp(node->health.standing, "removed") != 0);
+    if (!summary->lister || node == summary->lister)
+        return node == summary->leader || claims_vote(node);
+    const struct hive_peer_health *peer = find_peer(summary->lister, node->address);
+    return peer && (!peer->kind[0] || strcmp(peer->kind, "voter") == 0);
 }
+
+/* ---- facts ---- */
+
+/* Takes a fact of the node's answer, if it is better known than `*known`. */
+static bool take_fact(const struct model *model, const struct node *node, const struct fact *fact,
+                      struct fact *known)
+{
+    if (fact->state != FACT_OBSERVED && fact->state >= known->state && known->reason[0])
+        return false;
+    if (fact->state != FACT_OBSERVED && known->state == FACT_OBSERVED)
+        return false;
+    *known = *fact;
+    known->age_ms += model->now_ms - node->answered_ms;
+    return fact->state == FACT_OBSERVED;
+}
+
+/* The leader's answer counts, or else that of the queen that has committed most. */
+static bool knows_better(const struct summary *summary, const struct node *node, const struct node *other)
+{
+    return !other || node == summary->leader ||
+           (other != summary->leader && node->health.log_commit > other->health.log_commit);
+}
+
+static void find_facts(const struct model *model, struct summary *summary)
+{
+    summary->members = summary->alarms = (struct fact){.state = FACT_UNKNOWN};
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        const struct hive_health *health = &node->health;
+        const struct health_parts *parts = &node->report.parts;
+        if (!node->has_health) {
+            const struct fact failure = node_fact(model, node);
+            take_fact(model, node, &failure, &summary->members);
+            take_fact(model, node, &failure, &summary->alarms);
+            continue;
+        }
+        /* What a queen knows that has lost the leader may be out of date. */
+        if (summary->leader && node != summary->leader &&
+            (!is_up(node) || strcmp(health->leader, summary->leader->address) != 0))
+            continue;
+        bool is_member = strcmp(health->standing, "none") != 0 && strcmp(health->standing, "removed") != 0;
+        if (knows_better(summary, node, summary->lister) && (is_member || node == summary->leader) &&
+            take_fact(model, node, &parts->members, &summary->members) &&
+            (health->peer_count || node == summary->leader))
+            summary->lister = node;
+        if (is_up(node) && knows_better(summary, node, summary->alarmer) &&
+            take_fact(model, node, &parts->alarms, &summary->alarms))
+            summary->alarmer = node;
+    }
+    if (model->cluster[0] && summary->members.state != FACT_OBSERVED) /* the launcher lists them, too */
+        summary->members = (struct fact){.state = FACT_OBSERVED};
+}
+
+/* ---- contact ---- */
 
 /* When the leader was elected; 0 if it does not report that, or no acknowledgement of any peer
  * (simulator). */
@@ -79,7 +148,7 @@ bool summary_is_elsewhere(const struct model *model, const struct node *leader, 
                      health->raft_state == HIVE_RAFT_CANDIDATE;
     if (!hive_system_has(model_system(model), SYSTEM_EVENTS) && !leader->health.transition_count) {
         led_ms = model->now_ms - leader->elected_ms;
-        has_other |= !health->ready;
+        has_other |= !health->ready || health->term > leader->health.term;
     }
     return has_other &&
            led_ms - (model->now_ms - node->answered_ms) > SETTLE_MS + SETTLE_SLOW_MS * model->slow;
@@ -101,12 +170,13 @@ static bool is_in_contact(const struct model *model, const struct summary *summa
 {
     const struct node *leader = summary->leader;
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
-    if (!leader || leader == node)
+    if (!leader) /* another queen may have taken the address of a voter */
+        return !is_up(node) || claims_vote(node);
+    if (leader == node)
         return true;
-    if (refuses_entries(node))
+    if (quorum_is_cut(leader, node)) /* before the leader detects it */
         return false;
-    if (quorum_is_cut(leader, node) ||
-        summary_is_elsewhere(model, leader, node)) /* before the leader detects it */
+    if (is_up(node) && (refuses_entries(node) || summary_is_elsewhere(model, leader, node)))
         return false;
     if (!peer || !peer->has_progress)
         return true;
@@ -132,13 +202,40 @@ static bool is_up_elsewhere(const struct summary *summary, const struct node *no
     return drone && drone->state == HIVE_DRONE_HEALTHY;
 }
 
-/* The same for a member, whose leader may be behind a tunnel. */
+/* Nothing is known of its process: it may work, behind a firewall or a login. */
+static bool is_unseen(const struct node *node)
+{
+    return node->condition == CONDITION_NEW || node->condition == CONDITION_SILENT;
+}
+
+/* What a follower that keeps up has stored by now. */
+static uint64_t due_index(const struct model *model, const struct node *leader)
+{
+    int64_t answered_ms = model->unix_ms - (model->now_ms - leader->answered_ms);
+    double earlier = timeline_commit(&model->timeline, answered_ms - TRANSIT_MS);
+    return earlier >= 0 ? (uint64_t)earlier : leader->health.log_commit;
+}
+
+/* It has acknowledged the leader's entries since it stopped answering us, as if the leader is behind a tunnel.
+ * Progress without a time proves nothing: that of a frozen member stays as it was. */
 static bool is_led_elsewhere(const struct model *model, const struct summary *summary,
                              const struct node *node)
 {
+    const struct node *leader = summary->leader;
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
-    return !hive_system_has(model_system(model), SYSTEM_EVENTS) && !node->has_health &&
-           !node->is_supervised && peer && strcmp(peer->state, "replicate") == 0;
+    if (!peer || !peer->last_ack_ms || !node->failing_ms || node_has_ended(node) || node->is_stopped)
+        return false;
+    int64_t age_ms = model_age_ms(model, leader, peer->last_ack_ms) + leader->round_trip_us / 1000;
+    return model->now_ms - age_ms > node->failing_ms + SETTLE_MS && peer->match >= due_index(model, leader);
+}
+
+/* It follows a leader that may be there, although it does not answer us. */
+static bool follows_unseen(const struct model *model, const struct node *node)
+{
+    const struct node *leader = model_node(model, node->health.leader);
+    if (!is_up(node) || !node->health.ready || node->health.raft_state == HIVE_RAFT_LEADER)
+        return false;
+    return leader ? is_unseen(leader) : node->health.leader[0] || node->report.has_parts;
 }
 
 /* The queens were added before. */
@@ -147,6 +244,10 @@ static void add_drone(struct summary *summary, const struct node *node)
     summary->drones++;
     bool is_cut_off = summary->leader && quorum_is_cut(summary->leader, node);
     summary->drones_up += (is_up(node) || is_up_elsewhere(summary, node)) && !is_cut_off;
+    if (is_unseen(node) && !is_cut_off && !is_up_elsewhere(summary, node)) {
+        const struct hive_drone_health *drone = summary_drone(summary, node->address);
+        summary->drones_unseen += drone && drone->state == HIVE_DRONE_HEALTHY;
+    }
     if (!is_up(node))
         return;
     add_up(&summary->running, node->health.running);
@@ -154,13 +255,14 @@ static void add_drone(struct summary *summary, const struct node *node)
     add_up(&summary->failed, node->health.failed);
 }
 
-/* The leader knows the members; a list of processes does not. */
-static int count_votes(const struct hive_health *leader)
+/* The cluster knows its members; a list of processes does not. */
+static int count_votes(const struct summary *summary)
 {
-    int votes = 1;
-    for (size_t i = 0; i < leader->peer_count; i++) {
-        const struct hive_peer_health *peer = &leader->peers[i];
-        votes += strcmp(peer->address, leader->address) != 0 &&
+    const struct hive_health *lister = &summary->lister->health;
+    int votes = has_vote(summary, summary->lister);
+    for (size_t i = 0; i < lister->peer_count; i++) {
+        const struct hive_peer_health *peer = &lister->peers[i];
+        votes += strcmp(peer->address, lister->address) != 0 &&
                  (!peer->kind[0] || strcmp(peer->kind, "voter") == 0);
     }
     return votes;
@@ -202,11 +304,38 @@ static int count_reachable(const struct model *model, const struct summary *summ
             continue;
         for (size_t j = 0; j < model->queen_count; j++) {
             const struct node *other = model->nodes[j];
-            reached += is_up(other) && has_vote(summary, other) && (j == i || !quorum_is_cut(one, other));
+            reached += is_up(other) && has_vote(summary, other) && claims_vote(other) &&
+                       (j == i || !quorum_is_cut(one, other));
         }
         most = reached > most ? reached : most;
     }
     return most;
+}
+
+static void count_voters(const struct model *model, struct summary *summary)
+{
+    int rows = 0, hidden = 0;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (!has_vote(summary, node))
+            continue;
+        rows++;
+        hidden += is_unseen(node) || follows_unseen(model, node);
+        if (!is_in_contact(model, summary, node))
+            continue;
+        if (is_up(node) || is_led_elsewhere(model, summary, node))
+            summary->queens_up++;
+        else
+            summary->queens_unseen += is_unseen(node);
+    }
+    summary->queens = summary->lister ? count_votes(summary) : rows;
+    summary->needed = summary->queens / 2 + 1;
+    int rowless = summary->queens - rows; /* they have no address that can be used here */
+    summary->queens_unseen += rowless;
+    summary->may_work_unseen = summary->members.state != FACT_OBSERVED ||
+                               hidden + rowless >= summary->needed ||
+                               (summary->leader && summary->queens_unseen &&
+                                summary->queens_up + summary->queens_unseen >= summary->needed);
 }
 
 void summary_of(const struct model *model, struct summary *summary)
@@ -219,18 +348,13 @@ void summary_of(const struct model *model, struct summary *summary)
         else
             add_drone(summary, model->nodes[i]);
     }
+    find_facts(model, summary);
+    count_voters(model, summary);
     bool is_up_any = false;
-    for (size_t i = 0; i < model->queen_count; i++) {
-        bool is_voter = has_vote(summary, model->nodes[i]);
-        summary->queens += is_voter;
-        summary->queens_up +=
-            is_voter && is_up(model->nodes[i]) && is_in_contact(model, summary, model->nodes[i]);
-        summary->queens_up += is_voter && is_led_elsewhere(model, summary, model->nodes[i]);
+    for (size_t i = 0; i < model->queen_count; i++)
         is_up_any |= is_up(model->nodes[i]);
-    }
     if (summary->leader) {
         summary->term = summary->leader->health.term;
-        summary->queens = count_votes(&summary->leader->health);
         for (size_t i = 0; i < summary->leader->health.drone_count; i++)
             summary->doubted += summary->leader->health.drones[i].state != HIVE_DRONE_HEALTHY ||
                                 summary->leader->health.drones[i].is_draining;
@@ -240,18 +364,20 @@ void summary_of(const struct model *model, struct summary *summary)
         summary->queens_up = reachable;
     }
     summary->is_old = !is_up_any && summary->term > 0;
-    summary->needed = summary->queens / 2 + 1;
     summary->spare = summary->queens_up - summary->needed;
+}
+
+void summary_count(const struct summary *summary, char *text, size_t bytes)
+{
+    if (summary->members.state == FACT_OBSERVED)
+        snprintf(text, bytes, "%d/%d", summary->queens_up, summary->queens);
+    else
+        snprintf(text, bytes, "%d/?", summary->queens_up);
 }
 
 const struct hive_peer_health *summary_peer(const struct summary *summary, const char *address)
 {
-    const struct node *leader = summary->leader;
-    for (size_t i = 0; leader && i < leader->health.peer_count; i++) {
-        if (strcmp(leader->health.peers[i].address, address) == 0)
-            return &leader->health.peers[i];
-    }
-    return NULL;
+    return find_peer(summary->leader, address);
 }
 
 static int compare_address(const void *address, const void *drone)
@@ -302,8 +428,6 @@ int64_t summary_lag(const struct summary *summary, const struct node *node, bool
     return own < last ? (int64_t)(last - own) : 0;
 }
 
-#define TRANSIT_MS 1000
-
 int64_t summary_behind(const struct model *model, const struct summary *summary, const struct node *node)
 {
     bool is_stale;
@@ -311,9 +435,7 @@ int64_t summary_behind(const struct model *model, const struct summary *summary,
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
     if (lag <= 0 || !peer || !is_up(node))
         return lag;
-    int64_t answered_ms = model->unix_ms - (model->now_ms - summary->leader->answered_ms);
-    double earlier = timeline_commit(&model->timeline, answered_ms - TRANSIT_MS);
-    uint64_t due = earlier >= 0 ? (uint64_t)earlier : summary->leader->health.log_commit;
+    uint64_t due = due_index(model, summary->leader);
     return (peer->has_progress ? peer->match : node->health.log_commit) >= due ? 0 : lag;
 }
 
@@ -334,7 +456,7 @@ const char *summary_state(const struct summary *summary, const struct node *node
     static const char *const words[] = {"", "starting", "", "SILENT", "PAUSED", "DOWN"};
     const struct hive_drone_health *drone;
     if (node->condition != CONDITION_UP)
-        return words[node->condition];
+        return node_refuses(node) ? "DENIED" : words[node->condition];
     if (node->role == HIVE_ROLE_QUEEN)
         return summary_role(node);
     if (summary->doubted && (drone = summary_drone(summary, node->address)) != NULL) {
@@ -429,161 +551,4 @@ bool quorum_is_lost_by(const struct model *model, const struct action *action)
         return false;
     summary_of(model, &summary);
     return has_quorum(model, summary.needed, NULL) && !has_quorum(model, summary.needed, action);
-}
-
-/* ---- JSON ---- */
-
-static void add_text_or_null(cJSON *object, const char *name, const char *text)
-{
-    if (text && text[0])
-        cJSON_AddStringToObject(object, name, text);
-    else
-        cJSON_AddNullToObject(object, name);
-}
-
-static void add_number(cJSON *object, const char *name, double number)
-{
-    cJSON_AddNumberToObject(object, name, number);
-}
-
-static void add_figure(const struct model *model, cJSON *object, const char *name, uint64_t figure)
-{
-    if (model_is_known(model, figure))
-        add_number(object, name, (double)figure);
-}
-
-static cJSON *node_json(const struct model *model, const struct node *node)
-{
-    cJSON *json = cJSON_CreateObject();
-    const struct hive_health *health = &node->health;
-    char reason[256];
-    node_reason(node, reason, sizeof reason);
-    cJSON_AddStringToObject(json, "name", node->name);
-    cJSON_AddStringToObject(json, "address", node->address);
-    cJSON_AddStringToObject(json, "state", condition_names[node->condition]);
-    cJSON_AddStringToObject(json, "note", reason);
-    add_figure(model, json, "pid", (uint64_t)(node->process.pid > 0 ? node->process.pid : health->pid));
-    cJSON_AddBoolToObject(json, "answered", node->has_health);
-    if (node->has_health) {
-        add_number(json, "age_ms", (double)(model->now_ms - node->answered_ms));
-        add_number(json, "round_trip_us", (double)node->round_trip_us);
-        cJSON_AddBoolToObject(json, "ready", health->ready);
-        cJSON_AddStringToObject(json, "version", health->version);
-    }
-    if (node->usage.history.count)
-        cJSON_AddItemToObject(json, "usage", hive_usage_json(&node->usage.last));
-    return json;
-}
-
-static cJSON *queen_json(const struct model *model, const struct summary *summary, const struct node *node)
-{
-    cJSON *json = node_json(model, node);
-    const struct hive_health *health = &node->health;
-    if (!node->has_health)
-        return json;
-    bool is_stale;
-    int64_t lag = summary_lag(summary, node, &is_stale);
-    if (summary_role(node)[0])
-        cJSON_AddStringToObject(json, "raft_state", hive_raft_state_names[health->raft_state]);
-    add_figure(model, json, "term", health->term);
-    add_text_or_null(json, "leader", health->leader);
-    add_text_or_null(json, "voted_for", health->voted_for);
-    add_figure(model, json, "last", health->log_last);
-    add_figure(model, json, "commit", health->log_commit);
-    add_figure(model, json, "applied", health->log_applied);
-    if (lag >= 0 && model_is_known(model, health->log_last + health->log_commit))
-        add_number(json, "lag", (double)lag);
-    else
-        cJSON_AddNullToObject(json, "lag");
-    return json;
-}
-
-static cJSON *drone_json(const struct model *model, const struct summary *summary, const struct node *node)
-{
-    cJSON *json = node_json(model, node);
-    const struct hive_health *health = &node->health;
-    const struct hive_drone_health *drone = summary_drone(summary, node->address);
-    add_text_or_null(json, "leader_says", drone ? hive_drone_state_names[drone->state] : NULL);
-    if (drone && drone->last_seen_ms) /* of our clock, as "time_ms" */
-        add_number(json, "last_seen_ms",
-                   (double)(model->unix_ms - model_age_ms(model, summary->leader, drone->last_seen_ms)));
-    if (!node->has_health)
-        return json;
-    add_text_or_null(json, "queen", health->queen);
-    add_number(json, "capacity", health->capacity);
-    add_number(json, "running", health->running);
-    add_number(json, "done", (double)health->done);
-    add_number(json, "failed", (double)health->failed);
-    cJSON *tasks = cJSON_AddArrayToObject(json, "tasks");
-    for (size_t i = 0; i < health->running_task_count; i++)
-        cJSON_AddItemToArray(tasks, cJSON_CreateString(health->running_tasks[i]));
-    return json;
-}
-
-static void add_consensus(cJSON *json, const struct checks *checks)
-{
-    cJSON *consensus = cJSON_AddObjectToObject(json, "consensus");
-    if (checks_is_broken(checks) || checks_holds(checks))
-        cJSON_AddBoolToObject(consensus, "holds", checks_holds(checks));
-    else
-        cJSON_AddNullToObject(consensus, "holds");
-    add_number(consensus, "compared", (double)checks->compared);
-    add_number(consensus, "leaders", (double)checks->leaders);
-    cJSON *findings = cJSON_AddArrayToObject(consensus, "findings");
-    for (size_t i = 0; i < checks->finding_count; i++) {
-        const struct checks_finding *finding = &checks->findings[i];
-        cJSON *item = cJSON_CreateObject();
-        add_number(item, "time_ms", (double)finding->time_ms);
-        cJSON_AddStringToObject(item, "kind", checks_kind_names[finding->kind]);
-        cJSON_AddStringToObject(item, "text", finding->text);
-        cJSON_AddItemToArray(findings, item);
-    }
-}
-
-void summary_json(const struct model *model, struct hive_buffer *out)
-{
-    struct summary summary;
-    summary_of(model, &summary);
-    cJSON *json = cJSON_CreateObject();
-    add_text_or_null(json, "cluster", model->cluster);
-    add_number(json, "time_ms", (double)model->unix_ms);
-    cJSON *quorum = cJSON_AddObjectToObject(json, "quorum");
-    add_number(quorum, "queens", summary.queens);
-    add_number(quorum, "up", summary.queens_up);
-    add_number(quorum, "needed", summary.needed);
-    add_number(quorum, "spare", summary.spare);
-    add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
-    add_text_or_null(json, "leader_name", summary.leader ? summary.leader->name : NULL);
-    add_figure(model, json, "term", summary.term);
-    add_figure(model, json, "commit", summary.commit);
-    cJSON_AddStringToObject(json, "system", model_system(model)->name);
-    cJSON *alarms = cJSON_AddArrayToObject(json, "alarms");
-    for (size_t i = 0; summary.leader && i < summary.leader->health.warning_count; i++) {
-        const struct hive_warning *warning = &summary.leader->health.warnings[i];
-        if (summary_is_alarm(warning))
-            cJSON_AddItemToArray(alarms, cJSON_CreateString(warning->detail));
-    }
-    cJSON_AddItemToObject(json, "load", load_json(&model->load));
-    add_consensus(json, &model->checks);
-    cJSON *queens = cJSON_AddArrayToObject(json, "queens");
-    cJSON *drones = cJSON_AddArrayToObject(json, "drones");
-    for (size_t i = 0; i < model->node_count; i++) {
-        const struct node *node = model->nodes[i];
-        if (node->role == HIVE_ROLE_QUEEN)
-            cJSON_AddItemToArray(queens, queen_json(model, &summary, node));
-        else
-            cJSON_AddItemToArray(drones, drone_json(model, &summary, node));
-    }
-    cJSON *events = cJSON_AddArrayToObject(json, "events");
-    for (size_t i = 0; i < model->events.count; i++) {
-        const struct event *event = &model->events.items[i];
-        cJSON *item = cJSON_CreateObject();
-        add_number(item, "time_ms", (double)event->time_ms);
-        cJSON_AddStringToObject(item, "level", event_level_names[event->level]);
-        cJSON_AddStringToObject(item, "text", event->text);
-        cJSON_AddItemToArray(events, item);
-    }
-    char *text = hive_json_print_and_delete(json);
-    hive_buffer_append_text(out, text);
-    free(text);
 }

@@ -22,8 +22,16 @@ struct summary {
     /* No queen answers: term and commit are the last known values. */
     bool is_old;
     uint64_t commit;
-    /* Voters that answer us and the leader (if none, the queen that reaches the most); and all voters. */
+    /* Voters that are in contact with the leader (if none, with the queen that reaches the most); and all voters. */
     int queens_up, queens;
+    /* Voters for which there is no evidence, neither that they work nor that they do not. */
+    int queens_unseen;
+    /* Nodes that cannot be seen from here may have a leader and a majority. */
+    bool may_work_unseen;
+    /* Unless the members were observed, `queens`, `needed` and `spare` are only about the nodes that are known. */
+    struct fact members, alarms;
+    /* The nodes whose answers have them; or NULL. */
+    const struct node *lister, *alarmer;
     /* There is no leader, and cut links keep voters that answer us out of `queens_up`. */
     bool is_divided;
     /* For a majority. */
@@ -32,6 +40,8 @@ struct summary {
     int spare;
     /* `drones_up`: they answer or the leader reaches them, and their link to it is not cut. */
     int drones_up, drones;
+    /* They do not answer us, but the leader has not given them up. */
+    int drones_unseen;
     /* Drones that are not healthy for the leader, or get no more tasks. */
     int doubted;
     int64_t running, done, failed;
@@ -39,6 +49,9 @@ struct summary {
 };
 
 void summary_of(const struct model *model, struct summary *summary);
+
+/* "2/3"; with "?" for what is not known. */
+void summary_count(const struct summary *summary, char *text, size_t bytes);
 
 /* The queen has answered when it could know the leader, and has another one, or looks for one. */
 bool summary_is_elsewhere(const struct model *model, const struct node *leader, const struct node *node);

@@ -24,6 +24,42 @@ static void add_figure(const struct model *model, cJSON *object, const char *nam
         add_number(object, name, (double)figure);
 }
 
+static void add_if_observed(cJSON *object, const char *name, const struct fact *fact, double number)
+{
+    if (fact->state == FACT_OBSERVED)
+        add_number(object, name, number);
+    else
+        cJSON_AddNullToObject(object, name);
+}
+
+static void add_fact(cJSON *object, const char *name, const struct fact *fact)
+{
+    cJSON *json = cJSON_AddObjectToObject(object, name);
+    cJSON_AddStringToObject(json, "state", fact_state_names[fact->state]);
+    add_if_observed(json, "age_ms", fact, (double)fact->age_ms);
+    add_text_or_null(json, "reason", fact->reason);
+}
+
+static void add_database(const struct model *model, cJSON *object, const struct health_parts *parts)
+{
+    cJSON *json = cJSON_AddObjectToObject(object, "database");
+    add_figure(model, json, "size_bytes", (uint64_t)parts->size_bytes);
+    add_figure(model, json, "used_bytes", (uint64_t)parts->used_bytes);
+    add_figure(model, json, "quota_bytes", (uint64_t)parts->quota_bytes);
+}
+
+static void add_health(const struct model *model, const struct summary *summary, cJSON *object)
+{
+    struct diagnosis diagnosis;
+    diagnosis_make(model, summary, &diagnosis);
+    cJSON *json = cJSON_AddObjectToObject(object, "health");
+    cJSON_AddBoolToObject(json, "well", diagnosis.severity == SEVERITY_WELL);
+    cJSON_AddStringToObject(json, "state", diagnosis.label[0] ? diagnosis.label : "UNKNOWN");
+    cJSON_AddStringToObject(json, "text", diagnosis.text);
+    add_fact(json, "members", &summary->members);
+    add_fact(json, "alarms", &summary->alarms);
+}
+
 static cJSON *node_json(const struct model *model, const struct node *node)
 {
     cJSON *json = cJSON_CreateObject();
@@ -41,6 +77,7 @@ static cJSON *node_json(const struct model *model, const struct node *node)
         add_number(json, "round_trip_us", (double)node->round_trip_us);
         cJSON_AddBoolToObject(json, "ready", health->ready);
         cJSON_AddStringToObject(json, "version", health->version);
+        cJSON_AddStringToObject(json, "id", health->id);
     }
     if (node->usage.history.count)
         cJSON_AddItemToObject(json, "usage", hive_usage_json(&node->usage.last));
@@ -53,6 +90,8 @@ static cJSON *queen_json(const struct model *model, const struct summary *summar
     const struct hive_health *health = &node->health;
     if (!node->has_health)
         return json;
+    if (hive_system_has(model_system(model), SYSTEM_QUOTA))
+        add_database(model, json, &node->report.parts);
     bool is_stale;
     int64_t lag = summary_lag(summary, node, &is_stale);
     if (summary_role(node)[0])
@@ -119,9 +158,11 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     cJSON *json = cJSON_CreateObject();
     add_text_or_null(json, "cluster", model->cluster);
     add_number(json, "time_ms", (double)model->unix_ms);
+    add_health(model, &summary, json);
     cJSON *quorum = cJSON_AddObjectToObject(json, "quorum");
     add_number(quorum, "queens", summary.queens);
     add_number(quorum, "up", summary.queens_up);
+    add_number(quorum, "unseen", summary.queens_unseen);
     add_number(quorum, "needed", summary.needed);
     add_number(quorum, "spare", summary.spare);
     add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
@@ -130,8 +171,8 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     add_figure(model, json, "commit", summary.commit);
     cJSON_AddStringToObject(json, "system", model_system(model)->name);
     cJSON *alarms = cJSON_AddArrayToObject(json, "alarms");
-    for (size_t i = 0; summary.leader && i < summary.leader->health.warning_count; i++) {
-        const struct hive_warning *warning = &summary.leader->health.warnings[i];
+    for (size_t i = 0; summary.alarmer && i < summary.alarmer->health.warning_count; i++) {
+        const struct hive_warning *warning = &summary.alarmer->health.warnings[i];
         if (summary_is_alarm(warning))
             cJSON_AddItemToArray(alarms, cJSON_CreateString(warning->detail));
     }

@@ -115,19 +115,24 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
         WRITE(parts[0], " %.12s SLOW x%d", name, view->model->slow);
         parts[0].rank = 1;
     }
-    WRITE(parts[1], "%ss %d/%d", sys->member, summary->queens_up, summary->queens);
+    char count[FORMAT_BYTES], leader[HIVE_ADDRESS_BYTES] = "";
+    const char *absence = summary->may_work_unseen ? "leader unknown" : "no leader";
+    summary_count(summary, count, sizeof count);
+    WRITE(parts[1], "%ss %s", sys->member, count);
+    if (summary->leader)
+        node_short_name(view->model, summary->leader, area.columns / 3, leader);
     if (summary->leader && !model_is_known(view->model, term))
-        WRITE(parts[2], "leader %s", summary->leader->name);
+        WRITE(parts[2], "leader %s", leader);
     else if (summary->leader)
-        WRITE(parts[2], "leader %s, term %llu", summary->leader->name, term);
+        WRITE(parts[2], "leader %s, term %llu", leader, term);
     else if (term > 0)
-        WRITE(parts[2], "no leader, term %s%llu", old, term);
+        WRITE(parts[2], "%s, term %s%llu", absence, old, term);
     else
-        WRITE(parts[2], "no leader");
+        WRITE(parts[2], "%s", absence);
     WRITE(parts[3], "commit %s%llu", old, commit);
     if (summary->leader && rate >= 0)
         WRITE(parts[3], "commit %llu +%.0f/s", commit, rate);
-    if (!model_is_known(view->model, commit))
+    if (!model_is_known(view->model, commit) || (!commit && summary->may_work_unseen))
         parts[3].text[0] = '\0';
     write_tasks(view, &parts[4]);
     write_time(view, &parts[5]);
@@ -154,7 +159,7 @@ void view_line(const struct view *view, struct cells *cells, struct area area)
         {.style = STYLE_TITLE, .rank = 2},
         {.style = STYLE_TITLE, .rank = 3}};
     WRITE(parts[0], "%s", view->diagnosis.label);
-    WRITE(parts[1], "%d/%d", summary->queens_up, summary->queens);
+    summary_count(summary, parts[1].text, sizeof parts[1].text);
     if (summary->leader)
         WRITE(parts[2], "*%s", summary->leader->name);
     if (model_is_known(view->model, summary->term))
@@ -317,7 +322,7 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
     static const struct {
         const char *sign;
         enum style style;
-    } looks[] = {[SEVERITY_UNKNOWN] = {" ", STYLE_DIM},
+    } looks[] = {[SEVERITY_UNKNOWN] = {" ? ", STYLE_WARNING_BLOCK},
                  [SEVERITY_WELL] = {" ", STYLE_HEADING},
                  [SEVERITY_WARNING] = {" ! ", STYLE_WARNING_BLOCK},
                  [SEVERITY_BAD] = {" x ", STYLE_BAD_BLOCK}};
@@ -350,7 +355,7 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
     }
     if (room > 0)
         cells_put(cells, area.column + used + 1, area.row, room, STYLE_NORMAL, text);
-    return is_cut && diagnosis->severity > SEVERITY_WELL ? diagnosis->text + causes_at : NULL;
+    return is_cut && diagnosis->severity != SEVERITY_WELL ? diagnosis->text + causes_at : NULL;
 }
 
 void view_alert(const struct view *view, struct cells *cells, struct area area)

@@ -12,6 +12,7 @@
 #include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
+#include "views/databases.h"
 #include "views/notice.h"
 #include "views/view.h"
 
@@ -241,6 +242,10 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
         .has_tasks = hive_system_has(ui->sys, SYSTEM_TASKS) && ui->newest && ui->newest->is_shown &&
                      !ui->is_print_out && !ui->replay[0],
     };
+    if (hive_system_has(ui->sys, SYSTEM_QUOTA)) { /* the databases have that panel */
+        content.drones = content.queens;
+        content.lacks_drones = false;
+    }
     panels_make(columns, rows, &content, panels);
     ui->help_rows = larger(rows - 3, 1);
     ui->room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
@@ -270,7 +275,10 @@ static void draw_panels(const struct view *view, struct cells *cells, const stru
         return;
     }
     view_queens(view, cells, panels->queens);
-    view_drones(view, cells, panels->drones);
+    if (hive_system_has(view->ui->sys, SYSTEM_QUOTA))
+        view_databases(view, cells, panels->drones);
+    else
+        view_drones(view, cells, panels->drones);
     view_commits(view, cells, panels->commits);
     view_events(view, cells, panels->events);
     view_newest_tasks(view, cells, panels->tasks);

@@ -68,6 +68,10 @@ static const struct column columns[] = {
 /* The indexes of these columns. */
 enum { NAME = 1, LAST = 4, APPLIED = 6, DATA = 10, SYNC = 11, NOTE = 13, TIMELINE = 14 };
 
+/* The features of the system without which a column is left out. */
+static const unsigned needs[] = {
+    [LAST] = SYSTEM_LAST_INDEX, [DATA] = SYSTEM_DURABILITY, [SYNC] = SYSTEM_DURABILITY};
+
 void view_queens(const struct view *view, struct cells *cells, struct area area)
 {
     if (area.rows < 1)
@@ -84,17 +88,14 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
-    if (hive_system_has(model_system(view->model),
-                        SYSTEM_QUOTA)) { /* the size matters more than the last index */
-        own[SYNC].min = own[SYNC].max = 0;
-        own[LAST].rank = own[DATA].rank;
-        own[APPLIED].rank = own[DATA].rank = columns[LAST].rank;
-        own[TIMELINE].min = area.columns / 5;
-    }
+    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
+        if (!hive_system_has(model_system(view->model), needs[i]))
+            own[i].min = own[i].max = 0;
     view_choose_columns(view, UI_PANEL_QUEENS, own);
     table_fit(own, area.columns - 1, places);
-    snprintf(title, sizeof title, "%ss %d/%d", model_system(view->model)->member, view->summary.queens_up,
-             view->summary.queens);
+    char count[FORMAT_BYTES];
+    summary_count(&view->summary, count, sizeof count);
+    snprintf(title, sizeof title, "%ss %s", model_system(view->model)->member, count);
     for (char *letter = title; *letter; letter++)
         *letter = (char)toupper((unsigned char)*letter);
     view_table(view, cells, area, UI_PANEL_QUEENS, title, own, places);

@@ -66,13 +66,16 @@ static bool is_stale(const struct browser *browser, const struct browser_copy *c
            (index_of(source) ? index_of(copy) < index_of(source) : index_of(copy) > 0);
 }
 
-static void fill_copy(const struct view *view, size_t index, struct row *row)
+static void fill_copy(const struct view *view, size_t index, int name_columns, struct row *row)
 {
     const struct browser *browser = &view->ui->store->browser;
     const struct browser_copy *copy = &browser->copies[index];
     const struct node *node = model_node(view->model, copy->address);
     bool is_up = node && node->condition == CONDITION_UP;
-    snprintf(row->fields[NAME], LINE_BYTES, "%s", model_name(view->model, copy->address));
+    char name[HIVE_ADDRESS_BYTES];
+    if (node)
+        node_short_name(view->model, node, name_columns, name);
+    snprintf(row->fields[NAME], LINE_BYTES, "%s", node ? name : copy->address);
     snprintf(row->fields[ROLE], LINE_BYTES, "%s", node ? summary_state(&view->summary, node) : "");
     if (!is_up || copy->poll.problem[0]) {
         row->sign = '?';
@@ -95,7 +98,7 @@ static void fill_row(const struct view *view, size_t index, int name_columns, st
 {
     *row = (struct row){.style = STYLE_NORMAL};
     if (view->ui->store->browser.key.size)
-        fill_copy(view, index, row);
+        fill_copy(view, index, name_columns, row);
     else
         fill_key(view, index, name_columns, row);
 }

@@ -67,8 +67,9 @@ const char *view_progress(const struct hive_peer_health *peer)
 
 void view_fill_name(const struct view *view, const struct node *node, int width, struct field *field)
 {
-    (void)width;
-    snprintf(field->text, sizeof field->text, "%.*s", (int)sizeof field->text - 1, node->name);
+    char name[HIVE_ADDRESS_BYTES];
+    node_short_name(view->model, node, width, name);
+    snprintf(field->text, sizeof field->text, "%.*s", (int)sizeof field->text - 1, name);
     field->style =
         ui_matches_node(view->ui, view->model, &view->summary, node) ? STYLE_FOUND : view_style(node);
 }

@@ -31,6 +31,7 @@ enum system_feature {
     SYSTEM_BACKUPS = 1 << 14,    /* the launcher can start it from a backup */
     SYSTEM_TUNING = 1 << 15,     /* `command` takes timeouts, a log level and further arguments */
     SYSTEM_QUOTA = 1 << 16,      /* members have a database of limited size */
+    SYSTEM_LAST_INDEX = 1 << 17, /* followers can report the last index of their logs */
 };
 
 /* How the launcher finds the program of a member. */

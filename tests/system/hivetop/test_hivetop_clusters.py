@@ -40,7 +40,7 @@ def test_kill_the_leader_and_watch_the_election(start_local, open_terminal):
     terminal.press("e")
     await_(lambda: terminal.row(new_leader), "the nodes show again")
     assert "LEADER" in terminal.row(new_leader)
-    terminal.await_text(r"\A.*queens 4/5.*\n.*1 more queen may fail")  # once the others have reported the new leader
+    terminal.await_text(r"\A.*queens 4/5.*\n.*survives 1 more failure")  # once the others have reported the new leader
 
     terminal.press("R")  # needs no question
     terminal.await_text(rf"{leader} is up again \(pid \d+\)")

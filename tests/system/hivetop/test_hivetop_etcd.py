@@ -17,6 +17,7 @@ from needs import need
 from strangers import Stranger, serve
 from terminal import HIVETOP, run_hivetop
 
+ROOT = "--user=root:se:cret"
 WORDS_OF_HIVE = re.compile("queen|drone|task", re.IGNORECASE)
 
 
@@ -91,7 +92,7 @@ def test_members_are_found_and_an_election_is_shown_and_recorded(tmp_path, open_
     recording = str(tmp_path / "etcd.jsonl")
     terminal = open_terminal(columns=160, rows=50)
     terminal.start("--connect", etcd.address, "--record", recording)
-    terminal.await_text("WELL +all members are up, and 1 member may fail")
+    terminal.await_text("WELL +all members are up; the cluster survives 1 more failure")
     assert not WORDS_OF_HIVE.search(terminal.text())
     terminal.press("?")
     terminal.await_text("hivetop: keys")
@@ -234,6 +235,22 @@ def test_an_alarm_is_the_headline(tmp_path, open_terminal):
     terminal.await_text("(?s)WELL.*alarm NOSPACE on m1 has ended")
 
 
+def test_users_hide_neither_an_alarm_nor_the_loss_of_the_majority(tmp_path):
+    etcd = Etcd(tmp_path, 3, options=["--quota-backend-bytes=100000"])
+    leader = watch(etcd.address)["leader_name"]
+    follower = next(name for name in etcd.addresses if name != leader)
+    etcd.require_users()
+    arguments = etcd.addresses[follower], ROOT
+    assert watch(*arguments, "--require-well")["quorum"]["up"] == 3
+    assert "space exceeded" in etcd.attempt(ROOT, "put", "large", "x" * 100000).stderr
+    await_(lambda: "alarm disarm" in watch(*arguments)["health"]["text"], "the alarm is shown with its remedy")
+    etcd.control(ROOT, "alarm", "disarm")
+    await_(lambda: not watch(*arguments)["alarms"], "the alarm has ended")
+    for name in etcd.addresses.keys() - {follower}:
+        etcd.processes[name].kill()
+    await_(lambda: watch(*arguments, "--timeout=6")["health"]["state"] in ("NO MAJORITY", "NO WRITES"), "the loss is shown")
+
+
 def test_only_named_addresses_get_the_password_and_the_token():
     """These members require a user even for their status."""
     requests = []
@@ -262,7 +279,7 @@ def test_only_named_addresses_get_the_password_and_the_token():
 
         def is_rejected():
             requests.clear()
-            return b"authentication failed" in run_hivetop("--once", "--timeout=0.7", named, "--user", "root:wrong").stderr
+            return b"the login has failed" in run_hivetop("--once", "--timeout=0.7", named, "--user", "root:wrong").stderr
 
         await_(is_rejected, "the password is rejected")
         assert requests.count((named, "wrong")) == 1
@@ -300,7 +317,7 @@ ALL = [answer(1), answer(2), answer(3)]
     ([*ALL, answer(3, raft_state="LEADER")], "SAFETY VIOLATION .*both led term 2"),
     ([*ALL, answer(3, log={"commit": 8})], "SAFETY VIOLATION .*went back from commit 9"),
     ([*ALL, answer(3, log={"commit": 8}, started_at=2)], "WELL"),
-    ([answer(1), {"type": "health", "node": "h:2"}, {"type": "health", "node": "h:3"}], "DEGRADED +writes work"),
+    ([answer(1), {"type": "health", "node": "h:2", "error": -110}, {"type": "health", "node": "h:3", "error": -110}], "UNKNOWN"),
 ], ids=["isolated", "two leaders", "commit falls", "restart", "only the leader is reachable"])  # fmt: skip
 def test_the_sentence_on_health(tmp_path, lines, sentence):
     header = {"type": "header", "format": "hive-trace", "version": 1, "every_answer": True, "system": "etcd"}

@@ -53,10 +53,12 @@ TEST(each_situation_has_a_sentence_and_a_remedy)
         const char *label, *text, *node;
         enum action_kind remedy;
     } cases[] = {
-        {5, 3, "", "", "", false, "WELL", "all queens and drones are up, and 2 queens may fail", "", 0},
-        {1, 1, "", "", "", false, "WELL", "all queens and drones are up, but no queen may fail", "", 0},
+        {5, 3, "", "", "", false, "WELL",
+         "all queens and drones are up; the cluster survives 2 more failures", "", 0},
+        {1, 1, "", "", "", false, "WELL", "all queens and drones are up, but one failure stops all writes",
+         "", 0},
         {3, 0, "", "", "", false, "NO DRONES", "12 tasks wait, and none can run", "", 0},
-        {5, 3, "q2", "", "", false, "DEGRADED", "writes work, and 1 more queen may fail: q2 is down", "q2",
+        {5, 3, "q2", "", "", false, "DEGRADED", "the cluster survives 1 more failure: q2 is down", "q2",
          ACTION_RESTART},
         {5, 3, "q2", "q5", "", false, "AT RISK",
          "one more failure stops all writes: q2 is down, q5 is paused", "q2", ACTION_RESTART},
@@ -71,8 +73,8 @@ TEST(each_situation_has_a_sentence_and_a_remedy)
         {5, 3, "d2", "", "", false, "DEGRADED", "2 of 3 drones are up: d2 is down", "d2", ACTION_RESTART},
         {9, 100, "d1d2d3d4", "", "", false, "DEGRADED", "96 of 100 drones are up: 4 drones are down", "d1",
          ACTION_RESTART},
-        {5, 3, "", "", "2", false, "DEGRADED",
-         "writes work, and 1 more queen may fail: the link q1 - q2 is cut", "q2", ACTION_HEAL},
+        {5, 3, "", "", "2", false, "DEGRADED", "the cluster survives 1 more failure: the link q1 - q2 is cut",
+         "q2", ACTION_HEAL},
         {5, 3, "", "", "", true, "LAUNCHER GONE",
          "nodes can no longer be killed, paused or restarted from here", "", 0},
     };
@@ -125,7 +127,8 @@ TEST(queens_that_do_not_answer_may_be_up)
     fixture_fail(model, "q3", -ETIMEDOUT);
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    assert_string_equal(diagnosis.text, "1 of 3 queens answer, but 2 are needed: q1 and q3 do not answer");
+    assert_string_equal(diagnosis.text,
+                        "cannot tell from this machine whether writes work: q1 and q3 do not answer");
 }
 
 TEST(a_queen_with_a_foreign_certificate_is_not_only_silent)
@@ -167,7 +170,7 @@ TEST(links_that_were_healed_while_a_node_is_down_are_not_cut)
     fail_nodes(model, "q2");
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    assert_string_equal(diagnosis.text, "writes work, and 1 more queen may fail: q2 is down");
+    assert_string_equal(diagnosis.text, "the cluster survives 1 more failure: q2 is down");
 }
 
 TEST(without_drones_the_tasks_that_wait_are_counted)
@@ -199,8 +202,8 @@ TEST(a_cluster_without_drones_is_well_until_a_task_waits)
         tasks->assigned = 0;
         summary_of(model, &summary);
         diagnosis_make(model, &summary, &diagnosis);
-        assert_string_equal(diagnosis.text,
-                            i ? "a task waits, and none can run" : "all queens are up, and 1 queen may fail");
+        assert_string_equal(diagnosis.text, i ? "a task waits, and none can run"
+                                              : "all queens are up; the cluster survives 1 more failure");
     }
 }
 
@@ -218,7 +221,7 @@ TEST(drones_that_only_the_leader_reaches_can_run_tasks)
     fixture_fail(model, ":5002", -ETIMEDOUT);
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    assert_string_equal(diagnosis.text, "writes work, but not all is well: :5001 and :5002 do not answer");
+    assert_string_equal(diagnosis.text, "not all is well: :5001 and :5002 do not answer");
     for (int i = 0; i < 2; i++)
         fixture_node(model, ":8080")->health.drones[i].state = HIVE_DRONE_LOST;
     summary_of(model, &summary);
@@ -268,7 +271,7 @@ TEST(nodes_that_answer_can_be_unwell)
     fixture_node(model, "q1")->health.drones[1].state = HIVE_DRONE_LOST;
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    assert_string_equal(diagnosis.text, "writes work, but not all is well: q3: no space left on device, "
+    assert_string_equal(diagnosis.text, "not all is well: q3: no space left on device, "
                                         "d2: leader unreachable");
     assert_int_equal(diagnosis.remedy, ACTION_NONE);
 }
@@ -391,14 +394,14 @@ TEST(writes_do_not_work_while_leaders_keep_changing)
     delay_links(model, 200);
     assert_shows(scene, "NO LEADER  leaders do not last");
     model_set_time(model, FIXTURE_NOW_MS + 20000, FIXTURE_UNIX_MS + 20000);
-    assert_shows(scene, "DEGRADED  writes work");
+    assert_shows(scene, "DEGRADED  not all is well");
 }
 
 TEST(leaders_that_were_killed_are_no_sign_that_the_next_will_not_last)
 {
     struct model *model = model_with_four_leaders(scene);
     fail_nodes(model, "q2");
-    assert_shows(scene, "DEGRADED  writes work");
+    assert_shows(scene, "DEGRADED  the cluster survives");
 }
 
 TEST(queens_that_the_leader_does_not_reach_are_still_up)
@@ -430,7 +433,7 @@ TEST(the_second_line_offers_only_keys_that_help)
     assert_shows(scene, "DEGRADED");
     press(scene, "\033");
     scene->ui.is_readonly = true;
-    assert_shows_at(scene, 120, 40, "p select q2, then l messages");
+    assert_shows_at(scene, 120, 40, "p select q2, then l log");
     snprintf(scene->ui.replay, sizeof scene->ui.replay, "0:01/0:02"); /* which has no messages */
     assert_shows(scene, "p select q2");
     assert_null(strstr(screen_text(scene, 120, 40, false), ", then"));
@@ -504,20 +507,19 @@ TEST(warnings_of_queens_are_problems)
         health->warnings = hive_calloc(2, sizeof *health->warnings);
         health->warnings[health->warning_count++] = waiting;
     }
-    assert_shows_at(
-        scene, 120, 40,
-        "! DEGRADED  writes work, but not all is well: a task has been waiting for a drone for 75 s");
+    assert_shows_at(scene, 120, 40,
+                    "! DEGRADED  not all is well: a task has been waiting for a drone for 75 s");
     assert_shows(scene, "t tasks");
     assert_null(strstr(screen_text(scene, 120, 40, false), "! q1"));
     for (size_t i = 0; i < 3; i++)
         model->nodes[i]->health.warnings[0] = (struct hive_warning){"tasks-failing", "web does not stay up"};
-    assert_shows_at(scene, 120, 40, "! DEGRADED  writes work, but not all is well: web does not stay up");
+    assert_shows_at(scene, 120, 40, "! DEGRADED  not all is well: web does not stay up");
     assert_null(strstr(screen_text(scene, 120, 40, false), "! q1"));
     expect_status(scene, "p", "no node has a problem, but a task has: press t");
     struct hive_health *health = &fixture_node(model, "q2")->health;
     health->warnings[health->warning_count++] =
         (struct hive_warning){"slow-disk", "a write to the log takes 300 ms"};
-    assert_shows_at(scene, 120, 40, "q2: slow-disk (a write to the log takes 300 ms) ...");
+    assert_shows_at(scene, 103, 40, "q2: slow-disk (a write to the log takes 300 ms) ...");
     expect_selected(scene, "p", "q2");
 }
 
@@ -536,7 +538,7 @@ TEST(tasks_held_after_a_restore_are_a_problem)
     struct model *model = calm_model(scene, 1, 1);
     fixture_node(model, "q1")->health.tasks.held = 3;
     assert_shows_at(scene, 120, 40,
-                    "! DEGRADED  writes work, but not all is well: tasks from a backup wait for "
+                    "! DEGRADED  not all is well: tasks from a backup wait for "
                     "'hive tasks release --all'");
     assert_shows(scene, "t tasks");
 }
@@ -639,7 +641,7 @@ TEST(a_cause_is_not_cut_at_a_comma_of_its_own)
     health->warnings = hive_calloc(1, sizeof *health->warnings);
     health->warnings[health->warning_count++] =
         (struct hive_warning){"tasks-failing", "2 programs do not stay up, such as crashing-web"};
-    assert_shows_at(scene, 90, 24, "DEGRADED  2 programs do not stay up, such as crashing-web");
+    assert_shows_at(scene, 73, 24, "DEGRADED  2 programs do not stay up, such as crashing-web");
 }
 
 TEST(only_the_separated_end_of_a_link_has_a_problem)
@@ -766,7 +768,7 @@ TEST(links_that_lose_packets_are_no_problem_of_their_queens)
     delay_links(model, 0);
     for (size_t i = 0; i < model->queen_count; i++)
         model->nodes[i]->health.faults[0].loss_percent = 10;
-    assert_shows_at(scene, 120, 40, "writes work, but not all is well: links lose packets  ");
+    assert_shows_at(scene, 120, 40, "not all is well: links lose packets  ");
     assert_shows_at(scene, 120, 40, "X heal the links");
     struct hive_health *health = &fixture_node(model, "q2")->health;
     health->warnings = hive_calloc(1, sizeof *health->warnings);

@@ -585,6 +585,9 @@ TEST(without_a_leader_queens_count_that_do_not_report_otherwise)
     snprintf(model->nodes[4]->health.standing, sizeof model->nodes[4]->health.standing, "learner");
     snprintf(model->nodes[3]->health.standing, sizeof model->nodes[3]->health.standing, "removed");
     assert_null(summarize(model).leader);
+    assert_quorum(model, 2, 5, -1); /* the others still wait for their votes */
+    for (size_t i = 0; i < model->queen_count; i++)
+        model->nodes[i]->health.peer_count = 0;
     assert_quorum(model, 2, 3, 0);
     fixture_fail(model, "q2", -ECONNREFUSED);
     fixture_fail(model, "q3", -ECONNREFUSED);
