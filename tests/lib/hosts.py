@@ -4,6 +4,7 @@ The thread that makes a Network is moved to a further host, whose packets are ne
 there on reaches all hosts. Nothing has a name outside, and everything is gone once the processes in it have ended.
 """
 
+import contextlib
 import ctypes
 import os
 import socket
@@ -149,6 +150,14 @@ class Network:
 
     def heal(self):
         self.switch.run("nft flush chain bridge faults links")
+
+
+def open_network(count):
+    """A Network for `with`. Skips the test if there can be none."""
+    try:
+        return contextlib.closing(Network(count))
+    except (OSError, subprocess.CalledProcessError) as error:
+        pytest.skip(f"there can be no network namespaces here: {error}")
 
 
 def as_process_1():

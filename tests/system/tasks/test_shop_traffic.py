@@ -4,44 +4,15 @@ import contextlib
 import os
 import pathlib
 import shutil
-import subprocess
-import threading
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from certificates import Authority
 from cluster import PATIENCE_S, ROOT, Cluster, await_, call, free_port, hive
-from hosts import Network, needs_hosts
+from hosts import needs_hosts, open_network
 from programs import start_drone
+from traffic import Traffic, visit
 
 pytestmark = pytest.mark.slow
-
-
-def visit(address):
-    answer = call(address, "GET", "/", token=None)
-    assert answer.status == 200, answer
-    return int(answer.body.split()[-1])
-
-
-class Traffic:
-    """One client for each address. Nothing is retried, and a failure ends the test."""
-
-    def __init__(self, addresses):
-        self.visits, self.end, self.pool = [], threading.Event(), ThreadPoolExecutor(len(addresses))
-        self.clients = [self.pool.submit(self.send, address) for address in addresses]
-
-    def send(self, address):
-        while not self.end.wait(0.02):
-            self.visits.append(visit(address))
-
-    def goes_on(self, what):
-        wanted = len(self.visits) + 60
-        await_(lambda: len(self.visits) >= wanted or any(client.done() for client in self.clients), "requests are answered")
-        assert not [client.exception() for client in self.clients if client.done()], what
-
-    def close(self):
-        self.end.set()
-        self.pool.shutdown()
 
 
 class Shop:
@@ -131,11 +102,7 @@ def test_on_one_machine(start_cluster):
 
 @pytest.fixture
 def hosts():
-    try:
-        network = Network(3)
-    except (OSError, subprocess.CalledProcessError) as error:
-        pytest.skip(f"there can be no network namespaces here: {error}")
-    with contextlib.closing(network):
+    with open_network(3) as network:
         yield network.hosts
 
 
