@@ -213,6 +213,16 @@ $(BUILD)/share/hive/lessons: # where launcher finds them, as if it were installe
 	@mkdir -p $(@D)
 	@ln -sfnr share/lessons $@
 
+# Launcher and hivetop with one more system: only the files that read the list of systems are compiled again.
+MOCK_OBJECTS := $(addprefix $(OBJ)/mock/,tests/mock_system/system.o hive/common/systems/systems.o hive/common/client/cluster_file.o)
+$(OBJ)/mock/%.o: %.c Makefile
+	@mkdir -p $(@D)
+	$(call show,CC,$<)$(COMPILE) -iquote tests/mock_system -MMD -MP -c -o $@ $<
+
+$(BUILD)/mock/hivetop $(BUILD)/mock/launcher: $(BUILD)/mock/%: $(OBJ)/%/main.o $(MOCK_OBJECTS) $(BUILD)/lib/%.a $(SYSTEMS) $(COMMON)
+	@mkdir -p $(@D)
+	$(call show,LD,$@)$(LINK) -o $@ $^ $(SCREEN_LIBS) $(LIBS)
+
 $(CHECKER): $(OBJ)/tests/system/check_history.o $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
@@ -253,7 +263,7 @@ test: test-deps ## Install what the tests need (if missing), build, and run the 
 test-all: test-deps ## Every test; those that need root or a missing optional program are skipped
 	@$(MAKE) --no-print-directory check
 
-tested: programs libraries units docs $(SIM) $(SERVICES_SIM)
+tested: $(BUILD)/mock/hivetop $(BUILD)/mock/launcher programs libraries units docs $(SIM) $(SERVICES_SIM)
 
 check: tested fuzzers
 	@$(RUN_TESTS)
