@@ -3,6 +3,7 @@
 #include "api/openapi.h"
 #include "api/raft_json.h"
 #include "api/routes.h"
+#include "client/transfer.h"
 #include "hive/api.h"
 #include "hive/events.h"
 #include "queen/members_json.h"
@@ -133,6 +134,8 @@ const struct api_document api_documents[] = {
     {"Adoption", .fields = "drone text, directory? text, generation? int"},
     {"Identity", .fields = "application? text|null, name text, generation int"},
     {"Copy", .fields = "directory text, identity Identity, flaw? text, bytes? int"},
+    {"NewTransfer", .table = transfer_order_fields},
+    {"Transfer", .table = transfer_status_fields, .is_whole = true},
     {"CopyPage", .fields = "digest text, copies [Copy], more flag"},
     {"Mark", .fields = "cluster text, term int, copy Copy, seen_generation? int, seen_flaw? text, new? flag, "
                        "starting? flag, for_container? flag"},
@@ -465,6 +468,12 @@ const struct api_meaning api_meanings[] = {
     {"voters", "The number of queens with a vote"},
     {"waiting_ms", "How long the oldest pending task has been waiting"},
     {"warnings", "What works, but not as it should"},
+    {"NewTransfer.incoming", "The drone receives the directory, which must not exist yet"},
+    {"NewTransfer.name", "An unfinished transfer with this name and direction is cancelled"},
+    {"Transfer.id", "Identifies it on this drone"},
+    {"Transfer.checked_bytes", "How much of the files was read for their checksum"},
+    {"Transfer.total_bytes", "The size of the files without blocks of zeros; 0 while it is unknown"},
+    {"Transfer.has_checksum", "The archive has a checksum, with which received files are verified"},
     {"path.key", "Percent-encoded, slashes included"},
     {"path.id", "An id. Of queens also an address, and for a transfer \"best\"; for a release also \"all\""},
     {0},
@@ -643,6 +652,13 @@ const struct api_operation api_operations[] = {
     {OPERATION(adopt_data), .body = "Adoption", .answer = "Data", .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(list_copies), .parameters = "after", .answer = "CopyPage", .problems = ""},
     {OPERATION(mark_copy), .body = "Mark", .answer = "Done", .problems = "409 503"},
+    {OPERATION(delete_copy), .answer = "Done", .problems = "409"},
+    {OPERATION(begin_transfer), .body = "NewTransfer", .answer = "Transfer", .problems = "409"},
+    {OPERATION(get_transfer), .answer = "Transfer", .problems = "404"},
+    {OPERATION(cancel_transfer), .answer = "Transfer", .problems = "404"},
+    {OPERATION(get_archive), .answer = "application/octet-stream", .problems = "404 409"},
+    {OPERATION(put_archive), .parameters = "from", .body = "application/octet-stream", .answer = "Transfer",
+     .problems = "404 409"},
     {OPERATION(publish), .body = "PortTable", .answer = "FormerTargets", .problems = "409 503"},
     {OPERATION(do_task), .body = "Order", .answer = "Outcome", .problems = "404 409 503"},
 

@@ -58,6 +58,12 @@ void handle_list_copies(struct hive_request *request, void *context);
 void handle_mark_copy(struct hive_request *request, void *context);
 void handle_delete_data(struct hive_request *request, void *context);
 void handle_publish(struct hive_request *request, void *context);
+void handle_delete_copy(struct hive_request *request, void *context);
+void handle_begin_transfer(struct hive_request *request, void *context);
+void handle_get_transfer(struct hive_request *request, void *context);
+void handle_cancel_transfer(struct hive_request *request, void *context);
+void handle_get_archive(struct hive_request *request, void *context);
+void handle_put_archive(struct hive_request *request, void *context);
 void handle_do_task(struct hive_request *request, void *context);
 
 void handle_put_key(struct hive_request *request, void *context);

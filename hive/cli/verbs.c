@@ -22,19 +22,26 @@ const struct hive_command cli_verbs[] = {
      .arguments_max = 1,
      .examples = "hive apply hive.yaml --wait\n    Start the application, and wait until it is ready\nhive "
                  "apply --dry-run --prune\n    Show what would be created, updated and stopped\n"},
-    {VERB(data), .known_as = "volume volumes", .completion = "adopt|delete|abandon - drone -",
-     .summary = "List and manage the data of services",
-     .synopsis = "[adopt NAME DRONE [DIRECTORY] | delete NAME | abandon NAME]",
+    {VERB(data), .known_as = "volume volumes",
+     .completion = "move|save|restore|adopt|delete|abandon - drone -",
+     .summary = "List and manage the data of services", .synopsis = "[ACTION NAME …]",
      .description = "Each instance of a service with --data has a directory in the --data-dir of its drone. "
                     "It stays when the service is stopped, and the next service with that name and "
                     "application gets it. The list has every copy, with its size and condition. An instance "
                     "starts only on the current one; see docs/data.md.\n\n"
-                    "'adopt' makes another copy the current one, and restarts the instance on it. "
+                    "'move NAME DRONE' stops the instance, copies and verifies its files, and starts it on "
+                    "that drone. If it is interrupted, repeat it. 'save NAME FILE' stops it while the "
+                    "files are written to a tar file. 'restore NAME FILE [DRONE]' restarts it on the files "
+                    "of one, and keeps the previous copy. FILE can be -.\n\n"
+                    "'adopt NAME DRONE [DIRECTORY]' makes another copy the current one, and restarts the "
+                    "instance on it. "
                     "'delete' removes one that no instance uses, as soon as its drone can be reached. "
                     "'abandon' is for a drone that will not return: the cluster forgets the directory, and "
                     "its instance starts again with an empty one. Its files stay.",
      .arguments_max = 4,
-     .examples = "hive stop --wait redis && hive data delete redis.1\n    Remove a service and its data\n"},
+     .examples = "hive data move redis.1 d2\n    Move an instance with its data\n"
+                 "hive data save redis.1 redis.tar\n    Back it up\n"
+                 "hive stop --wait redis && hive data delete redis.1\n    Remove a service and its data\n"},
     {VERB(del), .known_as = "delete rm unset", .completion = "key", .summary = "Remove keys from the store",
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "

@@ -40,7 +40,8 @@ static void continue_removals(const char *directory)
     if (!entries)
         return;
     for (const struct dirent *entry; (entry = readdir(entries));)
-        if (strncmp(entry->d_name, DELETED, strlen(DELETED)) == 0)
+        if (strncmp(entry->d_name, DELETED, strlen(DELETED)) == 0 ||
+            strncmp(entry->d_name, DATA_STORE_INCOMING, strlen(DATA_STORE_INCOMING)) == 0)
             begin_removal(hive_format("%s/%s", directory, entry->d_name));
     closedir(entries);
 }

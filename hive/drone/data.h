@@ -3,6 +3,7 @@
  *     .id           identifies this store. The leader ties data to it, and not to the drone's name or address
  *     NAME/files/   what the program gets as $HIVE_DATA. NAME/ keeps other users out of it
  *     .deleted-*    being removed
+ *     .incoming-*   being received (transfers.h); removed at the next start
  *
  * Thread-safe, as long as each name has one user at a time. */
 #ifndef DRONE_DATA_H
@@ -10,6 +11,8 @@
 
 #include "client/drone_features.h"
 #include "hive/error.h"
+
+#define DATA_STORE_INCOMING ".incoming-"
 
 struct data_store {
     char *directory;            /* absolute; NULL: it is not open */

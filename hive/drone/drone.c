@@ -7,6 +7,7 @@
 #include "drone/exec.h"
 #include "drone/hollow.h"
 #include "drone/registration.h"
+#include "drone/transfers.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/limits.h"
@@ -35,8 +36,9 @@ struct drone {
     int cpus;
     int64_t memory_mb;
     char labels[HIVE_LABELS_BYTES];
-    struct exec *exec;     /* NULL: it runs no programs, or was not started */
-    struct hollow *hollow; /* or NULL */
+    struct exec *exec;           /* NULL: it runs no programs, or was not started */
+    struct hollow *hollow;       /* or NULL */
+    struct transfers *transfers; /* NULL without `exec` */
     char hollow_store[HIVE_DIGEST_BYTES];
     struct published *published; /* NULL: it takes no programs, or does not run */
 };
@@ -118,6 +120,8 @@ int drone_start(struct drone *drone, struct hive_error *error)
                           &drone->exec, error);
     if (!code && drone->exec)
         drone->published = published_create(drone->program_directory);
+    if (!code && drone->exec)
+        drone->transfers = transfers_create(exec_data(drone->exec), drone->task_runner);
     if (!code)
         code = task_runner_start(drone->task_runner, error);
     return code ? code : registration_start(drone->registration, error);
@@ -151,6 +155,7 @@ void drone_stop(struct drone *drone)
 {
     published_destroy(drone->published);
     drone->published = NULL;
+    transfers_stop(drone->transfers);
     registration_stop(drone->registration);
     task_runner_stop(drone->task_runner);
     exec_stop(drone->exec);
@@ -163,6 +168,7 @@ void drone_destroy(struct drone *drone)
         return;
     /* The threads of each of them use the others. */
     drone_stop(drone);
+    transfers_destroy(drone->transfers);
     exec_destroy(drone->exec);
     registration_destroy(drone->registration);
     hollow_destroy(drone->hollow);
@@ -343,6 +349,11 @@ int drone_mark_data(struct drone *drone, const struct task_order *order, struct 
     mark->is_starting |= task_runner_uses_data(drone->task_runner, mark->copy.directory);
     code = copies_mark(drone_copies(drone), mark, error);
     return code && code != -ESTALE ? -EIO : code;
+}
+
+struct transfers *drone_transfers(const struct drone *drone)
+{
+    return drone->transfers;
 }
 
 int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,

@@ -103,6 +103,9 @@ struct copies *drone_copies(const struct drone *drone);
 int drone_mark_data(struct drone *drone, const struct task_order *order, struct data_mark *mark,
                     struct hive_error *error);
 
+/* See transfers.h. NULL if this drone runs no programs. */
+struct transfers *drone_transfers(const struct drone *drone);
+
 /* Calls published_set if the queen may order that. Order, codes and thread are as above. */
 int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,
                   published_reply *reply, void *context, struct hive_error *error);

@@ -1,12 +1,25 @@
-/* hive data: list, delete, abandon and adopt the lasting directories of services. */
+/* hive data: its actions, and those of them that take one request: list, delete, abandon and adopt. */
 #include "base/usage.h"
 #include "cli/cli.h"
+#include "cli/tasks/data_transfers.h"
 #include "client/drone_features.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 
-const struct hive_option cli_data_options[] = {CLI_KEY_OPTION, CLI_OPTIONS};
+struct data_verb {
+    struct cli cli;
+    bool force;
+};
+
+const struct hive_option cli_data_options[] = {
+    {.name = "force",
+     .type = HIVE_OPTION_FLAG,
+     .offset = offsetof(struct data_verb, force),
+     .help = "With save: replace FILE if it exists"},
+    CLI_KEY_OPTION,
+    CLI_OPTIONS,
+};
 
 static const struct cli_table_column columns[] = {{"DATA", false},  {"USED BY", false},
                                                   {"DRONE", false}, {"DIRECTORY", false},
@@ -96,7 +109,7 @@ static char *directory_in(const char *word)
     return hive_memdup(start, strcspn(start, "/"));
 }
 
-static enum hive_exit adopt(const struct cli *cli)
+static int adopt(const struct cli *cli)
 {
     enum hive_exit exit_status;
     char *directory = directory_in(cli->arguments.count > 3 ? cli->arguments.items[3] : "");
@@ -117,8 +130,10 @@ static enum hive_exit adopt(const struct cli *cli)
     return json ? cli_print(cli, json, print_adopted) : exit_status;
 }
 
-static enum hive_exit give_up(const struct cli *cli, const char *name, bool abandon)
+static int give_up(const struct cli *cli)
 {
+    const char *name = cli->arguments.items[1];
+    bool abandon = strcmp(cli->arguments.items[0], "abandon") == 0;
     enum hive_exit exit_status;
     char *path = cli_path("/data/", name, abandon ? "?abandon=1" : "");
     cJSON *json = cli_call_json(cli, (struct hive_call){.method = "DELETE", .path = path, .is_keyed = true},
@@ -133,23 +148,50 @@ static enum hive_exit give_up(const struct cli *cli, const char *name, bool aban
     return exit_status;
 }
 
+static int save(const struct cli *cli)
+{
+    return cli_data_save(cli, ((const struct data_verb *)cli)->force);
+}
+
+static const struct action {
+    const char *name, *synopsis;
+    size_t least, most; /* words after the name */
+    int (*run)(const struct cli *cli);
+} actions[] = {
+    {"move", "NAME DRONE", 2, 2, cli_data_move},
+    {"save", "NAME FILE", 2, 2, save},
+    {"restore", "NAME FILE [DRONE]", 2, 3, cli_data_restore},
+    {"adopt", "NAME DRONE [DIRECTORY]", 2, 3, adopt},
+    {"delete", "NAME", 1, 1, give_up},
+    {"abandon", "NAME", 1, 1, give_up},
+    {0},
+};
+
+static int act(const struct data_verb *verb)
+{
+    const struct hive_strings *words = &verb->cli.arguments;
+    const struct action *action = actions;
+    while (action->name && strcmp(action->name, words->items[0]) != 0)
+        action++;
+    if (!action->name)
+        return cli_fail(HIVE_EXIT_USAGE,
+                        "write 'hive data' for a list, or add move, save, restore, adopt, delete or abandon");
+    if (words->count - 1 < action->least || words->count - 1 > action->most)
+        return cli_fail(HIVE_EXIT_USAGE, "write 'hive data %s %s'", action->name, action->synopsis);
+    if (verb->force && action->run != save)
+        return cli_fail(HIVE_EXIT_USAGE, "--force is only for 'hive data save'");
+    if (verb->cli.key && action->run != give_up)
+        return cli_fail(HIVE_EXIT_USAGE, "--idempotency-key is only for delete and abandon");
+    return action->run(&verb->cli);
+}
+
 int cli_data(const struct hive_command *command, int argc, char **argv)
 {
-    struct cli cli = {.timeout_ms = CLI_TIMEOUT_MS, .check_with = "hive data"};
+    struct data_verb verb = {.cli = {.timeout_ms = CLI_TIMEOUT_MS, .check_with = "hive data"}};
     int exit_status;
-    if (!cli_begin(&cli, command, argc, argv, &exit_status))
+    if (!cli_begin(&verb.cli, command, argc, argv, &exit_status))
         return exit_status;
-    const char *action = cli.arguments.count == 2 ? cli.arguments.items[0] : "";
-    bool abandon = strcmp(action, "abandon") == 0;
-    if (cli.arguments.count == 0)
-        exit_status = list(&cli);
-    else if (cli.arguments.count > 2 && strcmp(cli.arguments.items[0], "adopt") == 0)
-        exit_status = adopt(&cli);
-    else if (abandon || strcmp(action, "delete") == 0)
-        exit_status = give_up(&cli, cli.arguments.items[1], abandon);
-    else
-        exit_status = cli_fail(HIVE_EXIT_USAGE, "write 'hive data' for a list, 'hive data adopt NAME DRONE', "
-                                                "'hive data delete NAME' or 'hive data abandon NAME'");
-    cli_end(&cli);
+    exit_status = verb.cli.arguments.count ? act(&verb) : (int)list(&verb.cli);
+    cli_end(&verb.cli);
     return exit_status;
 }

@@ -3,6 +3,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "cli/tasks/drones.h"
 #include "cli/tasks/task.h"
 #include "hive/address.h"
 #include "hive/clock.h"
@@ -165,6 +166,19 @@ static enum hive_exit require_drone(const struct cli *cli, const char *word, str
     enum hive_exit exit_status = find_drone(cli, word, found);
     if (exit_status == HIVE_EXIT_NOT_FOUND)
         return cli_fail(exit_status, "no drone is called '%s': 'hive drones' lists them", word);
+    return exit_status;
+}
+
+enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, char address[HIVE_ADDRESS_BYTES],
+                                   char name[HIVE_NAME_BYTES])
+{
+    struct drone_row drone = {0};
+    enum hive_exit exit_status = require_drone(cli, word, &drone);
+    if (exit_status == HIVE_EXIT_OK && drone.is_draining)
+        return cli_fail(HIVE_EXIT_CONFLICT,
+                        "%s is drained: choose another drone, or run 'hive drain --undo %s'", word, word);
+    memcpy(address, drone.address, sizeof drone.address);
+    memcpy(name, drone.name, sizeof drone.name);
     return exit_status;
 }
 

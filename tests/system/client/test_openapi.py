@@ -362,6 +362,23 @@ def drones(api, cluster, queen):
     api.call(queen, "POST", "/register", by_hand)
 
 
+def transfers(api, drone):
+    def await_state(path, state):
+        await_(lambda: api.call(drone, "GET", path).json()["state"] == state, f"it is {state}")
+
+    archive = subprocess.run(["tar", "-cC", ROOT, "--owner=0", "LICENSE"], capture_output=True, check=True).stdout
+    path = "/transfers/" + api.call(drone, "POST", "/transfers", {"directory": "a.1-1", "incoming": True, "name": "a"}).json()["id"]
+    api.call(drone, "PUT", f"{path}/archive", archive)
+    api.call(drone, "PUT", f"{path}/archive?from=1", b"", status=409)
+    api.call(drone, "PUT", f"{path}/archive?from={len(archive)}", b"")
+    await_state(path, "done")
+    path = "/transfers/" + api.call(drone, "POST", "/transfers", {"directory": "a.1-1"}).json()["id"]
+    await_state(path, "copying")
+    assert b"LICENSE" in api.call(drone, "GET", f"{path}/archive").body
+    api.call(drone, "DELETE", path)
+    api.call(drone, "DELETE", "/copies/a.1-1")
+
+
 def members(api, cluster, leader):
     new = cluster.add_queen("--standby")
     identity = await_(lambda: api.call(new, "GET", "/members").json()["id"], "the new queen answers")
@@ -432,6 +449,7 @@ def test_every_answer_is_as_described(start_cluster):
     entries(api, leader)
     tasks(api, cluster, leader)
     drones(api, cluster, leader)
+    transfers(api, cluster.drones[0])
     stream(api, follower, leader)
     joining(api, leader)
     faults(api, follower)

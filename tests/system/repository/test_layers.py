@@ -33,7 +33,8 @@ BELOW = {
     "description": COMMON | {"project"},
     "io": COMMON | CORE | {"faults", "replica"},
     "supervisor": COMMON | {"project", "description", "state"},
-    "drone": COMMON | {"project", "description", "state", "faults", "supervisor"},
+    "tarball": COMMON | {"store"},
+    "drone": COMMON | {"tarball", "project", "description", "state", "faults", "supervisor"},
     "queen": COMMON | CORE | {"faults", "replica", "io"},
     "scheduler": COMMON | {"description", "state", "faults", "queen"},
     "datagram": COMMON | CORE | {"replica", "io"},
@@ -234,6 +235,29 @@ def test_one_file_reads_the_clocks():
     wrong = [shown(path) for path in sources("hive", "hivetop", "launcher", suffixes=(".c",))
              if shown(path) != "hive/common/base/clock.c" and clocks.search(re.sub(r"/\*.*?\*/", "", text_of(path), flags=re.DOTALL))]
     assert not wrong, "these read a clock: " + ", ".join(wrong)
+
+
+STARTERS = {
+    "hive/common/base/spawn.c",
+    # The supervisor: its start, and what it runs with other users, sessions and control groups.
+    "hive/drone/programs.c", "hive/supervisor/launch.c", "hive/supervisor/check.c", "hive/supervisor/engine.c",
+    # These continue in a copy of themselves, and run no program.
+    "hive/common/base/process.c", "launcher/process/detach.c", "launcher/hosts/keeper.c",
+    "hive/drone/container.c",
+    # libuv starts and reaps this one on the queen's event loop.
+    "hive/queen/state_program.c",
+}  # fmt: skip
+
+
+def files_with(pattern):
+    return {shown(path) for path in sources("hive", "hivetop", "launcher", suffixes=(".c",))
+            if re.search(pattern, re.sub(r"/\*.*?\*/", "", text_of(path), flags=re.DOTALL))}  # fmt: skip
+
+
+def test_one_module_starts_processes():
+    """Others use base/spawn.h, or base/child.h for a command with its descendants."""
+    assert files_with(r"\b(v?fork|forkpty|clone3?|daemon|popen|posix_spawnp?|uv_spawn)\(") == STARTERS
+    assert files_with("PR_SET_CHILD_SUBREAPER") == {"hive/common/base/child.c", "hive/supervisor/supervisor.c"}
 
 
 def headers_that_a_source_includes_first():

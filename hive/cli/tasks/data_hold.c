@@ -1,0 +1,318 @@
+/* Every start raises the generation of data. So if a request with the generation of the hold succeeds, the
+ * files have not been used since, even if the hold has expired in between. */
+#include "cli/tasks/data_hold.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "cli/progress.h"
+#include "cli/seek.h"
+#include "hive/clock.h"
+#include "hive/memory.h"
+#include "hive/random.h"
+
+#define HOLD_MS         15000
+#define RENEW_MS        3000
+#define POLL_MS         25
+#define DIRECTORY_BYTES 95 /* the longest name that a drone takes */
+
+#define AT(member) HIVE_JSON_AT(struct data_record, member)
+const struct hive_json_field data_record_fields[] = {
+    {"name", HIVE_JSON_TEXT, AT(name), .is_required = true},
+    {"application", HIVE_JSON_TEXT, AT(application)},
+    {"directory", HIVE_JSON_TEXT, AT(site.directory), .is_required = true},
+    {"drone", HIVE_JSON_TEXT, AT(site.drone), .is_required = true},
+    {"drone_name", HIVE_JSON_TEXT, AT(site.drone_name)},
+    {"task", HIVE_JSON_TEXT, AT(task)},
+    {"condition", HIVE_JSON_TEXT, AT(condition)},
+    {"generation", HIVE_JSON_NUMBER, AT(generation)},
+    {"busy", HIVE_JSON_FLAG, AT(is_busy)},
+    {0},
+};
+
+enum hive_exit data_hold_status(int result)
+{
+    if (result == -EHOSTUNREACH)
+        return HIVE_EXIT_UNAVAILABLE;
+    return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+}
+
+static enum hive_exit pause_briefly(struct data_hold *hold)
+{
+    return data_hold_status(data_pause(hold->signals, POLL_MS, &hold->error));
+}
+
+/* A GET, or a POST with `body`. Any thread. */
+static enum hive_exit request(const struct data_hold *hold, const char *action, const char *body,
+                              struct data_record *record, struct hive_error *error)
+{
+    struct hive_answer answer;
+    char *path = cli_path("/data/", hold->name, action);
+    const struct hive_call call = {.method = body ? "POST" : "GET",
+                                   .path = path,
+                                   .content_type = body ? "application/json" : NULL,
+                                   .body = body,
+                                   .body_bytes = body ? strlen(body) : 0,
+                                   .timeout_ms = hold->cli->timeout_ms,
+                                   .is_idempotent = true,
+                                   .is_for_leader = true};
+    enum hive_exit status = hive_call(&hold->cli->target, &call, &answer, error);
+    if (answer.status == 405)
+        hive_error_set(error, -ENOTSUP, "the queens are too old for this: upgrade them");
+    else if (strcmp(answer.problem.type, "conflict") == 0)
+        status = HIVE_EXIT_CONFLICT;
+    else if (!status &&
+             hive_json_parse(answer.body.data, answer.body.size, data_record_fields, record, error))
+        status = HIVE_EXIT_FAILED;
+    hive_answer_finish(&answer);
+    free(path);
+    return status;
+}
+
+enum hive_exit data_hold_look_up(struct data_hold *hold)
+{
+    return request(hold, "", NULL, &hold->record, &hold->error);
+}
+
+static bool is_in(const struct data_hold *hold, const char *condition)
+{
+    return strcmp(hold->record.condition, condition) == 0;
+}
+
+static enum hive_exit await_condition(struct data_hold *hold, bool must_be_marked)
+{
+    int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
+    const char *drone = "";
+    do {
+        enum hive_exit status = data_hold_look_up(hold);
+        if (status || is_in(hold, "current") || (!must_be_marked && is_in(hold, "unmarked")))
+            return status;
+        drone = data_site_label(&hold->record.site);
+        cli_progress(hold->cli, "waiting for %s", drone);
+        if (pause_briefly(hold))
+            return HIVE_EXIT_FAILED;
+    } while (hive_clock_monotonic_ms() < end_ms);
+    if (is_in(hold, "unknown")) {
+        hive_error_set(&hold->error, -EIO, "%s is on %s, which does not report it: see 'hive drones'",
+                       hold->name, drone);
+        return HIVE_EXIT_UNAVAILABLE;
+    }
+    hive_error_set(&hold->error, -EIO, "the copy of %s on %s is %s: see 'hive data'", hold->name, drone,
+                   hold->record.condition);
+    return HIVE_EXIT_CONFLICT;
+}
+
+enum hive_exit data_hold_await_current(struct data_hold *hold)
+{
+    return await_condition(hold, false);
+}
+
+enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
+{
+    if (await_condition(hold, true)) {
+        hive_error_prefix(&hold->error, -EIO, "the new copy is chosen, but not confirmed yet");
+        return HIVE_EXIT_PENDING;
+    }
+    return HIVE_EXIT_OK;
+}
+
+/* ---- holding ---- */
+
+static enum hive_exit set_time(const struct data_hold *hold, int ttl_ms, struct hive_error *error)
+{
+    char *body = hive_format("{\"ttl_ms\":%d,\"generation\":%" PRIu64 "}", ttl_ms, hold->generation);
+    enum hive_exit status = request(hold, "/hold", body, &(struct data_record){0}, error);
+    free(body);
+    return status;
+}
+
+/* The main thread can block in a file or a pipe. */
+static void *renew(void *context)
+{
+    const struct data_hold *hold = context;
+    for (int64_t due_ms = hive_clock_monotonic_ms() + RENEW_MS; !hold->is_ending; poll(NULL, 0, POLL_MS)) {
+        if (hive_clock_monotonic_ms() < due_ms)
+            continue;
+        due_ms = hive_clock_monotonic_ms() + RENEW_MS;
+        set_time(hold, HOLD_MS, NULL);
+    }
+    return NULL;
+}
+
+static void stop_renewing(struct data_hold *hold)
+{
+    assert(hold->is_held);
+    hold->is_ending = true;
+    pthread_join(hold->renewer, NULL);
+    hold->is_held = false;
+}
+
+enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
+{
+    char *body = hive_format("{\"ttl_ms\":%d}", HOLD_MS);
+    enum hive_exit status = request(hold, "/hold", body, &hold->record, &hold->error);
+    free(body);
+    if (status)
+        return status;
+    hold->generation = hold->record.generation;
+    if (pthread_create(&hold->renewer, NULL, renew, hold))
+        return data_hold_status(hive_error_set(&hold->error, -EAGAIN, "cannot start a thread"));
+    hold->is_held = true;
+    while (!status) {
+        status = data_hold_await_current(hold);
+        if (status || !hold->record.is_busy)
+            break;
+        if (hold->record.generation != hold->generation) /* the hold has expired */
+            return data_hold_release(hold);
+        cli_progress(hold->cli, "waiting for the end of %s", hold->record.task);
+        status = pause_briefly(hold);
+        if (!status && waiting)
+            status = data_hold_status(data_link_keep(waiting, &hold->error));
+    }
+    return status;
+}
+
+static enum hive_exit explain_conflict(struct data_hold *hold, enum hive_exit status)
+{
+    if (status == HIVE_EXIT_CONFLICT)
+        hive_error_set(&hold->error, -ESTALE, "%s was used or replaced during the copy: repeat the command",
+                       hold->name);
+    return status;
+}
+
+/* Renews it first: a release that is sent again after a lost answer can find the instance running. */
+enum hive_exit data_hold_release(struct data_hold *hold)
+{
+    stop_renewing(hold);
+    enum hive_exit status = set_time(hold, HOLD_MS, &hold->error);
+    if (!status)
+        set_time(hold, 0, NULL);
+    return explain_conflict(hold, status);
+}
+
+/* ---- switching ---- */
+
+static enum hive_exit adopt(struct data_hold *hold, const struct data_site *site)
+{
+    int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
+    bool is_conditional = hold->is_held || !*hold->record.name;
+    cJSON *json = cJSON_CreateObject();
+    cJSON_AddStringToObject(json, "drone", site->drone);
+    cJSON_AddStringToObject(json, "directory", site->directory);
+    if (is_conditional)
+        cJSON_AddNumberToObject(json, "generation", (double)hold->generation);
+    char *body = hive_json_print_and_delete(json);
+    enum hive_exit status;
+    do /* without a condition, the leader must have found the directory itself */
+        status = request(hold, "/adopt", body, &hold->record, &hold->error);
+    while (status == HIVE_EXIT_NOT_FOUND && !is_conditional && hive_clock_monotonic_ms() < end_ms &&
+           !pause_briefly(hold));
+    free(body);
+    return hold->is_held ? explain_conflict(hold, status) : status;
+}
+
+static bool is_at(const struct data_hold *hold, const struct data_site *site)
+{
+    return strcmp(hold->record.site.directory, site->directory) == 0;
+}
+
+enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site)
+{
+    enum hive_exit status = adopt(hold, site);
+    /* An earlier attempt may have succeeded. */
+    if (status && request(hold, "", NULL, &hold->record, NULL)) {
+        if (status != HIVE_EXIT_UNAVAILABLE && status != HIVE_EXIT_CONFLICT)
+            return status;
+        hive_error_set(
+            &hold->error, -EIO,
+            "no leader has confirmed the switch to the new copy: 'hive data' shows which one is current");
+        return HIVE_EXIT_UNKNOWN;
+    }
+    if (status && !is_at(hold, site))
+        return status;
+    if (hold->is_held)
+        stop_renewing(hold);
+    if (data_hold_await_confirmed(hold))
+        return HIVE_EXIT_PENDING;
+    return is_at(hold, site) ? HIVE_EXIT_OK : explain_conflict(hold, HIVE_EXIT_CONFLICT);
+}
+
+enum hive_exit data_hold_await_start(struct data_hold *hold)
+{
+    int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
+    struct cli cli = *hold->cli;
+    cli.reports_outage = true;
+    if (!*hold->record.task)
+        return HIVE_EXIT_OK;
+    char *path = cli_path("/tasks/", hold->record.task, "");
+    bool is_settled;
+    do {
+        const char *state = "";
+        cJSON *task = cli_get_json(&cli, path, &(enum hive_exit){0});
+        if (task)
+            hive_json_string(task, "state", &state, NULL);
+        is_settled = task && strcmp(state, "pending") != 0 && strcmp(state, "assigned") != 0;
+        cJSON_Delete(task);
+        cli_progress(&cli, "starting %s", hold->record.task);
+    } while (!is_settled && hive_clock_monotonic_ms() < end_ms && !pause_briefly(hold));
+    free(path);
+    if (is_settled)
+        return HIVE_EXIT_OK;
+    hive_error_set(&hold->error, -ETIMEDOUT,
+                   "%s is on %s now, but its instance does not run yet: see 'hive tasks %s'", hold->name,
+                   data_site_label(&hold->record.site), hold->record.task);
+    return HIVE_EXIT_PENDING;
+}
+
+/* ---- begin and end ---- */
+
+void data_hold_init(struct data_hold *hold, const struct cli *cli, const char *name)
+{
+    *hold = (struct data_hold){.cli = cli, .name = name, .signals = cli_open_signals()};
+    signal(SIGPIPE, SIG_IGN); /* a closed pipe must not leave the instance stopped */
+}
+
+void data_hold_name_copy(const struct data_hold *hold, const char *mark, struct data_site *site)
+{
+    char digits[DATA_RANDOM_DIGITS + 1];
+    const char *slash = strchr(hold->name, '/');
+    int room = DIRECTORY_BYTES - (int)strlen(mark) - (int)sizeof digits;
+    hive_random_hex(digits, DATA_RANDOM_DIGITS);
+    char *name = hive_format("%.*s-%s%s", room, slash ? slash + 1 : hold->name, mark, digits);
+    snprintf(site->directory, sizeof site->directory, "%s", name);
+    free(name);
+}
+
+void data_hold_report(const struct data_hold *hold, const struct data_link *link, char *sentence)
+{
+    cli_progress_clear();
+    if (hold->cli->json) {
+        cJSON *json = cJSON_CreateObject();
+        cJSON_AddStringToObject(json, "name", hold->record.name);
+        cJSON_AddStringToObject(json, "drone", hold->record.site.drone);
+        cJSON_AddStringToObject(json, "drone_name", hold->record.site.drone_name);
+        cJSON_AddStringToObject(json, "directory", hold->record.site.directory);
+        cJSON_AddNumberToObject(json, "archive_bytes", (double)link->offset);
+        cJSON_AddBoolToObject(json, "has_checksum", link->status.has_checksum);
+        cli_print_json(json);
+    } else {
+        puts(sentence);
+    }
+    free(sentence);
+}
+
+int data_hold_finish(struct data_hold *hold, enum hive_exit status)
+{
+    cli_progress_clear();
+    if (status && *hold->error.message)
+        cli_fail(status, "%s", hold->error.message);
+    if (hold->is_held) {
+        stop_renewing(hold);
+        set_time(hold, 0, NULL);
+    }
+    int exit_status = status ? cli_end_by_signal(hold->signals, (int)status) : HIVE_EXIT_OK;
+    close(hold->signals);
+    return exit_status;
+}

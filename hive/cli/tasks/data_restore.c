@@ -1,0 +1,108 @@
+/* hive data restore. The archive becomes a new directory while the instance runs on, and the previous one
+ * stays. So a wrong or damaged file costs nothing. */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/parse.h"
+#include "cli/tasks/data_hold.h"
+#include "cli/tasks/data_transfers.h"
+#include "cli/tasks/drones.h"
+#include "hive/memory.h"
+
+#define INPUT_MS 1000
+
+static int upload(int file, const char *path, struct data_link *target, struct hive_error *error)
+{
+    struct pollfd events[] = {{.fd = file, .events = POLLIN}, {.fd = target->signals, .events = POLLIN}};
+    char *part = hive_malloc(TRANSFER_PART_BYTES);
+    int result = 0;
+    for (ssize_t bytes = 1; bytes > 0 && !result;) {
+        poll(events, 2, INPUT_MS);
+        result = events[1].revents ? data_pause(target->signals, 0, error) : data_link_keep(target, error);
+        if (result || !events[0].revents)
+            continue;
+        bytes = read(file, part, TRANSFER_PART_BYTES);
+        result = bytes < 0 ? hive_error_set(error, -errno, "cannot read %s: %s", path, strerror(errno))
+                           : data_link_write(target, part, (size_t)bytes, error);
+    }
+    free(part);
+    return result ? result : data_link_commit(target, error);
+}
+
+/* Without a chosen drone, it takes the one that has the data. */
+static enum hive_exit choose_site(struct data_hold *hold, struct data_site *site)
+{
+    enum hive_exit status = data_hold_look_up(hold);
+    if (*site->drone)
+        return status == HIVE_EXIT_NOT_FOUND ? HIVE_EXIT_OK : status;
+    if (status == HIVE_EXIT_NOT_FOUND)
+        hive_error_set(
+            &hold->error, -ENOENT,
+            "there is no data %s: see 'hive data', or name a drone after the file to create it there",
+            hold->name);
+    *site = hold->record.site;
+    return status;
+}
+
+static char *describe(const struct data_hold *hold, const struct data_link *target,
+                      const struct data_site *previous)
+{
+    struct hive_buffer text = {0};
+    hive_buffer_format(&text, "restored %s on %s (%s)", hold->name, data_site_label(&target->site),
+                       target->status.has_checksum ? "verified"
+                                                   : "not verified: the archive has no checksum");
+    if (previous)
+        hive_buffer_format(&text, "\nthe previous files are kept: 'hive data adopt %s %s %s' returns to them",
+                           hold->name, data_site_label(previous), previous->directory);
+    return hive_buffer_take(&text);
+}
+
+static enum hive_exit restore(struct data_hold *hold, int file, struct data_link *target)
+{
+    const struct data_record previous = hold->record;
+    data_hold_name_copy(hold, "r", &target->site);
+    int result = data_link_open(target, *previous.name ? previous.name : hold->name, true, &hold->error);
+    if (result == -EHOSTUNREACH)
+        hive_error_prefix(&hold->error, result, "name a running drone after the file");
+    if (!result)
+        result = upload(file, hold->cli->arguments.items[2], target, &hold->error);
+    if (result)
+        return data_hold_status(hive_error_prefix(&hold->error, result, "%s is unchanged", hold->name));
+    enum hive_exit status = data_hold_switch(hold, &target->site);
+    if (!status)
+        status = data_hold_await_start(hold);
+    bool has_previous = strcmp(previous.condition, "current") == 0;
+    if (!status)
+        data_hold_report(hold, target, describe(hold, target, has_previous ? &previous.site : NULL));
+    return status;
+}
+
+int cli_data_restore(const struct cli *cli)
+{
+    const char *name = cli->arguments.items[1], *path = cli->arguments.items[2], *slot = strrchr(name, '.');
+    struct data_hold hold;
+    struct data_link target = {.cli = cli};
+    enum hive_exit status = HIVE_EXIT_OK;
+    bool is_file = strcmp(path, "-") != 0;
+    if (!slot || hive_parse_int(slot + 1, 1, INT32_MAX, &(int64_t){0}))
+        return cli_fail(HIVE_EXIT_USAGE, "'%s' is no name of data, such as db.1 or shop/db.1", name);
+    if (!is_file && isatty(STDIN_FILENO))
+        return cli_fail(HIVE_EXIT_USAGE, "with -, the archive comes from standard input: redirect that");
+    if (cli->arguments.count > 3)
+        status = cli_find_open_drone(cli, cli->arguments.items[3], target.site.drone, target.site.drone_name);
+    if (status)
+        return status;
+    int file = is_file ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
+    if (file < 0)
+        return cli_fail(HIVE_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
+    data_hold_init(&hold, cli, name);
+    target.signals = hold.signals;
+    status = choose_site(&hold, &target.site);
+    if (!status)
+        status = restore(&hold, file, &target);
+    data_link_finish(&target);
+    if (is_file)
+        close(file);
+    return data_hold_finish(&hold, status);
+}

@@ -1,0 +1,120 @@
+/* hive data save. The file gets its name once it is complete, and the data is known to have been at rest. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "base/usage.h"
+#include "cli/tasks/data_hold.h"
+#include "cli/tasks/data_transfers.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+#include "hive/random.h"
+
+struct output {
+    const char *path;
+    bool may_replace;
+    /* Owned; NULL for standard output. */
+    char *target, *temporary;
+    struct stat old;
+    int file, signals;
+};
+
+static int fail_to_write(const struct output *output, int code, struct hive_error *error)
+{
+    return hive_error_set(error, code, "cannot write %s: %s",
+                          output->target ? output->path : "to standard output", strerror(-code));
+}
+
+static enum hive_exit open_file(struct output *output, struct hive_error *error)
+{
+    if (hive_file_target(output->path, &output->target, &output->old, error))
+        return HIVE_EXIT_FAILED;
+    if (output->old.st_mode && !output->may_replace) {
+        hive_error_set(error, -EEXIST, "%s exists: choose another name, or replace it with --force",
+                       output->path);
+        return HIVE_EXIT_CONFLICT;
+    }
+    output->temporary = hive_format("%s.%" PRIu64 ".part", output->target, hive_random_below(UINT32_MAX));
+    output->file = open(output->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    return output->file < 0 ? data_hold_status(fail_to_write(output, -errno, error)) : HIVE_EXIT_OK;
+}
+
+/* A pipe gets no more at once than it has room for, so that a signal ends the wait for its reader. */
+static int write_output(void *context, const void *data, size_t bytes, struct hive_error *error)
+{
+    const struct output *output = context;
+    struct pollfd events[] = {{.fd = output->file, .events = POLLOUT},
+                              {.fd = output->signals, .events = POLLIN}};
+    size_t most = output->target ? bytes : PIPE_BUF;
+    for (size_t at = 0; at < bytes; at += most) {
+        poll(events, 2, -1);
+        if (events[1].revents)
+            return data_pause(output->signals, 0, error);
+        int result = hive_file_write_all(output->file, (const char *)data + at, MIN(most, bytes - at));
+        if (result)
+            return fail_to_write(output, result, error);
+    }
+    return 0;
+}
+
+static int keep_file(struct output *output, struct hive_error *error)
+{
+    if (output->old.st_mode & S_IRWXO) /* such a mode was not chosen for secrets */
+        output->old.st_mode &= ~(mode_t)(S_IRWXG | S_IRWXO);
+    int result = fsync(output->file) < 0 ? -errno : hive_file_keep_owner(output->file, &output->old);
+    if (!result && output->may_replace)
+        result = rename(output->temporary, output->target) < 0 ? -errno : 0;
+    else if (!result)
+        result = hive_file_rename_new(output->temporary, output->target);
+    return result ? fail_to_write(output, result, error) : hive_file_sync_parent(output->target, error);
+}
+
+static enum hive_exit save(struct data_hold *hold, struct output *output)
+{
+    char size[HIVE_USAGE_TEXT_BYTES];
+    struct data_link source = {.cli = hold->cli, .signals = hold->signals, .site = hold->record.site};
+    int result = data_link_open(&source, hold->record.name, false, &hold->error);
+    if (!result)
+        result = data_link_read(&source, write_output, output, &hold->error);
+    enum hive_exit status = result ? data_hold_status(result) : data_hold_release(hold);
+    if (!status && output->target)
+        status = data_hold_status(keep_file(output, &hold->error));
+    hive_usage_format_bytes((int64_t)source.offset, size);
+    if (status)
+        hive_error_prefix(&hold->error, -EIO, "%s is not saved", hold->name);
+    else if (output->target)
+        data_hold_report(hold, &source, hive_format("saved %s to %s (%s)", hold->name, output->path, size));
+    data_link_finish(&source);
+    return status;
+}
+
+int cli_data_save(const struct cli *cli, bool may_replace)
+{
+    struct data_hold hold;
+    struct output output = {
+        .path = cli->arguments.items[2], .may_replace = may_replace, .file = STDOUT_FILENO};
+    bool is_file = strcmp(output.path, "-") != 0;
+    if (!is_file && (isatty(STDOUT_FILENO) || cli->json || cli->quiet))
+        return cli_fail(
+            HIVE_EXIT_USAGE,
+            "with -, the archive goes to standard output: redirect that, and use neither --json nor --quiet");
+    data_hold_init(&hold, cli, cli->arguments.items[1]);
+    output.signals = hold.signals;
+    enum hive_exit status = is_file ? open_file(&output, &hold.error) : HIVE_EXIT_OK;
+    if (!status)
+        status = data_hold_await_current(&hold);
+    if (!status)
+        status = data_hold_take(&hold, NULL);
+    if (!status)
+        status = save(&hold, &output);
+    if (output.temporary && output.file >= 0) {
+        close(output.file);
+        unlink(output.temporary);
+    }
+    free(output.temporary);
+    free(output.target);
+    return data_hold_finish(&hold, status);
+}

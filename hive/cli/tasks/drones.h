@@ -1,0 +1,11 @@
+/* Finds a drone for other verbs. Thread: main. */
+#ifndef CLI_TASKS_DRONES_H
+#define CLI_TASKS_DRONES_H
+
+#include "cli/cli.h"
+
+/* The drone with this name or address, unless it is drained. Errors are printed. */
+enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, char address[HIVE_ADDRESS_BYTES],
+                                   char name[HIVE_NAME_BYTES]);
+
+#endif

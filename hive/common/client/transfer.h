@@ -1,0 +1,45 @@
+/* The documents of /transfers, with which a drone sends or receives a lasting directory. Thread-safe. */
+#ifndef CLIENT_TRANSFER_H
+#define CLIENT_TRANSFER_H
+
+#include "hive/cipher.h"
+#include "hive/json.h"
+#include "hive/limits.h"
+
+/* A drone gives up a transfer about which it gets no request for this time. */
+#define TRANSFER_IDLE_MS 60000
+/* The most data in one request. Encrypted, it still fits into HIVE_BODY_BYTES. */
+#define TRANSFER_PART_BYTES (15 * HIVE_CIPHER_RECORD_BYTES)
+#define TRANSFER_NAME_BYTES 160
+
+struct transfer_order {
+    char directory[TRANSFER_NAME_BYTES];
+    bool is_incoming;
+    /* It replaces an unfinished transfer with this name and direction; or empty. */
+    char name[TRANSFER_NAME_BYTES];
+};
+
+enum transfer_state {
+    TRANSFER_PREPARING,
+    TRANSFER_COPYING,
+    TRANSFER_VERIFYING,
+    TRANSFER_DONE,
+    TRANSFER_FAILED
+};
+
+struct transfer_status {
+    char id[HIVE_ID_BYTES];
+    enum transfer_state state;
+    /* Of the files: how much was read for the checksum, and their size if that is known. */
+    int64_t checked_bytes, total_bytes;
+    /* The archive has a checksum. */
+    bool has_checksum;
+    char detail[HIVE_ERROR_BYTES];
+};
+
+extern const struct hive_json_field transfer_order_fields[], transfer_status_fields[];
+
+/* For the body of a signed request with a part. `target` is its path and query. */
+struct hive_cipher *transfer_cipher_create(const char *key, const char *target);
+
+#endif

@@ -1,0 +1,53 @@
+/* Packs a lasting directory, and makes sure that nothing has written to it meanwhile. */
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "drone/transfer.h"
+#include "hive/memory.h"
+#include "tarball/tar.h"
+
+static int check_unused(const struct transfer *transfer, struct hive_error *error)
+{
+    if (task_runner_uses_data(transfer->task_runner, transfer->order.directory))
+        return hive_error_set(error, -EBUSY, "a program uses %s", transfer->order.directory);
+    return 0;
+}
+
+/* A user of the machine can have another number elsewhere, while one of a container has nothing but its
+ * number. Only for the former is the outer directory opened: see supervisor/data_access.h. */
+static bool has_named_owners(const char *outer, const struct inventory *inventory)
+{
+    struct stat status;
+    return !inventory->has_other_owners || (stat(outer, &status) == 0 && (status.st_mode & S_IXGRP));
+}
+
+static int pack(struct transfer *transfer, const char *outer, const char *files, struct hive_error *error)
+{
+    struct inventory inventory;
+    struct tar tar;
+    int result = inventory_take(files, &transfer->progress, &inventory, error);
+    if (!result)
+        result = tar_pack(&tar, files, &inventory, has_named_owners(outer, &inventory), error);
+    if (result)
+        return result;
+    transfer_announce(transfer, &inventory);
+    result = transfer_hand_over(transfer, tar.archive, error);
+    tar.archive = -1;
+    int ended = tar_end(&tar, transfer->cancel, result ? NULL : error);
+    if (result || ended)
+        return result ? result : ended;
+    transfer_enter(transfer, TRANSFER_VERIFYING);
+    return inventory_check_unchanged(files, &inventory, error);
+}
+
+int transfer_send(struct transfer *transfer, struct hive_error *error)
+{
+    char *outer = hive_format("%s/%s", transfer->store->directory, transfer->order.directory);
+    char *files = hive_format("%s/files", outer);
+    int result = check_unused(transfer, error);
+    if (!result)
+        result = pack(transfer, outer, files, error);
+    free(files);
+    free(outer);
+    return result ? result : check_unused(transfer, error);
+}

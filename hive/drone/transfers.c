@@ -1,0 +1,165 @@
+/* The list of a drone's transfers, and their threads. */
+#include "drone/transfers.h"
+
+#include <errno.h>
+#include <poll.h>
+
+#include "drone/transfer.h"
+#include "hive/clock.h"
+#include "hive/log.h"
+#include "hive/memory.h"
+#include "tarball/tar.h"
+
+/* Ended transfers keep their places for the result, until new ones need them. */
+#define PLACES  16
+#define LOOK_MS 10
+
+struct place {
+    struct transfers *all;
+    struct transfer transfer;
+    pthread_t thread;
+    bool is_used;
+    atomic_bool is_running, is_replaced;
+};
+
+struct transfers {
+    const struct data_store *store;
+    struct task_runner *task_runner;
+    bool is_stopping;
+    struct place places[PLACES];
+};
+
+struct transfers *transfers_create(const struct data_store *store, struct task_runner *task_runner)
+{
+    struct transfers *transfers = hive_calloc(1, sizeof *transfers);
+    transfers->store = store;
+    transfers->task_runner = task_runner;
+    return transfers;
+}
+
+static void vacate(struct place *place)
+{
+    if (!place->is_used)
+        return;
+    transfer_cancel(&place->transfer);
+    pthread_join(place->thread, NULL);
+    transfer_finish(&place->transfer);
+    place->is_used = false;
+}
+
+void transfers_stop(struct transfers *transfers)
+{
+    if (!transfers)
+        return;
+    transfers->is_stopping = true;
+    for (size_t i = 0; i < PLACES; i++)
+        vacate(&transfers->places[i]);
+}
+
+void transfers_destroy(struct transfers *transfers)
+{
+    transfers_stop(transfers);
+    free(transfers);
+}
+
+/* Their files may occupy the room that this one needs. */
+static void await_replaced(const struct place *place)
+{
+    for (const struct place *other = place->all->places; other < place->all->places + PLACES; other++)
+        while (other->is_running && other->is_replaced && !place->transfer.progress.is_cancelled)
+            poll(NULL, 0, LOOK_MS);
+}
+
+static void *run(void *argument)
+{
+    struct place *place = argument;
+    struct transfer *transfer = &place->transfer;
+    const struct transfer_order *order = &transfer->order;
+    struct hive_error error = {0};
+    await_replaced(place);
+    int result = tar_check(&error);
+    if (!result)
+        result = order->is_incoming ? transfer_receive(transfer, &error) : transfer_send(transfer, &error);
+    if (result && transfer->progress.is_cancelled)
+        hive_error_set(&error, result, "%s",
+                       place->is_replaced ? "another command has begun to copy the same data"
+                                          : "the transfer was cancelled");
+    if (result)
+        hive_log_warning("data was not transferred", LOG_S("name", order->directory),
+                         LOG_S("reason", error.message));
+    else
+        hive_log_info(order->is_incoming ? "data received" : "data sent", LOG_S("name", order->directory));
+    transfer_end(transfer, result ? error.message : NULL);
+    place->is_running = false;
+    return NULL;
+}
+
+static void replace_earlier(struct transfers *transfers, const struct transfer_order *order)
+{
+    for (struct place *place = transfers->places; place < transfers->places + PLACES; place++) {
+        const struct transfer_order *other = &place->transfer.order;
+        if (place->is_running && other->is_incoming == order->is_incoming &&
+            strcmp(other->name, order->name) == 0) {
+            place->is_replaced = true;
+            transfer_cancel(&place->transfer);
+        }
+    }
+}
+
+static struct place *find_place(struct transfers *transfers)
+{
+    struct place *oldest = NULL;
+    for (struct place *place = transfers->places; place < transfers->places + PLACES; place++)
+        if (!place->is_running && (!oldest || place->transfer.requested_ms < oldest->transfer.requested_ms))
+            oldest = place;
+    return oldest;
+}
+
+int transfers_begin(struct transfers *transfers, const struct transfer_order *order, struct transfer **begun,
+                    struct hive_error *error)
+{
+    struct place *place = find_place(transfers);
+    if (!transfers->store->directory)
+        return hive_error_set(error, -EIO, "this drone cannot open the data of its services: see its log");
+    if (transfers->is_stopping)
+        return hive_error_set(error, -ESHUTDOWN, "this drone is stopping");
+    if (!place)
+        return hive_error_set(error, -EBUSY, "this drone has %d transfers already: try again later", PLACES);
+    if (*order->name)
+        replace_earlier(transfers, order);
+    vacate(place);
+    place->all = transfers;
+    place->transfer =
+        (struct transfer){.order = *order, .store = transfers->store, .task_runner = transfers->task_runner};
+    place->is_replaced = false;
+    place->is_running = true;
+    int result = transfer_init(&place->transfer, error);
+    if (!result && pthread_create(&place->thread, NULL, run, place))
+        result = hive_error_set(error, -EAGAIN, "this drone cannot start a thread: try again later");
+    if (result) {
+        transfer_finish(&place->transfer);
+        place->is_running = false;
+        return result;
+    }
+    place->is_used = true;
+    *begun = &place->transfer;
+    return 0;
+}
+
+struct transfer *transfers_find(struct transfers *transfers, const char *id)
+{
+    for (struct place *place = transfers->places; place < transfers->places + PLACES; place++) {
+        if (place->is_used && strcmp(place->transfer.status.id, id) == 0) {
+            place->transfer.requested_ms = hive_clock_monotonic_ms();
+            return &place->transfer;
+        }
+    }
+    return NULL;
+}
+
+int transfers_delete_copy(struct transfers *transfers, const char *directory, struct hive_error *error)
+{
+    if (task_runner_uses_data(transfers->task_runner, directory))
+        return hive_error_set(error, -EBUSY, "a program uses %s", directory);
+    return data_store_delete(transfers->store, directory, error);
+}
