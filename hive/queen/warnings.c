@@ -143,6 +143,10 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
     if (disk.free_bytes >= 0 && disk.free_bytes < needed_bytes)
         warn(status, "low-space", "%lld MB are free on the disk, and %lld MB are needed",
              (long long)(disk.free_bytes >> 20), (long long)(needed_bytes >> 20));
+    uint64_t store_bytes = fsm_store_bytes(replica_machine(tracker->replica)),
+             most_bytes = tracker->replica->config.store_bytes;
+    if (most_bytes && store_bytes > most_bytes - most_bytes / 5)
+        warn(status, "quota", "the store is nearly full; delete keys, or raise --max-store-bytes");
     if (entries_bytes > HIVE_ENTRIES_BYTES)
         warn(status, "state-machine",
              "%zu MB of entries wait for the state machine program, or until it saves its state",

@@ -24,6 +24,8 @@
 #define ELECTION_MS      3000
 #define ELECTION_SLOW_MS 500
 
+#define STRANDED_MS 2000 /* once the leader is known to be gone, a majority elects another within this time */
+
 /* Leaders do not last if there were this many new ones within this many times ELECTION_MS. */
 #define UNSTABLE_LEADERS 4
 #define UNSTABLE_WINDOW  4
@@ -626,7 +628,8 @@ static const struct node *find_stranded(const struct model *model)
         const struct node *node = model->nodes[i];
         if (node->condition != CONDITION_UP)
             continue;
-        if (!node->leaderless_ms || node->answered_ms - node->leaderless_ms < election_ms(model))
+        if (!node->leaderless_ms ||
+            node->answered_ms - node->leaderless_ms < STRANDED_MS + ELECTION_SLOW_MS * (int64_t)model->slow)
             return NULL;
         if (!found && node->health.raft_state != HIVE_RAFT_LEARNER)
             found = node;

@@ -24,7 +24,7 @@ const char *const hive_role_names[] = {"queen", "drone", NULL};
 const char *const hive_node_state_names[] = {"starting", "running", "paused", "stopped", "dead", NULL};
 static const char *const system_names[] = {
 #define SYSTEM(name) #name,
-#include "client/system_list.h"
+#include "client/system_list.def"
 #undef SYSTEM
     NULL};
 

@@ -7,7 +7,7 @@
 
 const struct hive_system *const hive_systems[] = {
 #define SYSTEM(name) &system_##name,
-#include "client/system_list.h"
+#include "client/system_list.def"
 #undef SYSTEM
     NULL};
 

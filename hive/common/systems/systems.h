@@ -5,7 +5,7 @@
 #include "systems/system.h"
 
 #define SYSTEM(name) extern const struct hive_system system_##name;
-#include "client/system_list.h"
+#include "client/system_list.def"
 #undef SYSTEM
 
 #endif

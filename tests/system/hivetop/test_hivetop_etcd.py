@@ -148,7 +148,6 @@ def test_a_learner_is_promoted_and_made_leader_over_grpc(tmp_path, open_terminal
 def test_watching_writes_nothing_and_sends_no_secret(tmp_path):
     etcd = Etcd(tmp_path)
     etcd.index()
-    etcd.require_users()
     index, received = watch(etcd.address)["commit"], bytearray()
     with tunnel(etcd.address, received) as address:
         while received.count(b"/debug/vars") < 10:
@@ -182,6 +181,8 @@ def test_client_certificates(tmp_path):
     await_(lambda: "another CA" in refusal("--cacert", other, *access[2:]), "the member is not trusted")
     await_(lambda: "--cert" in refusal("--cacert", ca), "the missing certificate is named")
     await_(lambda: "--cacert" in refusal(), "TLS is suggested")
+    screen = run_hivetop("--once", etcd.address, "--timeout=3").stdout.decode()
+    assert re.search("(?s)UNKNOWN +cannot connect.*--cacert", screen) and "NO WRITES" not in screen
     assert "given together" in refusal("--cert", cert)
 
 

@@ -41,7 +41,7 @@ def test_the_report_of_one_member(etcd, open_terminal, case):
     terminal = open_terminal()
     terminal.start(etcd.addresses[2], *options)
     terminal.await_text("(?s)" + report.replace(" +", " ").replace(" ", r"\s+"))
-    assert etcd.logins <= 1 or etcd.fails_logins
+    assert etcd.leader or not etcd.logins
 
 
 def frame_of(*arguments):

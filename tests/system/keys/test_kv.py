@@ -275,7 +275,9 @@ def test_a_full_store_refuses_writes_and_accepts_deletes(start_cluster):
     answer = cluster.request("PUT", "/kv/b", b"x" * 1000)
     assert (answer.status, answer.problem) == (429, "full")
     assert "4001 bytes, and 5000" in answer.json()["detail"]
+    assert "quota" in [warning["type"] for warning in cluster.request("GET", "/healthz").json()["warnings"]]
     assert cluster.delete("a").status == 200
+    assert "quota" not in [warning["type"] for warning in cluster.request("GET", "/healthz").json()["warnings"]]
     assert cluster.put("b", b"x" * 1000).status == 201
 
 

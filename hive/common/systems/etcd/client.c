@@ -13,6 +13,9 @@
 #include "systems/etcd/state.h"
 
 #define LOGIN_MS 5000 /* etcd hashes the password slowly */
+/* A login hangs if the majority has just been lost. A poll must not wait for that, unless logins keep failing. */
+#define QUICK_LOGIN_MS 1000
+#define QUICK_LOGINS   3
 
 struct call {
     struct etcd_job job;
@@ -216,6 +219,7 @@ static void take_login(const struct etcd_reply *reply, void *context)
                                        .message = error.message,
                                        .lacks_login = reply->code != ETCD_INVALID_ARGUMENT};
     state->is_logging_in = false;
+    state->failed_logins = reply->code ? state->failed_logins + 1 : 0;
     if (!reply->code) {
         free(state->authorization);
         state->authorization = hive_format("Authorization: %.*s", (int)strcspn(token, "\r\n"), token);
@@ -258,11 +262,13 @@ static void wait_for_login(struct call *call)
     if (state->is_logging_in)
         return;
     state->is_logging_in = true;
+    bool is_quick = call->job.timeout_ms < LOGIN_MS && state->failed_logins < QUICK_LOGINS;
     cJSON *login = cJSON_CreateObject();
     cJSON_AddStringToObject(login, "name", session->access.user);
     cJSON_AddStringToObject(login, "password", session->access.password);
     char *json = hive_json_print_and_delete(login);
-    etcd_call(session, choose_for_login(call)->address, ETCD_AUTHENTICATE, json, LOGIN_MS, take_login, state);
+    etcd_call(session, choose_for_login(call)->address, ETCD_AUTHENTICATE, json,
+              is_quick ? QUICK_LOGIN_MS : LOGIN_MS, take_login, state);
     free(json);
 }
 

@@ -54,8 +54,8 @@ struct etcd_state {
     LIST_HEAD(, etcd_job) jobs;
     /* The header line with the token; owned, or NULL. */
     char *authorization;
-    /* Those that have succeeded, and all. */
-    unsigned logins, login_attempts;
+    /* Those that have succeeded, those that have failed since, and all. */
+    unsigned logins, failed_logins, login_attempts;
     bool is_logging_in;
     /* Why etcd has rejected the password, which is then not sent again. */
     struct hive_error rejection;
