@@ -27,6 +27,8 @@ struct drone {
     int capacity;
     struct registration *registration;
     struct task_runner *task_runner;
+    char *key; /* or NULL */
+    struct faults *faults;
     char *program_directory; /* NULL: it runs no programs */
     bool allow_exec, allow_container;
     char *engine, *run_arguments;
@@ -70,6 +72,8 @@ struct drone *drone_create(const struct drone_config *config)
     struct drone *drone = hive_calloc(1, sizeof *drone);
     snprintf(drone->name, sizeof drone->name, "%s", config->name);
     drone->capacity = config->capacity;
+    drone->key = hive_strdup(config->key);
+    drone->faults = config->faults;
     drone->program_directory = hive_strdup(config->program_directory);
     drone->keep_programs = config->keep_programs;
     drone->max_grace_ms = config->max_grace_ms;
@@ -110,6 +114,8 @@ int drone_start(struct drone *drone, struct hive_error *error)
         code = exec_start(&(struct exec_config){.directory = drone->program_directory,
                                                 .task_runner = drone->task_runner,
                                                 .registration = drone->registration,
+                                                .key = drone->key,
+                                                .faults = drone->faults,
                                                 .capacity = drone->capacity,
                                                 .allow_exec = drone->allow_exec,
                                                 .allow_container = drone->allow_container,
@@ -175,6 +181,7 @@ void drone_destroy(struct drone *drone)
     task_runner_destroy(drone->task_runner);
     free(drone->program_directory);
     free(drone->engine);
+    free(drone->key);
     free(drone->run_arguments);
     free(drone);
 }

@@ -3,6 +3,7 @@
 #include "drone/exec.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,6 +12,7 @@
 #include "drone/archive.h"
 #include "drone/container.h"
 #include "drone/drivers.h"
+#include "drone/fetcher.h"
 #include "drone/programs.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -43,6 +45,8 @@ struct exec {
     struct archive *archive;
     struct restarts *restarts;
     struct programs *programs;
+    struct fetcher *fetcher;
+    pthread_mutex_t start_lock; /* the threads of the fetcher start programs, too */
     struct data_store data;
     struct copies *copies;
 };
@@ -64,11 +68,17 @@ static int write_spec(const struct exec *exec, const cJSON *spec, const char *di
     return result;
 }
 
+static const char *project_of(const struct task *task)
+{
+    return cJSON_GetStringValue(hive_json_find(task_spec(task), "project"));
+}
+
 /* Writes all that the supervisor needs. 0 or a negative errno. */
 static int write_files(struct exec *exec, const struct task *task, const char *directory)
 {
     const struct task_terms *terms = task_terms(task);
     const cJSON *spec = task_spec(task);
+    const char *project = project_of(task);
     bool is_container = task_driver(task) == &exec->container;
     enum data_user user = is_container                   ? DATA_FOR_CONTAINER
                           : hive_json_find(spec, "user") ? DATA_FOR_OTHER_USER
@@ -78,6 +88,8 @@ static int write_files(struct exec *exec, const struct task *task, const char *d
         task_directory_write(directory, TASK_CLUSTER_FILE, task_cluster(task), strlen(task_cluster(task)));
     if (!result)
         result = task_terms_write(directory, terms);
+    if (!result && project)
+        result = task_directory_write(directory, TASK_PROJECT_FILE, project, strlen(project));
     if (!result && *terms->data)
         result = data_store_provide(&exec->data, terms->data, user, &data);
     if (data)
@@ -101,9 +113,8 @@ static void refuse(struct exec *exec, struct task *task, int result)
     task_refuse(task, error.message);
 }
 
-static void start(struct task *task)
+static void start_supervisor(struct exec *exec, struct task *task)
 {
-    struct exec *exec = task_driver(task)->context;
     const char *store = task_terms(task)->store;
     if (*store && strcmp(store, exec->data.id) != 0) {
         task_refuse(task, "its data is in another --data-dir than the one that this drone has now");
@@ -138,9 +149,27 @@ static void start(struct task *task)
     free(directory);
 }
 
+static void start_now(struct task *task)
+{
+    struct exec *exec = task_driver(task)->context;
+    pthread_mutex_lock(&exec->start_lock);
+    start_supervisor(exec, task);
+    pthread_mutex_unlock(&exec->start_lock);
+}
+
+static void start(struct task *task)
+{
+    const struct exec *exec = task_driver(task)->context;
+    if (project_of(task))
+        fetcher_add(exec->fetcher, task, project_of(task));
+    else
+        start_now(task);
+}
+
 static void stop(void *context, const char *id, uint32_t attempt)
 {
     const struct exec *exec = context;
+    fetcher_cancel(exec->fetcher, id, attempt);
     programs_signal(exec->programs, id, attempt, SIGTERM);
 }
 
@@ -207,6 +236,9 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
         data_store_open(&exec->data, config->directory, &problem)) /* a full disk must not prevent a start */
         hive_log_error("this drone runs no services with data", LOG_S("reason", problem.message));
     exec->copies = exec->data.directory ? copies_start(&exec->data) : NULL;
+    pthread_mutex_init(&exec->start_lock, NULL);
+    exec->fetcher = fetcher_create(&(struct fetcher_config){exec->directory, config->registration,
+                                                            config->key, config->faults, start_now});
     exec->programs = programs_create(exec->archive, exec->restarts, exec->copies);
     struct adoption adoption = {exec->directory, config->task_runner, &exec->exec, exec->programs};
     if (!result)
@@ -238,6 +270,8 @@ void exec_usage(struct exec *exec, struct hive_usage *usage)
 
 bool exec_end_programs(struct exec *exec)
 {
+    if (exec)
+        fetcher_stop(exec->fetcher);
     if (!exec || exec->keep)
         return false;
     if (hive_clock_monotonic_ms() >= exec->end_again_ms) {
@@ -261,6 +295,8 @@ void exec_destroy(struct exec *exec)
     if (!exec)
         return;
     exec_stop(exec);
+    fetcher_destroy(exec->fetcher);
+    pthread_mutex_destroy(&exec->start_lock);
     programs_destroy(exec->programs);
     restarts_destroy(exec->restarts);
     copies_destroy(exec->copies);

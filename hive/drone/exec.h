@@ -20,6 +20,9 @@ struct exec_config {
     const char *directory;
     struct task_runner *task_runner;
     struct registration *registration;
+    /* As in struct registration_config. Both must outlive the driver. */
+    const char *key;
+    struct faults *faults;
     int capacity;
     /* Which kinds it runs: programs by themselves, and in containers. */
     bool allow_exec, allow_container;

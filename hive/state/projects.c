@@ -140,20 +140,6 @@ struct fsm_bytes fsm_project_of(struct fsm_bytes spec)
     return (struct fsm_bytes){spec.data + prefix, PROJECT_ID_DIGITS};
 }
 
-size_t fsm_index_count(struct fsm_bytes index)
-{
-    if (index.size < PROJECT_INDEX_HEAD_BYTES)
-        return 0;
-    return (index.size - PROJECT_INDEX_HEAD_BYTES) / PROJECT_INDEX_ROW_BYTES;
-}
-
-struct fsm_bytes fsm_index_hash(struct fsm_bytes index, size_t number)
-{
-    assert(number < fsm_index_count(index));
-    return (struct fsm_bytes){index.data + PROJECT_INDEX_HEAD_BYTES + number * PROJECT_INDEX_ROW_BYTES,
-                              PROJECT_HASH_BYTES};
-}
-
 struct fsm_bytes fsm_project_index(const struct fsm *fsm, struct fsm_bytes id)
 {
     const struct row *row = row_find(fsm, id);

@@ -10,6 +10,8 @@
 #ifndef STATE_PROJECTS_H
 #define STATE_PROJECTS_H
 
+#include <assert.h>
+
 #include "state/state_machine.h"
 
 enum {
@@ -31,8 +33,19 @@ enum {
 struct fsm_bytes fsm_project_of(struct fsm_bytes spec);
 
 /* The number of pieces in an index, and the hash of one of them. */
-size_t fsm_index_count(struct fsm_bytes index);
-struct fsm_bytes fsm_index_hash(struct fsm_bytes index, size_t number);
+static inline size_t fsm_index_count(struct fsm_bytes index)
+{
+    if (index.size < PROJECT_INDEX_HEAD_BYTES)
+        return 0;
+    return (index.size - PROJECT_INDEX_HEAD_BYTES) / PROJECT_INDEX_ROW_BYTES;
+}
+
+static inline struct fsm_bytes fsm_index_hash(struct fsm_bytes index, size_t number)
+{
+    assert(number < fsm_index_count(index));
+    return (struct fsm_bytes){index.data + PROJECT_INDEX_HEAD_BYTES + number * PROJECT_INDEX_ROW_BYTES,
+                              PROJECT_HASH_BYTES};
+}
 
 /* The index of a project, and the compressed piece with a hash. Empty: it is not stored. */
 struct fsm_bytes fsm_project_index(const struct fsm *fsm, struct fsm_bytes id);

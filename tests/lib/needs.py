@@ -7,6 +7,7 @@ Either skips the test, and names what is missing and how to install it.
 """
 
 import contextlib
+import glob
 import os
 import resource
 import shutil
@@ -17,6 +18,7 @@ from cluster import ROOT
 # The optional programs, by their group in share/tools/install-dependencies.
 GROUPS = {
     "containers": "podman runc busybox",
+    "django": "django-admin gunicorn initdb",
     "etcd": "etcd etcdctl",
     "kubernetes": "kubectl kube-apiserver",
     "lint": "git clang-format clang-tidy flake8 mypy shellcheck",
@@ -30,14 +32,14 @@ GROUPS = {
     "systemd": "systemd-analyze",
 }
 GROUP_OF = {name: group for group, names in GROUPS.items() for name in names.split()}
-OUTSIDE_PATH = {"sshd": "/usr/sbin"}
+OUTSIDE_PATH = {"sshd": "/usr/sbin", "initdb": "/usr/lib/postgresql/*/bin"}
 
 
 def path_of(name, group=None):
     """The path of an optional program, or None. Some groups are installed into build/GROUP."""
     folders = [os.path.join(ROOT, "build", group or GROUP_OF[name], "bin"), os.environ["PATH"]]
     if name in OUTSIDE_PATH:
-        folders.append(OUTSIDE_PATH[name])
+        folders += glob.glob(OUTSIDE_PATH[name])
     return shutil.which(name, path=os.pathsep.join(folders))
 
 
