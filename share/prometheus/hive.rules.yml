@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: A task has been waiting for a drone for more than 10 minutes.
       - alert: HiveWarning
-        expr: hive_warning{type!~"slow-disk|tasks-waiting"} == 1
+        expr: hive_warning{type!~"slow-disk|quota|tasks-waiting"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:
