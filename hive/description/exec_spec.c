@@ -3,7 +3,10 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <signal.h>
+#include <strings.h>
 
+#include "base/parse.h"
 #include "base/task_files.h"
 #include "description/fields.h"
 #include "hive/file.h"
@@ -217,6 +220,23 @@ static int check_files(const struct exec_spec *spec, struct hive_error *error)
     return hive_task_files_check(spec->files, error);
 }
 
+/* SIGINT, INT or 2. */
+static int read_stop_signal(struct exec_spec *spec, struct hive_error *error)
+{
+    const char *name = spec->stop_signal_name ? spec->stop_signal_name : "TERM";
+    if (hive_parse_int(name, 1, NSIG - 1, &spec->stop_signal) == 0)
+        return 0;
+    if (strncasecmp(name, "SIG", strlen("SIG")) == 0)
+        name += strlen("SIG");
+    for (spec->stop_signal = 1; spec->stop_signal < NSIG; spec->stop_signal++) {
+        const char *known = sigabbrev_np((int)spec->stop_signal);
+        if (known && strcasecmp(known, name) == 0)
+            return 0;
+    }
+    return hive_error_set(error, -EINVAL,
+                          "\"stop_signal\" must be the name or number of a signal, such as SIGINT");
+}
+
 int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error *error)
 {
     *spec = (struct exec_spec){0};
@@ -225,7 +245,7 @@ int exec_spec_read(const cJSON *json, struct exec_spec *spec, struct hive_error 
     if (fields_check_names(json, false, error) || fields_read(json, spec, error) ||
         read_argv(json, spec, error) || check_env(spec, error) ||
         check_words(spec->ports, "_", HIVE_TASK_PORTS_BYTES / 2, error) || check_labels(spec, error) ||
-        read_check(json, spec, error) || check_data(spec, error))
+        read_check(json, spec, error) || check_data(spec, error) || read_stop_signal(spec, error))
         return -EINVAL;
     if (spec->has_tty && spec->is_piped)
         return hive_error_set(error, -EINVAL, "give only one of \"tty\" and \"pipe\"");

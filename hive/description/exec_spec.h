@@ -18,6 +18,7 @@
 #define EXEC_SPEC_DATA "HIVE_DATA"
 
 enum check_kind { CHECK_NONE, CHECK_COMMAND, CHECK_HTTP, CHECK_TCP };
+enum { EXEC_STOP_ALL, EXEC_STOP_MAIN };
 enum { EXEC_SPREAD, EXEC_BINPACK };
 enum { EXEC_ANY_ORDER = -1, EXEC_START_FIRST, EXEC_STOP_FIRST };
 
@@ -31,6 +32,8 @@ struct check_spec {
     int64_t port;
     /* For one check, and until the first success. */
     int64_t timeout_ms, start_timeout_ms;
+    /* The pause between checks, and how many failures in a row end the program. */
+    int64_t interval_ms, retries;
 };
 
 struct exec_spec {
@@ -44,8 +47,11 @@ struct exec_spec {
     const char *user;
     /* The program is stopped after this time; 0: never. */
     int64_t timeout_ms;
-    /* From SIGTERM to SIGKILL. */
+    /* From the stop signal to SIGKILL. */
     int64_t grace_ms;
+    /* That signal as it was written, or NULL; its number; and which processes get it. */
+    const char *stop_signal_name;
+    int64_t stop_signal, stop_processes;
     /* The names of ports that the drone chooses, as an array; or NULL. */
     const cJSON *ports;
     /* For its own directory (base/task_files.h); or NULL. */

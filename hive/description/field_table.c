@@ -12,6 +12,7 @@
 
 static const char *const restarts[] = {"never", "on-failure", "always", NULL};
 static const char *const placements[] = {[EXEC_SPREAD] = "spread", [EXEC_BINPACK] = "binpack", NULL};
+static const char *const processes[] = {[EXEC_STOP_ALL] = "all", [EXEC_STOP_MAIN] = "main", NULL};
 static const char *const orders[] = {
     [EXEC_START_FIRST] = "start-first", [EXEC_STOP_FIRST] = "stop-first", NULL};
 
@@ -28,6 +29,8 @@ const struct field field_table[] = {
      .help = "Run a container whose files are in this directory of the drone. Only podman can do that"},
     {ROW("argv", NULL, "command", LIST, 1_0), .traits = FIELD_FOR_ENGINE | FIELD_FOR_SHELL,
      .help = "The program and its arguments"},
+    {ROW("env_file_expand", "env-file-expand", "env_file_expand", FLAG, 1_2), .traits = FIELD_OF_CLIENT,
+     .help = "Replace $NAME and ${NAME} in env files, as Docker Compose does"},
     {ROW("env_file", "env-file", "env_file", LIST, 1_1), .traits = FIELD_OF_CLIENT,
      .argument = "FILE", .completion = "file",
      .help = "Set a variable for each NAME=VALUE line in FILE; --env takes precedence"},
@@ -38,7 +41,7 @@ const struct field field_table[] = {
     {ROW("ports", "port", "ports", SET, 1_0), AT(ports), .traits = FIELD_GROWS | FIELD_HAS_WORDS,
      .group = "Drone", .argument = "NAME",
      .help = "Choose a free port on the drone, and pass it in $PORT_NAME, which is also replaced in "
-             "arguments; can be repeated. Not needed if an argument has $PORT_NAME",
+             "arguments and variables; can be repeated. Not needed if one of these has $PORT_NAME",
      .update_help = "Add a free port of the drone, and pass it in $PORT_NAME; can be repeated"},
     {ROW("publish", "publish", "publish", MAP, 1_1), AT(publish),
      .traits = FIELD_OF_SERVICES | FIELD_HAS_WORDS, .group = "Availability", .argument = "NAME=[IP:]PORT",
@@ -47,8 +50,8 @@ const struct field field_table[] = {
 
     {ROW("check", "check", "check.command", TEXT, 1_0), AT(check.command),
      .traits = FIELD_IS_CHECK | FIELD_FOR_SHELL, .group = "Health", .argument = "COMMAND",
-     .help = "A shell command that succeeds while the program is healthy. The drone runs it every second. "
-             "The task is 'running' after the first success, and fails after three failures in a row"},
+     .help = "A shell command that succeeds while the program is healthy. The task is 'running' after the "
+             "first success. While the check fails or hangs, published ports prefer other instances"},
     {ROW("check_http", "check-http", "check.http", TEXT, 1_1), AT(check.path), .traits = FIELD_IS_CHECK,
      .group = "Health", .argument = "PATH",
      .help = "Instead of a command: a GET of this path must have a status below 400"},
@@ -61,6 +64,13 @@ const struct field field_table[] = {
     {ROW("check_timeout_s", "check-timeout", "check.timeout", TIME, 1_1), AT(check.timeout_ms),
      .min = 1, .max = YEAR_MS, .preset = HIVE_CHECK_MS, .traits = FIELD_NEEDS_CHECK, .group = "Health",
      .help = "A check that takes longer has failed (10s)"},
+    {ROW("check_interval_s", "check-interval", "check.interval", TIME, 1_2), AT(check.interval_ms),
+     .min = 10, .max = YEAR_MS, .preset = HIVE_CHECK_EVERY_MS, .traits = FIELD_NEEDS_CHECK, .group = "Health",
+     .help = "The pause between two checks (1s)"},
+    {ROW("check_retries", "check-retries", "check.retries", COUNT, 1_2), AT(check.retries),
+     .min = 1, .max = INT32_MAX, .preset = HIVE_CHECK_FAILURES, .traits = FIELD_NEEDS_CHECK,
+     .group = "Health", .argument = "N",
+     .help = "The program is stopped, and fails, after so many failed checks in a row (3)"},
     {ROW("start_timeout_s", "start-timeout", "check.start_timeout", TIME, 1_1), AT(check.start_timeout_ms),
      .min = 1, .max = YEAR_MS, .preset = HIVE_CHECK_START_MS, .traits = FIELD_NEEDS_CHECK, .group = "Health",
      .help = "The program fails if no check has succeeded by then (1m)"},
@@ -111,7 +121,13 @@ const struct field field_table[] = {
              "(spread)"},
 
     {ROW("grace_s", "grace", "stop_grace_period", TIME, 1_0), AT(grace_ms), .max = YEAR_MS, .preset = 10000,
-     .help = "When the program is stopped, the time from SIGTERM to SIGKILL (10s)"},
+     .help = "When the program is stopped, the time from its stop signal to SIGKILL (10s)"},
+    {ROW("stop_signal", "stop-signal", "stop_signal", TEXT, 1_2), AT(stop_signal_name), .argument = "SIGNAL",
+     .help = "The signal that stops the program, such as SIGINT (default: SIGTERM, or the image's)"},
+    {ROW("stop_processes", "stop-processes", "stop_processes", CHOICE, 1_2), AT(stop_processes),
+     .choices = processes,
+     .help = "Which processes get the stop signal. With 'main', the others get SIGTERM after its end "
+             "(default: all; in a container always main)"},
     {ROW("lost_after_s", "lost-after", "lost_after", TIME, 1_1), AT(lost_after_ms),
      .max = YEAR_MS, .preset = -1, .group = "Availability",
      .help = "How long to wait for a lost drone before its program is given up (default: 5m, or until it "

@@ -184,7 +184,7 @@ static int write_environment(const cJSON *env, bool has_data, const char *direct
         hive_buffer_format(&lines, "%s=%s\n", variable->string, value);
         free(value);
     }
-    int result = task_directory_write(directory, "env", lines.data, lines.size);
+    int result = task_directory_write(directory, SUPERVISOR_ENV_FILE, lines.data, lines.size);
     hive_buffer_finish(&lines);
     return result;
 }
@@ -267,6 +267,15 @@ static int write_script(const char *script, const char *container, const char *d
     return write_and_delete(command, directory, file);
 }
 
+static int write_entry(const char *engine, const char *container, const char *directory)
+{
+    cJSON *command = cJSON_CreateObject(), *argv = cJSON_AddArrayToObject(command, "argv");
+    add_words(argv, engine);
+    add_words(argv, "exec --interactive");
+    add_word(argv, container);
+    return write_and_delete(command, directory, SUPERVISOR_ENTRY_FILE);
+}
+
 static int write_scripts(const char *engine, const char *container, bool has_tty, const char *directory)
 {
     /* "ENGINE stop" would have a grace period of its own, and succeeds before the container has started. With
@@ -284,6 +293,8 @@ static int write_scripts(const char *engine, const char *container, bool has_tty
     int result = write_script(stop, container, directory, SUPERVISOR_STOP_FILE);
     if (!result)
         result = write_script(remove, container, directory, SUPERVISOR_REMOVAL_FILE);
+    if (!result)
+        result = write_entry(engine, container, directory);
     free(remove);
     free(stop);
     return result;
@@ -297,7 +308,8 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     const cJSON *item;
     char digest[HIVE_DIGEST_BYTES];
     hive_digest(directory, strlen(directory), digest); /* other clusters have tasks with the same id */
-    char *name = hive_format("hive-%s-%.8s", base, digest), *env_path = hive_format("%s/env", directory),
+    char *name = hive_format("hive-%s-%.8s", base, digest),
+         *env_path = hive_format("%s/" SUPERVISOR_ENV_FILE, directory),
          *id_path = hive_format("%s/" SUPERVISOR_CONTAINER_FILE, directory);
 
     add_words(argv, engine);
@@ -331,6 +343,8 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     add_working_directory(argv, spec, directory);
     if (hive_json_string(spec, "user", &user, NULL) == 0)
         add_option(argv, "--user", user);
+    if (hive_json_has(spec, "stop_signal"))
+        add_option(argv, "--stop-signal", hive_json_find(spec, "stop_signal")->valuestring);
     add_limits(argv, spec);
     add_words(argv, run_arguments);
     if (hive_json_string(spec, "image", &image, NULL) == 0)

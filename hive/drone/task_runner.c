@@ -66,7 +66,7 @@ struct task {
     enum fsm_task_state state; /* ASSIGNED while queued */
     /* By the driver: a repeated request is answered with `state`. */
     bool is_reported;
-    bool is_starting, is_ending; /* see struct task_answer */
+    bool is_starting, is_ending, is_unhealthy; /* see struct task_answer */
     int restarts;
     bool was_stopped; /* the driver was asked to stop it */
     /* Monotonic: when it finished. 0: it has not, or a queen has the result. */
@@ -373,6 +373,7 @@ static struct task_answer answer_of(const struct task *task)
                                  .exit_code = task->exit_code,
                                  .signal = task->signal,
                                  .is_ending = task->is_ending,
+                                 .is_unhealthy = task->is_unhealthy,
                                  .is_starting = task->is_starting || !task->is_reported,
                                  .restarts = task->restarts};
     if (task->state == FSM_TASK_RUNNING)
@@ -619,6 +620,7 @@ void task_report_result(struct task *task, const struct task_answer *result)
     task->restarts = result->restarts;
     task->is_reported = true;
     task->is_ending = result->is_ending;
+    task->is_unhealthy = result->is_unhealthy;
     free(task->detail);
     task->detail = hive_strdup(detail);
     task->exit_code = result->exit_code;
@@ -647,7 +649,8 @@ void task_report_status(struct task *task, const struct task_status *status)
                                  .signal = status->signal,
                                  .is_starting = status->is_starting,
                                  .restarts = status->restarts,
-                                 .is_ending = status->is_ending};
+                                 .is_ending = status->is_ending,
+                                 .is_unhealthy = status->is_unhealthy};
     if (status->state == FSM_TASK_RUNNING)
         memcpy(result.ports, status->ports, sizeof result.ports);
     task_report_result(task, &result);

@@ -111,6 +111,8 @@ struct task_answer {
     char ports[HIVE_TASK_PORTS_BYTES];
     /* With RUNNING: the program has failed or ended soon after its start, and its rest is being stopped. */
     bool is_ending;
+    /* See struct task_status. */
+    bool is_unhealthy;
     /* With RUNNING: it is not ready yet. */
     bool is_starting;
     /* By this drone: see restarts.h. */

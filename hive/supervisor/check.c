@@ -1,10 +1,12 @@
-/* A program is ready after the first success of its check, and unhealthy after some failures in a row. */
+/* A program is ready after the first success of its check, is failing while the last one has failed or is
+ * overdue, and is stopped after some failures in a row. */
 #include "supervisor/check.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,6 +20,7 @@
 #define SAID_BYTES     160 /* of what a failed health check has printed */
 #define NOT_FOUND      127 /* what a shell returns for a missing program */
 #define FIRST_PROBE_MS 50
+#define OVERDUE_MS     1000
 
 void check_read(struct check *check)
 {
@@ -70,9 +73,24 @@ static char *describe_check(struct check *check, int status)
 /* Until the next check. Probes are cheap, so they are more frequent while a program starts. */
 static int64_t pause_ms(const struct check *check, int64_t now_ms)
 {
-    int64_t early_ms = FIRST_PROBE_MS + (now_ms - check->began_ms) / 10;
-    bool is_early = check->began_ms && check->launch->spec->check.kind != CHECK_COMMAND;
-    return is_early && early_ms < HIVE_CHECK_EVERY_MS ? early_ms : HIVE_CHECK_EVERY_MS;
+    const struct check_spec *spec = &check->launch->spec->check;
+    if (!check->began_ms)
+        return spec->interval_ms;
+    int64_t most_ms = MIN(spec->interval_ms, HIVE_CHECK_EVERY_MS);
+    return spec->kind == CHECK_COMMAND ? most_ms
+                                       : MIN(most_ms, FIRST_PROBE_MS + (now_ms - check->began_ms) / 10);
+}
+
+int64_t check_overdue_ms(const struct check *check)
+{
+    if (!check->process || check->began_ms)
+        return INT64_MAX;
+    return check->run_ms + MAX(OVERDUE_MS, 2 * check->usual_ms);
+}
+
+bool check_is_failing(const struct check *check, int64_t now_ms)
+{
+    return !check->began_ms && (check->failures || now_ms >= check_overdue_ms(check));
 }
 
 enum check_verdict check_take(struct check *check, int status)
@@ -81,8 +99,9 @@ enum check_verdict check_take(struct check *check, int status)
     check->process = 0;
     if (check->due_ms == INT64_MAX)
         return CHECK_UNCHANGED; /* the program has ended, or is being stopped */
-    check->due_ms = now_ms + HIVE_CHECK_EVERY_MS;
+    check->due_ms = now_ms + check->launch->spec->check.interval_ms;
     if (status == 0) {
+        check->usual_ms = now_ms - check->run_ms;
         bool is_first = check->began_ms != 0;
         check->began_ms = check->failures = 0;
         return is_first ? CHECK_READY : CHECK_UNCHANGED;
@@ -94,7 +113,7 @@ enum check_verdict check_take(struct check *check, int status)
     bool is_missing = WIFEXITED(status) && WEXITSTATUS(status) == NOT_FOUND;
     check->failures = check->began_ms && !is_missing ? 0 : check->failures + 1;
     check->due_ms = now_ms + pause_ms(check, now_ms);
-    if (check->failures >= HIVE_CHECK_FAILURES)
+    if (check->failures >= check->launch->spec->check.retries)
         return CHECK_UNHEALTHY;
     if (check->began_ms && now_ms - check->began_ms >= check->launch->spec->check.start_timeout_ms)
         return CHECK_NEVER_READY;
@@ -104,13 +123,9 @@ enum check_verdict check_take(struct check *check, int status)
 static _Noreturn void become_command(const struct launch *launch, int output)
 {
     char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(launch->spec->check.command), NULL};
-    struct exec_spec spec = *launch->spec;
     struct launch checker = *launch;
-    spec.argv = argv;
-    spec.files = NULL; /* the program may have changed them */
-    checker.spec = &spec;
     checker.is_container = false;
-    enum start_step step = launch_become(&checker, (int[]){-1, output, -1});
+    enum start_step step = launch_become_guest(&checker, argv, (int[]){-1, output, -1});
     dprintf(output, "cannot %s: %s\n", step == STEP_CWD ? "change to its directory" : "start",
             strerror(errno));
     _exit(NOT_FOUND);
@@ -140,6 +155,7 @@ enum check_verdict check_run(struct check *check, int64_t now_ms)
         close(check->pipe);
     hive_buffer_clear(&check->said);
     check->is_late = false;
+    check->run_ms = now_ms;
     check->due_ms = now_ms + check->launch->spec->check.timeout_ms;
     check->process = pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
     check->error = check->process < 0 ? errno : 0;

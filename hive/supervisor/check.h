@@ -11,6 +11,8 @@ struct check {
     int64_t due_ms;          /* when that is killed, or the next one begins; INT64_MAX: never */
     int failures;            /* in a row */
     int64_t began_ms;        /* since when the first success is awaited; 0: there was one */
+    int64_t run_ms;          /* when the last one was started */
+    int64_t usual_ms;        /* how long the last success took */
     int pipe;                /* its output; -1: closed */
     struct hive_buffer said; /* the end of that */
     bool is_late;            /* it was killed */
@@ -29,6 +31,12 @@ void check_read(struct check *check);
 
 /* Takes the wait status of `process`. */
 enum check_verdict check_take(struct check *check, int status);
+
+/* When the running check has taken a second, and twice as long as usual; or INT64_MAX. */
+int64_t check_overdue_ms(const struct check *check);
+
+/* The program was ready, but its last check has failed or is overdue. */
+bool check_is_failing(const struct check *check, int64_t now_ms);
 
 /* Kills a check that is still running. Returns true once all its processes are gone. */
 bool check_end(const struct check *check);

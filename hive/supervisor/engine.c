@@ -9,8 +9,11 @@
 #include <unistd.h>
 
 #include "description/exec_spec.h"
+#include "hive/file.h"
 #include "hive/memory.h"
+#include "supervisor/ports.h"
 #include "supervisor/supervisor.h"
+#include "supervisor/task_directory.h"
 
 bool engine_has_container(const char *directory)
 {
@@ -70,4 +73,26 @@ bool engine_end_stop(int descriptor)
     bool has_succeeded = read(descriptor, &status, 1) == 1 && status == '0';
     close(descriptor);
     return has_succeeded;
+}
+
+int engine_pass_ports(const char *directory, const cJSON *names, const char *ports)
+{
+    struct hive_buffer content = {0};
+    const cJSON *name;
+    char *path = hive_format("%s/" SUPERVISOR_ENV_FILE, directory);
+    int result = hive_file_read(path, HIVE_BODY_BYTES, &content, NULL);
+    char *text = hive_buffer_take(&content);
+    bool has_ports = strstr(text, "$PORT_") != NULL;
+    cJSON_ArrayForEach(name, names) {
+        char *variable = hive_format("PORT_%s", name->valuestring), *before = text, number[16];
+        snprintf(number, sizeof number, "%d", (int)ports_find(ports, name->valuestring));
+        text = exec_spec_expand(before, variable, number);
+        free(before);
+        free(variable);
+    }
+    if (!result && has_ports)
+        result = task_directory_write(directory, SUPERVISOR_ENV_FILE, text, strlen(text));
+    free(text);
+    free(path);
+    return result;
 }

@@ -3,6 +3,7 @@
 #ifndef SUPERVISOR_ENGINE_H
 #define SUPERVISOR_ENGINE_H
 
+#include <cjson/cJSON.h>
 #include <stdbool.h>
 
 /* True if the engine has made the container. Once that has ended, podman 5 removes the evidence. */
@@ -17,5 +18,8 @@ int engine_begin_stop(const char *directory);
 
 /* Reads and closes that descriptor. False: no signal was sent. */
 bool engine_end_stop(int descriptor);
+
+/* Replaces each $PORT_NAME in the container's variables; see ports.h. 0 or a negative errno. */
+int engine_pass_ports(const char *directory, const cJSON *names, const char *ports);
 
 #endif

@@ -24,12 +24,17 @@
 
 #define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
 
-/* Sets the variable, and replaces it in the arguments. */
+/* Sets the variable, and replaces it in the arguments and in other variables, as in PORT=$PORT_http. */
 static void pass_variable(const struct launch *launch, const char *name, const char *value)
 {
     setenv(name, value, 1);
     for (char **word = launch->spec->argv; *word; word++)
         *word = exec_spec_expand(*word, name, value);
+    cJSON *variable;
+    cJSON_ArrayForEach(variable, launch->spec->env) {
+        variable->valuestring = exec_spec_expand(variable->valuestring, name, value);
+        setenv(variable->string, variable->valuestring, 1);
+    }
 }
 
 static void pass_ports(const struct launch *launch)
@@ -41,18 +46,6 @@ static void pass_ports(const struct launch *launch)
         pass_variable(launch, name, port);
         free(name);
     }
-}
-
-/* Other variables can refer to it, as in PGDATA=$HIVE_DATA. */
-static void pass_data(const struct launch *launch)
-{
-    const cJSON *variable;
-    cJSON_ArrayForEach(variable, launch->spec->env) {
-        char *value = exec_spec_expand(variable->valuestring, EXEC_SPEC_DATA, launch->data);
-        setenv(variable->string, value, 1);
-        free(value);
-    }
-    pass_variable(launch, EXEC_SPEC_DATA, launch->data);
 }
 
 static const struct passwd *find_user(const char *name)
@@ -84,7 +77,8 @@ static int become_user(const struct launch *launch)
             fchown(i, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
             return -1;
     if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
-        (has_files(launch->spec) && data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
+        (has_files(launch->spec) && !launch->is_guest &&
+         data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0)
         return -1;
@@ -146,7 +140,7 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
         return STEP_USER;
     reset_signals();                  /* setuid needs signal 33 if a library has started a thread */
     prctl(PR_SET_PDEATHSIG, SIGKILL); /* changing the user resets it */
-    if (has_files(spec) && !write_files(launch))
+    if (has_files(spec) && !launch->is_guest && !write_files(launch))
         return STEP_FILES;
     cJSON_ArrayForEach(variable, spec->env) {
         setenv(variable->string, variable->valuestring, 1);
@@ -155,7 +149,7 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
     if (*launch->data && spec->user && access(launch->data, W_OK) < 0)
         return STEP_DATA;
     if (*launch->data)
-        pass_data(launch);
+        pass_variable(launch, EXEC_SPEC_DATA, launch->data);
     if (!launch->is_container) /* its engine may start processes that serve others, too */
         putenv(launch->mark);
     if (spec->cwd && chdir(spec->cwd) < 0)
@@ -167,6 +161,17 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
     bool lacks_interpreter;
     errno = hive_process_exec(spec->argv, &lacks_interpreter);
     return lacks_interpreter ? STEP_INTERPRETER : STEP_RUN;
+}
+
+enum start_step launch_become_guest(const struct launch *launch, char **argv, const int streams[3])
+{
+    struct exec_spec spec = *launch->spec;
+    struct launch guest = *launch;
+    spec.argv = argv;
+    spec.has_tty = false;
+    guest.spec = &spec;
+    guest.is_guest = true;
+    return launch_become(&guest, streams);
 }
 
 /* What the user may not know about a program that was not found. */

@@ -16,6 +16,7 @@ struct launch {
     const char *ports; /* see ports.h */
     char *mark;        /* see supervisor_mark */
     bool is_container;
+    bool is_guest; /* see launch_become_guest */
     mode_t mask;
 };
 
@@ -25,6 +26,10 @@ enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA, ST
 /* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
  * errno. Of its standard streams, -1 is an empty input, or errors that go to the output. */
 enum start_step launch_become(const struct launch *launch, const int streams[3]);
+
+/* The same for another program beside the task's own, which may have changed its files: they stay as they
+ * are. */
+enum start_step launch_become_guest(const struct launch *launch, char **argv, const int streams[3]);
 
 /* Starts the program, and closes its `streams`. Returns its pid. 0: it does not run, and the status says
  * why. */

@@ -3,7 +3,7 @@
  * the task below itself, whatever sessions and process groups they have made.
  *
  * The task ends with its program. What the program has left behind gets a moment to end, and is then stopped
- * like the program itself: SIGTERM, and SIGKILL after the grace period.
+ * like the program itself: the stop signal, and SIGKILL after the grace period.
  *
  * A container belongs to its engine, whose client is the program here: it passes SIGTERM on, and then has to
  * clean up. So only the client gets SIGTERM, unless the image has another stop signal, and before SIGKILL the
@@ -27,6 +27,7 @@
 #include "hive/memory.h"
 #include "supervisor/cgroup.h"
 #include "supervisor/check.h"
+#include "supervisor/commands.h"
 #include "supervisor/engine.h"
 #include "supervisor/launch.h"
 #include "supervisor/ports.h"
@@ -81,6 +82,8 @@ struct supervisor {
     int64_t drone_seen_ms;
     struct launch launch;
     struct check check;
+    struct commands commands;
+    bool spares_others; /* only the program has got the stop signal */
 };
 
 static void stop_client(const struct supervisor *supervisor)
@@ -113,12 +116,25 @@ static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t
     if (kill_ms >= supervisor->kill_ms)
         return;
     supervisor->kill_ms = kill_ms;
+    commands_end(&supervisor->commands);
     if (supervisor->is_container) {
         stop_container(supervisor);
         return;
     }
+    if (supervisor->spec.stop_processes == EXEC_STOP_ALL)
+        hive_process_signal_descendants(0, (int)supervisor->spec.stop_signal);
+    else if (supervisor->program)
+        kill(supervisor->program, (int)supervisor->spec.stop_signal);
+    supervisor->spares_others = supervisor->spec.stop_processes == EXEC_STOP_MAIN;
+    hive_process_signal_descendants(0, SIGCONT); /* a stopped process receives a signal when it continues */
+}
+
+static void stop_spared(struct supervisor *supervisor)
+{
+    if (supervisor->program || !supervisor->spares_others)
+        return;
+    supervisor->spares_others = false;
     hive_process_signal_descendants(0, SIGTERM);
-    hive_process_signal_descendants(0, SIGCONT); /* a stopped process receives SIGTERM when it continues */
 }
 
 /* ---- health ---- */
@@ -160,6 +176,19 @@ static void take_verdict(struct supervisor *supervisor, enum check_verdict verdi
         stop_task(supervisor, REASON_NEVER_READY, supervisor->spec.grace_ms);
 }
 
+/* Returns when the health changes if the check does not answer. A stop keeps the last report. */
+static int64_t report_health(struct supervisor *supervisor, int64_t now_ms)
+{
+    bool is_failing = check_is_failing(&supervisor->check, now_ms);
+    if (!supervisor->program || (supervisor->reason != REASON_NONE && supervisor->reason != REASON_UNHEALTHY))
+        return INT64_MAX;
+    if (is_failing != supervisor->status.is_unhealthy) {
+        supervisor->status.is_unhealthy = is_failing;
+        task_status_write(supervisor->directory, &supervisor->status);
+    }
+    return is_failing ? INT64_MAX : check_overdue_ms(&supervisor->check);
+}
+
 /* Without that, an update would stop the old instances of a service while images are pulled for the new
  * ones. */
 static void await_container(struct supervisor *supervisor, int64_t now_ms)
@@ -187,6 +216,7 @@ static bool reap(struct supervisor *supervisor)
             continue;
         supervisor->program = 0;
         supervisor->wait_status = status;
+        commands_end(&supervisor->commands);
     }
     /* What checks leave in the background would add up. */
     if (supervisor->check.session && !hive_process_kill_children(supervisor->check.session))
@@ -275,6 +305,8 @@ static void take_signal(struct supervisor *supervisor)
         return;
     if (info.ssi_signo == SIGTERM)
         stop_task(supervisor, REASON_STOPPED, grace_ms);
+    if (info.ssi_signo == COMMANDS_SIGNAL && supervisor->program && supervisor->reason == REASON_NONE)
+        commands_start(&supervisor->commands, &supervisor->launch);
     if (info.ssi_signo != SIGUSR2)
         return;
     supervisor->is_drone_stopping = true;
@@ -344,7 +376,11 @@ static void supervise(struct supervisor *supervisor)
             await_container(supervisor, now_ms);
         else if (now_ms >= supervisor->check.due_ms)
             take_verdict(supervisor, check_run(&supervisor->check, now_ms));
+        int64_t health_ms = report_health(supervisor, now_ms);
+        if (health_ms < due_ms)
+            due_ms = health_ms;
         report_ending(supervisor);
+        stop_spared(supervisor);
         if (now_ms >= supervisor->kill_ms) {
             kill_task(supervisor);
             /* Each look at all processes costs time, and one that waits for a dead disk cannot be killed. */
@@ -396,7 +432,7 @@ static void describe_end(struct supervisor *supervisor)
     status->exit_code = WIFEXITED(code) ? (uint32_t)WEXITSTATUS(code) : FSM_NO_EXIT_CODE;
     status->signal = WIFSIGNALED(code) ? (uint32_t)WTERMSIG(code) : 0;
     status->state = code == 0 ? FSM_TASK_SUCCEEDED : FSM_TASK_FAILED;
-    status->is_starting = status->is_ending = false;
+    status->is_starting = status->is_ending = status->is_unhealthy = false;
     if (WIFSIGNALED(code))
         launch_describe_signal(WTERMSIG(code), detail, sizeof detail);
     else if (code)
@@ -535,6 +571,9 @@ static void start_program(struct supervisor *supervisor)
 static int run(struct supervisor *supervisor, mode_t mask)
 {
     int chosen = begin_or_resume(supervisor);
+    if (!chosen && supervisor->is_container)
+        chosen = engine_pass_ports(supervisor->directory, supervisor->spec.ports, supervisor->status.ports);
+    commands_init(&supervisor->commands);
     supervisor->status.state = FSM_TASK_RUNNING;
     supervisor->status.is_starting = true;
     supervisor->work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, supervisor->directory);
@@ -623,12 +662,12 @@ int supervisor_main(const char *directory)
     signal(SIGXFSZ, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     signal(SIGHUP, SIG_IGN);
-    signal(SIGUSR1, SIG_IGN);
     signal(SIGCHLD, SIG_DFL); /* if it were ignored, ended processes would have no status */
     sigemptyset(&handled);
     sigaddset(&handled, SIGCHLD);
     sigaddset(&handled, SIGTERM);
     sigaddset(&handled, SIGUSR2);
+    sigaddset(&handled, COMMANDS_SIGNAL);
     sigprocmask(SIG_BLOCK, &handled, NULL);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     struct supervisor supervisor = {

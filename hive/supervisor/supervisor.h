@@ -3,9 +3,10 @@
  * the directory (task_directory.h).
  *
  *     SIGTERM    stop the task
+ *     SIGUSR1    look for new commands (commands.h)
  *     SIGUSR2    the drone is stopping: stop the task soon, and report it as lost
  *
- * It ignores the signals that mean something else to a node, since 'killall' sends them to both.
+ * The signals that mean something else to a node do no harm, since 'killall' sends them to both.
  *
  * Standard output must be a pipe: it gets a NUL once the program is ready, and is closed. If that takes time,
  * and the terms of the task allow it, SUPERVISOR_STARTED comes before. */
@@ -28,6 +29,12 @@
 /* There, too: the command that sends the container its image's stop signal. It fails if the client should get
  * SIGTERM instead. */
 #define SUPERVISOR_STOP_FILE "stop"
+
+/* There, too: the command that runs another one in the container, whose name is its last word. */
+#define SUPERVISOR_ENTRY_FILE "entry"
+
+/* There, too: the container's variables. */
+#define SUPERVISOR_ENV_FILE "env"
 
 /* There, too: the engine writes the container's id into it. Before that, it may pull the image. */
 #define SUPERVISOR_CONTAINER_FILE "container"

@@ -14,6 +14,7 @@
  *     status        how far it has come: struct task_status
  *     output-N      standard output and error, from byte N on; the last two of these files are kept
  *     errors/       with "pipe": the output-N of standard error; see also attachment.h
+ *     commands/     see commands.h
  *     work/         the program's working directory, unless it has another one. Removed at its end
  *
  * Thread-safe, as long as each directory has one writer. */
@@ -40,6 +41,8 @@ struct task_status {
     bool is_starting;
     /* The program has ended or is unhealthy, and what is left of it is being stopped. */
     bool is_ending;
+    /* It was ready, but its last health check has failed or is overdue. */
+    bool is_unhealthy;
     /* See struct task_restarts. */
     int restarts;
     /* Unless it has ended. */

@@ -6,7 +6,7 @@ import subprocess
 from cluster import BUILD
 
 # Clients turn these into other fields, or make them from others. They have tests of their own.
-OF_CLIENT = {"env_file", "project"}
+OF_CLIENT = {"env_file", "env_file_expand", "project"}
 
 # As an option, in an application file, and in JSON. Only a field with rules beyond its type needs its name here.
 BY_TYPE = {
@@ -28,6 +28,7 @@ BY_NAME = {
     "labels": ("b=1,a=1", ["b=1", "a=1"], ["a=1", "b=1"]),
     "publish": ("a=8000", {"a": 8000}, {"a": "8000"}),
     "schedule": ("0 4 29 2 *",) * 3,
+    "stop_signal": ("SIGINT",) * 3,
     "timezone": ("Europe/Berlin",) * 3,
 }
 

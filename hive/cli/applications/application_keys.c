@@ -35,8 +35,8 @@ static int refuse_substitution(struct reader *reader, const char *text)
 {
     if (!strstr(text, "${"))
         return 0;
-    return REFUSE(
-        "Hive does not substitute ${...}: write the value itself, or for a variable, use 'env_file'");
+    return REFUSE("Hive does not substitute ${...}: write the value itself, or for a variable, use "
+                  "'env_file' with 'env_file_expand'. $PORT_NAME and $HIVE_DATA have no braces");
 }
 
 /* ---- keys by their type ---- */
@@ -299,8 +299,10 @@ static int read_keys(struct reader *reader)
 {
     const cJSON *mapping = reader->entry->node, *program = reader->draft.program;
     for (const struct field *field = field_table; field->name; field++) {
-        if (strcmp(field->name, "ports") == 0) /* the variables are known by now */
+        if (strcmp(field->name, "ports") == 0) { /* the variables are known by now */
             add_used_ports(&reader->draft, hive_json_find(program, "argv"));
+            add_used_ports(&reader->draft, reader->draft.env);
+        }
         const cJSON *outer = field->key ? hive_json_find(mapping, key_of(field, false)) : NULL;
         const cJSON *node = is_of_check(field) ? hive_json_find(outer, key_of(field, true)) : outer;
         if (node && read_key(reader, field, node))

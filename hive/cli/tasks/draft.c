@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "base/assignments.h"
 #include "base/parse.h"
 #include "base/task_files.h"
+#include "cli/cli.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "relay/relay.h"
@@ -141,11 +141,16 @@ static int add_assignment(struct draft *draft, const struct field *field, const 
     return result;
 }
 
+static void warn(const char *message)
+{
+    cli_fail(HIVE_EXIT_OK, "warning: %s", message);
+}
+
 static int add_env_file(struct draft *draft, const char *name, struct hive_error *error)
 {
     bool is_relative = draft->directory && *name != '/';
     char *path = is_relative ? hive_format("%s/%s", draft->directory, name) : hive_strdup(name);
-    int result = hive_env_file_read(path, draft->env, error);
+    int result = env_file_read(&(struct env_file){path, draft->expansion, draft->env, warn}, error);
     free(path);
     return result;
 }
@@ -158,6 +163,10 @@ static int set_flag(struct draft *draft, const struct field *field, const char *
     bool is_set;
     if (hive_parse_bool(text, &is_set))
         return REFUSE("must be true or false");
+    if (is(field, "env_file_expand")) {
+        draft->expansion = is_set ? ENV_EXPANDED : ENV_LITERAL;
+        return 0;
+    }
     draft_clear(draft, field);
     return is_set ? put(parent_of(draft, field), field->name, cJSON_CreateTrue()) : 0;
 }

@@ -3,6 +3,7 @@
 #ifndef CLI_DRAFT_H
 #define CLI_DRAFT_H
 
+#include "description/env_file.h"
 #include "description/fields.h"
 
 struct draft {
@@ -10,6 +11,7 @@ struct draft {
     cJSON *request, *program, *env;
     /* Names of local files are relative to this; NULL: to the present directory. */
     const char *directory;
+    enum env_expansion expansion;
 };
 
 /* Begins with a copy of `program`, which may be NULL. */

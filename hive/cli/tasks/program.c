@@ -103,6 +103,12 @@ static bool mentions(const struct hive_strings *texts, const char *name)
     return false;
 }
 
+static bool is_kept(const struct run *run, const cJSON *old, const cJSON *variable)
+{
+    return has_text(hive_json_find(old, "env"), variable->string, variable->valuestring) &&
+           !mentions(given(run, "env"), variable->string);
+}
+
 /* PORT_NAME is either a port or a variable. The one that is given replaces the one that was kept. */
 static int settle_ports(const struct run *run, struct draft *draft, const cJSON *old,
                         struct hive_error *error)
@@ -112,11 +118,9 @@ static int settle_ports(const struct run *run, struct draft *draft, const cJSON 
         if (strncmp(variable->string, "PORT_", strlen("PORT_")) != 0)
             continue;
         const char *port = variable->string + strlen("PORT_");
-        bool is_kept = has_text(hive_json_find(old, "env"), variable->string, variable->valuestring) &&
-                       !mentions(given(run, "env"), variable->string);
         if (!mentions(given(run, "ports"), port) && !mentions(given(run, "publish"), port))
             draft_clear_item(draft, field_find("ports"), port);
-        else if (is_kept)
+        else if (is_kept(run, old, variable))
             cJSON_Delete(cJSON_DetachItemViaPointer(draft->env, variable));
         else
             return REFUSE("--port NAME chooses the value of PORT_NAME, so --env cannot set it, too");
@@ -124,6 +128,9 @@ static int settle_ports(const struct run *run, struct draft *draft, const cJSON 
     const struct hive_strings *words = given(run, "argv");
     for (size_t i = 0; i < words->count; i++)
         draft_add_used_ports(draft, words->items[i]);
+    for (const cJSON *variable = draft->env->child; variable; variable = variable->next)
+        if (!is_kept(run, old, variable))
+            draft_add_used_ports(draft, variable->valuestring);
     return 0;
 }
 

@@ -4,12 +4,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "hive/encoding.h"
-#include "hive/json.h"
-
-#define ENV_FILE_BYTES  ((size_t)1024 * 1024)
-#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
-
 /* Skips blanks, but not the end of the line. */
 static const char *skip_blanks(const char *at)
 {
@@ -31,14 +25,19 @@ static const char *find_plain_end(const char *at)
     return at;
 }
 
+char hive_assignment_escape(char letter)
+{
+    static const char escapes[] = "nrt\"$\\", meanings[] = "\n\r\t\"$\\";
+    return meanings[strchrnul(escapes, letter) - escapes];
+}
+
 /* Appends the value that begins with a quote. Returns its end, or NULL if it has none. */
 static const char *take_quoted(const char *at, struct hive_buffer *value)
 {
-    static const char escapes[] = "nrt\"$\\", meanings[] = "\n\r\t\"$\\";
     char quote = *at++;
     while (*at && *at != quote) {
-        const char *escape = quote == '"' && *at == '\\' && at[1] ? strchr(escapes, at[1]) : NULL;
-        hive_buffer_append(value, escape ? &meanings[escape - escapes] : at, 1);
+        char escape = quote == '"' && *at == '\\' ? hive_assignment_escape(at[1]) : '\0';
+        hive_buffer_append(value, escape ? &escape : at, 1);
         at += escape ? 2 : 1;
     }
     return *at ? at + 1 : NULL;
@@ -92,30 +91,4 @@ int hive_assignments_next(struct hive_lines *lines, struct hive_assignment *assi
     assignment->name = hive_text_trim(lines->line.data);
     assignment->value = lines->line.data + name_bytes + 1;
     return 1;
-}
-
-static int add_variable(const struct hive_assignment *variable, cJSON *variables, struct hive_error *error)
-{
-    if (variable->name[strspn(variable->name, NAME_CHARACTERS)])
-        return hive_error_set(error, -EINVAL,
-                              "the name of a variable can have only letters, digits and _ . -");
-    if (!hive_is_utf8(variable->value, strlen(variable->value)))
-        return hive_error_set(error, -EINVAL, "the value of %.80s is not UTF-8: save the file as UTF-8",
-                              variable->name);
-    cJSON_DeleteItemFromObjectCaseSensitive(variables, variable->name);
-    cJSON_AddStringToObject(variables, variable->name, variable->value);
-    return 0;
-}
-
-int hive_env_file_read(const char *path, cJSON *variables, struct hive_error *error)
-{
-    struct hive_buffer text = {0};
-    struct hive_assignment variable = {.name = "", .value = ""};
-    int result = hive_text_read(path, ENV_FILE_BYTES, &text, error);
-    struct hive_lines lines = {.name = path, .rest = text.data};
-    while (!result && (result = hive_assignments_next(&lines, &variable, error)) > 0)
-        result = add_variable(&variable, variables, error) ? hive_lines_locate(&lines, -EINVAL, error) : 0;
-    hive_lines_finish(&lines);
-    hive_buffer_finish(&text);
-    return result;
 }

@@ -19,9 +19,7 @@ struct hive_assignment {
 int hive_assignments_next(struct hive_lines *lines, struct hive_assignment *assignment,
                           struct hive_error *error);
 
-/* Adds the variables in a file to the object `variables`, as strings. As in a shell, a later value replaces
- * an earlier one. Returns 0, or a negative errno with file, line and cause. */
-struct cJSON;
-int hive_env_file_read(const char *path, struct cJSON *variables, struct hive_error *error);
+/* What a backslash and this letter stand for in double quotes; 0: they are no escape. */
+char hive_assignment_escape(char letter);
 
 #endif

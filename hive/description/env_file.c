@@ -1,0 +1,259 @@
+/* Expansion follows Docker Compose: tests/system/tasks/test_env_files.py compares the two. */
+#include "description/env_file.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#include "base/assignments.h"
+#include "description/exec_spec.h"
+#include "hive/encoding.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+
+/* Of a file, and of all its values after expansion. */
+#define FILE_BYTES      ((size_t)1024 * 1024)
+#define DEPTH           16
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+#define REFUSE(...)     hive_error_set(parser->error, -EINVAL, __VA_ARGS__)
+
+struct parser {
+    const struct env_file *file;
+    struct hive_lines lines;
+    struct hive_assignment line;
+    bool has_carriage_returns;
+    struct hive_buffer value; /* expanded */
+    size_t earlier_bytes;
+    struct hive_error *error;
+};
+
+static void warn(const struct parser *parser, const char *cause)
+{
+    char *message =
+        hive_format("%s:%d: %.80s %s", parser->lines.name, parser->lines.number, parser->line.name, cause);
+    parser->file->warn(message);
+    free(message);
+}
+
+static size_t name_bytes(const char *text)
+{
+    return isdigit((unsigned char)*text) ? 0 : strspn(text, NAME_CHARACTERS);
+}
+
+/* As in Compose, the variables of this process take precedence. */
+static const char *look_up(const struct parser *parser, const char *text)
+{
+    char *name = hive_memdup(text, name_bytes(text));
+    const char *value = getenv(name);
+    if (!value)
+        value = cJSON_GetStringValue(hive_json_find(parser->file->variables, name));
+    free(name);
+    return value;
+}
+
+/* True if the text begins with a name that only the drone can replace. */
+static bool is_for_drone(const struct parser *parser, const char *text)
+{
+    size_t bytes = name_bytes(text);
+    if (bytes == strlen(EXEC_SPEC_DATA) && strncmp(text, EXEC_SPEC_DATA, bytes) == 0)
+        return true;
+    return strncmp(text, "PORT_", strlen("PORT_")) == 0 && !look_up(parser, text);
+}
+
+static bool is_escape(const struct parser *parser, const char *at)
+{
+    return *parser->line.start == '"' && *at == '\\' && hive_assignment_escape(at[1]);
+}
+
+static bool is_reference(const struct parser *parser, const char *at)
+{
+    return *at == '$' && (at[1] == '$' || at[1] == '{' || name_bytes(at + 1)) &&
+           !is_for_drone(parser, at + 1);
+}
+
+/* ---- expansion ---- */
+
+static int expand(struct parser *parser, const char *at, const char *end, int depth);
+
+static void append_variable(struct parser *parser, const char *name)
+{
+    const char *value = look_up(parser, name);
+    if (value)
+        hive_buffer_append_text(&parser->value, value);
+    else
+        warn(parser, "refers to a variable that is not set, which counts as empty");
+}
+
+static const char *find_closing_brace(const char *at, const char *end)
+{
+    for (int open = 0; at < end; at++) {
+        open += (*at == '{') - (*at == '}');
+        if (open == 0)
+            return at;
+    }
+    return NULL;
+}
+
+/* What is between the braces: NAME, or NAME with an optional ':', one of "-+?", and a text. */
+static int expand_braces(struct parser *parser, const char *name, const char *end, int depth)
+{
+    int bytes = (int)name_bytes(name);
+    bool has_colon = name[bytes] == ':';
+    const char *sign = name + bytes + has_colon, *value = look_up(parser, name);
+    bool is_plain = name + bytes == end, is_set = value && (*value || !has_colon);
+    if (!bytes || (!is_plain && !strchr("-+?", *sign)))
+        return REFUSE("write ${NAME} or ${NAME:-DEFAULT}, or $$ for a dollar sign");
+    if (is_plain && is_for_drone(parser, name))
+        return REFUSE("only the drone knows this variable: write $%.*s, without braces", bytes, name);
+    if (*sign == '+')
+        return is_set ? expand(parser, sign + 1, end, depth + 1) : 0;
+    if (*sign == '-' && !is_set)
+        return expand(parser, sign + 1, end, depth + 1);
+    if (*sign == '?' && !is_set)
+        return REFUSE("%.*s needs a value: %.*s", bytes, name, (int)(end - sign - 1), sign + 1);
+    append_variable(parser, name);
+    return 0;
+}
+
+static int expand(struct parser *parser, const char *at, const char *end, int depth)
+{
+    if (depth > DEPTH)
+        return REFUSE("${...} can have at most %d levels", DEPTH);
+    for (; at < end; at++) {
+        if (is_escape(parser, at)) {
+            hive_buffer_format(&parser->value, "%c", hive_assignment_escape(*++at));
+        } else if (!is_reference(parser, at)) {
+            hive_buffer_append(&parser->value, at, 1);
+        } else if (at[1] == '$') {
+            hive_buffer_append(&parser->value, ++at, 1);
+        } else if (at[1] != '{') {
+            append_variable(parser, at + 1);
+            at += name_bytes(at + 1);
+        } else {
+            const char *brace = find_closing_brace(at + 1, end);
+            if (!brace)
+                return REFUSE("${ has no closing brace");
+            if (expand_braces(parser, at + 2, brace, depth))
+                return -EINVAL;
+            at = brace;
+        }
+        if (parser->earlier_bytes + parser->value.size > FILE_BYTES)
+            return REFUSE("the expanded values have more than 1 MiB");
+    }
+    return 0;
+}
+
+/* ---- differences from Compose ---- */
+
+static void compare_value(const struct parser *parser)
+{
+    const struct hive_assignment *line = &parser->line;
+    bool has_reference = false, has_other_escape = false;
+    for (const char *at = line->start; at < line->end && *line->start != '\''; at++) {
+        has_reference |= is_reference(parser, at);
+        has_other_escape |= *line->start == '"' && *at == '\\' && strchr("abfv0", at[1]);
+        at += is_escape(parser, at);
+    }
+    if (has_reference && parser->file->expansion == ENV_LITERAL_WITH_WARNING)
+        warn(parser, "has a '$' that is passed as it is: to expand it, set 'env_file_expand: true' or "
+                     "--env-file-expand; to keep it, use single quotes");
+    if (has_other_escape)
+        warn(parser, "has \\a, \\b, \\f, \\v or \\0, which are no escapes, unlike in Compose: write the "
+                     "character itself, or \\\\ for a backslash");
+    if (*line->start == '\'' && line->end[-2] == '\\')
+        warn(parser, "ends at \\', which is no escape, unlike in Compose: use double quotes");
+    if (parser->has_carriage_returns && memchr(line->start, '\n', (size_t)(line->end - line->start)))
+        warn(parser, "has lines that end with LF alone, unlike in Compose: write \\r to keep a CR");
+}
+
+/* The spaces of Unicode that Compose drops, and base/text.h does not. */
+static bool has_rare_blank_at_an_end(const char *value)
+{
+    static const char *const blanks[] = {"\xc2\x85", "\u1680", "\u2000", "\u2001", "\u2002",
+                                         "\u2003",   "\u2004", "\u2005", "\u2006", "\u2007",
+                                         "\u2008",   "\u200a", "\u2028", "\u2029", "\u205f"};
+    size_t size = strlen(value);
+    for (size_t i = 0; i < sizeof blanks / sizeof *blanks; i++) {
+        size_t bytes = strlen(blanks[i]);
+        if (size >= bytes &&
+            (!memcmp(value, blanks[i], bytes) || !memcmp(value + size - bytes, blanks[i], bytes)))
+            return true;
+    }
+    return false;
+}
+
+/* What is around a value without quotes. */
+static void compare_margins(const struct parser *parser)
+{
+    const struct hive_assignment *line = &parser->line;
+    const char *next = line->end + strcspn(line->end, "#\n");
+    if (*next == '#' && (next[-1] != ' ' || line->start == line->end))
+        warn(parser, "has a comment that Compose takes as a part of the value: put the value in quotes");
+    else if (line->end + strspn(line->end, " \t") != next || !strchr("=: \t", line->start[-1]) ||
+             has_rare_blank_at_an_end(line->value))
+        warn(parser, "has unusual blanks around its value: remove them, or put the value in quotes");
+}
+
+/* In UTF-16, a NUL follows. */
+static bool has_lone_carriage_return(const struct hive_buffer *content)
+{
+    for (size_t i = 1; i < content->size; i++)
+        if (content->data[i - 1] == '\r' && content->data[i] && !strchr("\r\n", content->data[i]))
+            return true;
+    return false;
+}
+
+/* ---- the file ---- */
+
+static int add_variable(struct parser *parser)
+{
+    const struct hive_assignment *line = &parser->line;
+    const char *value = line->value;
+    bool has_quotes = *line->start == '"' || *line->start == '\'';
+    if (line->name[strspn(line->name, NAME_CHARACTERS ".-")])
+        return REFUSE("the name of a variable can have only letters, digits and _ . -");
+    compare_value(parser);
+    if (!has_quotes)
+        compare_margins(parser);
+    if (parser->file->expansion == ENV_EXPANDED && *line->start != '\'') {
+        parser->earlier_bytes += parser->value.size;
+        hive_buffer_clear(&parser->value);
+        if (expand(parser, line->start + has_quotes, line->end - has_quotes, 0))
+            return -EINVAL;
+        value = parser->value.size ? parser->value.data : "";
+    }
+    if (!hive_is_utf8(value, strlen(value)))
+        return REFUSE("the value of %.80s is not UTF-8: save the file as UTF-8", line->name);
+    cJSON_DeleteItemFromObjectCaseSensitive(parser->file->variables, line->name);
+    cJSON_AddStringToObject(parser->file->variables, line->name, value);
+    return 0;
+}
+
+int env_file_parse(const struct env_file *file, struct hive_buffer *content, struct hive_error *error)
+{
+    struct parser parser = {.file = file,
+                            .has_carriage_returns =
+                                content->size && memchr(content->data, '\r', content->size),
+                            .error = error};
+    if (has_lone_carriage_return(content)) {
+        char *message = hive_format("%s: a CR alone ends a line, unlike in Compose", file->path);
+        file->warn(message);
+        free(message);
+    }
+    int result = hive_text_decode(file->path, content, error);
+    parser.lines = (struct hive_lines){.name = file->path, .rest = content->data};
+    while (!result && (result = hive_assignments_next(&parser.lines, &parser.line, error)) > 0)
+        result = add_variable(&parser) ? hive_lines_locate(&parser.lines, -EINVAL, error) : 0;
+    hive_lines_finish(&parser.lines);
+    hive_buffer_finish(&parser.value);
+    return result;
+}
+
+int env_file_read(const struct env_file *file, struct hive_error *error)
+{
+    struct hive_buffer content = {0};
+    int result = hive_file_read(file->path, FILE_BYTES, &content, error);
+    if (!result)
+        result = env_file_parse(file, &content, error);
+    hive_buffer_finish(&content);
+    return result;
+}
