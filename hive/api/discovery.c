@@ -5,10 +5,14 @@
 #include "api/task_fields.h"
 #include "hive/address.h"
 #include "hive/memory.h"
+#include "scheduler/controller.h"
 #include "scheduler/publisher.h"
 
 struct listing {
     const struct fsm *fsm;
+    struct controller *controller;
+    bool keeps_unhealthy;    /* Prometheus needs them most */
+    bool skips_unhealthy;    /* of the last service, since it has better ones */
     const char *name, *port; /* NULL: all */
     cJSON *services;
     cJSON *ports; /* of the last service */
@@ -54,7 +58,8 @@ static bool add_instance(const struct fsm_task *task, void *context)
     const struct listing *listing = context;
     struct hive_address address;
     char id[HIVE_ID_BYTES], text[HIVE_ADDRESS_BYTES];
-    if (!fsm_task_is_ready(task) || hive_address_parse(task->drone, &address, NULL))
+    if (!fsm_task_is_ready(task) || hive_address_parse(task->drone, &address, NULL) ||
+        (listing->skips_unhealthy && controller_count_unhealthy(listing->controller, task)))
         return true;
     fsm_task_id(task->number, id);
     cJSON *ports = task_fields_ports(task->ports);
@@ -88,7 +93,10 @@ static bool add_service(const struct fsm_task *task, void *context)
     cJSON_AddStringToObject(service, "id", id);
     cJSON_AddStringToObject(service, "name", *label ? label : id);
     cJSON_AddNumberToObject(service, "replicas", task->replicas);
-    cJSON_AddNumberToObject(service, "running", fsm_ready_instances(listing->fsm, task->number));
+    uint32_t healthy = fsm_ready_instances(listing->fsm, task->number) -
+                       controller_count_unhealthy(listing->controller, task);
+    listing->skips_unhealthy = healthy && !listing->keeps_unhealthy;
+    cJSON_AddNumberToObject(service, "running", healthy);
     cJSON_AddItemToObject(service, "publish", publish ? publish : cJSON_CreateObject());
     listing->ports = cJSON_AddObjectToObject(service, "endpoints");
     cJSON_ArrayForEach(port, field(spec, "ports")) {
@@ -137,7 +145,10 @@ static void reply(struct hive_request *request, const struct queen_answer *answe
         cJSON_Delete(document);
         return;
     }
+    const struct node *node = hive_request_context(request);
     struct listing listing = {.fsm = answer->fsm,
+                              .controller = node->controller,
+                              .keeps_unhealthy = convert == add_for_prometheus,
                               .name = hive_request_query(request, "name"),
                               .port = hive_request_query(request, "port"),
                               .services = cJSON_CreateArray()};

@@ -78,6 +78,8 @@ static void reply_outcome(const struct task_answer *answer, void *context)
             hive_buffer_append_text(&json, ",\"ready\":false");
         if (answer->restarts)
             hive_buffer_format(&json, ",\"restarts\":%d", answer->restarts);
+        if (answer->is_unhealthy)
+            hive_buffer_append_text(&json, ",\"unhealthy\":true");
         if (answer->is_ending)
             hive_buffer_append_text(&json, ",\"ending\":true");
         hive_buffer_append_text(&json, "}");
@@ -164,8 +166,7 @@ static struct do_task *new_pending(struct hive_request *request, const char *id)
     return pending;
 }
 
-/* Reads ?attempt. Answers 400 and returns false if it is not a number. */
-static bool read_attempt(struct hive_request *request, uint32_t *attempt)
+bool drone_tasks_read_attempt(struct hive_request *request, uint32_t *attempt)
 {
     const char *text = hive_request_query(request, "attempt");
     char *end = NULL;
@@ -183,7 +184,7 @@ void drone_tasks_get(struct hive_request *request, struct node *node)
     const char *id = hive_request_segment(request, 0, NULL),
                *cluster = hive_request_query(request, "cluster");
     uint32_t attempt;
-    if (read_attempt(request, &attempt))
+    if (drone_tasks_read_attempt(request, &attempt))
         drone_find_task(node->drone, cluster ? cluster : "", id, attempt, hive_request_has_token(request),
                         reply_outcome, new_pending(request, id));
 }
@@ -318,8 +319,7 @@ void handle_mark_copy(struct hive_request *request, void *context)
 
 #define OUTPUT_BYTES (256 * 1024) /* maximum size of one answer */
 
-/* See drone_task_directory. */
-static char *find_directory(struct hive_request *request, const struct node *node, uint32_t attempt)
+char *drone_tasks_find_directory(struct hive_request *request, const struct node *node, uint32_t attempt)
 {
     const char *cluster = hive_request_query(request, "cluster");
     return drone_task_directory(node->drone, cluster ? cluster : "", hive_request_segment(request, 0, NULL),
@@ -347,12 +347,12 @@ void handle_get_output(struct hive_request *request, void *context)
                                    "'hive logs ID' shows it");
         return;
     }
-    if (!read_attempt(request, &attempt) || !answer_flag(request, "stderr", &wants_errors) ||
+    if (!drone_tasks_read_attempt(request, &attempt) || !answer_flag(request, "stderr", &wants_errors) ||
         !answer_flag(request, "hold", &must_hold))
         return;
     /* Read the state first: a task that has ended writes no more output. */
     enum fsm_task_state state = drone_task_state(node->drone, id, attempt);
-    char *directory = find_directory(request, node, attempt);
+    char *directory = drone_tasks_find_directory(request, node, attempt);
     char *errors = directory ? task_errors_directory(directory) : NULL;
     const char *stream = wants_errors ? errors : directory;
     if (stream && must_hold && attachment_renew(directory) == 0)
@@ -425,8 +425,8 @@ void handle_send_input(struct hive_request *request, void *context)
                                    "the input of a task goes to its drone: GET /tasks/ID has the address");
     } else if (parse_input(request, &from, &part, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-    } else if (read_attempt(request, &attempt)) {
-        char *directory = find_directory(request, node, attempt);
+    } else if (drone_tasks_read_attempt(request, &attempt)) {
+        char *directory = drone_tasks_find_directory(request, node, attempt);
         store_input(request, directory, from, &part);
         free(directory);
     }

@@ -148,7 +148,7 @@ struct node {
     /* Further drones that this process plays; or NULL. */
     struct hollow_drones *others;
     struct hive_server *server;
-    /* Sends requests of clients to the leader. NULL on a drone. */
+    /* Sends requests of clients to the leader; on a drone to commands, and NULL before the first. */
     struct hive_http_client *client;
     /* NULL on a drone. */
     struct name_keeper *name_keeper;

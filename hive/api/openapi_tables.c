@@ -145,10 +145,14 @@ const struct api_document api_documents[] = {
     {"FormerTargets", .fields = "result text, targets [text]"},
     {"StopOrder", .fields = "attempt? int, cluster? text, term? int"},
     {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT
-                          "ports? {int}, ending? flag, "
+                          "ports? {int}, ending? flag, unhealthy? flag, "
                           "ready? flag, restarts? int"},
     {"Output", .fields = "state TaskState, from int, next int, end int, output text, output_encoding? "
                          "Encoding, stderr_end? int"},
+    {"CommandRequest", .fields = "argv? [text], terminal? text, rows? int, columns? int, read? int, write? "
+                                 "int, input? text, input_encoding? Encoding, signal? int, sealed? text"},
+    {"CommandAnswer", .fields = "done? flag, stdout? text, stdout_encoding? Encoding, stderr? text, "
+                                "stderr_encoding? Encoding, exit_code? int, stopping? flag"},
     {"Input", .fields = "from? int, input? text, input_encoding? Encoding, sealed? text"},
     {"ServiceEndpoint", .fields = "address text, task text"},
     {"Service",
@@ -210,8 +214,24 @@ const struct api_document api_documents[] = {
 };
 
 const struct api_meaning api_meanings[] = {
-    {"Input.input", "A part of the standard input; an empty one is its end"},
-    {"Input.input_encoding", "The input is not text"},
+    {"CommandRequest.argv", "Starts this command, unless one has had this name"},
+    {"CommandRequest.terminal", "With argv: it gets a terminal, with this value of TERM"},
+    {"CommandRequest.rows", "The height of that terminal"},
+    {"CommandRequest.columns", "The width of that terminal"},
+    {"CommandRequest.read", "Requests the part of the output with this number, from 1"},
+    {"CommandRequest.write", "The number of this part of the input, from 1"},
+    {"CommandRequest.signal", "Is sent to the command. 1 also ends the session"},
+    {"CommandRequest.sealed", "The other fields, encrypted with the key that signs the request"},
+    {"CommandAnswer.done", "If it is missing, repeat the request"},
+    {"CommandAnswer.stdout", "A part of the standard output"},
+    {"CommandAnswer.stdout_encoding", "Always base64"},
+    {"CommandAnswer.stderr", "A part of the standard error"},
+    {"CommandAnswer.stderr_encoding", "Always base64"},
+    {"CommandAnswer.exit_code", "In the last part: the exit status, or 128 + the number of a signal"},
+    {"CommandAnswer.stopping", "In the last part: the end of the task has stopped the command"},
+    {"unhealthy", "The program was ready, but its last health check has failed or is overdue"},
+    {"input", "A part of the standard input; an empty one is its end"},
+    {"input_encoding", "The input is not text"},
     {"Input.sealed", "The other fields, encrypted with the key that signs the request"},
     {"Output.stderr_end", "With `pipe`: how much the program has written to standard error so far"},
     {"PrometheusTargets.labels", "service, __meta_hive_port and __meta_hive_task"},
@@ -626,6 +646,8 @@ const struct api_operation api_operations[] = {
      .problems = "404"},
     {OPERATION(send_input), .parameters = "attempt cluster", .body = "Input", .answer = "Done",
      .problems = "404 409 500"},
+    {OPERATION(run_command), .parameters = "attempt cluster", .body = "CommandRequest",
+     .answer = "CommandAnswer", .problems = "404 409 500"},
     {OPERATION(update_task), .parameters = WRITE, .body = "NewProgram", .answer = "TaskChanged",
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(rollback_task), .parameters = WRITE, .body = "Rollback?", .answer = "TaskChanged",

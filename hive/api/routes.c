@@ -63,6 +63,8 @@ const struct hive_route node_routes[] = {
      "What a task's program has written, on its drone"},
     {"POST", "/tasks/ID/input", handle_send_input, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Sends standard input to a program, on its drone"},
+    {"POST", "/tasks/ID/commands/NAME", handle_run_command, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
+     "Runs a command beside a task's program, on its drone"},
     {"POST", "/tasks/ID/update", handle_update_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Replaces the instances of a service, one after the other"},
     {"POST", "/tasks/ID/rollback", handle_rollback_task, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,

@@ -46,6 +46,7 @@ void handle_scale_task(struct hive_request *request, void *context);
 void handle_restart_task(struct hive_request *request, void *context);
 void handle_stop_task(struct hive_request *request, void *context);
 void handle_get_output(struct hive_request *request, void *context);
+void handle_run_command(struct hive_request *request, void *context);
 void handle_send_input(struct hive_request *request, void *context);
 void handle_list_services(struct hive_request *request, void *context);
 void handle_list_traefik_services(struct hive_request *request, void *context);

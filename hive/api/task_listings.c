@@ -209,6 +209,10 @@ static void append_task(struct hive_buffer *json, const struct node *node, const
         document.is_run = true;
         document.scheduled_by = schedule_id;
     }
+    uint32_t unhealthy = controller_count_unhealthy(node->controller, task);
+    document.is_unhealthy = unhealthy > 0;
+    if (task->is_service)
+        document.running -= (int)unhealthy;
     bool can_publish = !task->service && !fsm_task_is_finished(task->state);
     cJSON *usage = usage_of(node, fsm, task),
           *publish = can_publish ? publisher_read_ports(task->spec) : NULL;

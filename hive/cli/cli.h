@@ -221,6 +221,7 @@ void cli_add_bytes(cJSON *object, const char *name, const void *data, size_t byt
 
 CLI_VERB(append);
 CLI_VERB(apply);
+CLI_VERB(apps);
 CLI_VERB(data);
 CLI_VERB(del);
 CLI_VERB(down);
@@ -228,6 +229,7 @@ CLI_VERB(drain);
 CLI_VERB(drones);
 CLI_VERB(get);
 CLI_VERB(elect);
+CLI_VERB(exec);
 CLI_VERB(lease);
 CLI_VERB(lock);
 CLI_VERB(logs);

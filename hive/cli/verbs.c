@@ -22,6 +22,11 @@ const struct hive_command cli_verbs[] = {
      .arguments_max = 1,
      .examples = "hive apply hive.yaml --wait\n    Start the application, and wait until it is ready\nhive "
                  "apply --dry-run --prune\n    Show what would be created, updated and stopped\n"},
+    {VERB(apps), .known_as = "app applications stack",
+     .summary = "Show the services and jobs of applications", .synopsis = "[NAME]",
+     .description = "Prints one row for each service and job that 'hive apply' has started, of the "
+                    "application NAME or of all. 'hive tasks SERVICE' lists the instances.",
+     .arguments_max = 1, .examples = "hive apps shop\n    Show how the application shop is doing\n"},
     {VERB(data), .known_as = "volume volumes",
      .completion = "move|save|restore|adopt|delete|abandon - drone -",
      .summary = "List and manage the data of services", .synopsis = "[ACTION NAME …]",
@@ -84,6 +89,16 @@ const struct hive_command cli_verbs[] = {
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive elect reports -- ./make-reports\n    Run it on two machines: one works, the other one "
                  "waits\n"},
+    {VERB(exec), .known_as = "shell ssh", .completion = "unfinished command file",
+     .summary = "Run a command in an instance of a service", .synopsis = "ID|NAME [--] COMMAND [ARGUMENT...]",
+     .description = "Runs COMMAND beside a running program: in its directory or container, with its "
+                    "variables and limits, and as its user. Of a service, it takes a healthy instance; an ID "
+                    "selects one. The cluster's token is needed.\n\nThe exit status is that of COMMAND; 128 "
+                    "+ N after signal N; 126 or 127 if it cannot be run; and 125 if there is no result. "
+                    "COMMAND is stopped if this program or the instance ends.",
+     .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
+     .examples = "hive exec web -- sh\n    Open a shell\nhive exec db -- psql -p '$PORT_sql' < schema.sql\n  "
+                 "  Pass a file on as its input\n"},
     {VERB(get), .known_as = "cat keys list ls", .completion = "key",
      .summary = "Print the value of a key, or list keys", .synopsis = "[KEY]",
      .description =
@@ -263,7 +278,8 @@ const struct hive_command cli_verbs[] = {
     {VERB(stop), .known_as = "kill", .completion = "unfinished", .summary = "Stop tasks",
      .synopsis = "ID|NAME...",
      .description =
-         "A program gets SIGTERM, with all processes that it has started, and SIGKILL if it still "
+         "By default, a program gets SIGTERM, with all processes that it has started, and SIGKILL if it "
+         "still "
          "runs after its grace period ('hive run --grace'). A stopped task is not restarted. Without "
          "--wait, the command returns before its end.",
      .arguments_min = 1, .arguments_max = -1,
@@ -329,7 +345,7 @@ const struct hive_command cli_verbs[] = {
          "or both. "
          "What is not given stays as it is, unless --image turns a program into a container. --env and "
          "--port add to what there is. Between an option that can be repeated and PROGRAM, write '--'. To "
-         "remove an option, describe the whole program in a --file. "
+         "remove an option, use --unset. "
          "The instances are replaced even if nothing has changed. Of two updates at the same moment, one can "
          "undo the other, even if they change different options: 'hive lock' prevents that.\n\n"
          "With --order start-first, an instance is stopped once its replacement has run for 3 seconds. With "

@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/eventfd.h>
+#include <sys/inotify.h>
 #include <sys/pidfd.h>
 #include <sys/queue.h>
 #include <sys/wait.h>
@@ -50,7 +51,9 @@ struct program {
     struct task_terms terms;
     /* Monotonic: its start, or its adoption. */
     int64_t began_ms;
-    bool is_start_reported, is_given_up;
+    bool is_start_reported, is_given_up, is_unhealthy;
+    /* Of its directory, in `changes`; -1: its status is only polled. */
+    int watch;
     struct hive_process supervisor;
     /* Readable when the supervisor has ended. If it was killed: once the container is removed; -1: it is. */
     int end;
@@ -75,6 +78,7 @@ struct programs {
     struct restarts *restarts;
     struct copies *copies;
     int wake;
+    int changes; /* inotify, for new statuses; or -1 */
     pthread_t thread;
     bool is_started, is_stopping;
     int64_t stop_ms; /* monotonic: do not wait longer */
@@ -95,6 +99,7 @@ static void free_program(struct program *program)
 /* Watches the program from here on. */
 static void add_program(struct programs *programs, struct program *program)
 {
+    program->watch = inotify_add_watch(programs->changes, program->directory, IN_MOVED_TO);
     pthread_mutex_lock(&programs->lock);
     TAILQ_INSERT_TAIL(&programs->running, program, link);
     pthread_mutex_unlock(&programs->lock);
@@ -149,6 +154,7 @@ static void report_running(struct program *program, const struct task_status *st
         (!program->is_start_reported && program->terms.protocol >= DRONE_PROTOCOL_1_1))
         task_report_status(program->task, status);
     program->is_start_reported = true;
+    program->is_unhealthy = status->is_unhealthy;
 }
 
 static void take_begin(struct program *program, bool is_announced)
@@ -168,15 +174,36 @@ static void take_begin(struct program *program, bool is_announced)
         hive_error_is_shortage(result) || (program->begin < 0 && is_running && status.is_starting);
 }
 
-static void look_for_ending(struct program *program)
+/* A program that fails its check is reported at once, so that it gets no more connections. */
+static void take_changes(struct programs *programs)
+{
+    char events[4096];
+    struct inotify_event event;
+    struct program *program;
+    ssize_t bytes = read(programs->changes, events, sizeof events);
+    pthread_mutex_lock(&programs->lock);
+    for (ssize_t at = 0; at < bytes; at += (ssize_t)(sizeof event + event.len)) {
+        memcpy(&event, events + at, sizeof event);
+        TAILQ_FOREACH(program, &programs->running, link)
+            if (program->watch == event.wd && program->look_ms)
+                program->look_ms = hive_clock_monotonic_ms();
+    }
+    pthread_mutex_unlock(&programs->lock);
+}
+
+static void look_at_status(struct program *program)
 {
     struct task_status status;
     int64_t now_ms = hive_clock_monotonic_ms();
     if (!program->look_ms || now_ms < program->look_ms)
         return;
-    bool is_ending = task_status_read(program->directory, &status, NULL) == 0 && status.is_ending;
-    if (is_ending)
+    bool is_running =
+        task_status_read(program->directory, &status, NULL) == 0 && status.state == FSM_TASK_RUNNING;
+    bool is_ending = is_running && status.is_ending;
+    if (is_ending || (is_running && status.is_unhealthy != program->is_unhealthy)) {
+        program->is_unhealthy = status.is_unhealthy;
         task_report_status(program->task, &status);
+    }
     program->look_ms =
         is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
@@ -239,6 +266,7 @@ static void take_end(struct programs *programs, struct program *program)
             copies_leave(programs->copies, program->terms.data);
         task_report_status(program->task, &status);
     }
+    inotify_rm_watch(programs->changes, program->watch);
     pthread_mutex_lock(&programs->lock);
     TAILQ_REMOVE(&programs->running, program, link);
     pthread_mutex_unlock(&programs->lock);
@@ -276,8 +304,9 @@ static bool watch_once(struct programs *programs)
         else if (pause_ms < 0)
             pause_ms = OLD_LOOK_MS;
     }
-    struct pollfd *events = hive_calloc(1 + 2 * count, sizeof *events), *event = events;
+    struct pollfd *events = hive_calloc(2 + 2 * count, sizeof *events), *event = events;
     add_event(&event, programs->wake);
+    add_event(&event, programs->changes);
     TAILQ_FOREACH(program, &programs->running, link) {
         add_event(&event, program->begin);
         add_event(&event, program->end);
@@ -292,6 +321,8 @@ static bool watch_once(struct programs *programs)
             eventfd_read(programs->wake, &ignored);
         /* Others only add programs, and at the end. */
         const struct pollfd *happened = events + 1;
+        if (take_event(&happened, programs->changes))
+            take_changes(programs);
         program = count ? TAILQ_FIRST(&programs->running) : NULL;
         for (size_t i = 0; i < count; i++, program = next) {
             next = i + 1 < count ? TAILQ_NEXT(program, link) : NULL;
@@ -299,7 +330,7 @@ static bool watch_once(struct programs *programs)
                  has_ended = take_event(&happened, program->end);
             if (has_begun || program->is_starting)
                 take_begin(program, has_begun && read_begin(program));
-            look_for_ending(program);
+            look_at_status(program);
             if (has_ended || program->clean_up_ms || program->is_unread)
                 take_end(programs, program);
             else
@@ -479,6 +510,7 @@ struct programs *programs_create(struct archive *archive, struct restarts *resta
     programs->restarts = restarts;
     programs->copies = copies;
     programs->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    programs->changes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
     pthread_mutex_init(&programs->lock, NULL);
     TAILQ_INIT(&programs->running);
     return programs;
@@ -517,6 +549,8 @@ void programs_destroy(struct programs *programs)
         free_program(program);
     }
     close(programs->wake);
+    if (programs->changes >= 0)
+        close(programs->changes);
     pthread_mutex_destroy(&programs->lock);
     free(programs);
 }

@@ -83,7 +83,7 @@ struct drone_report {
     char detail[HIVE_ERROR_BYTES];
     uint32_t exit_code, signal;
     char ports[HIVE_TASK_PORTS_BYTES];
-    bool is_ending, is_ready;
+    bool is_ending, is_ready, is_unhealthy;
     uint32_t restarts;
 };
 

@@ -552,6 +552,28 @@ bool controller_is_up(struct controller *controller, uint64_t task)
     return scheduler_is_up(&controller->scheduler, task);
 }
 
+struct unhealthy_count {
+    struct scheduler *scheduler;
+    uint32_t count;
+};
+
+static bool count_if_unhealthy(const struct fsm_task *task, void *context)
+{
+    struct unhealthy_count *sum = context;
+    sum->count += fsm_task_is_ready(task) && scheduler_is_unhealthy(sum->scheduler, task->number);
+    return true;
+}
+
+uint32_t controller_count_unhealthy(struct controller *controller, const struct fsm_task *task)
+{
+    struct unhealthy_count sum = {.scheduler = &controller->scheduler};
+    if (task->state == FSM_TASK_SERVICE)
+        fsm_task_each_instance(queen_state(controller->config.queen), task->number, count_if_unhealthy, &sum);
+    else
+        count_if_unhealthy(task, &sum);
+    return sum.count;
+}
+
 void controller_add_usage(struct controller *controller, const struct fsm_task *task, struct hive_usage *sum)
 {
     char id[HIVE_ID_BYTES];

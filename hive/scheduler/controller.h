@@ -83,6 +83,8 @@ const struct scheduler *controller_scheduler(const struct controller *controller
 
 /* True if its drone has reported that the task still runs after HIVE_UPDATE_UP_MS. False on a follower. */
 bool controller_is_up(struct controller *controller, uint64_t task);
+/* How many ready programs of this task or service fail their health check. 0 unless this queen leads. */
+uint32_t controller_count_unhealthy(struct controller *controller, const struct fsm_task *task);
 
 /* Adds what the program uses, by the last heartbeat of its drone. A follower adds nothing. */
 void controller_add_usage(struct controller *controller, const struct fsm_task *task, struct hive_usage *sum);

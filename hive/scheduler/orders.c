@@ -95,6 +95,11 @@ static void on_sent(struct hive_http_response *response, void *context)
         record(request, &report);
         return;
     }
+    if (report.state == FSM_TASK_RUNNING) {
+        scheduler_set_unhealthy(&controller->scheduler, request->task, report.is_unhealthy);
+        if (publisher_set_unhealthy(controller->publisher, request->task, report.is_unhealthy))
+            control_run_by(controller, publisher_due_ms(controller->publisher));
+    }
     if (request->is_old && !request->is_stop && report.state)
         scheduler_set_up(&controller->scheduler, request->task, !report.is_ending);
     bool was_refused = response->status > 0 && !report.state && !request->has_started;

@@ -75,6 +75,8 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
     else if (plan->obstacle == PLAN_NO_ROOM)
         hive_buffer_format(text, "keeps running, and its replacement is waiting: %s",
                            explain_no_room(scheduler, service, reason));
+    else if (plan->instance->health == PLAN_READY && scheduler_is_unhealthy(scheduler, task.number))
+        hive_buffer_append_text(text, "fails its health check");
     else if (task.not_before_ms)
         hive_buffer_format(text, "has failed, and will be restarted: %s", last_end(&task));
     else
@@ -191,7 +193,8 @@ static void check_arrival(struct drain *drain, const struct fsm_task *task)
     const struct scheduler_item *item = scheduler_find(drain->scheduler, task->number);
     bool has_succeeded = false, was_elsewhere = strcmp(task->drone, drain->address) != 0;
     fsm_task_each_event(task, note_success, &has_succeeded);
-    if (task->is_stopping || (item && item->is_up) || (has_succeeded && !task->service))
+    if (task->is_stopping || scheduler_is_up(drain->scheduler, task->number) ||
+        (has_succeeded && !task->service))
         return;
     if (item && item->is_homeless)
         report(drain, DRAIN_WAITING, task->number, "is waiting for another drone",

@@ -27,6 +27,7 @@ struct entry {
     uint64_t removed_version;
     /* When its stop was first delayed; 0: not yet. */
     int64_t delayed_ms;
+    bool is_unhealthy;
 };
 
 struct publisher {
@@ -122,6 +123,7 @@ void publisher_take(struct publisher *publisher, uint64_t number, const struct f
                               fsm_task_is_on_drone(task));
     publisher->is_stale |= entry != NULL;
     if (entry && is_active && entry->changed_index == task->changed_index) {
+        entry->is_unhealthy &= task->state == FSM_TASK_RUNNING;
         if (!is_leaving(task))
             entry->delayed_ms = 0;
         return;
@@ -135,6 +137,16 @@ void publisher_take(struct publisher *publisher, uint64_t number, const struct f
     *entry = (struct entry){.task = number, .changed_index = task->changed_index, .publish = publish};
     RB_INSERT(entries, &publisher->entries, entry);
     publisher->is_stale = true;
+}
+
+bool publisher_set_unhealthy(struct publisher *publisher, uint64_t number, bool is_unhealthy)
+{
+    struct entry *entry = find(publisher, number);
+    if (!entry || entry->is_unhealthy == is_unhealthy)
+        return false;
+    entry->is_unhealthy = is_unhealthy;
+    publisher->is_stale = true;
+    return true;
 }
 
 /* Where the program listens for the port with this name. */
@@ -228,8 +240,8 @@ static struct listener *find_or_add(struct table *table, const struct fsm_task *
     return listener;
 }
 
-/* A program whose drone is lost may still run, so it stays as a backup. */
-static void add_port(struct table *table, const struct fsm_task *task, const cJSON *port)
+/* A program whose drone is lost, or whose check fails, may still work, so it stays as a backup. */
+static void add_port(struct table *table, const struct fsm_task *task, bool is_unhealthy, const cJSON *port)
 {
     char target[HIVE_ADDRESS_BYTES], id[HIVE_ID_BYTES];
     const struct listener *listener = find_or_add(table, task, port->valuestring);
@@ -240,7 +252,7 @@ static void add_port(struct table *table, const struct fsm_task *task, const cJS
                        is_full ? "too many ports or instances are published" : "an older task publishes it");
     } else if (task->state == FSM_TASK_RUNNING && !is_leaving(task) &&
                find_target(task, port->string, target)) {
-        cJSON_AddItemToArray(task->is_unreachable ? listener->backups : listener->targets,
+        cJSON_AddItemToArray(task->is_unreachable || is_unhealthy ? listener->backups : listener->targets,
                              cJSON_CreateString(target));
         table->targets_bytes += strlen(target) + sizeof "\"\"";
     }
@@ -272,7 +284,7 @@ static void build(struct publisher *publisher, const struct fsm *fsm)
     for (struct entry *entry = RB_MIN(entries, &publisher->entries); entry; entry = RB_NEXT(entries, , entry))
         if (fsm_task_get(fsm, entry->task, &task) && !task.is_stopping && !fsm_task_is_finished(task.state))
             for (const cJSON *port = entry->publish->child; port; port = port->next)
-                add_port(&table, &task, port);
+                add_port(&table, &task, entry->is_unhealthy, port);
     set_table(publisher, &table, fsm);
     for (struct entry *entry = RB_MIN(entries, &publisher->entries); entry;
          entry = RB_NEXT(entries, , entry)) {

@@ -24,6 +24,9 @@ cJSON *publisher_read_ports(struct fsm_bytes spec);
 /* The task `number` is new or has changed; NULL: it does not exist any more. */
 void publisher_take(struct publisher *publisher, uint64_t number, const struct fsm_task *task);
 
+/* Takes the report about the health check of a running task. Returns true if the table changes. */
+bool publisher_set_unhealthy(struct publisher *publisher, uint64_t number, bool is_unhealthy);
+
 /* Call it when all tasks were taken. Returns the next drone to which the caller must send the table, or
  * NULL. */
 struct live_drone *publisher_next(struct publisher *publisher, const struct fsm *fsm, int64_t now_ms);

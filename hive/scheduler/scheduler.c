@@ -244,7 +244,7 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
         put_on(scheduler, item, NULL);
     if (has_changed) {
         item->pause_ms = item->unreachable_ms = 0;
-        item->is_up = item->is_ending = false;
+        item->is_up = item->is_ending = item->is_unhealthy = false;
     }
     if (has_changed && !item->is_busy)
         move_to(scheduler, item, 0);
@@ -521,7 +521,22 @@ void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up)
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task)
 {
     const struct scheduler_item *item = scheduler_find(scheduler, task);
-    return item && item->is_up;
+    return item && item->is_up && !item->is_unhealthy;
+}
+
+void scheduler_set_unhealthy(struct scheduler *scheduler, uint64_t task, bool is_unhealthy)
+{
+    struct scheduler_item *item = scheduler_find(scheduler, task);
+    if (!item || item->state != FSM_TASK_RUNNING || item->is_unhealthy == is_unhealthy)
+        return;
+    item->is_unhealthy = is_unhealthy;
+    hasten_service(scheduler, item);
+}
+
+bool scheduler_is_unhealthy(struct scheduler *scheduler, uint64_t task)
+{
+    const struct scheduler_item *item = scheduler_find(scheduler, task);
+    return item && item->is_unhealthy;
 }
 
 bool scheduler_set_unsent(struct scheduler *scheduler, uint64_t task, bool is_unsent)
@@ -576,7 +591,7 @@ void scheduler_confirm(struct scheduler *scheduler, uint64_t task, int64_t most_
 {
     struct scheduler_item *item = scheduler_find(scheduler, task);
     if (item && !item->is_busy && !item->is_homeless && item->pause_ms >= most_ms &&
-        (item->is_up || !item->is_program) && item->not_before_ms &&
+        (item->is_up || !item->is_program) && !item->is_unhealthy && item->not_before_ms &&
         !(item->drone && item->drone->is_draining))
         move_to(scheduler, item, not_before_ms);
 }

@@ -47,6 +47,8 @@ struct scheduler_item {
     bool is_up;
     /* According to that report, the program has ended, and its other processes are being stopped. */
     bool is_ending;
+    /* According to the last report, its health check has failed or is overdue. */
+    bool is_unhealthy;
     /* Something has changed during its step, so the next one follows at once. */
     bool has_news;
     /* Monotonic: the next step is delayed until then, because the last one had no effect. */
@@ -150,6 +152,11 @@ int64_t scheduler_patience_ms(const struct scheduler *scheduler, const struct sc
  * leader, it is neither at first. */
 void scheduler_set_up(struct scheduler *scheduler, uint64_t task, bool is_up);
 bool scheduler_is_up(struct scheduler *scheduler, uint64_t task);
+
+/* Takes the report about a running task. A new leader knows of no unhealthy task until it has requested its
+ * state. */
+void scheduler_set_unhealthy(struct scheduler *scheduler, uint64_t task, bool is_unhealthy);
+bool scheduler_is_unhealthy(struct scheduler *scheduler, uint64_t task);
 
 /* Sets `is_unsent` of the task, and returns what it was. Each new leader begins with false. */
 bool scheduler_set_unsent(struct scheduler *scheduler, uint64_t task, bool is_unsent);

@@ -37,7 +37,7 @@ static enum plan_health health_of(const struct fsm_task *task, const struct sche
         return PLAN_STARTING;
     if (task->is_unreachable || (item->drone && item->drone->is_suspect))
         return PLAN_UNREACHABLE;
-    return item->is_up ? PLAN_UP : PLAN_READY;
+    return item->is_up && !item->is_unhealthy ? PLAN_UP : PLAN_READY;
 }
 
 static bool add_instance(const struct fsm_task *task, void *context)

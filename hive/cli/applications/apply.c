@@ -2,6 +2,7 @@
  * its own, so the next run finishes one that was interrupted. */
 #include "cli/applications/application.h"
 #include "cli/tasks/copies.h"
+#include "cli/tasks/failure.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/wait.h"
@@ -260,6 +261,8 @@ static enum hive_exit await_success(const struct apply *apply, const char *name,
                 cli_fail(HIVE_EXIT_PENDING, "the job %s is not finished yet: see 'hive tasks %s'", name, id);
         else if (pause_ms == cli_longer_pause(pause_ms))
             cli_task_explain(&task, explained);
+        if (result == HIVE_EXIT_FAILED)
+            cli_failure_print_output(&cli, id);
         cJSON_Delete(json);
     }
     return result;

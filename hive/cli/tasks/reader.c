@@ -50,7 +50,9 @@ static void write_labelled(const struct reader *reader, const struct hive_buffer
 static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
 {
     bool had_failed = ferror(stdout);
-    if (cli->json && output->size) {
+    if (reader->copy) {
+        hive_buffer_append(reader->copy, output->data, output->size);
+    } else if (cli->json && output->size) {
         cJSON *part = cJSON_CreateObject();
         if (reader->label)
             cJSON_AddStringToObject(part, "task", reader->label->id);
@@ -142,7 +144,7 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     /* There may be no output yet. A command that waits also ignores the loss of the drone at that stage. */
     bool is_starting = (response.status == 404 && has_not_started(task)) ||
                        (!reader->is_once && strcmp(task->state, "assigned") == 0);
-    if (result && !reader->has_failed && !is_starting)
+    if (result && !reader->has_failed && !is_starting && !reader->copy)
         cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s%s", task->id, reader->drone,
                  error.message, reader->is_once ? "" : "; trying again");
     reader->has_failed = result && !is_starting;

@@ -35,6 +35,8 @@ struct reader {
     /* Neither is owned, and both may be NULL. With an attachment, the drone drops nothing unread. */
     struct reader_label *label;
     struct cli_attachment *attachment;
+    /* If not NULL, it gets the output, and nothing is printed, not even errors. */
+    struct hive_buffer *copy;
 };
 
 void reader_take_cluster(struct reader *reader, const cJSON *task);

@@ -38,7 +38,7 @@ bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BY
     if (!*reason)
         return false;
     if (strcmp(reason, explained) != 0)
-        cli_fail(HIVE_EXIT_OK, "%s %s: %s", task->id,
+        cli_fail(HIVE_EXIT_OK, "%s %s: %s", cli_task_name(task),
                  task->restart_at_ms ? "has failed, and will be restarted" : "is waiting", reason);
     snprintf(explained, HIVE_ERROR_BYTES, "%s", reason);
     return true;
@@ -67,7 +67,8 @@ int cli_task_running_instances(const cJSON *json, const char *service, bool must
     cJSON_ArrayForEach(entry, entries) {
         struct hive_task task = hive_task_of(entry);
         running += strcmp(task.service, service) == 0 && hive_task_is(&task, "running") &&
-                   !task.is_stopping && !task.is_unreachable && (task.is_up || !must_be_up);
+                   !task.is_stopping && !task.is_unreachable && !task.is_unhealthy &&
+                   (task.is_up || !must_be_up);
     }
     return running;
 }
@@ -293,5 +294,14 @@ const char *cli_task_drone(const struct hive_task *task)
 
 const char *cli_task_state(const struct hive_task *task)
 {
-    return task->is_stopping ? "stopping" : task->is_unreachable ? "unreachable" : task->state;
+    if (task->is_stopping)
+        return "stopping";
+    if (task->is_unreachable)
+        return "unreachable";
+    return task->is_unhealthy && !task->is_service ? "unhealthy" : task->state;
+}
+
+const char *cli_task_name(const struct hive_task *task)
+{
+    return *task->name ? hive_task_label(task) : task->id;
 }

@@ -67,6 +67,9 @@ enum hive_exit cli_task_show(const struct cli *cli, const char *id, bool must_wa
 
 const char *cli_or_dash(const char *text);
 
+/* For messages: its name, or else its id. */
+const char *cli_task_name(const struct hive_task *task);
+
 const char *cli_task_drone(const struct hive_task *task);
 
 /* A task that was asked to stop, but has not ended, no longer counts as running. */

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "cli/tasks/failure.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 
@@ -46,8 +47,7 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
         (wait->cli->quiet && !*service->obstacle) || !service->has_progress ||
         strcmp(service->progress, wait->explained) == 0)
         return;
-    cli_fail(HIVE_EXIT_OK, "%s %s: %s", *service->name ? service->name : service->id, service->phase,
-             service->progress);
+    cli_fail(HIVE_EXIT_OK, "%s %s: %s", cli_task_name(service), service->phase, service->progress);
     snprintf(wait->explained, sizeof wait->explained, "%s", service->progress);
 }
 
@@ -61,8 +61,8 @@ static bool seems_settled(const struct cli_wait *wait, const struct hive_task *s
         struct hive_task task = hive_task_of(entry);
         if (*result == HIVE_EXIT_OK && strcmp(task.service, service->id) == 0 && !task.is_superseded &&
             task.restart_at_ms && hive_task_keeps_failing(&task, cli_now_ms(all)))
-            *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task.id,
-                               cli_task_failure(&task), task.id);
+            *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'",
+                               cli_task_name(&task), cli_task_failure(&task), task.id);
     }
     bool has_surplus =
         wait->goal == CLI_GOAL_SCALED && cli_task_instances(all, service->id) > service->replicas;
@@ -76,21 +76,24 @@ static bool seems_settled(const struct cli_wait *wait, const struct hive_task *s
 static bool is_settled(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
     if (hive_task_is_finished(service)) {
-        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", service->id, service->state);
+        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", cli_task_name(service), service->state);
         return true;
     }
     if (service->replicas != wait->replicas && (wait->goal == CLI_GOAL_SCALED || service->replicas == 0)) {
-        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s was scaled to %d in the meantime", service->id,
+        *result = cli_fail(HIVE_EXIT_CONFLICT, "%s was scaled to %d in the meantime", cli_task_name(service),
                            service->replicas);
         return true;
     }
     wait->replicas = service->replicas;
     if (wait->goal == CLI_GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
-        cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program", service->id);
+        cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program",
+                 cli_task_name(service));
     if (!service->has_revision)
         return seems_settled(wait, service, result);
     if (strcmp(service->obstacle, "failing") == 0 || (wait->has_failed && *service->obstacle)) {
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s", service->progress);
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s: %s", cli_task_name(service), service->progress);
+        if (!wait->has_failed)
+            cli_failure_print_instance(wait->cli, service, service->revision);
         return true;
     }
     if (is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
@@ -107,15 +110,18 @@ static bool is_restarted(struct cli_wait *wait, const struct hive_task *task, en
     if (hive_task_is_finished(task)) {
         enum hive_exit failure = strcmp(task->state, "stopped") == 0 ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED;
         if (strcmp(task->state, "succeeded") != 0)
-            *result = cli_fail(failure, "%s %s%s%s", task->id, task->state, *task->detail ? ": " : "",
-                               task->detail);
+            *result = cli_fail(failure, "%s %s%s%s", cli_task_name(task), task->state,
+                               *task->detail ? ": " : "", task->detail);
+        if (hive_task_is(task, "failed"))
+            cli_failure_print_output(wait->cli, task->id);
         return true;
     }
     if (cli_task_is_due_again(task))
         return true;
     if (strcmp(task->state, "pending") == 0 && task->restart_at_ms) {
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'", task->id,
-                           cli_task_failure(task), task->id);
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: %s; see 'hive logs %s'",
+                           cli_task_name(task), cli_task_failure(task), task->id);
+        cli_failure_print_output(wait->cli, task->id);
         return true;
     }
     if (++wait->polls % LOOK_POLLS == 0 && !task->is_stopping)
@@ -126,8 +132,8 @@ static bool is_restarted(struct cli_wait *wait, const struct hive_task *task, en
 static bool is_reached(struct cli_wait *wait, const struct hive_task *task, enum hive_exit *result)
 {
     if (wait->goal == CLI_GOAL_ENDED && strcmp(task->state, "lost") == 0)
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s", task->id,
-                           cli_task_failure(task));
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s is lost, so its program may still run: %s",
+                           cli_task_name(task), cli_task_failure(task));
     if (wait->goal == CLI_GOAL_ENDED)
         return hive_task_is_finished(task) && !cli_task_has_instances(wait->cli, task, result);
     if (task->is_schedule) /* a change only concerns later runs */
@@ -160,8 +166,11 @@ static bool has_failed(const cJSON *json, const struct hive_task *service, int r
 static enum hive_exit follow_revision(struct cli_wait *wait, const cJSON *json, const struct hive_task *task)
 {
     if (has_failed(json, task, wait->revision)) {
-        if (!wait->has_failed)
-            cli_fail(HIVE_EXIT_FAILED, "%s; returning to revision %d", task->detail, task->revision);
+        if (!wait->has_failed) {
+            cli_fail(HIVE_EXIT_FAILED, "%s: %s; returning to revision %d", cli_task_name(task), task->detail,
+                     task->revision);
+            cli_failure_print_instance(wait->cli, task, wait->revision);
+        }
         wait->has_failed = true;
         return HIVE_EXIT_OK;
     }
@@ -170,7 +179,7 @@ static enum hive_exit follow_revision(struct cli_wait *wait, const cJSON *json, 
                         wait->goal == CLI_GOAL_SCALED
                             ? "%s was scaled, but an update has begun before all its instances were up"
                             : "another update of %s has replaced this change",
-                        task->id);
+                        cli_task_name(task));
     wait->revision = task->revision;
     return HIVE_EXIT_OK;
 }
@@ -205,6 +214,8 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
     const struct cli *cli = wait.cli;
     cJSON *first = NULL;
     enum hive_exit result;
+    char name[2 * HIVE_NAME_BYTES];
+    snprintf(name, sizeof name, "%s", id);
     for (;; cli_pause(SERVICE_POLL_MS)) {
         struct hive_task task;
         cJSON *json;
@@ -223,8 +234,10 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             warn_of_ports(cli, json);
             if (strcmp(task.obstacle, "port") == 0)
                 result = cli_fail(HIVE_EXIT_INCOMPLETE, "%s: %s: free it, or publish another one",
-                                  *task.name ? task.name : id, task.progress);
+                                  cli_task_name(&task), task.progress);
         }
+        if (*task.id)
+            snprintf(name, sizeof name, "%s", cli_task_name(&task));
         if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED)
             cli_print_json(json);
         else
@@ -235,7 +248,7 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         if (is_late) {
             result = cli_fail(
                 HIVE_EXIT_PENDING,
-                "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", id,
+                "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", name,
                 (double)cli->timeout_ms / 1000, result == HIVE_EXIT_UNAVAILABLE ? " (no leader answers)" : "",
                 id);
             break;

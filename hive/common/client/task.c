@@ -61,6 +61,8 @@ const struct json_view_field hive_task_fields[] = {
         .meaning = "Its program is on a drone and has started, even if it is not ready"},
     {PROGRAM("unreachable", FLAG, is_unreachable),
         .meaning = "Its drone is lost, but the program may still run"},
+    {PROGRAM("unhealthy", FLAG, is_unhealthy),
+        .meaning = "Its last health check, or an instance's, has failed or is overdue. Only from the leader"},
 
     {SERVICE("replicas", INT, replicas), .none = -1,
         .meaning = "How many instances the service should have"},

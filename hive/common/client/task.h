@@ -19,7 +19,7 @@ struct hive_task {
     bool is_program;
     int exit_code, signal; /* -1 and 0: none */
     const char *restart, *last_outcome;
-    bool is_stopping, has_lost_output, has_started, is_unreachable;
+    bool is_stopping, has_lost_output, has_started, is_unreachable, is_unhealthy;
     int64_t started_at_ms, restart_at_ms;
     int restarts;
     const cJSON *ports;

@@ -4,11 +4,19 @@ import json
 import subprocess
 
 import pytest
-from cluster import HIVE
+from cluster import HIVE, Cluster, await_
+from programs import run, start_drone, verb
 from releases import V1_1, each_release
 from task_fields import OF_CLIENT, example, table
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
+
+
+def upgrade(node):
+    node.kill()
+    node.program = HIVE
+    node.start()
+    await_(node.is_up, f"{node} is up")
 
 
 def application_with_every_key(release):
@@ -46,7 +54,23 @@ def test_an_application_of_a_release_is_unchanged(start_cluster, tmp_path, relea
     created = actions(release.program())
     assert len(created) > 30 and set(created.values()) == {"create"}
     assert actions(HIVE) == dict.fromkeys(created, "keep")
-    queen.terminate()
-    queen.program = HIVE
-    queen.start()
+    upgrade(queen)
     assert actions(HIVE) == dict.fromkeys(created, "keep")
+
+
+def test_a_new_field_waits_for_new_queens_and_a_new_drone(start_cluster):
+    cluster = start_cluster(queens=3, queen_options=Cluster.calm_timers(), program=V1_1.program())
+    drone = start_drone(cluster)
+    plain, _ = run(cluster, "sleep", "600")
+    cluster.await_task(plain, "running")
+    for queen in cluster.queens[1:]:
+        upgrade(queen)
+    await_(lambda: verb(cluster, "members", "transfer", cluster.queens[1].address).returncode == 0, "a new queen leads")
+    assert verb(cluster, "run", "--stop-signal=INT", "true").returncode != 0
+    upgrade(cluster.queens[0])
+    task = await_(lambda: verb(cluster, "run", "--stop-signal=INT", "true").stdout.decode().strip(), "it is accepted")
+    await_(lambda: "version" in (cluster.task(task)["waiting_for"] or ""), "it waits for a newer drone")
+    assert b"upgrade that drone" in verb(cluster, "exec", plain, "true").stderr
+    upgrade(drone)
+    cluster.await_task(task)
+    assert b"hive restart" in verb(cluster, "exec", plain, "true").stderr
