@@ -3,7 +3,6 @@
 #define API_PROJECTS_H
 
 #include "hive/json.h"
-#include "hive/server.h"
 #include "state/state_machine.h"
 
 /* How far drones have come with fetching, as seen from their requests. Tasks can displace each other. */
@@ -23,8 +22,4 @@ const char *projects_explain_wait(struct project_fetches *fetches, const struct 
  * texts. Owned by the caller. */
 char *projects_print_spec(const cJSON *spec);
 
-void handle_put_project(struct hive_request *request, void *context);
-void handle_put_piece(struct hive_request *request, void *context);
-void handle_get_project(struct hive_request *request, void *context);
-void handle_get_piece(struct hive_request *request, void *context);
 #endif

@@ -67,6 +67,11 @@ void handle_get_archive(struct hive_request *request, void *context);
 void handle_put_archive(struct hive_request *request, void *context);
 void handle_do_task(struct hive_request *request, void *context);
 
+void handle_put_project(struct hive_request *request, void *context);
+void handle_put_piece(struct hive_request *request, void *context);
+void handle_get_project(struct hive_request *request, void *context);
+void handle_get_piece(struct hive_request *request, void *context);
+
 void handle_put_key(struct hive_request *request, void *context);
 void handle_get_key(struct hive_request *request, void *context);
 void handle_delete_key(struct hive_request *request, void *context);

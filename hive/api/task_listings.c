@@ -4,6 +4,7 @@
 #include "api/answer.h"
 #include "api/drone_tasks.h"
 #include "api/node.h"
+#include "api/projects.h"
 #include "api/routes.h"
 #include "api/task_fields.h"
 #include "api/tasks.h"
@@ -281,6 +282,9 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
         return "its drone does not answer, but the program may still run";
     if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
         return NULL;
+    const char *preparation = projects_explain_wait(node->fetches, task);
+    if (preparation)
+        return preparation;
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
     bool has_check =
         hive_json_has(spec, "check") || hive_json_has(spec, "check_http") || hive_json_has(spec, "check_tcp");

@@ -10,6 +10,7 @@ import subprocess
 import jsonschema
 from cluster import BUILD, HIVE, ROOT, TOKEN, Cluster, await_, free_port
 from needs import need, path_of
+from projects import Project, packed
 from watcher import Watch
 
 with open(os.path.join(BUILD, "share", "hive", "openapi.json"), encoding="utf-8") as file:
@@ -269,6 +270,14 @@ def entries(api, queen):
     api.call(queen, "GET", f"/entries/{index}/trace")
 
 
+def projects(api, queen):
+    project = Project()
+    for path, body in ((project.path, project.index), (f"{project.path}/pieces/1", packed(b"text"))):
+        api.call(queen, "GET", path, status=404)
+        api.call(queen, "PUT", f"{path}?sealed=0", body)
+        assert api.call(queen, "GET", f"{path}?task=task-1").body == body
+
+
 def tasks(api, cluster, queen):
     drone = cluster.drones[0]
     text = api.call(queen, "POST", "/submit_task", {"text": "hello", "name": "greeting"}).json()["id"]
@@ -447,6 +456,7 @@ def test_every_answer_is_as_described(start_cluster):
     api.call(follower, "GET", "/leader", status=503)
     keys(api, follower)
     entries(api, leader)
+    projects(api, follower)
     tasks(api, cluster, leader)
     drones(api, cluster, leader)
     transfers(api, cluster.drones[0])
