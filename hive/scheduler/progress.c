@@ -305,4 +305,10 @@ void progress_of_drain(struct scheduler *scheduler, const char *address, int64_t
     *progress = (struct drain_progress){0};
     fsm_task_each(scheduler->fsm, 0, check_task, &drain);
     progress->state = names[drain.state];
+    struct fsm_task task;
+    if (drain.state == DRAIN_FAILING && fsm_task_get(scheduler->fsm, progress->task, &task) && *task.name) {
+        struct hive_error named;
+        hive_error_set(&named, 0, "%s: %s", task.name, progress->text);
+        memcpy(progress->text, named.message, sizeof progress->text);
+    }
 }

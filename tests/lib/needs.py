@@ -17,6 +17,7 @@ from cluster import ROOT
 
 # The optional programs, by their group in share/tools/install-dependencies.
 GROUPS = {
+    "compose": "docker-compose",
     "containers": "podman runc busybox",
     "django": "django-admin gunicorn initdb",
     "etcd": "etcd etcdctl",

@@ -293,6 +293,7 @@ def tasks(api, cluster, queen):
     api.call(on, "POST", f"/tasks/{running}/input?attempt=1", {"from": 0, "input": "/w==", "input_encoding": "base64"})
     api.call(on, "POST", f"/tasks/{running}/input", {"from": 1, "input": ""}, status=409)
     api.call(on, "POST", f"/tasks/{running}/input", {"sealed": "c29tZXRoaW5n"}, status=400)
+    commands(api, cluster, queen)
     piped = api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["true"], "pipe": True}}).json()["id"]
     api.call(cluster.node_at(cluster.await_task(piped)["drone"]), "GET", f"/tasks/{piped}/output?stderr=1&hold=1")
     api.call(queen, "POST", f"/tasks/{running}/restart")
@@ -354,6 +355,21 @@ def tasks(api, cluster, queen):
         await_(lambda task=task: cluster.task(task)["state"] == "stopped", "the task is stopped")
         api.call(queen, "GET", f"/tasks/{task}")
     api.call(on, "GET", f"/tasks/{running}?attempt=1")
+
+
+def commands(api, cluster, queen):
+    program = {"argv": ["sleep", "600"], "check": "test ! -e broken", "check_interval_s": 0.1, "check_retries": 100000}
+    task = api.call(queen, "POST", "/submit_task", {"exec": program}).json()["id"]
+    drone, path = cluster.node_at(cluster.await_task(task, "running")["drone"]), f"/tasks/{task}/commands/a"
+    api.call(drone, "POST", path, {"read": 1}, status=404)
+    api.call(drone, "POST", path, {"sealed": "c29tZXRoaW5n"}, status=400)
+    api.call(drone, "POST", path, {"argv": ["touch", "broken"], "terminal": "xterm", "rows": 24, "columns": 80})
+    await_(lambda: drone.call("POST", path, {}).status == 200, "the command has started")
+    await_(lambda: api.call(drone, "POST", path, {"read": 1}).json(), "the command has ended")
+    api.call(drone, "POST", path, {"write": 1, "input": "/w==", "input_encoding": "base64"})
+    api.call(drone, "POST", path, {"signal": 1})
+    await_(lambda: api.call(drone, "GET", f"/tasks/{task}").json().get("unhealthy"), "its check fails")
+    api.call(queen, "POST", f"/tasks/{task}/stop")
 
 
 def drones(api, cluster, queen):

@@ -69,7 +69,7 @@ def test_a_new_field_waits_for_new_queens_and_a_new_drone(start_cluster):
     assert verb(cluster, "run", "--stop-signal=INT", "true").returncode != 0
     upgrade(cluster.queens[0])
     task = await_(lambda: verb(cluster, "run", "--stop-signal=INT", "true").stdout.decode().strip(), "it is accepted")
-    await_(lambda: "version" in (cluster.task(task)["waiting_for"] or ""), "it waits for a newer drone")
+    await_(lambda: "upgrade them" in (cluster.task(task)["waiting_for"] or ""), "it waits for a newer drone")
     assert b"upgrade that drone" in verb(cluster, "exec", plain, "true").stderr
     upgrade(drone)
     cluster.await_task(task)

@@ -242,3 +242,17 @@ def test_a_drone_restarts_a_container_while_the_queens_are_down(cluster, tmp_pat
     cluster.queens[0].kill()
     (tmp_path / "go").touch()
     await_(lambda: (tmp_path / "log").read_text().count("run") > 1, "it has run again")
+
+
+def test_a_container_takes_commands_a_port_in_a_variable_and_a_stop_signal(cluster):
+    script = "trap 'echo got USR1; exit' USR1; echo ready; while :; do sleep 0.1; done"
+    options = ["--image=box", "--cwd=/bin", "--env=PORT=$PORT_http", "--stop-signal=usr1"]
+    task = verb(cluster, "run", *options, "sh", "-c", script).stdout.decode().strip()
+    port = cluster.await_task(task, "running")["ports"]["http"]
+    await_(lambda: verb(cluster, "logs", task).stdout, "it is ready")
+    result = hive("exec", f"--connect={cluster.queens[0].address}", task, "sh", "-c", "pwd; echo $PORT; cat; exit 3",
+                  environment=cluster.environment, stdin=b"input")
+    assert (result.returncode, result.stdout.decode()) == (3, f"/bin\n{port}\ninput"), result
+    assert verb(cluster, "exec", "--tty", task, "sh", "-c", "test -t 0 && exit 4").returncode == 4
+    verb(cluster, "stop", "--wait", task)
+    assert verb(cluster, "logs", task).stdout == b"ready\ngot USR1\n"

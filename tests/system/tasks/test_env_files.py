@@ -62,6 +62,8 @@ def test_a_wrong_reference_gets_its_line(read):
 
 @pytest.mark.needs("docker-compose")
 def test_each_difference_from_compose_gets_a_message(read, tmp_path):
+    if subprocess.check_output([path_of("docker-compose"), "version", "--short"]).startswith(b"1."):
+        pytest.skip("needs docker-compose 2 or newer")
     (tmp_path / "compose.yaml").write_text("name: a\nservices: {a: {image: a, env_file: a.env}}")
     silent, same = [], 0
     for lines in FORMS:
