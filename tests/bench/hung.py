@@ -42,7 +42,6 @@ def hung(options, directory):
     cluster, port = Cluster(f"{directory}/hung", queens=3, queen_options=Cluster.calm_timers()), free_port()
     mark = f"hung-{port}"
     try:
-        cluster.start()
         for _ in range(3):
             start_drone(cluster)
         verb(cluster, "run", "--wait", "--replicas=3", f"--publish=http={port}", "--check-http=/", f"--env=MARK={mark}", "--",
@@ -52,4 +51,4 @@ def hung(options, directory):
             failed = measure(port, sorted(alive(mark))[number % 3])
             print(f"hung: {len(failed)} of {REQUESTS} requests failed, the last {max(failed, default=0):.1f} s after the hang")
     finally:
-        cluster.close()
+        cluster.stop()
