@@ -15,12 +15,13 @@ def visit(address):
 class Traffic:
     """One client for each address. Nothing is retried, and a failure ends the test."""
 
-    def __init__(self, addresses):
+    def __init__(self, addresses, pause_s=0.02):
+        self.pause_s = pause_s
         self.visits, self.end, self.pool = [], threading.Event(), ThreadPoolExecutor(len(addresses))
         self.clients = [self.pool.submit(self.send, address) for address in addresses]
 
     def send(self, address):
-        while not self.end.wait(0.02):
+        while not self.end.wait(self.pause_s):
             self.visits.append(visit(address))
 
     def goes_on(self, what):

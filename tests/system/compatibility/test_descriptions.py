@@ -4,8 +4,9 @@ import json
 import subprocess
 
 import pytest
-from cluster import HIVE, Cluster, await_
+from cluster import HIVE, await_, hive, Cluster, await_
 from programs import run, start_drone, verb
+from programs import start_drone
 from releases import V1_1, each_release
 from task_fields import OF_CLIENT, example, table
 
@@ -36,6 +37,27 @@ def application_with_every_key(release):
     application["services"]["bare"] = {"image": "box", "tty": False, "ports": [], "publish": {}, "files": []}
     application["jobs"]["once"] = {"image": "box", "command": []}
     return application
+
+
+def test_a_project_waits_for_new_queens_and_drones(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1, program=V1_1.program())
+    queen, drone = cluster.await_leader(), start_drone(cluster)
+    (tmp_path / "large").write_bytes(bytes(100000))
+    command = ["run", "--connect", queen.address, "--copy", tmp_path / "large", "--", "test", "-s", "large"]
+
+    def upgrade(node):
+        node.terminate()
+        node.program = HIVE
+        node.start()
+        cluster.await_drones()
+
+    cluster.await_drones()
+    assert b"upgrade all queens" in hive(*command, environment=cluster.environment).stderr
+    upgrade(queen)
+    task = hive(*command, environment=cluster.environment).stdout.decode().strip()
+    await_(lambda: "version" in (cluster.task(task)["waiting_for"] or ""), "the old drone is named as the cause")
+    upgrade(drone)
+    cluster.await_task(task)
 
 
 @each_release(since=V1_1)

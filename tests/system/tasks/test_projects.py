@@ -1,0 +1,326 @@
+"""Projects: files that do not fit into a description, from the client through the queens to the drones."""
+
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import signature
+from cluster import SLOWNESS, TOKEN, Cluster, await_
+from containers import ENGINE_ARGS, import_image, needs_podman, open_engine
+from programs import start_drone, verb
+from projects import Project, entry, packed, stored_bytes
+
+MB = 1 << 20
+DESCRIBE = "{ find . -mindepth 1 -printf '%y %m %p %l\\n'; find . -type f -exec cksum {} +; } | LC_ALL=C sort"
+SERVICE = "name: shop\nservices:\n  web: {command: [sh, -c, 'cat version; exec sleep 600'], files: [.]}\n"
+
+
+def write(path, content=b"", mode=0o644):
+    path = pathlib.Path(path)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content.encode() if isinstance(content, str) else content)
+    path.chmod(mode)
+
+
+def noise(count, seed=1):
+    return random.Random(seed).randbytes(count)
+
+
+def succeed(cluster, *arguments):
+    result = verb(cluster, *arguments)
+    assert result.returncode == 0, result
+    return result.stdout
+
+
+def shell(cluster, script, *options):
+    return succeed(cluster, "run", "-w", *options, "--", "sh", "-c", script)
+
+
+def await_output(cluster, wanted):
+    await_(lambda: verb(cluster, "logs", "web").stdout == wanted, f"web prints {wanted}")
+
+
+def fetched(drone):
+    return [int(count) for count in re.findall(r"fetched_pieces\D+(\d+)", drone.log_text())]
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    (tmp_path / "project").mkdir()
+    monkeypatch.chdir(tmp_path / "project")
+
+
+@pytest.fixture
+def start(start_cluster):
+    def start_with(*options, queens=1):
+        made = start_cluster(queens=queens, queen_options=options)
+        start_drone(made)
+        made.await_drones()
+        return made
+
+    return start_with
+
+
+def test_a_tree_arrives_with_modes_links_and_empty_folders(start):
+    write("large", noise(MB))
+    write("zeros", bytes(MB))
+    for number, name in enumerate(["a/b/c", "a.b", "a b:c\n", "ä", os.fsdecode(b"\xff"), "x" * 255 + "/y", "closed/file"]):
+        write(name, noise(number), (0o600, 0o755, 0o444, 0o664)[number % 4])
+    os.makedirs("empty/too", 0o750)
+    os.chmod("closed", 0o555)
+    for name, target in {"a/up": "../large", "folder": "a", "absolute": "/bin/sh", "dangling": "no", "loop": "."}.items():
+        os.symlink(target, name)
+    assert shell(start(), DESCRIBE, "--copy=.") == subprocess.check_output(["sh", "-c", DESCRIBE])
+
+
+def test_ignored_files_and_git_stay_at_home(start):
+    cluster = start()
+    for name in "a.log keep.log .git/config src/.git src/b.log src/c src/tmp/d src/e src/build build/f tmp/g".split():
+        write(name)
+    os.mkfifo("pipe.log")
+    write(".hiveignore", "\ufeff*.log\r\n# comment\r\n!keep.log \r\nbuild/\r\n/src/tmp\r\n.hiveignore")
+    write("src/.hiveignore", "/e\ng\n")
+
+    def sent(*options):
+        return sorted(shell(cluster, "find . -type f -printf '%P '", *options).decode().split())
+
+    assert sent("--copy=.") == ["keep.log", "src/build", "src/c", "tmp/g"]
+    assert sent("--copy=./src/:x/y", "--copy=a.log") == ["a.log", "x/y/build", "x/y/c"]
+
+
+@pytest.mark.needs("git")
+def test_patterns_mean_what_they_mean_to_git(start):
+    chance, names = random.Random(1), ["a", "b", "ab", ".c"]
+    for case in range(150):
+        for _ in range(8):
+            write("/".join([str(case), *chance.choices(names, k=chance.randrange(4)), chance.choice(names) + ".x"]))
+        parts = [*names, "*", "**", "**", "?", "[ab]*", "*.x", "a.x", "[!a]", "\\a"]
+        rules = [chance.choice(["", "", "/", "!"]) + "/".join(chance.choices(parts, k=chance.randint(1, 3))) + chance.choice(["", "", "/"])
+                 for _ in range(3)]
+        write(f"{case}/.hiveignore", "\n".join(rules))
+    subprocess.run(["git", "init", "-q"], check=True)
+    wanted = subprocess.check_output(["git", "ls-files", "--others", "--exclude-per-directory=.hiveignore"]).split()
+    assert 500 < len(wanted) < 1100
+    assert set(shell(start(), "find . -type f -printf '%P '", "--copy=.").split()) == set(wanted)
+
+
+def test_an_edit_sends_little_and_a_rollback_needs_no_client(start):
+    cluster = start()
+    content = noise(4 * MB)
+    write("hive.yaml", SERVICE)
+    write("library", content)
+    write("version", "1")
+    assert b"+ file library" in succeed(cluster, "apply", "--dry-run") and stored_bytes(cluster.queens[0]) == 0
+    succeed(cluster, "apply")
+    await_output(cluster, b"1")
+    os.utime("library", (1, 1))
+    assert succeed(cluster, "apply") == b"web: unchanged\n"
+    write("version", "2")
+    write("library", content[:MB] + b"a new line" + content[MB:])
+    assert succeed(cluster, "apply") == b"web: updated\n  ~ file library\n  ~ file version\n"
+    await_output(cluster, b"2")
+    assert 4 * MB < stored_bytes(cluster.queens[0]) < 4.6 * MB
+    os.remove("version")
+    succeed(cluster, "rollback", "web", "--to=1")
+    await_output(cluster, b"1")
+    first, *later = fetched(cluster.drones[0])
+    assert first > 20 and later == [3, 0]
+
+
+def test_an_update_keeps_the_files_that_it_does_not_name(start):
+    cluster = start()
+    for name, content in {"a": "a", "d/b": "b", "c": "c", "large": noise(MB)}.items():
+        write(name, content)
+    succeed(cluster, "run", "-n", "web", "--replicas=1", "--copy=a", "--copy=d", "--", "sh", "-c",
+            "cat a d/b c 2>&-; cksum <large; exec sleep 600")
+    checksum = subprocess.check_output(["cksum"], input=noise(MB))
+    succeed(cluster, "update", "web", "--copy=large")
+    await_output(cluster, b"ab" + checksum)
+    os.remove("large")
+    write("a", "A")
+    succeed(cluster, "update", "web", "--unset=copy=d", "--copy=a", "--copy=c")
+    await_output(cluster, b"Ac" + checksum)
+    succeed(cluster, "update", "web", "--unset=copy")
+    assert "project" not in json.loads(succeed(cluster, "tasks", "web", "--json"))["exec"]
+
+
+def test_small_files_stay_in_the_description(start):
+    cluster = start()
+    write("a", "text", 0o600)
+    os.symlink("a", "b")
+    result = verb(cluster, "run", "--copy=.", "true")
+    assert b"b is sent as a copy" in result.stderr
+    assert cluster.task(result.stdout.decode().strip())["exec"]["files"] == [{"path": name, "content": "text"} for name in "ab"]
+    write(".hiveignore")
+    assert shell(cluster, "readlink b", "--copy=.") == b"a\n"
+
+
+def test_too_much_is_refused_before_it_is_sent(start):
+    cluster = start("--max-store-bytes", str(3 * MB))
+    for name, size in {"app/videos/a": 150, "app/videos/b": 50, "app/models/c": 56, "app/src/d": 1}.items():
+        write(name)
+        os.truncate(name, size * MB)
+    result = verb(cluster, "run", "--copy=app", "true")
+    assert result.returncode == 2 and b"app/videos (200.0 MiB in 2 files), app/models (56.0 MiB in 1 file)" in result.stderr
+    assert stored_bytes(cluster.queens[0]) == 0
+    write("large", noise(4 * MB))
+    result = verb(cluster, "run", "--copy=large", "true")
+    assert result.returncode == 1 and b"--max-store-bytes" in result.stderr and stored_bytes(cluster.queens[0]) < MB / 10
+    os.truncate("large", 5 * MB // 2)
+    shell(cluster, "true", "--copy=large", "--copy=app/src")
+    assert cluster.put("key", bytes(MB)).problem == "full" and cluster.entries() == []
+
+
+def test_what_nothing_needs_is_freed(start):
+    cluster = start(f"--keep-files={3 * SLOWNESS}s")
+    queen, interrupted = cluster.queens[0], Project()
+    write("large", noise(MB))
+    succeed(cluster, "run", "-n", "web", "--replicas=1", "--copy=large", "sleep", "600")
+    needed = stored_bytes(queen)
+    assert queen.call("PUT", interrupted.path, interrupted.index).json()["missing"] == [0, 1]
+    assert queen.call("PUT", f"{interrupted.path}/pieces/1", packed(b"text")).status == 200
+    assert interrupted.submit(cluster, "true").problem == "no-project"
+    await_(lambda: stored_bytes(queen) == needed, "the upload is freed")
+    succeed(cluster, "stop", "web", "--wait")
+    await_(lambda: stored_bytes(queen) == 0, "the service's project is freed")
+    assert b"does not have the files" in verb(cluster, "restart", "web").stderr
+
+
+def test_only_the_token_and_the_drone_of_the_task_read_a_project(start):
+    cluster, project, other = start(), Project(), Project(entry("f", "b", content=b"more"), b"more")
+    queen = cluster.queens[0]
+    project.upload(cluster)
+    other.upload(cluster)
+    task = project.submit(cluster, "sleep", "600").json()["id"]
+    cluster.await_task(task, "running")
+    [own] = [drone["name"] for drone in queen.call("GET", "/drones").json()["drones"]]
+
+    def status_for(name, path):
+        time = "0" * 16 + " " + "0" * 16
+        for _ in range(2):
+            header = signature.sign(signature.drone_key(TOKEN, name), time, "GET", queen.address, path)
+            answer = queen.call("GET", path, headers={"Authorization": header}, token=None)
+            time = answer.headers.get("hive-time")
+        return answer.status
+
+    for part, content in (("", project.index), ("/pieces/1", packed(b"text"))):
+        assert queen.call("GET", project.path + part).body == content
+        assert queen.call("GET", project.path + part, token=None).status == 401
+        assert queen.call("PUT", project.path + part, content, token=None).status == 401
+        assert status_for(own, f"{project.path}{part}?task={task}") == 200
+        assert status_for("another", f"{project.path}{part}?task={task}") == 403
+        assert status_for(own, f"{other.path}{part}?task={task}") == status_for(own, project.path + part) == 403
+    succeed(cluster, "stop", task, "--wait")
+    assert status_for(own, f"{project.path}?task={task}") == 403
+
+
+def test_wrong_bytes_and_paths_are_refused(start, tmp_path):
+    cluster, project = start(), Project()
+    assert cluster.request("PUT", project.path, project.index[:-1]).status == 400
+    assert cluster.request("PUT", project.path, project.index).status == 200
+    for body in (b"", b"text", packed(b"test"), packed(b"texts")):
+        assert cluster.request("PUT", f"{project.path}/pieces/1", body).status == 400
+    assert cluster.request("PUT", f"{project.path}/pieces/2", packed(b"text")).status == 404
+    for before, path in ((b"", "../outside"), (b"", f"{tmp_path}/outside"), (entry("l", "a", content=bytes(tmp_path)), "a/outside"),
+                         (entry("l", "a", content=bytes(tmp_path / "outside")), "a")):
+        project = Project(before + entry("f", path, content=b"text"))
+        project.upload(cluster)
+        assert "listing is not valid" in cluster.await_task(project.submit(cluster, "true").json()["id"], "failed")["detail"]
+    assert not [*tmp_path.rglob("outside"), *pathlib.Path(cluster.directory).rglob("outside")]
+
+
+def test_a_damaged_cache_is_fetched_again(start):
+    cluster = start()
+    write("large", noise(MB))
+    checksum = shell(cluster, "cksum large", "--copy=.")
+    index, *_, piece = sorted(pathlib.Path(cluster.directory, "data1/tasks/pieces").iterdir(),
+                              key=lambda path: (not path.suffix, path.stat().st_size))
+    for path in index, piece:
+        path.write_bytes(path.read_bytes()[:-4] + b"oops")
+    assert shell(cluster, "cksum large", "--copy=.") == checksum and fetched(cluster.drones[0])[1] == 1
+
+
+def test_a_drone_restarts_a_program_from_its_cache_without_queens(start, tmp_path):
+    cluster = start()
+    write(".hiveignore")
+    write("version", "1")
+    script = f"cat version >>{tmp_path}/runs; rm version; until rm {tmp_path}/end; do sleep 0.1; done"
+    cluster.await_task(succeed(cluster, "run", "--restart=always", "--copy=.", "sh", "-c", script).decode().strip(), "running")
+    cluster.queens[0].kill()
+    (tmp_path / "end").touch()
+    await_(lambda: (tmp_path / "runs").read_text() == "11", "it has run again")
+
+
+def test_a_slow_fetch_shows_progress_blocks_nothing_and_can_be_stopped(start_cluster):
+    cluster = start_cluster(queens=1)
+    drone = start_drone(cluster, "--enable-faults")
+    cluster.await_drones()
+    assert drone.call("PUT", "/faults", {"rules": [{"to": cluster.queens[0].address, "delay_ms": 300}]}).status == 200
+    write("large", noise(40 * MB))
+    stopped = succeed(cluster, "run", "--copy=large", "true").decode().strip()
+    await_(lambda: re.search("fetched [1-9]0 %", cluster.task(stopped)["waiting_for"] or ""), "there is progress")
+    left = succeed(cluster, "run", "--copy=large", "true").decode().strip()
+    Project().upload(cluster)
+    cluster.await_task(Project().submit(cluster, "cat", "a").json()["id"])
+    succeed(cluster, "stop", stopped, "--wait")
+    assert cluster.task(stopped)["state"] == "stopped" and drone.terminate() == 0
+    drone.start()
+    cluster.await_task(left)
+
+
+def test_a_project_survives_a_failover_in_its_upload_and_a_restore(start, tmp_path):
+    cluster = start(*Cluster.calm_timers(), "--enable-faults", queens=3)
+    leader = cluster.await_leader()
+    leader.call("PUT", "/faults", {"rules": [{"to": queen.address, "delay_ms": 100} for queen in cluster.followers()]})
+    write("hive.yaml", SERVICE)
+    write("large", noise(12 * MB))
+    write("version", "1")
+    with ThreadPoolExecutor() as pool:
+        applying = pool.submit(succeed, cluster, "apply")
+        await_(lambda: stored_bytes(leader) > MB, "the upload has begun")
+        leader.kill()
+        applying.result()
+    await_output(cluster, b"1")
+    succeed(cluster, "snapshot", "save", tmp_path / "backup")
+    assert cluster.stop()
+    os.chdir(tmp_path)
+    shutil.rmtree("project")
+    restored = start("--restore", str(tmp_path / "backup"))
+    succeed(restored, "tasks", "release", "--all")
+    await_(lambda: fetched(restored.drones[0]), "the new drone has the files")
+    await_output(restored, b"1")
+
+
+@pytest.mark.needs("root")
+def test_another_user_owns_the_project_but_not_the_cache(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    write("a/large", noise(MB), 0o600)
+    write(tmp_path / "other")
+    os.symlink(tmp_path / "other", "link")
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        drone = cluster.add_drone("--allow=exec", "--data-dir", directory)
+        script = "touch $PWD/a/large && test ! -r ../../pieces && find . ! -user nobody"
+        assert shell(cluster, script, "--user=nobody", "--copy=.") == b""
+        drone.terminate()
+    assert (tmp_path / "other").stat().st_uid == 0
+
+
+@needs_podman
+def test_a_container_has_the_project_in_its_working_directory(start_cluster):
+    cluster = start_cluster(queens=1)
+    write(".hiveignore")
+    write("a/b", "text", 0o600)
+    with open_engine() as engine:
+        import_image(engine, "box", ("sh", "cat"))
+        cluster.add_drone("--allow=container", f"--data-dir={cluster.directory}/data", "--engine", engine, f"--engine-args={ENGINE_ARGS}")
+        for option in ("--user=1234", "--cwd=/bin"):
+            assert shell(cluster, "cat a/b", "--image=box", option, "--copy=.") == b"text"
+        os.symlink("a/b", "link")
+        assert shell(cluster, "cat link", "--image=box", "--cwd=/app", "--copy=.") == b"text"
