@@ -1,5 +1,6 @@
 /* The dashboard on a terminal: waits for keys and answers, and draws. */
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -95,6 +96,8 @@ static void show(struct live *live)
         diagnosis_make(&app->model, &summary, &app->ui.live);
     }
     ui_select_first_leader(&app->ui, playback_model(&app->playback));
+    app->ui.player.unfolds = !app->playback.is_past || app->playback.is_running;
+    player_set_time(&app->ui.player, app->model.now_ms);
     render(playback_model(&app->playback), &app->ui, columns, rows, screen_is_unicode(), &live->shown);
     screen_show(&live->shown);
 }
@@ -119,6 +122,15 @@ static int show_when_due(struct live *live)
     show(live);
     send_frame(live);
     return -1;
+}
+
+/* Until the next frame of an election that moves. */
+static int motion_wait_ms(const struct app *app)
+{
+    int64_t left_ms = app->ui.player.drawn_ms + PLAYER_FRAME_MS - app->model.now_ms;
+    if (!app->ui.player.is_moving || app->ui.screen != UI_SCREEN_MAIN)
+        return INT_MAX;
+    return left_ms > 0 ? (int)left_ms : 0;
 }
 
 static void offer_clusters(struct app *app)
@@ -176,7 +188,7 @@ static bool take_replay_key(struct app *app, int key)
         return false;
     if (key == '+' || key == '=' || key == '-')
         playback_change_speed(&app->playback, &app->ui, key != '-');
-    else if (key == ' ' && app->ui.screen == UI_SCREEN_MAIN)
+    else if (key == ' ' && app->ui.screen == UI_SCREEN_MAIN && app->ui.player.state == PLAYER_OFF)
         playback_seek(&app->playback, &app->ui, SEEK_FREEZE, app->model.now_ms);
     else
         return false;
@@ -343,9 +355,12 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
         if (options->count > 0 && frames > options->count)
             break;
         expire_status(&live);
+        live.is_urgent |= motion_wait_ms(app) == 0;
         int frame_ms = show_when_due(&live);
         if (frame_ms >= 0 && frame_ms < wait_ms)
             wait_ms = frame_ms;
+        if (!live.is_blocked && motion_wait_ms(app) < wait_ms)
+            wait_ms = motion_wait_ms(app);
         int64_t save_ms = live.save_at_ms - app->model.now_ms;
         if (live.save_at_ms && save_ms <= 0)
             save_config(&live);

@@ -21,6 +21,7 @@ enum style {
     STYLE_LEADER,
     STYLE_FOLLOWER, /* in the timeline */
     STYLE_PAUSED,
+    STYLE_GOOD,    /* a vote */
     STYLE_WARNING, /* also: a candidate */
     STYLE_BAD,     /* also: down */
     STYLE_WARNING_BLOCK,

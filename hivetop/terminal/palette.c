@@ -36,6 +36,7 @@ static const struct {
     [STYLE_LEADER]        = {{117, OWN}, {26, OWN},  {6, OWN},   {4, OWN},   LOOK_BOLD, LOOK_BOLD},
     [STYLE_FOLLOWER]      = {{244, OWN}, {243, OWN}, {OWN, OWN}, {OWN, OWN}, 0, 0},
     [STYLE_PAUSED]        = {{141, OWN}, {53, OWN},  {7, 4},     {5, OWN},   LOOK_BOLD, LOOK_BOLD},
+    [STYLE_GOOD]          = {{114, OWN}, {22, OWN},  {2, OWN},   {OWN, OWN}, 0, 0},
     [STYLE_WARNING]       = {{221, OWN}, {94, OWN},  {3, OWN},   {0, 3},     0, LOOK_BOLD},
     [STYLE_BAD]           = {{209, OWN}, {88, OWN},  {7, 1},     {1, OWN},   LOOK_BOLD, LOOK_BOLD},
     [STYLE_WARNING_BLOCK] = {{16, 221},  {16, 220},  {0, 3},     {0, 3},     LOOK_BOLD, LOOK_REVERSE},

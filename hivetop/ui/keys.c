@@ -82,6 +82,10 @@ static unsigned next_panel(struct ui *ui, const struct model *model, int directi
 static unsigned mark(struct ui *ui, const struct model *model, int argument)
 {
     (void)argument;
+    if (ui->picture == UI_PICTURE_MESSAGES && ui->player.state != PLAYER_OFF) {
+        player_toggle(&ui->player);
+        return REACTION_NONE;
+    }
     const struct node *node = ui_selected(ui, model, NULL);
     if (node)
         ui_mark(ui, node);
@@ -117,12 +121,8 @@ static unsigned toggle_details(struct ui *ui, const struct model *model, int arg
     (void)argument;
     if (ui->panel == UI_PANEL_EVENTS)
         return open_why(ui, model);
-    bool is_shown = ui->picture || !ui_shows_details(ui); /* a picture covers them */
+    ui->has_details = ui->picture || !ui->has_details; /* a picture covers them */
     ui->picture = UI_PICTURE_NONE;
-    if (ui->is_wide)
-        ui->hides_details = !is_shown;
-    else
-        ui->has_details = is_shown;
     return REACTION_NONE;
 }
 
@@ -149,7 +149,7 @@ static unsigned go_to_problem(struct ui *ui, const struct model *model, int argu
 
 static unsigned toggle_picture(struct ui *ui, const struct model *model, int picture)
 {
-    if (!ui->raft_log || ui->replay[0]) {
+    if (picture == UI_PICTURE_LOG && (!ui->raft_log || ui->replay[0])) {
         ui_set_status(ui, model, EVENT_INFO, "recordings do not have this picture");
         return REACTION_NONE;
     }
@@ -158,6 +158,14 @@ static unsigned toggle_picture(struct ui *ui, const struct model *model, int pic
     if (ui->picture && ui->panel == UI_PANEL_EVENTS)
         ui->panel = UI_PANEL_QUEENS;
     ui->has_all_events = false;
+    return REACTION_NONE;
+}
+
+static unsigned step_election(struct ui *ui, const struct model *model, int direction)
+{
+    if (ui->picture != UI_PICTURE_MESSAGES)
+        return toggle_picture(ui, model, UI_PICTURE_MESSAGES);
+    player_step(&ui->player, direction);
     return REACTION_NONE;
 }
 
@@ -268,7 +276,7 @@ static void append_details(struct hive_buffer *text, const struct node *node)
 static void copy_node(const struct ui *ui, const struct node *node, char *text, size_t bytes)
 {
     struct hive_buffer details = {0};
-    if (ui_shows_details(ui))
+    if (ui->has_details)
         append_details(&details, node);
     else
         hive_buffer_append_text(&details, node->address);
@@ -284,7 +292,7 @@ static unsigned copy(struct ui *ui, const struct model *model, int argument)
         return REACTION_NONE;
     copy_node(ui, node, ui->copy, sizeof ui->copy);
     ui_set_status(ui, model, EVENT_INFO, "copied %s of %s, if this terminal allows it",
-                  ui_shows_details(ui) ? "the details" : "the address", node->name);
+                  ui->has_details ? "the details" : "the address", node->name);
     return REACTION_COPY;
 }
 
@@ -524,7 +532,9 @@ const struct key keys_table[] = {
                              .needs = SYSTEM_KEYS},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, toggle_events, 0},
     {{'v'},         "v",     "Election",  "a picture of the last election (on/off)", LOOK, toggle_picture,
-                             UI_PICTURE_MESSAGES, .needs = SYSTEM_MOTION},
+                             UI_PICTURE_MESSAGES},
+    {{'.'},         ".",     "Step",      "in that picture, the next step; Space plays", LOOK, step_election, 1},
+    {{','},         ",",     "Step back", "the previous step of the election", LOOK, step_election, -1},
     {{'r'},         "r",     "Raft log",  "the last entries of all logs (on/off)", LOOK, toggle_picture, UI_PICTURE_LOG,
                              .needs = SYSTEM_LOG_VIEW},
     {{'c'},         "c",     "Checks",    "results of the safety checks", LOOK, open_evidence, 0},

@@ -15,7 +15,7 @@
 #define RAFT_LOG_POLL_MS 200
 /* The messages in flight, and how often their picture is drawn. */
 #define MOTION_POLL_MS  150
-#define MOTION_FRAME_MS 40
+#define MOTION_FRAME_MS PLAYER_FRAME_MS
 /* The picture is late by this time, so that all messages are known. */
 #define MOTION_LATE_MS 250
 /* Longer before or after the last picture, timers and messages are unknown. */
@@ -59,6 +59,9 @@ void raft_log_finish(struct raft_log *log);
 /* Sends the requests that are due. Returns when to call again, in milliseconds; -1: the picture is closed, or
  * the messages are frozen. */
 int raft_log_turn(struct raft_log *log, const struct ui *ui);
+
+/* A picture with timers and messages is on the screen. */
+bool raft_log_wants_motion(const struct ui *ui, const struct model *model);
 
 /* Takes an answer. Pure. */
 void raft_log_take(struct raft_log_queen *queen, struct hive_log *answer, int64_t now_ms);

@@ -441,11 +441,6 @@ void ui_next_problem(struct ui *ui, const struct model *model)
 
 /* ---- panels ---- */
 
-bool ui_shows_details(const struct ui *ui)
-{
-    return ui->is_wide ? !ui->hides_details : ui->has_details;
-}
-
 static void close_picture(struct ui *ui)
 {
     if (ui->picture && ui->covered_drone[0]) {
@@ -604,7 +599,7 @@ static bool close_one(struct ui *ui)
         close_picture(ui);
     else if (ui->has_all_events)
         ui_show_all_events(ui, false);
-    else if (ui->has_details && !ui->is_wide)
+    else if (ui->has_details)
         ui->has_details = false;
     else
         return false;
@@ -613,8 +608,7 @@ static bool close_one(struct ui *ui)
 
 bool ui_can_close(const struct ui *ui)
 {
-    return ui->screen != UI_SCREEN_MAIN || ui->picture || ui->has_all_events ||
-           (ui->has_details && !ui->is_wide);
+    return ui->screen != UI_SCREEN_MAIN || ui->picture || ui->has_all_events || ui->has_details;
 }
 
 unsigned ui_quit(struct ui *ui)

@@ -10,6 +10,7 @@
 #include "model/action.h"
 #include "model/diagnosis.h"
 #include "model/model.h"
+#include "ui/election_player.h"
 
 #define UI_INPUT_BYTES    4096 /* of the longest line that can be typed or pasted */
 #define UI_FIND_BYTES     128
@@ -21,7 +22,7 @@
 #define UI_PANELS_COLUMNS_MIN 40
 #define UI_PANELS_ROWS_MIN    8
 
-/* From this width on, panels are side by side, and the details of the selected node are open. */
+/* From this width on, panels are side by side. */
 #define UI_WIDE_COLUMNS 120
 
 #define MENU_CLUSTERS     32
@@ -173,8 +174,8 @@ struct ui {
     int help_first;
     char help_find[UI_FIND_BYTES];
     bool is_help_typed;
-    /* The user has opened the details on a narrow screen, or closed them on a wide one. */
-    bool has_details, hides_details;
+    /* The user has opened the details. */
+    bool has_details;
     /* The node whose details are shown, and their first visible line, from 0. */
     char details_of[HIVE_ADDRESS_BYTES];
     int details_first;
@@ -184,6 +185,9 @@ struct ui {
     /* The events have the whole screen, with every step of the elections. */
     bool has_all_events;
     enum ui_picture picture;
+    struct election_player player;
+    /* What render() has found: the main screen has the picture of the cluster among its panels. */
+    bool has_cluster_panel;
     /* While a picture is open: the drone that was selected before, until a queen is chosen; or empty. */
     char covered_drone[HIVE_ADDRESS_BYTES];
     /* The selected event; 0: the newest. */
@@ -322,9 +326,6 @@ bool ui_is_marked(const struct ui *ui, const struct node *node);
 void ui_unmark_removed(struct ui *ui, const struct model *model);
 
 /* ---- panels ---- */
-
-/* The details of the selected node are open. */
-bool ui_shows_details(const struct ui *ui);
 
 /* The node that `diagnosis` is about; once that was visited, the next one that is not well. NULL: none. */
 const struct node *ui_problem_ahead(const struct ui *ui, const struct model *model,

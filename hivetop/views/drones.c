@@ -127,3 +127,39 @@ void view_drones(const struct view *view, struct cells *cells, struct area area)
     view_table(view, cells, area, UI_PANEL_DRONES, title, own, places);
     view_rule(cells, area, view_is_focused(view, UI_PANEL_DRONES));
 }
+
+#define IDLE   " idle    "
+#define INDENT 3
+
+bool view_drones_fit_in_line(const struct view *view, int width)
+{
+    const struct model *model = view->model;
+    const struct summary *summary = &view->summary;
+    if (summary->done || summary->failed || view->ui->find[0] || view->ui->is_filtered ||
+        view->ui->sort != SORT_NAME)
+        return false;
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        width -= cells_width(node->name) + cells_width(IDLE);
+        if (width < INDENT || node == view->selected || ui_is_marked(view->ui, node) || !node->health.ready ||
+            node->health.running || view_is_stale(node) || diagnosis_is_unwell(model, summary, node))
+            return false;
+    }
+    return summary->drones > 0 && !summary->doubted;
+}
+
+void view_drones_in_line(const struct view *view, struct cells *cells, struct area area)
+{
+    const struct model *model = view->model;
+    char text[HIVE_ADDRESS_BYTES + sizeof IDLE];
+    int used = INDENT;
+    if (area.rows < 2)
+        return;
+    snprintf(text, sizeof text, "DRONES %d/%d", view->summary.drones_up, view->summary.drones);
+    view_heading(cells, area, &(struct heading){.title = text});
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        snprintf(text, sizeof text, "%s" IDLE, model->nodes[i]->name);
+        cells_tag(cells, area.column + used, area.row + 1, cells_width(text), TAG(TAG_NODE, i));
+        used += cells_put(cells, area.column + used, area.row + 1, area.columns - used, STYLE_NORMAL, text);
+    }
+}

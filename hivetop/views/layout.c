@@ -1,11 +1,12 @@
-/* The most important panels come first: the header, how the cluster is, the queens, the last line; then the
- * drones and the events. If there is not enough room, the last of them are left out. */
+/* Finds what the screen has to show, lets views/panels.c place it, and draws each part. */
 #include "views/layout.h"
 
 #include <stdbool.h>
+#include <sys/param.h>
 
 #include "hive/memory.h"
 #include "model/diagnosis.h"
+#include "model/last_election.h"
 #include "model/model.h"
 #include "terminal/cells.h"
 #include "ui/messages.h"
@@ -13,161 +14,13 @@
 #include "ui/tasks.h"
 #include "ui/ui.h"
 #include "views/databases.h"
+#include "views/election.h"
 #include "views/notice.h"
 #include "views/view.h"
 
-#define PANEL_ROWS         2  /* a heading and one line; a panel with less is left out */
-#define FULL_ROWS          24 /* from this height on, each panel keeps some rows */
-#define AIRY_ROWS          36 /* from this height on, there is an empty line between panels */
-#define EVENTS_ROWS        5
-#define DETAILS_ROWS       12
-#define DRONE_DETAILS_ROWS 8
-#define COMMITS_ROWS       5
-#define COMMITS_COLUMNS    60
-
-/* A panel of a column, in order of importance. */
-struct share {
-    struct area *area;
-    int wanted;
-    /* Rows that the panels before it leave to it. */
-    int kept;
-};
-
-static int smaller(int a, int b)
-{
-    return a < b ? a : b;
-}
-
-static int larger(int a, int b)
-{
-    return a > b ? a : b;
-}
-
-/* Divides `room` rows among the panels. */
-static void divide(const struct share *shares, int count, int room)
-{
-    int kept = 0;
-    for (int i = 0; i < count; i++)
-        kept += shares[i].kept;
-    for (int i = 0; i < count; i++) {
-        kept -= shares[i].kept;
-        int rows = smaller(shares[i].wanted, room - kept);
-        if (rows < PANEL_ROWS && rows < shares[i].wanted)
-            rows = 0;
-        shares[i].area->rows = larger(rows, 0);
-        room -= shares[i].area->rows;
-    }
-}
-
-/* Places the panels that have rows below each other, with a gap between them. */
-static void stack(struct area *const areas[], int count, struct area column, int gap)
-{
-    for (int i = 0; i < count; i++) {
-        areas[i]->column = column.column;
-        areas[i]->columns = column.columns;
-        areas[i]->row = column.row;
-        if (areas[i]->rows > 0)
-            column.row += areas[i]->rows + gap;
-    }
-}
-
-/* The details of a narrow screen replace the events and, if necessary, the other nodes. */
-static void make_details(struct area body, const struct panels_content *content, struct panels *panels)
-{
-    bool is_drone = content->drones_first;
-    int list = 1 + (is_drone ? content->drones : content->queens);
-    int others = !content->lacks_drones + (is_drone ? content->queens : content->drones);
-    int needed = is_drone ? DRONE_DETAILS_ROWS : DETAILS_ROWS;
-    struct share shares[] = {
-        {is_drone ? &panels->drones : &panels->queens, list, 0},
-        {is_drone ? &panels->queens : &panels->drones, body.rows >= list + others + needed ? others : 0, 0},
-        {&panels->details, body.rows, smaller(needed, body.rows / 2)}};
-    divide(shares, 3, body.rows);
-    struct area *const areas[] = {&panels->queens, &panels->drones, &panels->details};
-    stack(areas, 3, body, 0);
-}
-
-static void make_body(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
-                      struct panels *panels)
-{
-    int gap = body.rows + content->notice_rows >= AIRY_ROWS - 3, part = is_full ? body.rows / 4 : 0;
-    int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
-    bool has_commits = is_wide && is_full;
-    if (has_commits)
-        drones = larger(drones, COMMITS_ROWS);
-    struct area below = {0}; /* the events, the tasks below them, and the details at the right */
-    int below_kept = is_wide ? body.rows * (content->has_tasks ? 2 : 1) / (content->has_tasks ? 5 : 4) : 0;
-    struct share shares[] = {
-        {&panels->queens, queens, smaller(queens, larger(part, content->drones_first ? 0 : PANEL_ROWS))},
-        {&panels->drones, drones, smaller(drones, part)},
-        {&below, body.rows, is_full ? larger(EVENTS_ROWS, below_kept) : 0}};
-    if (content->drones_first) {
-        struct share first = shares[0];
-        shares[0] = shares[1];
-        shares[1] = first;
-    }
-    divide(shares, 3, body.rows - 3 * gap);
-    body.row += gap;
-    stack((struct area *const[]){&panels->queens, &panels->drones, &below}, 3, body, gap);
-    panels->events = below;
-    if (has_commits) { /* at the right of the drones, below the timeline */
-        panels->commits = panels->drones;
-        panels->commits.columns = COMMITS_COLUMNS;
-        panels->commits.column = body.column + body.columns - COMMITS_COLUMNS;
-        panels->drones.columns = body.columns - COMMITS_COLUMNS - 2;
-        if (content->lacks_drones) {
-            panels->commits =
-                (struct area){body.column, panels->drones.row, body.columns, panels->drones.rows};
-            panels->drones.rows = 0;
-        }
-    }
-    if (is_wide && content->has_details)
-        panels->events.columns = body.columns / 2;
-    if (is_wide && content->has_tasks) {
-        panels->tasks = panels->events;
-        panels->events.rows = (below.rows - gap) / 2;
-        panels->tasks.row += panels->events.rows + gap;
-        panels->tasks.rows -= panels->events.rows + gap;
-    }
-    if (!is_wide || !content->has_details)
-        return;
-    struct area right = {body.column + panels->events.columns + 2, below.row,
-                         body.columns - panels->events.columns - 2, below.rows};
-    struct share rights[] = {{&panels->details, right.rows, DETAILS_ROWS},
-                             {&panels->messages, content->has_messages ? right.rows : 0,
-                              content->has_messages ? right.rows / 2 : 0}};
-    divide(rights, 2, right.rows);
-    stack((struct area *const[]){&panels->details, &panels->messages}, 2, right, 0);
-}
-
-void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels)
-{
-    *panels = (struct panels){0};
-    if (columns < UI_PANELS_COLUMNS_MIN || rows < UI_PANELS_ROWS_MIN) {
-        panels->is_line = true;
-        panels->header = (struct area){0, 0, columns, smaller(rows, 1)};
-        return;
-    }
-    panels->header = (struct area){0, 0, columns, 1};
-    panels->alert = (struct area){0, 1, columns, 1};
-    panels->footer = (struct area){0, rows - content->has_footer, columns, content->has_footer};
-    struct area body = {0, 2, columns, rows - 2 - content->has_footer};
-    if (content->has_load && body.rows - content->notice_rows > 2 * PANEL_ROWS) {
-        body.rows--;
-        panels->load = (struct area){0, body.row + body.rows, columns, 1};
-    }
-    body.rows -= content->notice_rows;
-    panels->notice = (struct area){0, body.row + body.rows, columns, content->notice_rows};
-    bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
-    if (content->has_all_events)
-        panels->events = body;
-    else if (content->has_details && !is_wide)
-        make_details(body, content, panels);
-    else
-        make_body(body, content, is_wide, is_full, panels);
-}
-
-/* ---- render ---- */
+#define NEW_ELECTION_MS 30000
+#define COMMITS_SECONDS 60
+#define COMMITS_MIN     10 /* in that time; elections and registrations make a few */
 
 static void make_rows(struct view *view)
 {
@@ -186,7 +39,7 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
         while (at < rows->count && rows->nodes[at] != view->selected)
             at++;
         bool has_selected = at < rows->count; /* otherwise, the first rows are the most interesting */
-        rows->shown = rows->count > ui->room[panel] ? larger(ui->room[panel] - 1, 0) : rows->count;
+        rows->shown = rows->count > ui->room[panel] ? MAX(ui->room[panel] - 1, 0) : rows->count;
         if (ui->scrolls[panel].first == 0) /* it stays at the top, where failed nodes appear */
             ui->scrolls[panel].selected = 0;
         ui_scroll(&ui->scrolls[panel], has_selected ? (uintptr_t)view->selected : 0, has_selected ? at : 0,
@@ -215,13 +68,50 @@ static void scroll_details(const struct view *view, struct ui *ui, struct area a
     memcpy(ui->details_of, ui->selected, sizeof ui->details_of);
     ui->details_rows = area.rows - 1;
     ui->details_first_max =
-        are_shown && !is_for_list ? larger(view_details_lines(view, area.columns) - ui->details_rows, 0) : 0;
-    ui->details_first = larger(smaller(ui->details_first, ui->details_first_max), 0);
+        are_shown && !is_for_list ? MAX(view_details_lines(view, area.columns) - ui->details_rows, 0) : 0;
+    ui->details_first = MAX(MIN(ui->details_first, ui->details_first_max), 0);
 }
 
-static void place_panels(const struct model *model, struct ui *ui, int columns, int rows, int notice_rows,
+/* Scripts read that frame, so it has only tables and lists. */
+static bool is_for_scripts(const struct ui *ui)
+{
+    return ui->is_print_out && !ui->replay[0];
+}
+
+static bool has_commits(const struct model *model)
+{
+    double rates[COMMITS_SECONDS], commits = 0;
+    timeline_rates(&model->timeline, model->unix_ms, 1000, rates, COMMITS_SECONDS);
+    for (int i = 0; i < COMMITS_SECONDS; i++)
+        commits += MAX(rates[i], 0);
+    return model->load.rate > 0 || commits >= COMMITS_MIN;
+}
+
+static bool may_have_tasks(const struct view *view)
+{
+    const struct tasks *newest = view->ui->newest;
+    bool is_known_empty =
+        newest->is_complete ||
+        (view->summary.leader && !memcmp(&view->summary.leader->health.tasks, &(struct hive_task_counts){0},
+                                         sizeof(struct hive_task_counts)));
+    return !view->ui->shown_ms && (newest->shown_count || !is_known_empty);
+}
+
+static void measure_election(const struct model *model, const struct election *election,
+                             struct panels_content *content)
+{
+    if (!election->count)
+        return;
+    content->election_rows = ELECTION_HEAD_ROWS + election->count;
+    content->election_rows_min = ELECTION_HEAD_ROWS + election_essential_steps(election);
+    int64_t age_ms = model->unix_ms - election->steps[election->count - 1].time_us / 1000;
+    content->is_election_new = election->term_before && age_ms < NEW_ELECTION_MS;
+}
+
+static void place_panels(const struct view *view, struct ui *ui, int columns, int rows, int notice_rows,
                          struct panels *panels)
 {
+    const struct model *model = view->model;
     const struct node *selected = ui_selected(ui, model, NULL);
     if (selected) /* stays selected when other nodes come first */
         memcpy(ui->selected, selected->address, sizeof ui->selected);
@@ -232,24 +122,30 @@ static void place_panels(const struct model *model, struct ui *ui, int columns, 
         .queens = (int)model->queen_count,
         .drones = (int)(model->node_count - model->queen_count),
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
-        .lacks_drones = !hive_system_has(ui->sys, SYSTEM_TASKS),
+        .lacks_drones = !hive_system_has(ui->sys, SYSTEM_TASKS) ||
+                        (model->node_count == model->queen_count && !is_for_scripts(ui)),
+        .has_commits = has_commits(model),
+        .has_cluster = !is_for_scripts(ui),
+        .are_drones_idle = view_drones_fit_in_line(view, columns),
         .has_load = model->load.rate > 0,
         .notice_rows = notice_rows,
         .has_footer = !ui->is_print_out,
-        .has_details = ui_shows_details(ui) && !ui->is_print_out,
+        .has_details = ui->has_details && !ui->is_print_out,
         .has_all_events = ui->has_all_events,
         .has_messages = ui->tail && ui->tail->is_wanted && ui->tail->file_count > 0,
         .has_tasks = hive_system_has(ui->sys, SYSTEM_TASKS) && ui->newest && ui->newest->is_shown &&
-                     !ui->is_print_out && !ui->replay[0],
+                     may_have_tasks(view) && !ui->is_print_out && !ui->replay[0],
     };
     if (hive_system_has(ui->sys, SYSTEM_QUOTA)) { /* the databases have that panel */
         content.drones = content.queens;
         content.lacks_drones = false;
     }
+    measure_election(model, view->election->election, &content);
     panels_make(columns, rows, &content, panels);
-    ui->help_rows = larger(rows - 3, 1);
+    ui->has_cluster_panel = panels->cluster.rows > 0;
+    ui->help_rows = MAX(rows - 3, 1);
     ui->room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
-    ui->room[UI_PANEL_DRONES] = panels->drones.rows - 1;
+    ui->room[UI_PANEL_DRONES] = panels->has_drones_in_line ? content.drones : panels->drones.rows - 1;
     ui->room[UI_PANEL_EVENTS] = panels->events.rows - 1;
     if (ui->repeated_move && ui->panel != UI_PANEL_EVENTS)
         ui_move(ui, model, ui->repeated_move);
@@ -270,16 +166,20 @@ static void draw_panels(const struct view *view, struct cells *cells, const stru
         if (view->ui->picture == UI_PICTURE_LOG)
             view_raft_log(view, cells, body);
         else
-            view_ring(view, cells, body);
+            view_election_screen(view, cells, body);
         view_footer(view, cells, panels->footer);
         return;
     }
     view_queens(view, cells, panels->queens);
     if (hive_system_has(view->ui->sys, SYSTEM_QUOTA))
         view_databases(view, cells, panels->drones);
+    else if (panels->has_drones_in_line)
+        view_drones_in_line(view, cells, panels->drones);
     else
         view_drones(view, cells, panels->drones);
     view_commits(view, cells, panels->commits);
+    view_election(view, cells, panels->election);
+    view_cluster(view, cells, panels->cluster);
     view_events(view, cells, panels->events);
     view_newest_tasks(view, cells, panels->tasks);
     view_details(view, cells, panels->details);
@@ -290,7 +190,9 @@ static void draw_panels(const struct view *view, struct cells *cells, const stru
 void render(const struct model *model, struct ui *ui, int columns, int rows, bool unicode,
             struct cells *cells)
 {
-    struct view view = {.model = model, .ui = ui};
+    struct last_election last = {0};
+    struct election_view election = {.election = &last.election};
+    struct view view = {.model = model, .ui = ui, .election = &election};
     struct panels panels;
     struct notice notice;
     summary_of(model, &view.summary);
@@ -299,7 +201,10 @@ void render(const struct model *model, struct ui *ui, int columns, int rows, boo
     view.is_broken = checks_is_broken(&model->checks);
     view.is_past = (ui->shown_ms || ui->is_frozen) && !ui->replay[0];
     notice_make(&view, columns, rows, &notice);
-    place_panels(model, ui, columns, rows, notice.rows, &panels);
+    if (!is_for_scripts(ui))
+        last_election_init(&last, model);
+    place_panels(&view, ui, columns, rows, notice.rows, &panels);
+    election = election_view_make(&last.election, model, ui, panels.election.rows);
     view.selected = ui_selected(ui, model, NULL); /* a move to the end depends on the panels */
     make_rows(&view);
     struct area all = {0, 0, columns, rows}, page = {0, 0, columns, rows - notice.rows};
@@ -330,6 +235,7 @@ void render(const struct model *model, struct ui *ui, int columns, int rows, boo
         view_dialog(&view, cells, all);
     else if (ui->mode == UI_MENU)
         view_menu(&view, cells, all);
+    last_election_finish(&last);
     free(view.rows[UI_PANEL_QUEENS].nodes);
     free(view.rows[UI_PANEL_DRONES].nodes);
 }

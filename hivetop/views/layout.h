@@ -17,7 +17,10 @@ struct panels {
     struct area alert;
     struct area queens;
     struct area drones;
+    bool has_drones_in_line;
     struct area commits;
+    /* The lanes of the last election, and the picture of the cluster. */
+    struct area election, cluster;
     struct area events;
     /* The newest ones. */
     struct area tasks;
@@ -31,11 +34,10 @@ struct panels {
     struct area footer;
 };
 
-/* Everything that places depend on. What happens in the cluster is not part of it, so that panels stay where
- * they are. */
+/* Everything that places depend on. A panel without content gets no place. */
 struct panels_content {
     int queens, drones;
-    /* The system has none, so there is no such panel. */
+    /* There are none, so there is no such panel. */
     bool lacks_drones;
     /* A drone is selected: if there is not enough room, drones come before queens. */
     bool drones_first;
@@ -44,7 +46,13 @@ struct panels_content {
     bool has_details;
     /* The events have the whole screen. */
     bool has_all_events;
-    bool has_messages, has_tasks, has_load;
+    bool has_messages, has_tasks, has_load, has_commits, has_cluster;
+    /* They can share one line. */
+    bool are_drones_idle;
+    /* With all steps, and with the essential ones; 0: there is no election. */
+    int election_rows, election_rows_min;
+    /* It may take rows from the nodes and the events. */
+    bool is_election_new;
 };
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels);

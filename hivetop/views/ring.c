@@ -1,150 +1,378 @@
-/* The queens in a ring, with their timers, and the messages that travel between them. A message is where it
- * must be now, because slow motion gives all of them the same travel time. */
+/* Draws the picture of the cluster. Frames come first, then labels, and links get the cells that are left. Links
+ * are made of Braille patterns, which have 2 by 4 dots in each cell. */
+#include "views/ring.h"
+
 #include <math.h>
 #include <stdlib.h>
 
-#include "hive/limits.h"
-#include "ui/raft_log.h"
-#include "views/view.h"
+#include "hive/memory.h"
 
-#define BOX_COLUMNS 16
-#define BOX_ROWS    2
-#define TIMER_CELLS 10
-/* The longest election timeout at normal speed, unless the cluster was started with another one. */
-#define TIMEOUT_MS 300
-/* Replicas of users have no slow motion, so their messages are drawn slower than they are. */
-#define RELAYED_TRAVEL_MS 400
+#define FEW             7   /* up to this many queens, all links are drawn, and straight */
+#define COLUMNS_PER_ROW 4.4 /* of the widest ring */
+#define ROWS_PER_NODE   7   /* of the tallest ring */
+#define PATH_POINTS     512
+#define BRAILLE         0x2800
 
-struct place_in_ring {
-    const struct node *node;
-    /* The middle of the box. */
-    double column, row;
+struct size {
+    int columns, rows;
 };
 
-static const struct {
-    wchar_t sign;
-    enum style style;
-} looks[] = {
-    [HIVE_MESSAGE_HEARTBEAT] = {L'h', STYLE_LEADER}, [HIVE_MESSAGE_ENTRIES] = {L'E', STYLE_LEADER},
-    [HIVE_MESSAGE_PRE_VOTE] = {L'p', STYLE_WARNING}, [HIVE_MESSAGE_VOTE] = {L'V', STYLE_WARNING_BLOCK},
-    [HIVE_MESSAGE_YES] = {L'+', STYLE_NORMAL},       [HIVE_MESSAGE_NO] = {L'-', STYLE_BAD},
-    [HIVE_MESSAGE_OTHER] = {L'o', STYLE_DIM},
+static const struct size node_sizes[] = {{22, 4}, {17, 4}, {12, 3}, {12, 1}, {4, 1}};
+
+/* In cells. */
+struct point {
+    double x, y;
 };
 
-#define LEGEND "h heartbeat  E entries  p pre-vote  V vote, please  + yes  - no  x lost"
+/* Where links cross, the higher one gets the cell. */
+enum rank { RANK_NONE, RANK_IDLE, RANK_FOLLOWED, RANK_CUT, RANK_MESSAGE };
 
-static void draw_where_free(struct cells *cells, double column, double row, enum style style, wchar_t sign)
+struct ink {
+    uint8_t dots, rank, style;
+};
+
+struct canvas {
+    const struct ring *ring;
+    struct cells *cells;
+    struct area area;
+    struct area boxes[LANES_MAX];
+    struct ink *inks; /* one for each cell of the area */
+};
+
+/* ---- places ---- */
+
+static bool contains(struct area area, int column, int row)
 {
-    int at = (int)(column + 0.5), line = (int)(row + 0.5);
-    const struct cell *cell = cells_at(cells, at, line);
-    if (cell && !cell->writes)
-        cells_draw(cells, at, line, style, sign);
+    return column >= area.column && column < area.column + area.columns && row >= area.row &&
+           row < area.row + area.rows;
 }
 
-/* The past has neither timers nor messages, except for the moment at which the picture was frozen. */
-static bool is_known(const struct view *view)
+/* From 0 to 1 in both directions. */
+static struct point on_circle(int at, int count)
 {
-    return !view->is_past || llabs(view->model->now_ms - view->ui->raft_log->drawn_ms) < MOTION_KNOWN_MS;
+    if (count <= 2)
+        return (struct point){count == 1 ? 0.5 : at, 0.5};
+    double step = 2 * M_PI / count, widest = sin(step * round(count / 4.0)),
+           lowest = cos(step * floor(count / 2.0));
+    return (struct point){(1 + sin(step * at) / widest) / 2, (1 - cos(step * at)) / (1 - lowest)};
 }
 
-/* 0: messages are not shown. */
-static int64_t travel_time_ms(const struct model *model)
+/* Clockwise around a rectangle, with `side` nodes between the top and the bottom. */
+static struct point on_rectangle(int at, int count, int side)
 {
-    return hive_system_has(model_system(model), SYSTEM_SLOW_MOTION)
-               ? HIVE_SLOW_MESSAGE_MS * (int64_t)model->slow
-               : RELAYED_TRAVEL_MS;
+    int bottom = (count - 2 * side) / 2, top = count - 2 * side - bottom;
+    if (at < top)
+        return (struct point){at / (top - 1.0), 0};
+    if (at < top + side)
+        return (struct point){1, (at - top + 1.0) / (side + 1)};
+    if (at < count - side)
+        return (struct point){1 - (at - top - side) / (bottom - 1.0), 1};
+    return (struct point){0, (count - at) / (side + 1.0)};
 }
 
-static void draw_box(const struct view *view, const struct place_in_ring *place, struct cells *cells)
+/* `side` negative: on a circle. False if nodes touch. */
+static bool try_places(int count, struct area area, struct size size, int side, struct area *boxes)
 {
-    const struct node *node = place->node;
-    const struct raft_log_queen *queen = raft_log_find(view->ui->raft_log, node->address);
-    int column = (int)place->column - BOX_COLUMNS / 2, row = (int)place->row;
-    struct field role = {0};
-    char text[sizeof role.text + sizeof node->name + 8];
-    for (int i = 0; i < BOX_COLUMNS * BOX_ROWS; i++) {
-        const struct cell *cell = cells_at(cells, column + i % BOX_COLUMNS, row + i / BOX_COLUMNS);
-        if (cell && cell->writes)
-            return; /* there are too many queens for this screen */
-    }
-    view_fill_role(view, node, BOX_COLUMNS, &role);
-    snprintf(text, sizeof text, "%s%s %s", node == view->selected ? ">" : "", node->name, role.text);
-    cells_put(cells, column, row, BOX_COLUMNS, role.style, text);
-    if (!queen || node->condition != CONDITION_UP || !is_known(view))
-        return;
-    if (!hive_system_has(model_system(view->model), SYSTEM_SLOW_MOTION)) { /* its timer is unknown */
-        snprintf(text, sizeof text, "t%llu", (unsigned long long)node->health.term);
-        cells_put(cells, column, row + 1, BOX_COLUMNS, STYLE_DIM, node->health.term ? text : "");
-        return;
-    }
-    int64_t left_ms = queen->timer_end_ms - view->model->now_ms;
-    int64_t cell_ms = TIMEOUT_MS * (view->model->slow ? view->model->slow : 1) / TIMER_CELLS;
-    left_ms = left_ms > 0 ? left_ms : 0;
-    snprintf(text, sizeof text, "t%llu %.1fs ", (unsigned long long)node->health.term,
-             (double)left_ms / 1000);
-    int used = cells_put(cells, column, row + 1, BOX_COLUMNS, STYLE_DIM, text);
-    int full = (int)(left_ms / cell_ms) + 1, room = BOX_COLUMNS - used;
-    full = full > room ? room : full;
-    for (int i = 0; i < full; i++)
-        cells_draw(cells, column + used + i, row + 1, STYLE_BAR, cells->unicode ? L'\u2501' : L'=');
-}
-
-static const struct place_in_ring *find(const struct place_in_ring *places, int count, const char *address)
-{
-    for (int i = 0; i < count; i++)
-        if (strcmp(places[i].node->address, address) == 0)
-            return &places[i];
-    return NULL;
-}
-
-static void draw_messages(const struct view *view, const struct place_in_ring *places, int count,
-                          const struct place_in_ring *from, struct cells *cells)
-{
-    const struct raft_log_queen *queen = raft_log_find(view->ui->raft_log, from->node->address);
-    int64_t travel_ms = travel_time_ms(view->model);
-    int64_t shown_ms = view->model->now_ms - MOTION_LATE_MS;
-    if (from->node->condition != CONDITION_UP) /* the delayed messages are still in its process */
-        return;
-    for (size_t i = queen ? queen->motion.count : 0; i-- > 0;) {
-        const struct hive_sent_message *message = &queen->motion.messages[i];
-        const struct place_in_ring *to = find(places, count, message->to);
-        double part = ((double)shown_ms - (double)message->time_us / 1000) / (double)travel_ms;
-        bool is_lost = to && part > 0.5 && quorum_is_cut(from->node, to->node);
-        if (!to || part < 0 || part > 1)
-            continue;
-        part = is_lost ? 0.5 : part;
-        draw_where_free(cells, from->column + part * (to->column - from->column),
-                        from->row + part * (to->row - from->row),
-                        is_lost ? STYLE_BAD : looks[message->kind].style,
-                        is_lost ? L'x' : looks[message->kind].sign);
-    }
-}
-
-void view_ring(const struct view *view, struct cells *cells, struct area area)
-{
-    const struct rows *rows = &view->rows[UI_PANEL_QUEENS];
-    struct place_in_ring places[HIVE_QUEENS];
-    int count = rows->count < HIVE_QUEENS ? rows->count : HIVE_QUEENS;
-    if (area.rows < 3 || !view->ui->raft_log)
-        return;
-    struct heading heading = {"MESSAGES IN FLIGHT", true, is_known(view) ? NULL : "the past has none",
-                              STYLE_DIM};
-    view_heading(cells, area, &heading);
-    cells_put(cells, area.column + 1, area.row + area.rows - 1, area.columns - 1, STYLE_DIM,
-              travel_time_ms(view->model) ? LEGEND
-              : view->ui->no_actions || view->ui->is_readonly || !is_known(view)
-                  ? "They are too fast to be seen"
-                  : "They are too fast to be seen: press W for slow motion");
-    /* Between the heading and the legend. */
-    double middle = area.column + area.columns / 2.0,
-           centre = area.row + 1 + (area.rows - 2 - BOX_ROWS) / 2.0;
-    double width = (area.columns - BOX_COLUMNS) / 2.0 - 2, height = (area.rows - 2 - BOX_ROWS) / 2.0;
     for (int i = 0; i < count; i++) {
-        double angle = 2 * M_PI * i / count - M_PI / 2;
-        places[i] =
-            (struct place_in_ring){rows->nodes[i], middle + width * cos(angle), centre + height * sin(angle)};
-        draw_box(view, &places[i], cells);
+        struct point point = side < 0 ? on_circle(i, count) : on_rectangle(i, count, side);
+        boxes[i] = (struct area){area.column + (int)(point.x * (area.columns - size.columns) + 0.501),
+                                 area.row + (int)(point.y * (area.rows - size.rows) + 0.501), size.columns,
+                                 size.rows};
+        for (int k = 0; k < i; k++)
+            if (abs(boxes[i].column - boxes[k].column) <= size.columns &&
+                abs(boxes[i].row - boxes[k].row) < size.rows)
+                return false;
     }
-    for (int i = 0; i < count && travel_time_ms(view->model); i++)
-        draw_messages(view, places, count, &places[i], cells);
+    return size.columns <= area.columns && size.rows <= area.rows;
+}
+
+/* With the largest nodes that fit. False: none do. */
+static bool place(int count, struct area area, struct area *boxes)
+{
+    int rows = (int)fmin(area.rows > 20 ? area.rows - 2 : area.rows, ROWS_PER_NODE * count);
+    int columns = (int)fmin(area.columns - 2, fmax(78, rows * COLUMNS_PER_ROW + 2 * count));
+    area = (struct area){area.column + (area.columns - columns) / 2, area.row + (area.rows - rows) / 2,
+                         columns, rows};
+    for (size_t i = 0; i < sizeof node_sizes / sizeof *node_sizes; i++) {
+        if (i == 0 && (count > FEW || columns < 4 * node_sizes[i].columns))
+            continue; /* links need room, too */
+        for (int side = -1; side < 0 || count - 2 * side >= 4; side++)
+            if (try_places(count, area, node_sizes[i], side, boxes))
+                return true;
+    }
+    return false;
+}
+
+bool ring_fits(int count, int columns, int rows)
+{
+    struct area boxes[LANES_MAX];
+    return count > 0 && count <= LANES_MAX && place(count, (struct area){0, 0, columns, rows}, boxes) &&
+           boxes[0].rows > 1;
+}
+
+/* ---- nodes ---- */
+
+static bool is_free(const struct canvas *canvas, int column, int row)
+{
+    const struct cell *cell = cells_at(canvas->cells, column, row);
+    return cell && !cell->writes && contains(canvas->area, column, row);
+}
+
+/* Around what was written already. */
+static void draw_frame(const struct canvas *canvas, const struct ring_node *node, struct area box)
+{
+    const wchar_t *runes = L"╭─╮│ │╰─╯";
+    if (!canvas->cells->unicode)
+        runes = node->style == STYLE_LEADER ? L"#=## ##=#" : L"+-+| |+-+";
+    else if (node->style == STYLE_LEADER)
+        runes = L"┏━┓┃ ┃┗━┛";
+    else if (node->is_down)
+        runes = L"╭╌╮╎ ╎╰╌╯";
+    for (int row = 0; row < box.rows; row++)
+        for (int column = 0; column < box.columns; column++) {
+            int rune = 3 * ((row > 0) + (row == box.rows - 1)) + (column > 0) + (column == box.columns - 1);
+            if (is_free(canvas, box.column + column, box.row + row))
+                cells_draw(canvas->cells, box.column + column, box.row + row,
+                           node->style == STYLE_NORMAL ? STYLE_FOLLOWER : node->style, runes[rune]);
+        }
+}
+
+static void draw_timer(struct cells *cells, const struct ring_node *node, struct area box)
+{
+    char text[32] = "";
+    int row = box.row + box.rows - 1;
+    if (box.rows > 3)
+        snprintf(text, sizeof text, " %.1fs ", fmin((double)node->timer_ms / 1000, 999));
+    int bar = box.columns - 3 - cells_width(text);
+    cells_bar(cells, box.column + 2, row, bar, STYLE_BAR, node->timer_share);
+    cells_put(cells, box.column + 2 + bar, row, cells_width(text), STYLE_DIM, text);
+}
+
+static void draw_votes(const struct canvas *canvas, const struct ring_node *node, struct area line,
+                       bool is_brief)
+{
+    char tally[LANES_TALLY_BYTES], text[HIVE_ADDRESS_BYTES + 32] = "";
+    int needed = canvas->ring->needed;
+    enum style style = node->votes >= needed ? STYLE_GOOD : STYLE_WARNING;
+    lanes_format_tally(node->votes, needed, canvas->cells->unicode, tally);
+    if (node->votes && is_brief) {
+        snprintf(text, sizeof text, " %s ", tally);
+    } else if (node->votes && strchr(tally, '/')) {
+        snprintf(text, sizeof text, "%d/%d votes", node->votes, needed);
+    } else if (node->votes) {
+        snprintf(text, sizeof text, "%s %d vote%s", tally, node->votes, node->votes == 1 ? "" : "s");
+    } else if (node->voted_for) {
+        snprintf(text, sizeof text, is_brief ? " voted %-3s" : "voted for %s", node->voted_for);
+        if (cells_width(text) > line.columns)
+            snprintf(text, sizeof text, "for %s", node->voted_for);
+        style = STYLE_NORMAL;
+    }
+    cells_put(canvas->cells, line.column, line.row, line.columns, style, text);
+}
+
+static void draw_title(struct cells *cells, const struct ring_node *node, struct area line,
+                       const char *addition)
+{
+    char text[HIVE_ADDRESS_BYTES + 64];
+    snprintf(text, sizeof text, "%s%s%s", node->is_selected ? ">" : " ", node->is_marked ? "+" : "",
+             node->name);
+    if (*addition && cells_width(text) + 1 + cells_width(addition) <= line.columns)
+        format_append(text, sizeof text, " %s", addition);
+    if (cells_width(text) < line.columns)
+        format_append(text, sizeof text, " ");
+    int used = cells_put(cells, line.column, line.row, line.columns,
+                         node->style == STYLE_NORMAL ? STYLE_HEADING : node->style, text);
+    if (node->is_selected)
+        cells_mark(cells, line.column, line.row, used);
+}
+
+static void draw_node(const struct canvas *canvas, const struct ring_node *node, struct area box)
+{
+    struct cells *cells = canvas->cells;
+    bool is_small = box.rows < 4;
+    bool has_role_inside =
+        is_small || cells_width(node->name) + cells_width(node->role) + 4 + node->is_marked > box.columns;
+    char term[32] = "";
+    for (int row = 0; row < box.rows; row++)
+        cells_tag(cells, box.column, box.row + row, box.columns, node->tag);
+    if (box.rows == 1) {
+        draw_title(cells, node, box, node->role);
+        return;
+    }
+    if (node->term)
+        snprintf(term, sizeof term, has_role_inside || node->is_cut_off ? "t%llu" : "term %llu",
+                 (unsigned long long)node->term);
+    draw_title(cells, node, (struct area){box.column + 1, box.row, box.columns - 2, 1},
+               has_role_inside ? term : node->role);
+    int width = box.columns - 3;
+    int used = cells_put(cells, box.column + 2, box.row + 1, width, has_role_inside ? node->style : STYLE_DIM,
+                         has_role_inside ? node->role : term);
+    if (node->is_cut_off && !has_role_inside)
+        cells_put_right(cells, box.column + 2 + used, box.row + 1, width - used, STYLE_BAD, "cut off ");
+    if (node->has_timer && !(is_small && node->votes))
+        draw_timer(cells, node, box);
+    if (!is_small || !node->has_timer || node->votes)
+        draw_votes(canvas, node, (struct area){box.column + 2 - is_small, box.row + 2, width + is_small, 1},
+                   is_small);
+    draw_frame(canvas, node, box);
+}
+
+/* ---- links and messages ---- */
+
+struct path {
+    struct point points[PATH_POINTS];
+    int count;
+};
+
+static struct point middle_of(struct area area)
+{
+    return (struct point){area.column + area.columns / 2.0 - 0.01, area.row + area.rows / 2.0 - 0.01};
+}
+
+/* The part of a link between two frames, about one point for each dot. With many queens, it bends towards the
+ * middle, so that it does not run behind their neighbours. */
+static void find_path(const struct canvas *canvas, int from, int to, struct path *path)
+{
+    struct point start = middle_of(canvas->boxes[from]), end = middle_of(canvas->boxes[to]);
+    struct point bend = {(start.x + end.x) / 2, (start.y + end.y) / 2};
+    if (canvas->ring->count > FEW)
+        bend = middle_of(canvas->area);
+    double across = fmax(fabs(bend.x - start.x), fabs(end.x - bend.x)),
+           down = fmax(fabs(bend.y - start.y), fabs(end.y - bend.y));
+    int steps = (int)fmin(2 * fmax(2 * across, 4 * down) + 0.5, PATH_POINTS);
+    path->count = 0;
+    for (int i = 0; i < steps; i++) {
+        double done = (double)i / steps, left = 1 - done;
+        struct point point = {left * left * start.x + 2 * left * done * bend.x + done * done * end.x,
+                              left * left * start.y + 2 * left * done * bend.y + done * done * end.y};
+        if (!contains(canvas->boxes[from], (int)point.x, (int)point.y) &&
+            !contains(canvas->boxes[to], (int)point.x, (int)point.y))
+            path->points[path->count++] = point;
+    }
+}
+
+static void plot(const struct canvas *canvas, struct point point, enum rank rank, enum style style)
+{
+    static const uint8_t bits[4][2] = {{0x01, 0x08}, {0x02, 0x10}, {0x04, 0x20}, {0x40, 0x80}};
+    struct area area = canvas->area;
+    if (!contains(area, (int)point.x, (int)point.y))
+        return;
+    struct ink *ink = &canvas->inks[((int)point.y - area.row) * area.columns + (int)point.x - area.column];
+    if (rank > ink->rank)
+        *ink = (struct ink){.rank = (uint8_t)rank, .style = (uint8_t)style};
+    if (rank == ink->rank)
+        ink->dots |= bits[(int)(point.y * 4) % 4][(int)(point.x * 2) % 2];
+}
+
+/* Centred on the point, if that place is free. */
+static bool put_label(const struct canvas *canvas, struct point point, enum style style, const char *text)
+{
+    int width = cells_width(text), column = (int)point.x - width / 2, margin = width > 1;
+    for (int i = -margin; i < width + margin; i++)
+        if (!is_free(canvas, column + i, (int)point.y))
+            return false;
+    cells_put(canvas->cells, column, (int)point.y, width, style, text);
+    return true;
+}
+
+static const char *arrowhead(const struct canvas *canvas, struct point from, struct point to)
+{
+    static const char *const heads[2][4] = {{"<", ">", "^", "v"}, {"◄", "►", "▲", "▼"}};
+    bool is_steep = 2 * fabs(to.y - from.y) > fabs(to.x - from.x); /* a cell is twice as high as wide */
+    return heads[canvas->cells->unicode][is_steep ? 2 + (to.y > from.y) : to.x > from.x];
+}
+
+/* Its way so far with an arrowhead; or, in a second pass, its label near the middle of that way. */
+static void draw_message(const struct canvas *canvas, const struct ring_message *message, bool is_label)
+{
+    struct path path;
+    find_path(canvas, message->from, message->to, &path);
+    if (!path.count)
+        return;
+    int head = (int)(message->part * (path.count - 1));
+    if (is_label) {
+        for (int i = 0; i < head; i++)
+            if (put_label(canvas, path.points[(head / 2 + i) % head], message->style, message->label))
+                break;
+        return;
+    }
+    for (int i = 0; i < head; i++)
+        plot(canvas, path.points[i], RANK_MESSAGE, message->style);
+    struct area target = canvas->boxes[message->to];
+    struct point tip = path.points[head], aim = middle_of(target);
+    if (tip.x >= target.column && tip.x < target.column + target.columns)
+        aim.x = tip.x; /* above or below the frame, it points at that */
+    put_label(canvas, tip, message->style, arrowhead(canvas, tip, aim));
+}
+
+static enum rank rank_of_link(const struct ring *ring, int one, int other)
+{
+    const struct ring_node *a = &ring->nodes[one], *b = &ring->nodes[other];
+    bool is_few = ring->count <= FEW;
+    if (a->is_down || b->is_down)
+        return RANK_NONE;
+    if (a->cuts & LANES_BIT(other)) {
+        bool is_one_of_many = (a->is_cut_off || b->is_cut_off) && a->style != STYLE_LEADER &&
+                              b->style != STYLE_LEADER && !a->is_selected && !b->is_selected;
+        return is_few || !is_one_of_many ? RANK_CUT : RANK_NONE;
+    }
+    if (a->followers & LANES_BIT(other) || b->followers & LANES_BIT(one))
+        return RANK_FOLLOWED;
+    return is_few ? RANK_IDLE : RANK_NONE;
+}
+
+/* Idle links are dotted, and cut ones dashed. */
+static void draw_link(const struct canvas *canvas, int one, int other)
+{
+    static const struct {
+        enum style style;
+        int dash, period;
+    } looks[] = {[RANK_IDLE] = {STYLE_RULE, 1, 2},
+                 [RANK_FOLLOWED] = {STYLE_BAR, 1, 1},
+                 [RANK_CUT] = {STYLE_BAD, 1, 4}};
+    enum rank rank = rank_of_link(canvas->ring, one, other);
+    struct path path;
+    if (rank == RANK_NONE)
+        return;
+    find_path(canvas, one, other, &path);
+    for (int i = 0; i < path.count; i++)
+        if (i % looks[rank].period < looks[rank].dash)
+            plot(canvas, path.points[i], rank, looks[rank].style);
+    if (rank == RANK_CUT && path.count && !put_label(canvas, path.points[path.count / 2], STYLE_BAD, "cut"))
+        put_label(canvas, path.points[path.count / 2], STYLE_BAD, "/");
+}
+
+static void draw_inks(const struct canvas *canvas)
+{
+    struct area area = canvas->area;
+    for (int i = 0; i < area.columns * area.rows; i++) {
+        const struct ink *ink = &canvas->inks[i];
+        int column = area.column + i % area.columns, row = area.row + i / area.columns;
+        wchar_t plain = ink->rank == RANK_MESSAGE ? L'*' : L'.';
+        if (ink->dots && is_free(canvas, column, row))
+            cells_draw(canvas->cells, column, row, (enum style)ink->style,
+                       canvas->cells->unicode ? BRAILLE + ink->dots : plain);
+    }
+}
+
+void ring_draw(const struct ring *ring, struct cells *cells, struct area area)
+{
+    struct canvas canvas = {.ring = ring, .cells = cells, .area = area};
+    if (!ring->count || area.rows < 1)
+        return;
+    if (!place(ring->count, area, canvas.boxes)) {
+        cells_put(cells, area.column + 1, area.row, area.columns - 1, STYLE_DIM,
+                  "The picture needs a larger window.");
+        return;
+    }
+    canvas.inks = hive_calloc((size_t)area.columns * (size_t)area.rows, sizeof *canvas.inks);
+    for (int i = 0; i < ring->count; i++)
+        draw_node(&canvas, &ring->nodes[i], canvas.boxes[i]);
+    for (int i = 0; i < 2 * ring->message_count; i++)
+        draw_message(&canvas, &ring->messages[i % ring->message_count], i >= ring->message_count);
+    for (int one = 0; one < ring->count; one++)
+        for (int other = 0; other < one; other++)
+            draw_link(&canvas, one, other);
+    draw_inks(&canvas);
+    free(canvas.inks);
 }

@@ -33,6 +33,8 @@ struct view {
     /* NULL: there are no nodes. */
     const struct node *selected;
     struct diagnosis diagnosis;
+    /* See views/election.h. */
+    const struct election_view *election;
     /* There is a safety violation. */
     bool is_broken;
     /* A moment of the last hour is shown; then the second line is about the present. */
@@ -49,6 +51,9 @@ const char *view_alert_overflow(const struct view *view, int columns);
 void view_queens(const struct view *view, struct cells *cells, struct area area);
 void view_commits(const struct view *view, struct cells *cells, struct area area);
 void view_drones(const struct view *view, struct cells *cells, struct area area);
+/* Idle drones can share one line. */
+bool view_drones_fit_in_line(const struct view *view, int columns);
+void view_drones_in_line(const struct view *view, struct cells *cells, struct area area);
 void view_events(const struct view *view, struct cells *cells, struct area area);
 void view_details(const struct view *view, struct cells *cells, struct area area);
 /* How many lines they have at this width, without the heading. */
@@ -71,7 +76,6 @@ int view_task_last(const struct tasks *tasks, int columns, int rows);
 void view_evidence(const struct view *view, struct cells *cells, struct area area);
 void view_why(const struct view *view, struct cells *cells, struct area area);
 void view_raft_log(const struct view *view, struct cells *cells, struct area area);
-void view_ring(const struct view *view, struct cells *cells, struct area area);
 void view_help(const struct view *view, struct cells *cells, struct area area);
 void view_dialog(const struct view *view, struct cells *cells, struct area area);
 void view_menu(const struct view *view, struct cells *cells, struct area area);

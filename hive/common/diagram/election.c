@@ -298,7 +298,7 @@ static void add_win(const struct search *search)
     struct election_step *win = add_step(election, ELECTION_LEADER, search->outcome, election->favourite,
                                          LANES_BIT(election->favourite));
     election->won_us = win->time_us;
-    for (const struct hive_event *event = search->story->items; event < search->end; event++)
+    for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++)
         if (event->kind == HIVE_EVENT_FOLLOWS && event->term == election->term &&
             set_of(election, event->peer) == win->actors)
             win->reached |= set_of(election, event->node);
@@ -328,6 +328,8 @@ static void set_scenes(const struct search *search)
     }
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
+        if (step->kind == ELECTION_LEADER) /* these have followed it only later */
+            step->reached &= ~(scene.down | scene.paused | scene.cuts[step->candidate]);
         if (step->kind == ELECTION_FAULT)
             apply_fault(election, step->event, &scene);
         else if (step->kind == ELECTION_LEADER)

@@ -69,6 +69,12 @@ static bool is_harmless_refusal(const struct election *election, const struct el
     return election->is_won && step->kind == ELECTION_REFUSAL;
 }
 
+static bool is_refusal_of_winner(const struct election *election, const struct election_step *step)
+{
+    return is_harmless_refusal(election, step) && step->term == election->term &&
+           step->candidate == election->favourite;
+}
+
 static bool is_of_loser(const struct election *election, const struct election_step *step)
 {
     bool is_rival =
@@ -125,6 +131,7 @@ static const struct reduction {
     {LOSES_DETAILS,    LEAVE_OUT, is_answer_to_won_pre_vote},
     {LOSES_DETAILS,    LEAVE_OUT, is_middle_fault},
     {LOSES_DETAILS,    LEAVE_OUT, is_won_pre_vote},
+    {LOSES_DETAILS,    LEAVE_OUT, is_refusal_of_winner},
     {LOSES_DETAILS,    MERGE,     is_failed_candidate},
     {LOSES_DETAILS,    LEAVE_OUT, is_harmless_refusal},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_loser},

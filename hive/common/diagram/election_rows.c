@@ -182,8 +182,10 @@ void election_title(const struct election *election, char *text, size_t bytes)
     hive_buffer_format(&title, "of term %" PRIu64 ": ", election->term);
     if (election->is_won)
         hive_buffer_format(&title, "%s won", election->lanes.names[election->favourite]);
+    else if (election->has_failed)
+        hive_buffer_append_text(&title, election->rounds ? "nobody won" : "a minority tries in vain");
     else
-        hive_buffer_append_text(&title, election->has_failed ? "nobody has a majority" : "no winner yet");
+        hive_buffer_append_text(&title, "no winner yet");
     if (election->is_won && !election->lacks_votes && election->won_us > election->begin_us) {
         char time[LANES_TIME_BYTES];
         lanes_format_time(election->won_us - election->begin_us, time);

@@ -45,6 +45,7 @@ static const struct shape lines[] = {
 };
 
 static const struct shape shaft      = {"-", "─", LANES_PLAIN},
+                          crossing   = {"+", "┼", LANES_PLAIN},
                           dotted     = {".", "╌", LANES_FAINT},
                           left_head  = {"<", "◄", LANES_PLAIN},
                           right_head = {">", "►", LANES_PLAIN},
@@ -248,6 +249,8 @@ void lanes_draw(const struct lanes_row *row, const struct lanes_layout *layout, 
             *glyph = lanes_sign_glyph(row->signs[lane], unicode);
         else if (row->senders & LANES_BIT(lane))
             *glyph = lanes_sign_glyph(LANES_SIGN_DOT, unicode);
+        else if (row->receivers & LANES_BIT(lane) && glyph->text == glyph_of(&shaft, unicode).text)
+            glyph->text = glyph_of(&crossing, unicode).text; /* the arrow goes on to another receiver */
         else if (row->receivers & LANES_BIT(lane))
             *glyph = glyph_of(&lines[row->lines[lane]], unicode);
     }

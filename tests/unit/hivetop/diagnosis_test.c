@@ -749,6 +749,7 @@ TEST(an_election_is_not_explained_by_the_loss_of_an_earlier_leader)
 
 TEST(a_pre_vote_has_the_same_name_in_the_details)
 {
+    scene->ui.has_details = true;
     struct hive_health *health = &fixture_node(calm_model(scene, 3, 0), "q2")->health;
     free(health->transitions);
     health->transitions = hive_calloc(2, sizeof *health->transitions);

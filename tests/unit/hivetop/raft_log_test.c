@@ -97,11 +97,11 @@ TEST(the_filter_hides_no_logs)
 /* q1 has sent a heartbeat to each of the others, half of their way ago. */
 TEST(messages_travel_between_the_queens)
 {
-    static const char *const timers[] = {"q1 LEADER", "t3 1.0s ==", "q3 follower"};
+    static const char *const timers[] = {"q1 LEADER", "#....... 1.0s", "q3 follower"};
     open_log(scene);
     press(scene, "v");
     assert_int_equal(scene->ui.picture, UI_PICTURE_MESSAGES);
-    assert_shows(scene, "press W for slow motion");
+    assert_shows(scene, "W shows messages in slow motion");
     scene->model.slow = 20;
     for (int i = 1; i <= 5; i++)
         answer(scene, i, "1", 1);
@@ -115,10 +115,10 @@ TEST(messages_travel_between_the_queens)
     }
     for (size_t i = 0; i < LENGTH(timers); i++)
         assert_shows(scene, timers[i]);
-    assert_shows(scene, " h ");
+    assert_shows(scene, "heartbeat");
     scene->model.slow = 10; /* they have arrived */
     const char *screen = screen_text(scene, 80, 24, false);
-    assert_null(memmem(screen, (size_t)(strstr(screen, "h heartbeat") - screen) - 2, " h ", 3));
+    assert_null(strstr(screen, "heartbeat"));
     raft_log_finish(&raft_log);
 }
 
@@ -132,10 +132,10 @@ TEST(timers_are_frozen_with_the_picture_and_unknown_further_back)
     scene->ui.is_frozen = true;
     scene->ui.shown_ms = FIXTURE_UNIX_MS;
     assert_int_equal(raft_log_turn(&raft_log, &scene->ui), -1);
-    assert_shows(scene, "t3 1.0s ==");
+    assert_shows(scene, "# 1.0s");
     model_set_time(&scene->model, scene->model.now_ms - 2000, FIXTURE_UNIX_MS - 2000);
-    assert_shows(scene, "the past has none");
-    assert_null(strstr(screen_text(scene, 80, 24, false), "t3 "));
+    assert_shows(scene, "the past has no timers");
+    assert_null(strstr(screen_text(scene, 80, 24, false), "0s "));
     raft_log_finish(&raft_log);
 }
 

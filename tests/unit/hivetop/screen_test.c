@@ -327,12 +327,18 @@ TEST(panels_never_overlap)
                                          .has_details = flags & 4,
                                          .has_all_events = flags & 8,
                                          .has_messages = flags & 16,
-                                         .has_tasks = flags & 32};
+                                         .has_tasks = flags & 32,
+                                         .has_commits = i % 11 < 6,
+                                         .has_cluster = true,
+                                         .are_drones_idle = i % 13 < 6,
+                                         .election_rows = i % 17 * 2,
+                                         .election_rows_min = i % 17,
+                                         .is_election_new = i % 19 < 9};
         struct panels panels;
         panels_make(columns, rows, &content, &panels);
-        const struct area *areas[] = {&panels.header,   &panels.alert,   &panels.queens,  &panels.drones,
-                                      &panels.events,   &panels.details, &panels.commits, &panels.footer,
-                                      &panels.messages, &panels.tasks};
+        const struct area *areas[] = {&panels.header,   &panels.alert,   &panels.queens,   &panels.drones,
+                                      &panels.events,   &panels.details, &panels.commits,  &panels.footer,
+                                      &panels.messages, &panels.tasks,   &panels.election, &panels.cluster};
         memset(grid, 0, (size_t)(columns * rows));
         for (int k = 0; k < (int)LENGTH(areas); k++)
             occupy(grid, columns, rows, areas[k], (char)('a' + k));
@@ -357,6 +363,7 @@ TEST(small_screens_lose_the_least_important_panels)
         struct panels_content content = {.queens = 5,
                                          .drones = 3,
                                          .has_footer = true,
+                                         .has_commits = true,
                                          .drones_first = cases[i].drones_first,
                                          .has_details = cases[i].has_details};
         struct panels panels;
@@ -378,8 +385,8 @@ TEST(small_screens_lose_the_least_important_panels)
     struct panels panels;
     struct panels_content full = {.queens = 5, .drones = 45, .has_footer = true, .has_tasks = true};
     panels_make(120, 40, &full, &panels); /* a heading and some rows each */
-    assert_in_range(panels.events.rows, 6, 10);
-    assert_in_range(panels.tasks.rows, 6, 10);
+    assert_in_range(panels.events.rows, 6, 16);
+    assert_in_range(panels.tasks.rows, 6, 16);
 }
 
 TEST(one_slow_answer_does_not_change_the_round_trip_time)

@@ -72,6 +72,7 @@ TEST(nodes_are_sorted_by_a_figure_which_then_has_a_column)
 
 TEST(the_details_have_a_history_with_its_gaps)
 {
+    scene->ui.has_details = true;
     struct model *model = calm_model(scene, 3, 1);
     report(model, "q1", 0, "'cpu_percent':0");
     report(model, "q1", 2000, "'cpu_percent':80");

@@ -1,0 +1,116 @@
+/* Without events of the queens, the timeline stands in for them. It has roles, but no messages. */
+#include "model/last_election.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define NAME_COLUMNS 9
+#define STEPS        40
+#define SPANS        12 /* of each queen; more than one election takes */
+
+static void add_spans(struct hive_story *story, const char *name, const struct spans *spans, bool is_presence)
+{
+    static const enum hive_event_kind kinds[] = {
+        [TIMELINE_FOLLOWER] = HIVE_EVENT_FOLLOWER, [TIMELINE_LEADER] = HIVE_EVENT_LEADER,
+        [TIMELINE_PAUSED] = HIVE_EVENT_PAUSED,     [TIMELINE_DOWN] = HIVE_EVENT_DIED,
+        [TIMELINE_PRE_VOTE] = HIVE_EVENT_PRE_VOTE, [TIMELINE_CANDIDATE] = HIVE_EVENT_CANDIDATE};
+    bool is_lost = false;
+    for (size_t i = spans->count > SPANS ? spans->count - SPANS : 0; i < spans->count; i++) {
+        const struct span *span = &spans->items[i];
+        bool is_back = is_presence && span->state == TIMELINE_FOLLOWER;
+        if (span->state == TIMELINE_UNKNOWN || span->state == TIMELINE_SILENT || (is_back && !is_lost))
+            continue;
+        is_lost = !is_back;
+        struct hive_event event = {.kind = kinds[span->state],
+                                   .time_us = span->from_ms * 1000,
+                                   .term = span->term + (span->state == TIMELINE_PRE_VOTE)};
+        if (is_back)
+            event.kind = span[-1].state == TIMELINE_PAUSED ? HIVE_EVENT_RESUMED : HIVE_EVENT_RUN;
+        snprintf(event.node, sizeof event.node, "%.*s", (int)sizeof event.node - 1, name);
+        hive_story_add(story, &event);
+    }
+}
+
+static void observe(const struct model *model, struct hive_story *story)
+{
+    for (size_t i = 0; i < model->story.count; i++)
+        hive_story_add(story, &model->story.items[i]);
+    for (size_t i = 0; i < model->timeline.count; i++) {
+        const struct timeline_row *row = &model->timeline.rows[i];
+        if (!model->has_launcher_events)
+            add_spans(story, model_name(model, row->address), &row->presence, true);
+        add_spans(story, model_name(model, row->address), &row->roles, false);
+    }
+}
+
+static bool has_events_of_queens(const struct hive_story *story)
+{
+    for (size_t i = 0; i < story->count; i++)
+        if (story->items[i].kind < HIVE_EVENT_KILLED)
+            return true;
+    return false;
+}
+
+static bool is_open_attempt(const struct model *model, const struct hive_event *event)
+{
+    if (event->kind != HIVE_EVENT_PRE_VOTE && event->kind != HIVE_EVENT_CANDIDATE)
+        return false;
+    const struct node *node = model_node_named(model, event->node);
+    if (!node || node->condition != CONDITION_UP)
+        return false;
+    return !node->health.leader[0] || node->health.term >= event->term; /* the winner's events may be late */
+}
+
+static const struct hive_event *find_outcome(const struct model *model, const struct hive_story *story)
+{
+    const struct hive_event *outcome = NULL;
+    uint64_t led_term = 0;
+    for (size_t i = 0; i < story->count; i++) {
+        const struct hive_event *event = &story->items[i];
+        if (event->kind == HIVE_EVENT_LEADER) {
+            outcome = event;
+            led_term = event->term;
+        } else if (event->kind == HIVE_EVENT_FOLLOWS && event->term > led_term) {
+            outcome = NULL; /* the election of the present leader is unknown */
+            led_term = event->term;
+        } else if (event->term > led_term && (!outcome || event->term >= outcome->term) &&
+                   is_open_attempt(model, event)) {
+            outcome = event;
+        }
+    }
+    return outcome;
+}
+
+void last_election_name(const struct model *model, const struct node *queen, char name[HIVE_NAME_BYTES])
+{
+    char text[HIVE_ADDRESS_BYTES];
+    node_short_name(model, queen, NAME_COLUMNS, text);
+    snprintf(name, HIVE_NAME_BYTES, "%.*s", HIVE_NAME_BYTES - 1, text);
+}
+
+void last_election_init(struct last_election *last, const struct model *model)
+{
+    *last = (struct last_election){0};
+    struct election *election = &last->election;
+    election->lacks_votes = !has_events_of_queens(&model->story);
+    if (election->lacks_votes)
+        observe(model, &last->observed);
+    const struct hive_story *story = election->lacks_votes ? &last->observed : &model->story;
+    const struct hive_event *outcome = find_outcome(model, story);
+    if (!outcome || !outcome->term)
+        return;
+    for (size_t i = 0; i < model->queen_count; i++)
+        lanes_lane(&election->lanes, model->nodes[i]->name);
+    election_find(election, story, outcome, election_settled_us(model->unix_ms * 1000, model->slow));
+    for (int lane = 0; lane < election->lanes.count && lane < (int)model->queen_count; lane++)
+        last_election_name(model, model->nodes[lane], election->lanes.names[lane]);
+    election_condense(election, STEPS);
+    if (election->is_won && election->count == 1) /* it would only repeat who leads */
+        election_finish(election);
+}
+
+void last_election_finish(struct last_election *last)
+{
+    election_finish(&last->election);
+    hive_story_finish(&last->observed);
+}

@@ -1,0 +1,22 @@
+/* The election that the screen shows: an attempt that is under way, or else the last one that was won. Pure. */
+#ifndef MODEL_LAST_ELECTION_H
+#define MODEL_LAST_ELECTION_H
+
+#include "diagram/election.h"
+#include "model/model.h"
+
+struct last_election {
+    /* Its first lanes are the model's queens, in their order. Without steps, none is known. */
+    struct election election;
+    /* If the queens report no events: the changes of role that were seen. */
+    struct hive_story observed;
+};
+
+/* The model must not change until last_election_finish. */
+void last_election_init(struct last_election *last, const struct model *model);
+void last_election_finish(struct last_election *last);
+
+/* The name of a queen in sentences and frames: short, and unlike the others. */
+void last_election_name(const struct model *model, const struct node *queen, char name[HIVE_NAME_BYTES]);
+
+#endif

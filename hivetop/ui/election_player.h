@@ -1,0 +1,47 @@
+/* How much of an election is shown. A position counts steps: at 2.5, the third one is half done. Pure. */
+#ifndef UI_ELECTION_PLAYER_H
+#define UI_ELECTION_PLAYER_H
+
+#include "diagram/election.h"
+
+#define PLAYER_FRAME_MS 60
+#define PLAYER_STEP_MS  1500 /* of the slow replay */
+
+enum player_state { PLAYER_OFF, PLAYER_PLAYING, PLAYER_PAUSED };
+
+/* Starts zeroed. */
+struct election_player {
+    /* The time of the model runs, so a new election unfolds on the main screen. Else it is shown whole. */
+    bool unfolds;
+    /* The last frame had something that moves, so the next one is due after PLAYER_FRAME_MS. */
+    bool is_moving;
+    /* Of the last frame; monotonic. */
+    int64_t drawn_ms;
+
+    /* The slow replay. */
+    enum player_state state;
+    int64_t position_ms;
+    int steps;
+    /* What it has seen, to recognize a new election. */
+    int64_t begin_us;
+    uint64_t won_term;
+};
+
+/* Call before each frame. */
+void player_set_time(struct election_player *player, int64_t now_ms);
+
+/* The position on the main screen. No step appears before its time, or sooner than one can follow. */
+double player_unfolded(const struct election_player *player, const struct election *election,
+                       int64_t unix_ms);
+
+/* The position of the slow replay, which begins again with each new election if it `starts_itself`. */
+double player_follow(struct election_player *player, const struct election *election, bool starts_itself);
+
+/* The next election that it gets counts as new. */
+void player_reset(struct election_player *player);
+void player_toggle(struct election_player *player);
+
+/* Pauses after the next step, or the previous one (-1). The present lies between the last and the first. */
+void player_step(struct election_player *player, int direction);
+
+#endif

@@ -1,0 +1,245 @@
+/* The most important panels come first: the header, how the cluster is, the queens, the last line; then the
+ * drones, the election and the events. If there is not enough room, the last of them are left out. */
+#include <sys/param.h>
+
+#include "views/layout.h"
+#include "views/ring.h"
+
+#define PANEL_ROWS         2  /* a heading and one line; a panel with less is left out */
+#define FULL_ROWS          24 /* from this height on, each panel keeps some rows */
+#define AIRY_ROWS          36 /* from this height on, there is an empty line between panels */
+#define EVENTS_ROWS        5
+#define DETAILS_ROWS       12
+#define DRONE_DETAILS_ROWS 8
+#define EVENTS_ROWS_MIN    3
+#define LISTS_ROWS         6 /* of the events, and the tasks beside them */
+#define ELECTION_ROWS_MIN  4
+#define ROOMY_ROWS         12 /* for a usual election and some events */
+#define STAGE_ROWS         17 /* of the election beside the picture of the cluster */
+#define STAGE_ROWS_MIN     14
+#define LANES_COLUMNS      53 /* for the times and texts of an election */
+#define LANE_COLUMNS       4
+#define COLUMN_GAP         2
+#define COMMITS_ROWS       4
+
+/* A panel of a column, in order of importance. */
+struct share {
+    struct area *area;
+    int wanted;
+    /* Rows that the panels before it leave to it. */
+    int kept;
+};
+
+/* Divides `room` rows among the panels. */
+static void divide(const struct share *shares, int count, int room)
+{
+    int kept = 0;
+    for (int i = 0; i < count; i++)
+        kept += shares[i].kept;
+    for (int i = 0; i < count; i++) {
+        kept -= shares[i].kept;
+        int rows = MIN(shares[i].wanted, room - kept);
+        if (rows < PANEL_ROWS && rows < shares[i].wanted)
+            rows = 0;
+        shares[i].area->rows = MAX(rows, 0);
+        room -= shares[i].area->rows;
+    }
+}
+
+/* Places the panels that have rows below each other, with a gap between them. */
+static void stack(struct area *const areas[], int count, struct area column, int gap)
+{
+    for (int i = 0; i < count; i++) {
+        areas[i]->column = column.column;
+        areas[i]->columns = column.columns;
+        areas[i]->row = column.row;
+        if (areas[i]->rows > 0)
+            column.row += areas[i]->rows + gap;
+    }
+}
+
+/* The details of a narrow screen replace the events and, if necessary, the other nodes. */
+static void make_details(struct area body, const struct panels_content *content, struct panels *panels)
+{
+    bool is_drone = content->drones_first;
+    int list = 1 + (is_drone ? content->drones : content->queens);
+    int others = !content->lacks_drones + (is_drone ? content->queens : content->drones);
+    int needed = is_drone ? DRONE_DETAILS_ROWS : DETAILS_ROWS;
+    struct share shares[] = {
+        {is_drone ? &panels->drones : &panels->queens, list, 0},
+        {is_drone ? &panels->queens : &panels->drones, body.rows >= list + others + needed ? others : 0, 0},
+        {&panels->details, body.rows, MIN(needed, body.rows / 2)}};
+    divide(shares, 3, body.rows);
+    struct area *const areas[] = {&panels->queens, &panels->drones, &panels->details};
+    stack(areas, 3, body, 0);
+}
+
+/* Takes rows from the top of a column. Too few for a panel are not left over. */
+static struct area take_rows(struct area *column, int rows, int gap)
+{
+    struct area taken = *column;
+    if (rows <= 0)
+        return (struct area){0};
+    if (column->rows - rows - gap >= PANEL_ROWS)
+        taken.rows = rows;
+    column->row += taken.rows + gap;
+    column->rows = MAX(column->rows - taken.rows - gap, 0);
+    return taken;
+}
+
+/* Takes all but `columns` from the right of an area. */
+static struct area take_right(struct area *area, int columns)
+{
+    struct area right = {area->column + columns + COLUMN_GAP, area->row, area->columns - columns - COLUMN_GAP,
+                         area->rows};
+    area->columns = columns;
+    return right;
+}
+
+/* The election's part of a column, in which it leaves `kept` rows to the other panels if it can. */
+static int election_rows(const struct panels_content *content, int rows, int kept)
+{
+    int least = content->election_rows_min;
+    if (rows >= least + (content->is_election_new ? 0 : kept))
+        return MAX(least, MIN(content->election_rows, rows - kept));
+    return content->is_election_new && rows >= ELECTION_ROWS_MIN ? rows : 0;
+}
+
+/* Where a wide screen is divided: in the middle, unless the lanes need more. */
+static int left_columns(int columns, const struct panels_content *content)
+{
+    int wanted = LANES_COLUMNS + LANE_COLUMNS * content->queens;
+    return content->has_details || wanted > columns * 2 / 3 ? columns / 2 : MAX(columns / 2, wanted);
+}
+
+/* The details at the right, with the logs of the same node. */
+static void make_side(struct area *below, const struct panels_content *content, struct panels *panels)
+{
+    struct area right = take_right(below, below->columns / 2);
+    panels->details =
+        take_rows(&right, content->has_messages ? MAX(right.rows / 2, DETAILS_ROWS) : right.rows, 0);
+    panels->messages = right;
+}
+
+/* The election, and beside it the picture of the cluster. False: there is no room for that. */
+static bool make_stage(struct area *below, const struct panels_content *content, int gap,
+                       struct panels *panels)
+{
+    int left = left_columns(below->columns, content);
+    int right = below->columns - left - COLUMN_GAP, lists = content->has_tasks ? LISTS_ROWS : EVENTS_ROWS - 1;
+    int rows = MIN(below->rows - gap - lists, MAX(below->rows * 2 / 3, STAGE_ROWS));
+    if (!content->has_cluster || rows < STAGE_ROWS_MIN ||
+        left < LANES_COLUMNS + LANE_COLUMNS * content->queens || !ring_fits(content->queens, right, rows - 1))
+        return false;
+    struct area stage = take_rows(below, MIN(rows, STAGE_ROWS_MIN / 2 + 4 * content->queens), gap);
+    panels->cluster = content->election_rows ? take_right(&stage, left) : stage;
+    if (content->election_rows)
+        panels->election = stage;
+    return true;
+}
+
+/* Everything below the nodes of a wide screen. */
+static void make_wide(struct area below, const struct panels_content *content, int gap, struct panels *panels)
+{
+    if (content->has_details)
+        make_side(&below, content, panels);
+    int kept = gap + (content->has_tasks ? LISTS_ROWS : EVENTS_ROWS_MIN) * (content->has_details ? 2 : 1);
+    if (content->has_details || !make_stage(&below, content, gap, panels))
+        panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
+    int left = left_columns(below.columns, content);
+    if (content->has_tasks && content->has_details) {
+        panels->events = take_rows(&below, (below.rows - gap) / 2, gap);
+        panels->tasks = below;
+        return;
+    }
+    if (content->has_tasks)
+        panels->tasks = take_right(&below, left);
+    else if (content->has_messages && !content->has_details)
+        panels->messages = take_right(&below, left);
+    panels->events = below;
+}
+
+/* At the right of the drones, below the timeline. */
+static void make_commits(const struct panels_content *content, struct panels *panels)
+{
+    if (!content->lacks_drones) {
+        panels->commits = take_right(&panels->drones, left_columns(panels->drones.columns, content));
+        return;
+    }
+    panels->commits = panels->drones;
+    panels->drones.rows = 0;
+}
+
+/* The rows that long lists of nodes leave to the panels below them. */
+static int rows_kept_below(int rows, const struct panels_content *content, bool is_wide)
+{
+    int kept = EVENTS_ROWS;
+    if (is_wide)
+        kept = MAX(kept, content->has_tasks ? rows * 2 / 5 : rows / 4);
+    if (content->is_election_new)
+        kept = MAX(kept, MIN(content->election_rows_min + EVENTS_ROWS_MIN, rows / 2));
+    return kept;
+}
+
+static void make_body(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
+                      struct panels *panels)
+{
+    int gap = body.rows + content->notice_rows >= AIRY_ROWS - 3, part = is_full ? body.rows / 4 : 0;
+    int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
+    bool has_commits = is_wide && is_full && content->has_commits;
+    panels->has_drones_in_line = !is_wide && content->election_rows && content->are_drones_idle &&
+                                 content->drones > 1 && body.rows - queens - drones < ROOMY_ROWS;
+    if (panels->has_drones_in_line)
+        drones = PANEL_ROWS;
+    if (has_commits)
+        drones = MAX(drones, COMMITS_ROWS);
+    struct area below = {0};
+    struct share shares[] = {
+        {&panels->queens, queens, MIN(queens, MAX(part, content->drones_first ? 0 : PANEL_ROWS))},
+        {&panels->drones, drones, MIN(drones, part)},
+        {&below, body.rows, is_full ? rows_kept_below(body.rows, content, is_wide) : 0}};
+    if (content->drones_first) {
+        struct share first = shares[0];
+        shares[0] = shares[1];
+        shares[1] = first;
+    }
+    divide(shares, 3, body.rows - 3 * gap);
+    body.row += gap;
+    stack((struct area *const[]){&panels->queens, &panels->drones, &below}, 3, body, gap);
+    if (has_commits)
+        make_commits(content, panels);
+    if (is_wide) {
+        make_wide(below, content, gap, panels);
+        return;
+    }
+    int kept = gap + (below.rows > ROOMY_ROWS ? EVENTS_ROWS : EVENTS_ROWS_MIN);
+    panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
+    panels->events = below;
+}
+
+void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels)
+{
+    *panels = (struct panels){0};
+    if (columns < UI_PANELS_COLUMNS_MIN || rows < UI_PANELS_ROWS_MIN) {
+        panels->is_line = true;
+        panels->header = (struct area){0, 0, columns, MIN(rows, 1)};
+        return;
+    }
+    panels->header = (struct area){0, 0, columns, 1};
+    panels->alert = (struct area){0, 1, columns, 1};
+    panels->footer = (struct area){0, rows - content->has_footer, columns, content->has_footer};
+    struct area body = {0, 2, columns, rows - 2 - content->has_footer};
+    if (content->has_load && body.rows - content->notice_rows > 2 * PANEL_ROWS) {
+        body.rows--;
+        panels->load = (struct area){0, body.row + body.rows, columns, 1};
+    }
+    body.rows -= content->notice_rows;
+    panels->notice = (struct area){0, body.row + body.rows, columns, content->notice_rows};
+    bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
+    if (content->has_all_events)
+        panels->events = body;
+    else if (content->has_details && !is_wide)
+        make_details(body, content, panels);
+    else
+        make_body(body, content, is_wide, is_full, panels);
+}

@@ -1,0 +1,233 @@
+/* What the picture of the cluster shows. In the present, a message is where it must be now, because slow
+ * motion gives all of them the same travel time. */
+#include <stdlib.h>
+
+#include "model/last_election.h"
+#include "ui/raft_log.h"
+#include "views/election.h"
+#include "views/ring.h"
+
+/* The longest election timeout at normal speed, unless the cluster was started with another one. */
+#define TIMEOUT_MS 300
+/* Without slow motion, messages are drawn slower than they are. */
+#define RELAYED_TRAVEL_MS 400
+
+struct message_look {
+    const char *label;
+    enum style style;
+};
+
+static const struct message_look looks[] = {
+    [HIVE_MESSAGE_HEARTBEAT] = {"heartbeat", STYLE_LEADER},
+    [HIVE_MESSAGE_ENTRIES] = {"entries", STYLE_LEADER},
+    [HIVE_MESSAGE_PRE_VOTE] = {"pre-vote?", STYLE_HEADING},
+    [HIVE_MESSAGE_VOTE] = {"vote?", STYLE_WARNING},
+    [HIVE_MESSAGE_YES] = {"yes", STYLE_GOOD},
+    [HIVE_MESSAGE_NO] = {"no", STYLE_BAD},
+    [HIVE_MESSAGE_OTHER] = {"", STYLE_DIM},
+};
+static const struct message_look lost = {"lost", STYLE_BAD}, handover = {"take over", STYLE_LEADER};
+
+static void add_message(struct ring *ring, int from, int to, double part, const struct message_look *look)
+{
+    if (ring->message_count < RING_MESSAGES && from != to)
+        ring->messages[ring->message_count++] =
+            (struct ring_message){from, to, part, look->label, look->style};
+}
+
+/* Keys and clicks apply to the model's queen at that place. */
+static void connect_to_keys(struct ring *ring, const struct view *view, int at)
+{
+    if (at >= (int)view->model->queen_count || view->ui->is_print_out)
+        return;
+    ring->nodes[at].is_selected = view->model->nodes[at] == view->selected;
+    ring->nodes[at].is_marked = ui_is_marked(view->ui, view->model->nodes[at]);
+    ring->nodes[at].tag = TAG(TAG_NODE, at);
+}
+
+/* ---- the present ---- */
+
+bool ring_has_motion(const struct view *view)
+{
+    const struct raft_log *log = view->ui->raft_log;
+    return log && raft_log_wants_motion(view->ui, view->model) && !view->ui->replay[0] &&
+           (!view->is_past || llabs(view->model->now_ms - log->drawn_ms) < MOTION_KNOWN_MS);
+}
+
+int64_t ring_travel_ms(const struct model *model)
+{
+    if (hive_system_has(model_system(model), SYSTEM_SLOW_MOTION))
+        return HIVE_SLOW_MESSAGE_MS * (int64_t)model->slow;
+    return hive_system_has(model_system(model), SYSTEM_MOTION) ? RELAYED_TRAVEL_MS : 0;
+}
+
+static void add_motion(struct ring *ring, const struct view *view, int from)
+{
+    const struct model *model = view->model;
+    const struct raft_log_queen *queen = raft_log_find(view->ui->raft_log, model->nodes[from]->address);
+    struct ring_node *node = &ring->nodes[from];
+    int64_t travel_ms = ring_travel_ms(model), shown_ms = model->now_ms - MOTION_LATE_MS;
+    if (!queen)
+        return;
+    node->has_timer = queen->timer_end_ms && hive_system_has(model_system(model), SYSTEM_SLOW_MOTION);
+    node->timer_ms = queen->timer_end_ms > model->now_ms ? queen->timer_end_ms - model->now_ms : 0;
+    node->timer_share = (double)node->timer_ms / (TIMEOUT_MS * (model->slow ? model->slow : 1));
+    for (size_t i = 0; travel_ms && i < queen->motion.count; i++) {
+        const struct hive_sent_message *message = &queen->motion.messages[i];
+        double part = ((double)shown_ms - (double)message->time_us / 1000) / (double)travel_ms;
+        for (int to = 0; part >= 0 && part < 1 && to < ring->count; to++) {
+            bool is_lost = part > 0.5 && node->cuts & LANES_BIT(to);
+            if (strcmp(model->nodes[to]->address, message->to) == 0)
+                add_message(ring, from, to, is_lost ? 0.5 : part, is_lost ? &lost : &looks[message->kind]);
+        }
+    }
+}
+
+static void add_relations(struct ring *ring, const struct model *model, int at)
+{
+    const struct node *queen = model->nodes[at];
+    struct ring_node *node = &ring->nodes[at];
+    bool is_up = queen->condition == CONDITION_UP,
+         leads = is_up && queen->health.raft_state == HIVE_RAFT_LEADER;
+    bool runs = is_up && queen->health.raft_state == HIVE_RAFT_CANDIDATE &&
+                !hive_health_is_pre_voting(&queen->health);
+    for (int i = 0; i < ring->count; i++) {
+        const struct node *other = model->nodes[i];
+        if (i != at && quorum_is_cut(queen, other))
+            node->cuts |= LANES_BIT(i);
+        if (is_up && strcmp(queen->health.voted_for, other->address) == 0)
+            node->voted_for = ring->nodes[i].name;
+        if (other->health.term != queen->health.term)
+            continue;
+        node->votes += (leads || runs) && strcmp(other->health.voted_for, queen->address) == 0;
+        if (leads && other->condition == CONDITION_UP && strcmp(other->health.leader, queen->address) == 0)
+            node->followers |= LANES_BIT(i);
+    }
+    if (leads && node->votes < ring->needed) /* some of its voters were never seen */
+        node->votes = 0;
+    node->is_cut_off = node->cuts && ring->count - lanes_size(node->cuts) < ring->needed;
+}
+
+void ring_of_present(struct ring *ring, const struct view *view)
+{
+    const struct model *model = view->model;
+    ring->count = model->queen_count < LANES_MAX ? (int)model->queen_count : LANES_MAX;
+    ring->needed = view->summary.needed;
+    for (int i = 0; i < ring->count; i++) {
+        const struct node *queen = model->nodes[i];
+        struct ring_node *node = &ring->nodes[i];
+        *node = (struct ring_node){.role = summary_state(&view->summary, queen),
+                                   .style = view_style(queen),
+                                   .is_down = queen->condition == CONDITION_DOWN};
+        last_election_name(model, queen, node->name);
+        connect_to_keys(ring, view, i);
+        add_relations(ring, model, i);
+        if (queen->condition != CONDITION_UP) /* its delayed messages are still in its process */
+            continue;
+        node->term = queen->health.term;
+        if (ring_has_motion(view))
+            add_motion(ring, view, i);
+    }
+}
+
+/* ---- a step of an election ---- */
+
+static void set_role(struct ring_node *node, const char *role, enum style style, uint64_t term)
+{
+    if (term != node->term)
+        node->voted_for = NULL;
+    if (style != STYLE_LEADER)
+        node->votes = 0;
+    node->role = role;
+    node->style = style;
+    node->term = term;
+}
+
+static void apply_to_actor(struct ring *ring, const struct election_step *step, struct ring_node *node)
+{
+    switch (step->kind) {
+    case ELECTION_PRE_VOTE:
+        set_role(node, "pre-vote", STYLE_WARNING, step->term - 1);
+        break;
+    case ELECTION_CANDIDATE:
+        set_role(node, "CANDIDATE", STYLE_WARNING, step->term);
+        node->votes = step->votes;
+        node->voted_for = step->votes ? node->name : NULL;
+        break;
+    case ELECTION_VOTE:
+        set_role(node, "follower", STYLE_NORMAL, step->term);
+        node->voted_for = ring->nodes[step->candidate].name;
+        break;
+    case ELECTION_LEADER:
+        set_role(node, "LEADER", STYLE_LEADER, step->term);
+        break;
+    case ELECTION_NOBODY_WON:
+        set_role(node, "follower", STYLE_NORMAL, step->term);
+        break;
+    default:
+        break;
+    }
+}
+
+static void apply_step(struct ring *ring, const struct election_step *step, bool has_arrived)
+{
+    for (int i = 0; i < ring->count; i++) {
+        if (step->actors & LANES_BIT(i))
+            apply_to_actor(ring, step, &ring->nodes[i]);
+        if (has_arrived && step->kind == ELECTION_LEADER && step->reached & LANES_BIT(i)) {
+            set_role(&ring->nodes[i], "follower", STYLE_NORMAL, step->term);
+            ring->nodes[step->candidate].followers |= LANES_BIT(i);
+        }
+    }
+    if (has_arrived && step->kind == ELECTION_VOTE)
+        ring->nodes[step->candidate].votes = step->votes;
+}
+
+static void apply_scene(struct ring *ring, const struct election *election,
+                        const struct election_scene *scene)
+{
+    lanes_set cut_off = election_cut_off(election, scene);
+    for (int i = 0; i < ring->count; i++) {
+        struct ring_node *node = &ring->nodes[i];
+        node->cuts = scene->cuts[i];
+        node->is_cut_off = cut_off & LANES_BIT(i);
+        node->is_down = scene->down & LANES_BIT(i);
+        if (node->is_down)
+            set_role(node, "DOWN", STYLE_BAD, 0);
+        else if (scene->paused & LANES_BIT(i))
+            set_role(node, "PAUSED", STYLE_PAUSED, 0);
+        else if (scene->leaders & LANES_BIT(i))
+            set_role(node, "LEADER", STYLE_LEADER, node->term);
+    }
+}
+
+void ring_of_step(struct ring *ring, const struct view *view)
+{
+    static const struct message_look *const step_looks[] = {
+        [ELECTION_HANDOVER] = &handover,
+        [ELECTION_PRE_VOTE] = &looks[HIVE_MESSAGE_PRE_VOTE],
+        [ELECTION_WOULD_VOTE] = &looks[HIVE_MESSAGE_YES],
+        [ELECTION_WOULD_REFUSE] = &looks[HIVE_MESSAGE_NO],
+        [ELECTION_CANDIDATE] = &looks[HIVE_MESSAGE_VOTE],
+        [ELECTION_VOTE] = &looks[HIVE_MESSAGE_YES],
+        [ELECTION_REFUSAL] = &looks[HIVE_MESSAGE_NO],
+        [ELECTION_LEADER] = &looks[HIVE_MESSAGE_HEARTBEAT]};
+    const struct election_view *shown = view->election;
+    const struct election *election = shown->election;
+    const struct election_step *last = &election->steps[shown->begun - 1];
+    ring->count = election->lanes.count;
+    ring->needed = election->needed;
+    for (int i = 0; i < ring->count; i++) {
+        memcpy(ring->nodes[i].name, election->lanes.names[i], HIVE_NAME_BYTES);
+        set_role(&ring->nodes[i], "follower", STYLE_NORMAL,
+                 election->lacks_votes ? 0 : election->term_before);
+        connect_to_keys(ring, view, i);
+    }
+    for (const struct election_step *step = election->steps; step <= last; step++)
+        apply_step(ring, step, step < last || shown->progress >= 1);
+    apply_scene(ring, election, &last->scene);
+    for (int from = 0; from < ring->count; from++)
+        for (int to = 0; to < ring->count; to++)
+            if (last->actors & LANES_BIT(from) && last->reached & LANES_BIT(to))
+                add_message(ring, from, to, shown->progress, step_looks[last->kind]);
+}

@@ -1,0 +1,201 @@
+/* Elections as diagrams: examples, and that every arrow rests on an event. */
+#include "diagram/election.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "hive/splitmix.h"
+#include "lib/unit.h"
+
+static struct hive_story story;
+
+static void add_for(enum hive_reason reason, int ms, int node, enum hive_event_kind kind, int peer, int term)
+{
+    struct hive_event event = {.time_us = (1000 + ms) * INT64_C(1000),
+                               .number = story.count + 1,
+                               .kind = kind,
+                               .term = (uint64_t)term,
+                               .reason_code = (int)reason};
+    snprintf(event.node, sizeof event.node, "q%d", node);
+    if (peer)
+        snprintf(event.peer, sizeof event.peer, "q%d", peer);
+    hive_story_add(&story, &event);
+}
+
+#define ADD(ms, node, kind, peer, term) add_for(HIVE_REASON_NONE, ms, node, HIVE_EVENT_##kind, peer, term)
+
+/* q1 leads term 1. */
+static void begin(void)
+{
+    hive_story_finish(&story);
+    ADD(-900, 1, LEADER, 0, 1);
+}
+
+static void draw(struct election *election, int queens, int rows)
+{
+    while (hive_story_settle(&story))
+        continue;
+    for (int i = 1; i <= queens; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "q%d", i);
+        lanes_lane(&election->lanes, name);
+    }
+    election_find(election, &story, hive_story_election(&story, 0), INT64_MAX);
+    election_condense(election, rows);
+    election_draw(election);
+}
+
+static void expect(int rows, const char *expected)
+{
+    struct election election = {0};
+    struct hive_buffer text = {0};
+    char title[LANES_TEXT_BYTES];
+    draw(&election, 3, rows);
+    election_title(&election, title, sizeof title);
+    hive_buffer_format(&text, "%s\n", title);
+    lanes_print(&election.lanes, 64, false, &text);
+    assert_string_equal(text.data, expected);
+    hive_buffer_finish(&text);
+    election_finish(&election);
+}
+
+TEST(a_vote_is_never_above_its_request_whatever_the_clocks_are)
+{
+    begin();
+    ADD(0, 1, KILLED, 0, 0);
+    ADD(7, 2, CANDIDATE, 1, 2);
+    ADD(-20, 3, VOTED, 2, 2);
+    ADD(9, 2, LEADER, 0, 2);
+    expect(9, "of term 2: q2 won in 9.0 ms\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  x   |   |     q1, the leader, is killed\n"
+              " 7.0 ms      C-->|  *o q2 runs in term 2, votes for itself\n"
+              " 7.0 ms      |<--Y  ** q3 votes for q2\n"
+              " 9.0 ms      #   |     q2 wins and leads term 2\n");
+}
+
+TEST(a_split_vote_keeps_its_reason_in_few_rows)
+{
+    begin();
+    ADD(0, 1, PAUSED, 0, 0);
+    for (int queen = 2; queen <= 3; queen++) {
+        ADD(1, queen, CANDIDATE, 1, 2);
+        add_for(HIVE_REASON_ALREADY_VOTED, 2, queen, HIVE_EVENT_REFUSED, 5 - queen, 2);
+        ADD(3, queen, FOLLOWER, 0, 2);
+    }
+    ADD(4, 3, PRE_VOTE, 0, 3);
+    ADD(5, 3, CANDIDATE, 0, 3);
+    ADD(6, 2, VOTED, 3, 3);
+    ADD(7, 3, LEADER, 0, 3);
+    ADD(8, 2, FOLLOWS, 3, 3);
+    expect(8, "of term 3: q3 won in 7.0 ms, after 2 rounds\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  z   |   |     q1, the leader, is paused\n"
+              " 1.0 ms  :   C   C  *o q2, q3 vote for themselves\n"
+              " 2.0 ms  :   N-->|  *o q2 refuses q3: already voted\n"
+              " 2.0 ms  :   |<--N  *o q3 refuses q2: already voted\n"
+              " 3.0 ms  :   |   |     split vote in term 2: nobody got 2 votes\n"
+              " 5.0 ms  :   |<--C  *o q3 runs in term 3, votes for itself\n"
+              " 6.0 ms  :   Y-->|  ** q2 votes for q3\n"
+              " 7.0 ms  :   |<--#     q3 wins and leads term 3\n");
+}
+
+TEST(a_minority_gets_no_arrowheads_and_is_forgotten_in_the_next_election)
+{
+    begin();
+    hive_story_add(&story, &(struct hive_event){
+                               .time_us = 1000000, .kind = HIVE_EVENT_CUT, .node = "q3", .peer = "q1, q2"});
+    ADD(200, 3, PRE_VOTE, 1, 2);
+    expect(9, "of term 2: a minority tries in vain\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  |   |   /     q3 is cut off\n"
+              " 200 ms  ?...?...p  *o q3 asks whether it could win (pre-vote)\n"
+              "         |   |   :  *o q3 tries in vain: 1 of 2 needed votes\n");
+    hive_story_add(&story, &(struct hive_event){.time_us = 2000000, .kind = HIVE_EVENT_HEALED});
+    ADD(1001, 3, FOLLOWS, 1, 1);
+    add_for(HIVE_REASON_TRANSFER, 5000, 2, HIVE_EVENT_CANDIDATE, 1, 2);
+    ADD(5001, 2, GOT_VOTE, 1, 2);
+    ADD(5002, 2, LEADER, 0, 2);
+    expect(9, "of term 2: q2 won in 2.0 ms\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  #-->|   |     q1 hands the leadership to q2\n"
+              " 0.0 ms  |<--C   |  *o q2 runs in term 2, votes for itself\n"
+              " 1.0 ms  Y-->|   |  ** q1 votes for q2\n"
+              " 2.0 ms  |   #   |     q2 wins and leads term 2\n");
+}
+
+static bool has(const char *node, enum hive_event_kind kind, const char *peer, uint64_t term)
+{
+    for (size_t i = 0; i < story.count; i++) {
+        const struct hive_event *event = &story.items[i];
+        if (event->kind == kind && event->term == term && strcmp(event->node, node) == 0 &&
+            strcmp(event->peer, peer) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_proven(enum election_step_kind kind, const char *from, const char *to, uint64_t term)
+{
+    switch (kind) {
+    case ELECTION_PRE_VOTE:
+        return has(to, HIVE_EVENT_WOULD_VOTE, from, term) || has(to, HIVE_EVENT_REFUSED, from, term);
+    case ELECTION_CANDIDATE:
+        return has(to, HIVE_EVENT_VOTED, from, term) || has(from, HIVE_EVENT_GOT_VOTE, to, term) ||
+               has(to, HIVE_EVENT_REFUSED, from, term);
+    case ELECTION_WOULD_VOTE:
+        return has(from, HIVE_EVENT_WOULD_VOTE, to, term);
+    case ELECTION_VOTE:
+        return has(from, HIVE_EVENT_VOTED, to, term) || has(to, HIVE_EVENT_GOT_VOTE, from, term);
+    case ELECTION_WOULD_REFUSE:
+    case ELECTION_REFUSAL:
+        return has(from, HIVE_EVENT_REFUSED, to, term);
+    case ELECTION_LEADER:
+        return has(to, HIVE_EVENT_FOLLOWS, from, term);
+    default:
+        return false;
+    }
+}
+
+static int check_arrows(const struct election *election, int at)
+{
+    const struct lanes *lanes = &election->lanes;
+    const struct lanes_row *row = &lanes->rows[at];
+    for (int from = 0; from < lanes->count; from++)
+        for (int to = 0; to < lanes->count; to++)
+            if (row->senders & LANES_BIT(from) && row->receivers & LANES_BIT(to))
+                assert_true(is_proven(election->steps[at].kind, lanes->names[from], lanes->names[to],
+                                      election->steps[at].term));
+    return lanes_size(row->receivers);
+}
+
+/* A recording can have any events. */
+TEST(every_arrow_of_a_random_story_rests_on_an_event)
+{
+    uint64_t seed = 1;
+    int arrows = 0;
+#define ANY(most) (1 + (int)(hive_mix_next(&seed) % (unsigned)(most)))
+    for (int run = 0; run < 2000; run++) {
+        struct election election = {0};
+        struct hive_buffer text = {0};
+        int queens = run % 50 ? ANY(5) : LANES_MAX, rows = ANY(20) - 1;
+        begin();
+        for (int left = ANY(80); left > 0; left--) {
+            int kind = ANY(run % 2 ? HIVE_EVENT_KINDS : HIVE_EVENT_LEADER) - 1, ms = ANY(300),
+                node = ANY(queens + 1), peer = ANY(queens + 1) - 1;
+            add_for(HIVE_REASON_NONE, ms, node, (enum hive_event_kind)kind, peer, 1 + ANY(2));
+        }
+        if (run % 3)
+            ADD(250, 1, LEADER, 0, 3);
+        draw(&election, queens, rows);
+        assert_in_range(election.lanes.row_count, 0, rows);
+        for (int i = 0; i < election.count; i++) {
+            arrows += check_arrows(&election, i);
+            assert_true(i == 0 || election.steps[i - 1].time_us <= election.steps[i].time_us);
+        }
+        lanes_print(&election.lanes, ANY(900), run % 2, &text);
+        hive_buffer_finish(&text);
+        election_finish(&election);
+    }
+    assert_true(arrows > 2000);
+}
