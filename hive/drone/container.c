@@ -5,17 +5,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/param.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/spawn.h"
 #include "base/task_files.h"
 #include "description/exec_spec.h"
 #include "description/fields.h"
-#include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
@@ -373,25 +370,12 @@ static bool works(const char *engine, int end)
 {
     char *command = hive_format("exec %s version", engine);
     char *const argv[] = {(char[]){"sh"}, (char[]){"-c"}, command, NULL};
-    posix_spawn_file_actions_t files;
-    int64_t end_ms = hive_clock_monotonic_ms() + ENGINE_MS;
-    struct pollfd ending = {.fd = end, .events = POLLIN};
-    int status = 1;
-    pid_t pid, ended = 0;
-    posix_spawn_file_actions_init(&files);
-    for (int file = STDIN_FILENO; file <= STDERR_FILENO; file++)
-        posix_spawn_file_actions_addopen(&files, file, "/dev/null", O_RDWR, 0);
-    int result = posix_spawnp(&pid, "sh", &files, NULL, argv, environ);
-    posix_spawn_file_actions_destroy(&files);
+    const struct spawn spawn = {
+        .argv = argv, .searches_path = true, .streams = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL}};
+    struct hive_process process;
+    int result = spawn_start(&spawn, &process, NULL);
     free(command);
-    while (!result && (ended = waitpid(pid, &status, WNOHANG)) == 0 && hive_clock_monotonic_ms() < end_ms &&
-           poll(&ending, 1, 5) <= 0)
-        ;
-    if (!result && ended == 0) {
-        kill(pid, SIGKILL);
-        waitpid(pid, NULL, 0);
-    }
-    return !result && ended > 0 && status == 0;
+    return !result && spawn_wait_at_most(process.pid, ENGINE_MS, end) == 0;
 }
 
 char *container_find_engine(const char *engine, int end, struct hive_error *error)

@@ -243,7 +243,6 @@ STARTERS = {
     "hive/drone/programs.c", "hive/supervisor/launch.c", "hive/supervisor/check.c", "hive/supervisor/engine.c",
     # These continue in a copy of themselves, and run no program.
     "hive/common/base/process.c", "launcher/process/detach.c", "launcher/hosts/keeper.c",
-    "hive/drone/container.c",
     # libuv starts and reaps this one on the queen's event loop.
     "hive/queen/state_program.c",
 }  # fmt: skip
