@@ -11,6 +11,9 @@
 #include "hive/memory.h"
 #include "tarball/tar.h"
 
+#define FLUSH_MS    20
+#define FLUSH_BYTES (UINT64_C(32) * 1024 * 1024)
+
 struct receipt {
     struct transfer *transfer;
     const char *files;
@@ -19,6 +22,9 @@ struct receipt {
     struct inventory label;
     /* At the end of what was received. */
     uint64_t zeros;
+    /* For the thread that flushes. */
+    _Atomic uint64_t bytes;
+    atomic_bool is_written;
 };
 
 /* Other services need this disk, so it is not filled in vain. */
@@ -76,6 +82,7 @@ static bool write_part(const struct receipt *receipt, int archive)
 static int next_part(struct receipt *receipt, struct hive_error *error)
 {
     int result = transfer_next_part(receipt->transfer, &receipt->part, error);
+    receipt->bytes += receipt->part.size;
     count_zeros(receipt);
     return result;
 }
@@ -118,6 +125,26 @@ static int verify(const struct receipt *receipt, struct hive_error *error)
     return result;
 }
 
+/* Lets the disk work during the copy, instead of all at once after it. It has a descriptor of its own, since
+ * each one reports an error only once. */
+static void *flush_meanwhile(void *context)
+{
+    const struct receipt *receipt = context;
+    int directory = open(receipt->files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return NULL;
+    for (uint64_t flushed = 0; !receipt->is_written;) {
+        if (receipt->bytes - flushed < FLUSH_BYTES) {
+            poll(NULL, 0, FLUSH_MS);
+            continue;
+        }
+        flushed = receipt->bytes;
+        syncfs(directory);
+    }
+    close(directory);
+    return NULL;
+}
+
 static int fill(struct transfer *transfer, const char *files, struct hive_error *error)
 {
     struct receipt receipt = {.transfer = transfer, .files = files};
@@ -125,9 +152,14 @@ static int fill(struct transfer *transfer, const char *files, struct hive_error 
     int directory = open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory < 0)
         return hive_error_set(error, -errno, "cannot open %s: %s", files, strerror(errno));
+    pthread_t flusher;
+    bool is_flushing = pthread_create(&flusher, NULL, flush_meanwhile, &receipt) == 0;
     int result = unpack(&receipt, error);
     if (!result)
         result = verify(&receipt, error);
+    receipt.is_written = true;
+    if (is_flushing)
+        pthread_join(flusher, NULL);
     if (!result && syncfs(directory) < 0)
         result = hive_error_set(error, -errno, "cannot sync %s: %s", files, strerror(errno));
     hive_buffer_finish(&receipt.part);
