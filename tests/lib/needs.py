@@ -8,6 +8,7 @@ Either skips the test, and names what is missing and how to install it.
 
 import contextlib
 import glob
+import glob
 import os
 import resource
 import shutil
@@ -29,11 +30,12 @@ GROUPS = {
     "packages": "dh dpkg-buildpackage lintian",
     "patroni": "patroni",
     "players": "asciinema chromium",
+    "postgresql": "initdb",
     "shells": "zsh fish",
     "systemd": "systemd-analyze",
 }
 GROUP_OF = {name: group for group, names in GROUPS.items() for name in names.split()}
-OUTSIDE_PATH = {"sshd": "/usr/sbin", "initdb": "/usr/lib/postgresql/*/bin"}
+OUTSIDE_PATH = {"sshd": "/usr/sbin", "initdb": max(glob.glob("/usr/lib/postgresql/*/bin"), default="/usr/bin"), "initdb": "/usr/lib/postgresql/*/bin"}
 
 
 def path_of(name, group=None):

@@ -47,6 +47,9 @@ def test_a_cluster_runs_without_any_other_file(packed, open_terminal):
     try:
         version = run("hive", "--version")
         assert run("hive", "run", "-w", "--", "/hive/bin/hive", "--version") == version
+        run("hive", "run", "-w", "--name=db", "--data", "--", "/hive/bin/hive", "watch", "--key", "a")
+        run("hive", "data", "save", "db.1", "/tmp/db.tar")
+        assert "(verified)" in run("hive", "data", "restore", "db.1", "/tmp/db.tar")
         run("launcher", "lesson", "first-election", "--auto")
         terminal = open_terminal(dict(os.environ))
         terminal.type(shlex.join(packed("hivetop", "--cluster", "alone")))

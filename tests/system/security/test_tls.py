@@ -46,6 +46,20 @@ def test_a_cluster_with_certificates_of_its_own(authority, start_cluster):
     subprocess.run([os.path.join(ROOT, "share/examples/health-check.sh"), queen.address], env=environment, check=True)
 
 
+def test_data_is_restored_moved_and_saved(authority, start_cluster, tmp_path):
+    options = authority.options()
+    cluster = start_cluster(queens=1, queen_options=options, drone_options=options, authority=authority.path)
+    for name in "ab":
+        cluster.add_drone("--allow=exec", f"--name={name}", "--data-dir", tmp_path / name)
+    cluster.await_drones()
+    (tmp_path / "big").write_bytes(os.urandom(5_000_000))
+    subprocess.run(["tar", "-cf", "big.tar", "big"], cwd=tmp_path, check=True)
+    for words in (["restore", "db.1", tmp_path / "big.tar", "a"], ["move", "db.1", "b"], ["save", "db.1", "-"]):
+        result = hive("data", *words, environment=client(cluster, authority))
+        assert result.returncode == 0, result.stderr
+    assert (tmp_path / "big").read_bytes() in result.stdout
+
+
 @pytest.mark.parametrize("kind", ["ed25519", "rsa-pss"])
 def test_other_kinds_of_keys_work(authority, start_cluster, kind):
     options = authority.options(key=["-newkey", kind, "-nodes"], unit="ops/OU=" + "w" * 64)
