@@ -162,21 +162,6 @@ static void draw_nothing(const struct view *view, const struct messages *message
     view_paragraph(cells, area, 0, "", 0, STYLE_DIM, text);
 }
 
-/* A notice takes the last rows. If the match of a search is there, so many lines at the top give way. */
-static size_t count_pushed_out(const struct messages *messages, size_t top, size_t end, int above,
-                               struct area area)
-{
-    int width = messages_layout_make(messages, area.columns).width, row = -above;
-    for (size_t at = top; at < end && row < messages->rows; at++) {
-        if (row >= area.rows && messages_is_found(messages, messages->list.shown[at])) {
-            size_t lacking = (size_t)(row - area.rows) + 1;
-            return lacking < at - top ? lacking : at - top;
-        }
-        row += messages_line_rows(messages, messages->list.shown[at], width);
-    }
-    return 0;
-}
-
 static void draw_lines(const struct view *view, const struct messages *messages, struct cells *cells,
                        struct area area)
 {
@@ -187,11 +172,6 @@ static void draw_lines(const struct view *view, const struct messages *messages,
     if (!messages_top(messages, area.columns, area.rows, &index, &above)) {
         draw_nothing(view, messages, cells, area);
         return;
-    }
-    size_t skipped = count_pushed_out(messages, index, end, above, area);
-    if (skipped > 0) {
-        index += skipped;
-        above = 0;
     }
     for (; index < end && row < area.rows; index++, above = 0) {
         struct area rest = {area.column, area.row + row, area.columns, area.rows - row};

@@ -132,6 +132,8 @@ class Terminal:
 
     def select(self, name):
         self.press("g")
+        # Until that key has taken effect, another row is selected. A picture has no such rows.
+        await_(lambda: not re.search(r"^ .[ +]\S+ .*\n>", self.text(), re.MULTILINE), "the first row is selected")
         for _ in range(100):
             if self.selected() == name:
                 return

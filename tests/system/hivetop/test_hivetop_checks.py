@@ -292,8 +292,9 @@ def test_a_violation_is_on_the_screen_and_c_shows_the_evidence(calm, open_termin
     try:
         terminal = open_terminal()
         terminal.start("--connect", ",".join(queen.address for queen in calm.queens))
-        terminal.await_text(r"safety checks passed \(\d+\)")
+        terminal.await_queens(3)
         terminal.press("c")
+        terminal.await_text(r"safety checks passed \(\d+\)")
         terminal.await_text(r"at most one leader in each term")
         terminal.press("c")
         terminal.await_queens(3)

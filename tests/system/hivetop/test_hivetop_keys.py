@@ -50,7 +50,7 @@ def test_marks_menus_palette_and_clipboard(start_local, open_terminal):
     terminal.press("Escape")
     terminal.await_text("canceled: the link q1 - q2 was not changed")
 
-    terminal.press("T")
+    terminal.press("g", "Space", "T")  # only q2 stays marked
     terminal.await_text(r"Terminate q2 \(pid \d+\)\?")
     terminal.press("y")
     terminal.await_text("q2 was stopped by you")
@@ -64,7 +64,7 @@ def test_killing_the_last_majority_needs_a_stronger_confirmation(start_local, op
     terminal = open_terminal(cluster.environment)
     terminal.start()
     terminal.await_queens(3)
-    terminal.press("K")
+    terminal.press("g", "K")
     terminal.await_text(r"Kill q1 .*\?")
     terminal.press("y")
     terminal.await_text(r"queens 2/3 +leader q\d")
@@ -157,7 +157,7 @@ def test_pasted_text_changes_nothing(start_local, open_terminal, options):
         terminal.tmux("set-buffer", text)
         terminal.tmux("paste-buffer", *options)
         if "-p" in options:
-            terminal.await_text("^pasted text was ignored")
+            terminal.await_text("^ pasted text was ignored")
         terminal.press("Escape")
         terminal.press("Escape")  # the dialog, the field
         # If the terminal sends both together, Escape and ? are one key (Alt-?), which does nothing.
@@ -210,7 +210,7 @@ def test_answers_typed_before_the_question_is_shown_are_ignored(start_local, ope
     terminal.type("Py")  # both at once
     terminal.await_text(r"Pause d1 \(pid \d+\)\?")
     terminal.type("yoyo")
-    terminal.await_text("^too many keys at once")
+    terminal.await_text("^ too many keys at once")
     assert "Pause d1" in terminal.text() and state_of(cluster, "d1") == "running"
     terminal.press("y")
     await_(lambda: "PAUSED" in terminal.row("d1"), "d1 is paused")
@@ -224,7 +224,7 @@ def test_the_second_click_of_two_is_no_answer(start_local, open_terminal):
     terminal.await_queens(3)
 
     def click_signal(column, times):
-        terminal.press("F9")
+        terminal.press("g", "F9")
         terminal.await_text("Send to q1")
         row = next(i for i, line in enumerate(terminal.lines()) if "SIGCONT" in line)
         column = column or terminal.lines()[row].index("SIGCONT")
@@ -250,7 +250,7 @@ def test_read_only_refuses_all_that_changes(start_local, open_terminal):
     terminal.await_queens(1)
     for key, word in {"S": "Submit", "P": "Pause", "K": "Kill", "F9": "Signal", "A": "Add"}.items():
         terminal.press(key)
-        terminal.await_text(f"^{word}: this dashboard is read-only")
+        terminal.await_text(f"^ {word}: this dashboard is read-only")
     terminal.press("q")
     terminal.await_prompt()
     assert cluster.nodes() == before
@@ -351,7 +351,7 @@ def test_a_link_is_cut_and_healed(state, open_terminal):
     terminal = open_terminal(state.environment)
     terminal.start()
     terminal.await_queens(3)
-    terminal.press("Space", "Space", "X")
+    terminal.press("g", "Space", "Space", "X")
     terminal.await_text(r"Cut the link q1 - q2\?")
     terminal.press("y")
     terminal.await_text("the link q1 - q2 was cut by you")

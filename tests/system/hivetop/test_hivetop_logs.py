@@ -165,6 +165,8 @@ def test_thousands_of_tasks_are_listed_and_a_lost_leader_is_reported(start_local
     terminal.await_text("There are no tasks")
     count = 1200  # more than two pages
     submit(cluster, count)
+    terminal.await_text(rf"TASKS {count}\b")
+    terminal.press("g")
     terminal.await_text(rf"TASKS {count} ")
     await_(lambda: len(re.findall("succeeded", terminal.text())) > 10, "they are done")
     assert f"text {count - 1}." in terminal.lines()[4]

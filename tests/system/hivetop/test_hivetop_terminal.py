@@ -23,7 +23,7 @@ def test_every_size_is_fine_while_it_runs(start_local, open_terminal):
     def is_drawn(columns, rows):
         lines = terminal.lines()
         has_footer = "? help" in lines[rows - 1] if len(lines) >= rows else False
-        return has_footer and "leader" in lines[0] and terminal.selected() == "q1"
+        return has_footer and "leader" in lines[0] and terminal.selected() == terminal.leader()[0]
 
     for columns, rows in [(160, 50), (40, 10), (80, 24), (60, 15), (200, 60), (40, 8)]:
         terminal.resize(columns, rows)
@@ -176,7 +176,7 @@ def test_different_terminal_types(open_terminal):
     for settings in ("TERM=unheard-of", "TERM=", "TERM=vt100", "TERM=xterm LINES=7 COLUMNS=11", "TERM=linux LC_ALL=C"):
         terminal.start("--connect", "127.0.0.1:1", environment=settings)
         terminal.await_text(r"^ hivetop +queens 0/1 +no leader +commit 0 +LIVE 500ms")
-        await_(lambda: terminal.lines()[23].startswith("? help"), "all lines are used")
+        await_(lambda: "? help" in terminal.lines()[23], "all lines are used")
         terminal.press("q")
         terminal.await_prompt()
     output = terminal.run(f"TERM=dumb {HIVETOP} --connect 127.0.0.1:1")
