@@ -564,8 +564,10 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
             break;
         case PLAN_TERMINATE:
             add_event(nodes, i, HIVE_EVENT_TERMINATED);
+            /* A paused process would not handle SIGTERM. A later SIGCONT could reach it during its exit, where
+             * it cancels the stop that LeakSanitizer waits for. */
+            send_signal(nodes, node, SIGCONT);
             send_signal(nodes, node, SIGTERM);
-            send_signal(nodes, node, SIGCONT); /* a paused process would not handle SIGTERM */
             break;
         case PLAN_KILL:
             kill_node(nodes, i);

@@ -362,7 +362,7 @@ static void send_status(int output, int status)
 static void run_node(struct hive_process node, const char *keeper, int signals, int input, int output)
 {
     int64_t kill_ms = INT64_MAX;
-    int status;
+    int status, last = 0;
     for (;;) {
         struct pollfd descriptors[] = {{.fd = signals, .events = POLLIN},
                                        {.fd = kill_ms == INT64_MAX ? input : -1, .events = POLLIN}};
@@ -376,14 +376,18 @@ static void run_node(struct hive_process node, const char *keeper, int signals, 
         }
         uint8_t number;
         bool is_alone = access(keeper, F_OK) < 0;
-        if (descriptors[1].revents && read(input, &number, 1) == 1)
-            hive_process_signal(node, number);
-        else
+        if (descriptors[1].revents && read(input, &number, 1) == 1) {
+            /* The relay can swap SIGCONT and SIGTERM; nodes_act says why their order matters. */
+            if (number != SIGCONT || last != SIGTERM || hive_process_is_stopped(node))
+                hive_process_signal(node, number);
+            last = number;
+        } else {
             is_alone |= descriptors[1].revents != 0;
+        }
         if (is_alone && kill_ms == INT64_MAX) {
             kill_ms = hive_clock_monotonic_ms() + GRACE_MS;
-            hive_process_signal(node, SIGTERM);
             hive_process_signal(node, SIGCONT);
+            hive_process_signal(node, SIGTERM);
         }
         if (hive_clock_monotonic_ms() >= kill_ms)
             hive_process_signal(node, SIGKILL);
