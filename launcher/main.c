@@ -12,6 +12,7 @@
 #include "run/run.h"
 #include "start/options.h"
 #include "start/start.h"
+#include "start/top_verb.h"
 #include "verbs/client.h"
 #include "verbs/load_verb.h"
 #include "verbs/verbs.h"
@@ -48,7 +49,7 @@ static const struct hive_command verbs[] = {
      .options = verb_options,
      .arguments_min = 1,
      .arguments_max = 2,
-     .examples = "launcher add queen 2\n    Grow from 5 to 7 queens, so that three may fail\n",
+     .examples = "launcher add queen 2\n    Grow from 5 to 7 queens, to survive three failures\n",
      .run = add_run},
     {.name = "attach",
      .summary = "Follow a node's log, or bring a background cluster into this terminal",
@@ -282,6 +283,13 @@ static const struct hive_command verbs[] = {
          "leader is resumed. Runs in slow motion, so that it can be watched in hivetop.",
      .options = verb_options,
      .run = split_vote_run},
+    {.name = "start",
+     .known_as = "up create",
+     .summary = "Start a cluster, as without a verb",
+     .synopsis = "",
+     .description = "'launcher restart NODE' starts a node that is down.",
+     .options = start_options,
+     .run = start_run},
     {.name = "status",
      .summary = "Show a cluster, its nodes, and the faults on links",
      .synopsis = "",
@@ -302,6 +310,13 @@ static const struct hive_command verbs[] = {
          "launcher stop d1\n    Stop one drone\nlauncher stop --cluster lab\n    End the cluster named lab\n",
      .completion = "target",
      .run = stop_run},
+    {.name = "top",
+     .known_as = "dashboard watch",
+     .summary = "Show the cluster in hivetop; if none is running, start one",
+     .synopsis = "",
+     .description = "To choose the size of a new cluster, write 'launcher --top --queens 3'.",
+     .options = top_verb_options,
+     .run = top_verb_run},
     {.name = "transfer",
      .summary = "Hand the leadership to another node",
      .synopsis = "[NODE]",
@@ -377,6 +392,10 @@ int main(int argc, char **argv)
         hive_error_set(&error, -EINVAL, "a backup is restored at the start: 'launcher --restore FILE'");
     if (!verb)
         return hive_options_usage_error(&launcher, &error);
+    if (verb->run == start_run) {
+        argv[1] = argv[0]; /* messages repeat the name of the program */
+        return start_run(verb, argc - 1, argv + 1);
+    }
     hive_process_fork_if_init();
     status = hive_options_check_output(verb, verb->run(verb, argc - 1, argv + 1));
     if (status == 128 + SIGINT)

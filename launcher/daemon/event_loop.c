@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "daemon/leader_watch.h"
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
 #include "daemon/peer_ports.h"
@@ -40,6 +41,7 @@ struct event_loop {
     struct operations operations;
     struct peer_ports peer_ports;
     struct traffic traffic;
+    struct leader_watch leader_watch;
     int signals; /* signalfd */
     /* Standard output, if another program reads it (also a socket); -1: none does. */
     int pipe;
@@ -189,6 +191,7 @@ static int64_t act(struct event_loop *loop, struct hive_error *error)
         fail(loop);
     update_links(loop, error); /* nodes may have been started or removed */
     due_ms = earlier(due_ms, nodes_poll(nodes, now_ms));
+    due_ms = earlier(due_ms, leader_watch_turn(&loop->leader_watch, nodes, now_ms));
     due_ms = earlier(due_ms, follow_end(loop, now_ms));
     return nodes->is_ending == was_ending ? due_ms : now_ms; /* the end has begun: act on it */
 }
@@ -256,6 +259,7 @@ enum hive_exit event_loop_run(const struct event_loop_config *config, struct hiv
         save(&loop, hive_clock_monotonic_ms());
         operations_close(&loop.operations);
         traffic_turn(&loop.traffic, &loop.nodes, hive_clock_monotonic_ms());
+        leader_watch_finish(&loop.leader_watch);
         peer_ports_finish(&loop.peer_ports);
     }
     control_destroy(loop.control);

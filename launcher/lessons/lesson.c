@@ -23,6 +23,7 @@
 #include "hive/terminal.h"
 #include "lessons/lesson_cluster.h"
 #include "lessons/lesson_file.h"
+#include "lessons/pager.h"
 #include "options/words.h"
 #include "process/children.h"
 #include "process/report.h"
@@ -63,7 +64,7 @@ enum outcome { CONTINUE, FAILED, QUIT };
 
 static enum outcome fail_step(const struct run *run, const struct lesson_step *step, const char *message)
 {
-    fflush(stdout);
+    pager_flush();
     fprintf(stderr, "launcher: %s:%d: %s\n", run->lesson->path, step->line, message);
     return FAILED;
 }
@@ -73,9 +74,9 @@ static enum outcome fail_step(const struct run *run, const struct lesson_step *s
 static void print_coloured(const struct run *run, const char *colour, const char *text)
 {
     if (run->has_colour)
-        printf("\033[%sm%s\033[m", colour, text);
+        pager_print("\033[%sm%s\033[m", colour, text);
     else
-        fputs(text, stdout);
+        pager_print("%s", text);
 }
 
 static size_t count_characters(const char *word, size_t bytes)
@@ -93,24 +94,23 @@ static void print_wrapped(const char *text, size_t indent)
     while (*(text += strspn(text, " "))) {
         size_t bytes = strcspn(text, " "), width = count_characters(text, bytes);
         if (column && indent + column + 1 + width > COLUMNS) {
-            printf("\n%*s", (int)indent, "");
+            pager_print("\n%*s", (int)indent, "");
             column = 0;
         }
         if (column)
-            putchar(' ');
-        printf("%.*s", (int)bytes, text);
+            pager_print(" ");
+        pager_print("%.*s", (int)bytes, text);
         column += width + (column > 0);
         text += bytes;
     }
-    putchar('\n');
-    fflush(stdout);
+    pager_print("\n");
 }
 
 static void print_paragraph(struct run *run)
 {
     if (!run->paragraph.size)
         return;
-    putchar('\n');
+    pager_print("\n");
     print_wrapped(run->paragraph.data, 0);
     hive_buffer_clear(&run->paragraph);
 }
@@ -121,8 +121,7 @@ static enum outcome wait_for_enter(const struct run *run)
     if (run->is_auto)
         return CONTINUE;
     print_coloured(run, "2", "\n[Enter: continue, q and Enter: skip the rest] ");
-    fflush(stdout);
-    return fgets(line, sizeof line, stdin) && line[0] != 'q' ? CONTINUE : QUIT;
+    return pager_read(line, sizeof line) && line[0] != 'q' ? CONTINUE : QUIT;
 }
 
 /* ---- commands ---- */
@@ -148,14 +147,13 @@ static enum outcome run_program(const struct run *run, const char *program, cons
     print_coloured(run, "1", program);
     for (size_t i = 0; i < step->words.count; i++) {
         char *word = expand(run, step->words.items[i]);
-        printf(" %s", word);
+        pager_print(" %s", word);
         words_add(&words, word);
         if (i == 0) /* all that follows the program of 'hive run' belongs to that */
             words_copy(&words, "--cluster", run->cluster->name);
     }
-    putchar('\n');
-    fflush(stdout);
-    *status = spawn_run(&(struct spawn){.argv = words.items, .death_signal = SIGTERM}, NULL, &error);
+    pager_print("\n");
+    *status = pager_run(words.items, &error);
     words_free(words.items);
     return *status < 0 ? fail_step(run, step, error.message) : CONTINUE;
 }
@@ -185,16 +183,15 @@ static enum outcome put(const struct run *run, const struct lesson_step *step)
     char *key = expand(run, words[0]), *value = expand(run, words[1]);
     char *node = step->words.count == 4 ? expand(run, words[3]) : NULL;
     struct hive_buffer answer = {0};
-    printf("\n  PUT /kv/%s %s%s%s\n", key, value, node ? " at " : "", node ? node : "");
-    fflush(stdout);
+    pager_print("\n  PUT /kv/%s %s%s%s\n", key, value, node ? " at " : "", node ? node : "");
     lesson_cluster_put(run->cluster, key, value, node);
     lesson_cluster_value(run->cluster, "$answer", &answer);
     if (strcmp(answer.data, "200") == 0)
-        puts("    acknowledged");
+        pager_print("    acknowledged\n");
     else if (strcmp(answer.data, LESSON_NO_ANSWER) == 0)
-        puts("    not acknowledged: no answer");
+        pager_print("    not acknowledged: no answer\n");
     else
-        printf("    not acknowledged: HTTP status %s\n", answer.data);
+        pager_print("    not acknowledged: HTTP status %s\n", answer.data);
     hive_buffer_finish(&answer);
     free(node);
     free(value);
@@ -218,16 +215,15 @@ static void print_answers(const struct run *run, size_t question)
 {
     for (size_t i = question + 1; lesson_is_answer(run->lesson, i); i++) {
         char *text = expand(run, run->lesson->steps[i].words.items[0]);
-        printf("  %zu  %s\n", i - question, text);
+        pager_print("  %zu  %s\n", i - question, text);
         free(text);
     }
-    fflush(stdout);
 }
 
 static void print_reason(const struct run *run, const struct lesson_step *answer)
 {
     char *reason = expand(run, answer->reason ? answer->reason : "");
-    printf("%s%s\n", *reason ? ": " : "", reason);
+    pager_print("%s%s\n", *reason ? ": " : "", reason);
     free(reason);
 }
 
@@ -240,20 +236,19 @@ static enum outcome ask(struct run *run, size_t question)
     while (lesson_is_answer(run->lesson, question + count + 1))
         if (steps[question + ++count].word == LESSON_RIGHT && !right)
             right = count;
-    putchar('\n');
+    pager_print("\n");
     print_coloured(run, "1", text);
-    putchar('\n');
+    pager_print("\n");
     free(text);
     print_answers(run, question);
     if (run->is_auto) {
-        printf("  right: %zu\n", right);
+        pager_print("  right: %zu\n", right);
         return CONTINUE;
     }
     run->questions++;
     for (bool has_tried = false;;) {
-        printf("[1-%zu, or q to quit] ", count);
-        fflush(stdout);
-        if (!fgets(line, sizeof line, stdin) || line[0] == 'q')
+        pager_print("[1-%zu, or q to quit] ", count);
+        if (!pager_read(line, sizeof line) || line[0] == 'q')
             return QUIT;
         size_t chosen = line[0] >= '1' && line[0] <= '9' && line[1] == '\n' ? (size_t)(line[0] - '0') : 0;
         if (chosen == 0 || chosen > count)
@@ -358,7 +353,7 @@ static enum hive_exit run_lesson(struct run *run)
     if (control_begin(&run->cluster->file, &error) != HIVE_EXIT_OK)
         return (enum hive_exit)hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
     print_coloured(run, "1", lesson->title);
-    putchar('\n');
+    pager_print("\n");
     for (size_t i = 0; i < lesson->count && outcome == CONTINUE; i++) {
         const struct lesson_step *step = &lesson->steps[i];
         bool continues_paragraph = step->word == LESSON_SAY && step->words.count && i > 0 &&
@@ -376,13 +371,14 @@ static enum hive_exit run_lesson(struct run *run)
     if (hive_process_is_alive(launcher) && control_undo(&run->cluster->file, &error) != HIVE_EXIT_OK)
         hive_options_fail(HIVE_EXIT_FAILED, &error);
     if (outcome == CONTINUE)
-        printf("\n%s: all %zu checks passed", lesson->title, run->passed);
+        pager_print("\n%s: all %zu checks passed", lesson->title, run->passed);
     if (outcome == CONTINUE && run->questions)
-        printf("; %zu of %zu questions answered right at once", run->known, run->questions);
+        pager_print("; %zu of %zu questions answered right at once", run->known, run->questions);
     if (outcome == CONTINUE)
-        putchar('\n');
+        pager_print("\n");
     else if (outcome == FAILED)
-        printf("\n%s: failed after %zu checks that passed\n", lesson->title, run->passed);
+        pager_print("\n%s: failed after %zu checks that passed\n", lesson->title, run->passed);
+    pager_flush();
     return outcome == FAILED ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
 }
 
@@ -431,10 +427,9 @@ static void wait_at_end(struct run *run)
     hive_buffer_finish(&run->paragraph);
     do {
         print_coloured(run, "2", "[Enter: end it] ");
-        fflush(stdout);
-    } while (fgets(line, sizeof line, stdin) && line[0] != '\n' && line[0] != 'q');
+    } while (pager_read(line, sizeof line) && line[0] != '\n' && line[0] != 'q');
     if (feof(stdin))
-        putchar('\n');
+        pager_print("\n");
 }
 
 /* Runs the lesson on the chosen cluster, or on a temporary one. */
@@ -471,15 +466,17 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
                           .cluster = &cluster,
                           .is_auto = options->is_auto,
                           .has_colour = hive_terminal_has_colour(stdout)};
+        if (!options->is_auto)
+            pager_begin();
         if (options->cluster && changes_members(lesson))
-            printf("This lesson adds or removes nodes of cluster %s. That is not undone at its end.\n\n",
-                   cluster.name);
+            pager_print("This lesson adds or removes nodes of cluster %s. That is not undone at its end.\n\n",
+                        cluster.name);
         if (options->has_top)
             result = tmux_open_above(&cluster.file, pane, &error);
         if (result)
             hive_options_fail(HIVE_EXIT_FAILED, &error); /* the lesson goes on without hivetop */
         if (!options->has_top || result)
-            printf("To watch, run in another terminal: hivetop --cluster %s\n\n", cluster.name);
+            pager_print("To watch, run in another terminal: hivetop --cluster %s\n\n", cluster.name);
         status = run_lesson(&run);
         if (!options->is_auto && !options->cluster && isatty(STDIN_FILENO))
             wait_at_end(&run);

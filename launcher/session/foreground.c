@@ -76,8 +76,7 @@ int foreground_run(const struct hive_cluster_file *cluster_file, int64_t lines)
 
 /* ---- hivetop ---- */
 
-#define HIVETOP_EXIT_LEFT 10 /* exit status of hivetop: the cluster continues */
-#define HIVETOP_GRACE_MS  5000
+#define HIVETOP_GRACE_MS 5000
 
 struct top {
     struct hive_process hivetop;
@@ -91,7 +90,8 @@ struct top {
 static void end_hivetop(struct top *top, bool by_force)
 {
     hive_process_signal(top->hivetop, by_force ? SIGKILL : SIGTERM);
-    hive_process_signal(top->hivetop, SIGCONT); /* it may be suspended */
+    if (hive_process_is_stopped(top->hivetop))
+        hive_process_signal(top->hivetop, SIGCONT);
     if (!top->is_ending)
         top->kill_at_ms = hive_clock_monotonic_ms() + HIVETOP_GRACE_MS;
     top->is_ending = true;

@@ -62,6 +62,8 @@ int tmux_check(struct hive_error *error)
 
 /* Set for the 'launcher attach' that adds panes for new nodes. It starts before its own window is marked. */
 #define KEEP_VARIABLE "HIVE_TMUX"
+/* Set for the 'launcher top' in the first window: what the cluster has in tmux, a session or windows. */
+#define TOP_VARIABLE "HIVE_TMUX_TOP"
 
 struct tmux {
     const struct hive_cluster_file *cluster_file;
@@ -217,6 +219,7 @@ struct tmux_layout tmux_layout_make(size_t count, size_t space_columns, size_t s
 
 #define COLUMNS_DEFAULT 80
 #define ROWS_DEFAULT    24
+#define TOP_ROWS        30 /* that hivetop keeps if logs share its window */
 
 /* Splits the pane into a grid for the next nodes. It already shows the first of them. */
 static int fill(struct tmux *tmux, const struct tmux_place *pane, const struct tmux_layout *layout)
@@ -266,7 +269,7 @@ static void tmux_begin_session(struct tmux *tmux, const char *window)
              "-n", window, "-x", width, "-y", height);
 }
 
-/* The window with hivetop above and nodes below. */
+/* The window with hivetop, and below it the logs if all of them fit. */
 static int open_main(struct tmux *tmux, struct tmux_place *top)
 {
     const struct hive_cluster_file *cluster_file = tmux->cluster_file;
@@ -276,18 +279,29 @@ static int open_main(struct tmux *tmux, struct tmux_place *top)
     } else {
         tmux_begin_window(tmux, cluster_file->name);
     }
-    tmux_add_environment(tmux, NULL);
-    tmux_add(tmux, tmux->hivetop, "--cluster", cluster_file->name);
+    tmux_add_environment(tmux, *tmux->session ? TOP_VARIABLE "=session" : TOP_VARIABLE "=window");
+    tmux_add(tmux, tmux->launcher, "top", "--cluster", cluster_file->name);
     if (*tmux->session)
         keep_unattached(tmux);
     int result = tmux_make(tmux, "hivetop", true, top);
-    if (!result)
-        result = tmux_split(tmux, top->pane, "-v", 50, cluster_file->nodes[0].name, &place);
     if (result)
         return result;
-    const struct tmux_layout layout =
-        tmux_layout_make(cluster_file->node_count, tmux->columns, tmux->rows / 2);
-    return fill(tmux, &place, &layout);
+    size_t rows = tmux->rows > TOP_ROWS ? tmux->rows - TOP_ROWS : 0;
+    if (rows > tmux->rows / 2)
+        rows = tmux->rows / 2;
+    const struct tmux_layout layout = tmux_layout_make(cluster_file->node_count, tmux->columns, rows);
+    if (rows < TMUX_PANE_ROWS || layout.panes < cluster_file->node_count) {
+        tmux_add(tmux, "tmux", "display-message", "-p", "#{prefix}");
+        char prefix[32] = "";
+        result = tmux_call(tmux, prefix, sizeof prefix);
+        char *format = hive_format(" hivetop; %s n shows the logs ", prefix);
+        if (!result)
+            result = set_option(tmux, top->window, "pane-border-format", format);
+        free(format);
+        return result;
+    }
+    result = tmux_split(tmux, top->pane, "-v", rows * 100 / tmux->rows, cluster_file->nodes[0].name, &place);
+    return result ? result : fill(tmux, &place, &layout);
 }
 
 /* Windows for the other nodes. */
@@ -301,7 +315,7 @@ static int open_more(struct tmux *tmux)
             tmux_layout_make(cluster_file->node_count - tmux->shown, tmux->columns, tmux->rows);
         const char *last = cluster_file->nodes[tmux->shown + layout.panes - 1].name;
         struct tmux_place place;
-        char *name = layout.panes > 1 ? hive_format("%s-%s", first, last) : hive_strdup(first);
+        char *name = layout.panes > 1 ? hive_format("logs-%s-%s", first, last) : hive_format("log-%s", first);
         tmux_begin_window(tmux, name);
         tmux_add_attach(tmux, first);
         result = tmux_make(tmux, first, true, &place);
@@ -451,6 +465,45 @@ int tmux_run(const char *cluster)
     tmux_finish(&tmux);
     hive_cluster_file_finish(&cluster_file);
     return result ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+}
+
+bool tmux_is_top_pane(void)
+{
+    return getenv(TOP_VARIABLE) != NULL;
+}
+
+/* Returns to where the cluster was started, which says how to come back and how to end it. */
+static void leave_windows(struct tmux *tmux)
+{
+    const char *place = getenv(TOP_VARIABLE);
+    if (place && strcmp(place, "session") == 0)
+        tmux_add(tmux, "tmux", "detach-client", "-s", getenv("TMUX_PANE"));
+    else
+        tmux_add(tmux, "tmux", "last-window");
+    tmux_call(tmux, NULL, 0);
+}
+
+int tmux_run_top_pane(const struct hive_cluster_file *cluster_file)
+{
+    struct hive_error error = {0};
+    struct words words = {0};
+    struct tmux tmux;
+    tmux_init(&tmux, cluster_file, &error);
+    words_copy(&words, tmux.hivetop, "--cluster", cluster_file->name, "--ends-cluster");
+    const struct spawn spawn = {.argv = words.items, .death_signal = SIGTERM};
+    int status = spawn_run(&spawn, NULL, &error);
+    while (status > 0 && spawn_shell_status(status) == HIVETOP_EXIT_LEFT && isatty(STDIN_FILENO)) {
+        leave_windows(&tmux);
+        status = spawn_run(&spawn, NULL, &error);
+    }
+    if (status == 0) { /* the window of the launcher then closes all others */
+        printf("ending %s\n", cluster_file->name);
+        hive_process_signal(cluster_file->launcher, SIGTERM);
+        ending_await(cluster_file, true);
+    }
+    words_free(words.items);
+    tmux_finish(&tmux);
+    return status == 0 ? HIVE_EXIT_OK : HIVE_EXIT_FAILED;
 }
 
 /* ---- one pane beside a program ---- */

@@ -14,6 +14,14 @@
  * Shows them on this terminal until they are closed or detached. Returns an exit status. */
 int tmux_run(const char *cluster);
 
+#define HIVETOP_EXIT_LEFT 10 /* exit status of hivetop --ends-cluster: the cluster continues */
+
+/* This program runs in the pane that tmux_run has made for hivetop. */
+bool tmux_is_top_pane(void);
+
+/* Runs hivetop there. Quitting it ends the cluster, or leaves its windows. Returns an exit status. */
+int tmux_run_top_pane(const struct hive_cluster_file *cluster_file);
+
 /* 0, or a negative errno and a message if tmux cannot be run. */
 int tmux_check(struct hive_error *error);
 
@@ -67,8 +75,8 @@ void tmux_keep_update(struct tmux_keep *keep, const struct hive_cluster_file *cl
 /* ---- the grid ---- */
 
 /* The smallest useful pane. */
-#define TMUX_PANE_COLUMNS 38
-#define TMUX_PANE_ROWS    5
+#define TMUX_PANE_COLUMNS 80
+#define TMUX_PANE_ROWS    6
 
 /* The last row may have fewer panes. */
 struct tmux_layout {

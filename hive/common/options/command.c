@@ -76,6 +76,23 @@ static bool has_word(const char *words, const char *word)
     return true;
 }
 
+/* A similar word, such as 'step' or 'pipe', must not lead to one of these. */
+#define DESTRUCTIVE_VERBS "del down drain kill prune remove stop wipe"
+
+/* Two neighbouring letters are swapped, or a double letter is single. */
+static bool is_slip(const char *typed, const char *name)
+{
+    size_t at = 0;
+    while (name[at] && typed[at] == name[at])
+        at++;
+    if (!name[at])
+        return false;
+    if (at > 0 && name[at] == name[at - 1] && strcmp(typed + at, name + at + 1) == 0)
+        return true;
+    return typed[at] && typed[at] == name[at + 1] && typed[at + 1] == name[at] &&
+           strcmp(typed + at + 2, name + at + 2) == 0;
+}
+
 const struct hive_command *hive_options_find_verb(const struct hive_command *command, const char *name,
                                                   struct hive_error *error)
 {
@@ -86,7 +103,8 @@ const struct hive_command *hive_options_find_verb(const struct hive_command *com
             return verb;
         if (verb->known_as && has_word(verb->known_as, name))
             nearest = (struct hive_nearest){.typed = name, .name = verb->name}; /* none is nearer */
-        hive_nearest_consider(&nearest, verb->name);
+        if (!has_word(DESTRUCTIVE_VERBS, verb->name) || is_slip(name, verb->name))
+            hive_nearest_consider(&nearest, verb->name);
     }
     hive_error_set(error, -EINVAL,
                    nearest.name ? "unknown verb '%s': did you mean '%s'?" : "unknown verb '%s'", name,

@@ -71,10 +71,9 @@ def await_no_windows(tmux, others=0):
 
 def test_hivetop_and_each_node_have_a_pane(tmux):
     start(tmux, *NODES)
-    assert tmux.windows() == ["hive-a:cluster", "hive-a:d2", "hive-a:launcher"]
-    panes = tmux.panes()
-    assert panes[min(panes)] == "hivetop" and set(panes.values()) == {"hivetop", "q1", "q2", "q3", "d1"}
-    assert set(tmux.panes("d2").values()) == {"d2"}
+    assert tmux.windows() == ["hive-a:cluster", "hive-a:logs-q1-q3", "hive-a:logs-d1-d2", "hive-a:launcher"]
+    assert set(tmux.panes().values()) == {"hivetop"}
+    assert set(tmux.panes("logs-d1-d2").values()) == {"d1", "d2"}
     await_(lambda: re.search("hive-a +queens 3/3", tmux.text("hivetop")), "hivetop shows the cluster")
     await_(lambda: "-- q2 is running" in tmux.text("q2"), "q2's pane shows its log")
     tmux.state.order("kill", "q2")
@@ -94,7 +93,7 @@ def test_it_works_with_any_tmux_conf(tmux, configuration):
     with open(os.path.join(state.home, ".tmux.conf"), "w", encoding="utf-8") as file:
         file.write(configuration.replace("; ", "\n") + "\n")
     pid = start(tmux, "--queens", "1", "--drones", "0")
-    assert set(tmux.panes().values()) == {"hivetop", "q1"}
+    assert tmux.titles() >= {"hivetop", "q1"}
     await_(lambda: "-- q1 is running" in tmux.text("q1"), "q1's pane shows its log")
     assert "hive-a has ended" in state.order("stop")
     await_(lambda: not is_alive(pid) and not [name for name in tmux.windows() if "hive-a" in name], "its windows are closed")
@@ -217,7 +216,7 @@ def test_many_nodes_get_several_windows_and_new_ones_get_panes(tmux):
     nodes = {f"q{number}" for number in range(1, 4)} | {f"d{number}" for number in range(1, 13)}
     others = {"hivetop", "launcher: Ctrl-C ends the cluster"}
     assert tmux.titles() == nodes | others
-    assert tmux.windows() == [f"hive-a:{name}" for name in ("cluster", "d2-d9", "d10-d12", "launcher")]
+    assert tmux.windows() == [f"hive-a:{name}" for name in ("cluster", "logs-q1-q3", *(f"logs-d{first}-d{first + 2}" for first in (1, 4, 7, 10)), "launcher")]
     assert min(map(int, tmux.lines("list-panes", "-a", "-F", "#{pane_height}"))) >= 4
     tmux.state.order("add", "drone", "2")
     await_(lambda: "-- d14 is running" in tmux.text("d14"), "new nodes have panes with their logs")
@@ -229,7 +228,7 @@ def test_many_nodes_get_several_windows_and_new_ones_get_panes(tmux):
 
 
 def test_inside_tmux_it_uses_windows_of_that_session(tmux):
-    tmux.run("new-session", "-d", "-s", "mine", "-x", "120", "-y", "40", "sh")
+    tmux.run("new-session", "-d", "-s", "mine", "-x", "160", "-y", "50", "sh")
     tmux.run("send-keys", "-t", "=mine:", f"{LAUNCHER} --tmux --queens 1 --drones 1; echo status $?", "Enter")
     await_(lambda: "mine:hive-a" in tmux.windows()[1:2] and len(tmux.windows()) == 3, "three windows in one session")
     await_(lambda: "status 0" in tmux.run("capture-pane", "-p", "-t", "=mine:0").stdout, "the launcher has returned")
@@ -284,3 +283,16 @@ def test_a_missing_or_failing_tmux_is_reported(state, tmp_path):
     state.environment["PATH"] = f"{tmp_path}:{path}"
     assert "no server today" in state.refused("--tmux", "--queens", "1", "--drones", "0")
     assert state.clusters() == []
+
+
+def test_quitting_hivetop_asks_and_leaves_the_session(tmux, open_terminal):
+    terminal = open_terminal(tmux.state.environment, columns=120, rows=35)
+    terminal.type(f"unset TMUX; {LAUNCHER} --tmux --queens 1 --drones 1; read; tmux attach\n")
+    for answer, outcome in ("d", "hive-a keeps running"), ("y", r"\[exited\]"):
+        terminal.await_text("n shows the logs(.*\n)+.*q quit")
+        terminal.press("q")
+        terminal.await_text("Esc +back")
+        terminal.press(answer)
+        terminal.await_text(outcome)
+        terminal.press("Enter")
+    await_(lambda: tmux.state.clusters() == [] and tmux.windows() == [], "everything is closed")

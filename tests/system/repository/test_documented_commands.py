@@ -24,6 +24,7 @@ from needs import need
 from processes import kill_processes_with
 
 PAGES = ["README.md", *sorted(os.path.relpath(path, ROOT) for path in glob.glob(f"{ROOT}/docs/*.md"))]
+TUTORIAL = "docs/tutorial.md"
 NO_COMMANDS = {"dockerfile", "ini", "json", "text", "yaml"}  # other blocks
 
 # Commands that are not run here, and the tests that cover them.
@@ -82,6 +83,9 @@ ASSUMED = {
     },
     "docs/tutorial.md": {
         "hive put greeting bye": "$ while hive status | grep -q LEADER; do sleep 0.1; done",  # readers are slower
+        "launcher restart d1": "$ until [ $(hive tasks nap | grep -c 'running .*d[23]') = 3 ]; do sleep 0.2; done",
+        "hive restart --wait nap": "$ until hive status 2>&1 | grep -q 'share a drone'; do sleep 0.2; done",
+        "launcher stop": "$ until hivetop --once | grep -q '^ WELL'; do sleep 0.2; done",
     },
     "docs/applications.md": {
         "launcher --name": "$ cp share/examples/shop/*.* .",
@@ -198,8 +202,8 @@ class Job:
 class Reader:
     """Types the commands of a page."""
 
-    def __init__(self, network, directory):
-        self.network, self.directory = network, directory
+    def __init__(self, hosts, directory):
+        self.hosts, self.directory = hosts, directory
         self.exports = ""
         self.nodes = []
 
@@ -214,7 +218,7 @@ class Reader:
 
     def start(self, machine, command, ready):
         home = self.home(machine)
-        enter = next((host.enter for host in self.network.hosts if host.ip == machine), [])
+        enter = next((host.enter for host in self.hosts if host.ip == machine), [])
         environment = {"HIVE_TEST": os.environ["HIVE_TEST"], "HOME": home, "TMUX_TMPDIR": home, "LANG": "C.UTF-8",
                        "TERM": "xterm-256color", "PATH": f"{BUILD}/bin:{BUILD}/sim:{os.environ['PATH']}"}  # fmt: skip
         return Job(self.exports + command, ready, enter, cwd=home, env=environment)
@@ -254,18 +258,28 @@ def reader():
     except (OSError, subprocess.CalledProcessError) as error:
         pytest.skip(f"there can be no network namespaces here: {error}")
     directory = tempfile.mkdtemp(prefix="hive-")  # short, as it contains Unix sockets
-    yield Reader(network, directory)
+    yield Reader(network.hosts, directory)
     kill_processes_with("HIVE_TEST", os.environ["HIVE_TEST"])  # clusters in the background
     network.close()
     shutil.rmtree(directory)
 
 
+@pytest.mark.skipif(SLOWNESS > 1, reason="the commands use the default timers")
+def test_the_tutorial_works(state):
+    """It names no address, so it needs no network of its own."""
+    follow(TUTORIAL, Reader([], state.home))
+
+
 @needs_hosts
 @pytest.mark.skipif(SLOWNESS > 1, reason="the commands use the default timers")
-@pytest.mark.parametrize("page", [page for page in PAGES if commands_of(page)])
+@pytest.mark.parametrize("page", [page for page in PAGES if commands_of(page) and page != TUTORIAL])
 def test_commands_work(page, reader):
     if page == "docs/etcd.md":
         need("etcd", "etcdctl")
+    follow(page, reader)
+
+
+def follow(page, reader):
     assumed = dict(ASSUMED.get(page, {}))
     for machine, command, output in commands_of(page):
         for beginning in filter(command.startswith, list(assumed)):

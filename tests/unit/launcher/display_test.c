@@ -28,9 +28,9 @@ static void every_layout_holds_its_panes_and_no_row_is_empty(void **state)
 static void panes_fill_the_space_before_another_window_is_needed(void **state)
 {
     (void)state;
-    assert_int_equal(tmux_layout_make(64, 80, 23).panes, 8);
-    assert_int_equal(tmux_layout_make(8, 80, 23).panes, 8);
-    assert_int_equal(tmux_layout_make(64, 200, 60).panes, 60);
+    assert_int_equal(tmux_layout_make(64, 80, 23).panes, 3);
+    assert_int_equal(tmux_layout_make(8, 200, 24).panes, 8);
+    assert_int_equal(tmux_layout_make(64, 200, 60).panes, 20);
     assert_int_equal(tmux_layout_make(3, 200, 60).columns, 1); /* a line is longer than it is high */
     assert_int_equal(tmux_layout_make(3, 20, 2).panes, 1);
 }
