@@ -287,7 +287,7 @@ def test_a_missing_or_failing_tmux_is_reported(state, tmp_path):
 
 def test_quitting_hivetop_asks_and_leaves_the_session(tmux, open_terminal):
     terminal = open_terminal(tmux.state.environment, columns=120, rows=35)
-    terminal.type(f"unset TMUX; {LAUNCHER} --tmux --queens 1 --drones 1; read; tmux attach\n")
+    terminal.type(f"unset TMUX; {LAUNCHER} --tmux --queens 1 --drones 1; read line; tmux attach\n")
     for answer, outcome in ("d", "hive-a keeps running"), ("y", r"\[exited\]"):
         terminal.await_text("n shows the logs(.*\n)+.*q quit")
         terminal.press("q")

@@ -1,0 +1,75 @@
+"""What a new user sees and presses first."""
+
+import re
+
+from cluster import await_, hive
+from programs import IMPATIENT
+
+
+def test_the_leader_is_selected_and_a_tip_stays_until_the_first_action(start_local, open_terminal):
+    cluster = start_local(queens=3, drones=0)
+    terminal = open_terminal(cluster.environment)
+    cluster.launcher("transfer", "q2")
+    terminal.start()
+    terminal.await_text("Try it: press K to kill the leader")
+    leader, term = terminal.leader()
+    terminal.press("K")
+    terminal.await_text(f"Kill {leader} ")
+    terminal.press("y")
+    terminal.await_text(rf"^ {leader} killed\nK kill  R restart .* \? help  q quit$")
+    terminal.await_leader_after(term)
+    terminal.press("R")
+    terminal.await_text(f"^ {leader} restarted")
+    terminal.await_queens(3)
+    terminal.press("g")
+    await_(lambda: f"\n {leader} restarted" not in terminal.text(), "the notice is gone")
+    assert "Try it" not in terminal.text()
+
+
+def test_actions_apply_to_the_marked_nodes(start_local, open_terminal):
+    cluster = start_local(queens=5, drones=0)
+    terminal = open_terminal(cluster.environment)
+    terminal.start()
+    terminal.await_queens(5)
+    terminal.press("g", "Space", "Space", "K")
+    terminal.await_text(r"Kill q1,q2\?")
+    terminal.press("y")
+    terminal.await_text("^ (q1, q2|q2, q1) killed")
+    terminal.await_text("q1 DOWN.*\n.*q2 DOWN")
+    assert [name for name, node in cluster.nodes().items() if node["state"] != "running"] == ["q1", "q2"]
+    terminal.press("R")
+    terminal.await_queens(5)
+    terminal.press("Space", "K")
+    terminal.await_text("No majority will be left: only 2 of 5")
+
+
+def test_a_key_spreads_a_crowded_service(state, open_terminal):
+    state.start("--queens", "1", "--drones", "1", "--queen-args", " ".join(IMPATIENT[:2])).await_ready()
+    run = hive("run", "--name", "nap", "--replicas", "2", "--wait", "--", "sleep", "600", environment=state.environment)
+    assert run.returncode == 0, run
+    state.order("add", "drone")
+    terminal = open_terminal(state.environment)
+    terminal.start()
+    terminal.await_text("DEGRADED .* B spread")
+    terminal.await_text(r"\s+".join("'hive restart' spreads them".split()))
+    terminal.press("B")
+    terminal.await_text(r"Restart task-\d+ \(nap\)\?")
+    terminal.press("y")
+    await_(lambda: all("nap" in terminal.row(name) for name in ("d1", "d2")), "each drone has an instance")
+    terminal.await_text("^ WELL")
+
+
+def test_logs_name_nodes_and_output_keeps_only_its_colours(state, open_terminal):
+    state.start("--queens", "1", "--drones", "1").await_ready()
+    hive("run", "-w", "--", "printf", r"\033[2J\033]2;title\007\033[31m%s\033[m plain\n", "red", environment=state.environment)
+    terminal = open_terminal(state.environment)
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("G", "l")
+    terminal.await_text("registered queen=q1")
+    terminal.press("t")
+    terminal.await_text("succeeded")
+    terminal.press("o")
+    terminal.await_text("OUTPUT.*\n.*red plain$")
+    assert re.search(r"\x1b\[31mred\x1b\[[\d;]*m", terminal.text("-e"))
+    assert terminal.tmux("display-message", "-p", "#{pane_title}").strip() != "title"
