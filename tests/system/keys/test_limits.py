@@ -175,12 +175,17 @@ def test_a_write_that_is_refused_as_too_long_has_no_effect(shared, node):
 def test_refused_requests_leave_no_connections_behind(node):
     """The requests exceed the time of one turn of the event loop, so the server would suspend some of them."""
 
-    def count():
-        return len(os.listdir(f"/proc/{node.process.pid}/fd"))
+    def opened():
+        folder = f"/proc/{node.process.pid}/fd"
+        targets = set()
+        for name in os.listdir(folder):
+            with contextlib.suppress(FileNotFoundError):
+                targets.add(os.readlink(f"{folder}/{name}"))
+        return targets
 
-    before = count()
+    before = opened()  # a slow node is still closing the connections of earlier tests
     connections = [connect(node) for _ in range(300)]
-    await_(lambda: count() >= before + 290, "they are accepted")
+    await_(lambda: len(opened() - before) >= 290, "they are accepted")
     node.pause()
     for connection in connections:
         connection.sendall(too_long_with_its_host(node, "GET", "/openapi.json?y"))
@@ -188,7 +193,7 @@ def test_refused_requests_leave_no_connections_behind(node):
     for connection in connections:
         with connection:
             assert status_of(receive(connection)) == 414
-    await_(lambda: count() < before + 10, "they are closed")
+    await_(lambda: len(opened() - before) < 10, "they are closed")
 
 
 @pytest.mark.parametrize(
