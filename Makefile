@@ -117,7 +117,7 @@ $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
 $(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/tests/fuzz/launcher_%.o $(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
-$(OBJ)/tests/fuzz/value_rows_fuzz.o $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
+$(OBJ)/tests/fuzz/message_fuzz.o $(OBJ)/tests/fuzz/value_rows_fuzz.o $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
 # linked with gold if it is there, which takes half as long.
 $(OBJ)/tests/unit/%.o: override OPTIMIZE := -O0 -g1

@@ -6,6 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "client/log_names.h"
+#include "logs/ink.h"
+
 struct message {
     /* Not owned. */
     struct message_file *file;
@@ -23,11 +26,23 @@ struct message {
     bool is_match;
     /* The rows that it takes if it is wrapped at `wrap_columns`, which is 0 until they are counted. */
     int wrap_rows, wrap_columns;
+    /* The colour of each byte of `text`, stored behind it; NULL: it has none. And the colour at its end. */
+    const struct ink *inks;
+    struct ink last_ink;
     /* The line without time, level and control characters. */
     char text[];
 };
 
+struct message_origin {
+    /* The output of a program, and its colour at the beginning of the line. */
+    bool is_plain;
+    struct ink ink;
+    /* Otherwise the log of this node, and the names of the others (or NULL). */
+    const char *node;
+    const struct log_names *names;
+};
+
 /* Makes a message of a line without its end. The caller frees it. */
-struct message *message_parse(const char *data, size_t bytes, bool is_plain);
+struct message *message_parse(const char *data, size_t bytes, const struct message_origin *origin);
 
 #endif

@@ -40,7 +40,7 @@ void message_file_finish(struct message_file *file)
 
 static size_t cost(const struct message *line)
 {
-    return MESSAGE_COST + strlen(line->text);
+    return MESSAGE_COST + strlen(line->text) * (line->inks ? 2 : 1);
 }
 
 /* Makes room for more lines before the first and behind the last one. */
@@ -90,7 +90,10 @@ static void set_order(struct message_file *file, size_t from)
 static void append(struct message_file *file, const char *data, size_t bytes, int64_t read_ms)
 {
     make_room(file, 0, 1);
-    struct message *line = message_parse(data, bytes, file->is_plain);
+    struct message_origin origin = {.is_plain = file->is_plain, .node = file->name, .names = file->names};
+    if (file->is_plain && file->first < file->last)
+        origin.ink = file->lines[file->last - 1]->last_ink;
+    struct message *line = message_parse(data, bytes, &origin);
     line->file = file;
     line->serial = file->next_serial++;
     line->time_ms = line->time_ms ? line->time_ms : read_ms;
@@ -337,8 +340,10 @@ unsigned message_file_read_older(struct message_file *file)
     struct hive_buffer piece = {0};
     struct message_file earlier = {.reader.fd = -1,
                                    .is_plain = file->is_plain,
+                                   .names = file->names,
                                    .max_bytes = file->max_bytes,
                                    .reader.changed_ms = file->reader.changed_ms};
+    memcpy(earlier.name, file->name, sizeof earlier.name);
     size_t bytes = hive_log_reader_read(&file->reader, start, file->begin, &piece);
     if (bytes > 0)
         add_bytes(&earlier, piece.data, bytes);

@@ -22,6 +22,8 @@ struct message_file {
     struct hive_log_reader reader;
     /* It is the output of a program, whose lines are shown as they are. Set it before the first read. */
     bool is_plain;
+    /* Not owned; may be NULL. */
+    const struct log_names *names;
     /* The part of the file that was read. `begin` is 0 if nothing earlier can be read. */
     int64_t begin, end;
 

@@ -103,7 +103,7 @@ bool palette_set_background(bool is_now_light)
 }
 
 /* In the selected row, a block of its own colour stays, and everything else changes with the row. */
-struct look palette_look(enum style style, bool is_marked, int colours)
+static struct look own_look(enum style style, bool is_marked, int colours)
 {
     if (chosen == MONO || colours < FEW) {
         unsigned flags = styles[style].mono;
@@ -122,6 +122,40 @@ struct look palette_look(enum style style, bool is_marked, int colours)
     if (!has_many && (look.foreground == 0 || look.flags & LOOK_REVERSE))
         look.flags &= ~(unsigned)LOOK_BOLD; /* bold black is grey on many terminals */
     return look;
+}
+
+enum { OUTPUT_PLAIN, OUTPUT_BOLD, OUTPUT_BLOCK };
+
+enum style palette_output_style(int front, int back, bool is_bold)
+{
+    assert(front <= PALETTE_HUES && back <= PALETTE_HUES);
+    if (back)
+        return (enum style)(STYLE_COUNT + OUTPUT_BLOCK * PALETTE_HUES + back - 1);
+    if (front)
+        return (enum style)(STYLE_COUNT + (is_bold ? OUTPUT_BOLD : OUTPUT_PLAIN) * PALETTE_HUES + front - 1);
+    return is_bold ? STYLE_HEADING : STYLE_NORMAL;
+}
+
+static struct look output_look(int number, bool is_marked, int colours)
+{
+    enum { BLACK = 0, GREEN = 2, WHITE = 7 }; /* hues with green in them are light */
+    struct look look = own_look(STYLE_NORMAL, is_marked, colours);
+    short hue = (short)(number % PALETTE_HUES + 1);
+    if (number / PALETTE_HUES == OUTPUT_BOLD)
+        look.flags |= LOOK_BOLD;
+    if (chosen == MONO || colours < FEW)
+        return look;
+    if (number / PALETTE_HUES == OUTPUT_BLOCK)
+        return (struct look){hue & GREEN ? BLACK : WHITE, hue, 0};
+    look.foreground = hue;
+    return look;
+}
+
+struct look palette_look(enum style style, bool is_marked, int colours)
+{
+    if (style >= STYLE_COUNT)
+        return output_look((int)style - STYLE_COUNT, is_marked, colours);
+    return own_look(style, is_marked, colours);
 }
 
 unsigned palette_rgb(int number)

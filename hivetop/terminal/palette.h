@@ -31,6 +31,13 @@ bool palette_set_background(bool is_light);
 /* `colours` is the number that the terminal has, or 0. `is_marked`: in the selected row. */
 struct look palette_look(enum style style, bool is_marked, int colours);
 
+/* The output of programs has styles of its own, after those of enum style. */
+#define PALETTE_HUES   6
+#define PALETTE_STYLES (STYLE_COUNT + 3 * PALETTE_HUES)
+
+/* Hues are the terminal's colours 1 to 6, or 0. Text on a background gets a colour that can be read there. */
+enum style palette_output_style(int front, int back, bool is_bold);
+
 /* 0xRRGGBB of a colour from 16 to 255. */
 unsigned palette_rgb(int number);
 

@@ -51,7 +51,7 @@ static bool is_mouse_on;
 /* The terminal has not answered the query for its background yet. */
 static bool awaits_background;
 static struct keyboard keys;
-static short pairs[STYLE_COUNT][2];
+static short pairs[PALETTE_STYLES][2];
 
 /* After ^Z, another program may have used the terminal. */
 static volatile sig_atomic_t was_continued;
@@ -251,7 +251,7 @@ static short pair_of(short front, short back, short taken[PALETTE_PAIRS][2], sho
 static void make_pairs(void)
 {
     short taken[PALETTE_PAIRS][2], count = 0;
-    for (int style = 0; colours && style < STYLE_COUNT; style++) {
+    for (int style = 0; colours && style < PALETTE_STYLES; style++) {
         for (int marked = 0; marked < 2; marked++) {
             struct look look = palette_look((enum style)style, marked, colours);
             short front = look.foreground >= 0 || has_own_colours ? look.foreground : COLOR_WHITE;

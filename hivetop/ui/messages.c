@@ -53,6 +53,7 @@ static void close_files(struct messages *messages)
 void messages_finish(struct messages *messages)
 {
     close_files(messages);
+    log_names_finish(&messages->names);
     pattern_finish(&messages->filter);
     pattern_finish(&messages->find);
     *messages = (struct messages){0};
@@ -211,6 +212,7 @@ static void choose_files(struct messages *messages, const struct model *model, c
         files[i] = hive_calloc(1, sizeof **files);
         message_file_init(files[i], choices[i].name, choices[i].path, choices[i].place, max_bytes);
         files[i]->is_plain = messages_is_output(messages);
+        files[i]->names = &messages->names;
     }
     for (size_t i = 0; i < messages->file_count; i++) {
         if (!messages->files[i]->is_kept) {
@@ -336,6 +338,13 @@ static void reset_if_switched(struct messages *messages)
         close_logs(messages);
 }
 
+static void take_names(struct messages *messages, const struct model *model)
+{
+    log_names_finish(&messages->names);
+    for (size_t i = 0; i < model->node_count; i++)
+        log_names_add(&messages->names, model->nodes[i]->address, model->nodes[i]->name);
+}
+
 int messages_turn(struct messages *messages, const struct ui *ui, const struct model *model,
                   const struct source *source)
 {
@@ -364,6 +373,7 @@ int messages_turn(struct messages *messages, const struct ui *ui, const struct m
     messages->is_chosen = true;
     if (is_due || messages->read_ms == 0) {
         messages->read_ms = now_ms;
+        take_names(messages, model);
         look(messages);
     }
     if (work(messages))

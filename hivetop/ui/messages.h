@@ -68,6 +68,7 @@ struct messages {
     /* Owned. */
     struct message_file **files;
     size_t file_count;
+    struct log_names names;
     /* Monotonic. */
     int64_t read_ms;
     struct message_list list;

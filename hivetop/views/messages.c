@@ -5,6 +5,7 @@
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "model/format.h"
+#include "terminal/palette.h"
 #include "views/view.h"
 
 #define ROW_BYTES    4096
@@ -42,6 +43,22 @@ static void draw_prefix(const struct view *view, const struct messages *messages
     }
     if (line->level >= 0)
         cells_draw(cells, column, area.row, text_style(line), levels[line->level]);
+}
+
+/* Gives each character of `piece`, which was drawn into `text`, the colour of its first byte. */
+static void paint_inks(const char *piece, const struct ink *inks, struct cells *cells, struct area text)
+{
+    int column = 0;
+    for (size_t at = 0, bytes; piece[at] && column < text.columns; at += bytes) {
+        char character[32];
+        bytes = cells_fit(piece + at, 1);
+        snprintf(character, sizeof character, "%.*s", (int)bytes, piece + at);
+        int width = cells_width(character);
+        enum style style = palette_output_style(inks[at].front, inks[at].back, inks[at].is_bold);
+        if (style != STYLE_NORMAL && column + width <= text.columns)
+            cells_paint(cells, text.column + column, text.row, width, style);
+        column += width;
+    }
 }
 
 /* Highlights the bytes [start, end) of `piece`, which was drawn into `text`. They may reach beyond it. */
@@ -99,6 +116,8 @@ static int draw_line(const struct view *view, const struct messages *messages, c
         snprintf(piece, sizeof piece, "%.*s", (int)bytes, text);
         if (place.column < area.column + area.columns)
             cells_put(cells, place.column, place.row, layout->width, text_style(line), piece);
+        if (line->inks)
+            paint_inks(piece, line->inks + (text - line->text), cells, place);
         draw_found(messages, line, piece, text - line->text, cells, place);
         if (messages_is_found(messages, line))
             cells_mark(cells, area.column, place.row, area.columns);

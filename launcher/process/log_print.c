@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/log_names.h"
 #include "hive/clock.h"
 #include "hive/terminal.h"
 #include "process/logs.h"
@@ -58,7 +59,7 @@ static bool convert(const struct hive_log_head *line, const char *text, struct h
     return hive_log_json_to_text(text, strlen(text), plain);
 }
 
-static void print_line(const struct log_print *print, struct log_file *file)
+static void print_line(const struct log_print *print, const struct log_names *names, struct log_file *file)
 {
     struct hive_log_head line = file->line;
     const char *text = log_file_take(file);
@@ -69,6 +70,8 @@ static void print_line(const struct log_print *print, struct log_file *file)
     }
     hive_buffer_append_text(&safe, "");
     hive_terminal_escape_lines(&safe, text + line.time_bytes, strlen(text + line.time_bytes));
+    if (line.level >= 0 && strcmp(file->name, "launcher") != 0) /* which has both name and address */
+        log_names_apply(names, file->name, &safe);
     if (print->has_names && print->has_colour)
         printf("%s%-*s" RESET " ", colour_of(file->name), print->width, file->name);
     else if (print->has_names)
@@ -94,14 +97,28 @@ static size_t name_width(const struct log_set *set)
     return width;
 }
 
+static void load_names(const struct log_set *set, struct log_names *names)
+{
+    struct hive_cluster_file file;
+    if (hive_cluster_file_load(set->cluster, &file, NULL))
+        return;
+    for (size_t i = 0; i < file.node_count; i++)
+        log_names_add(names, file.nodes[i].address, file.nodes[i].name);
+    hive_cluster_file_finish(&file);
+}
+
 void log_print_all(struct log_print *print, struct log_set *set, bool is_final)
 {
+    struct log_names names = {0};
+    if (print->now_ms && log_set_next(set, is_final)) /* scripts get the addresses */
+        load_names(set, &names);
     print->width = (int)name_width(set);
     for (struct log_file *file; (file = log_set_next(set, is_final));) {
         if (file->line.time_ms >= print->since_ms)
-            print_line(print, file);
+            print_line(print, &names, file);
         else
             log_file_take(file);
     }
+    log_names_finish(&names);
     fflush(stdout);
 }

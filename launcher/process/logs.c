@@ -135,6 +135,7 @@ void log_set_init(struct log_set *set, const struct hive_cluster_file *cluster_f
     hive_process_raise_descriptor_limit(); /* a descriptor for each log */
     *set = (struct log_set){.directory = hive_cluster_file_path(cluster_file, "logs"), .wanted = wanted};
     log_set_refresh(set);
+    memcpy(set->cluster, cluster_file->name, sizeof set->cluster);
 }
 
 void log_set_finish(struct log_set *set)

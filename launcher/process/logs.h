@@ -38,6 +38,7 @@ struct log_file {
 };
 
 struct log_set {
+    char cluster[HIVE_NAME_BYTES];
     char *directory; /* owned */
     /* Names of nodes; empty: all, and the launcher. */
     const struct hive_strings *wanted;
