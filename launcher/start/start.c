@@ -2,6 +2,7 @@
 #include "start/start.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,6 +108,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     report_open(&report, start->has_top && !isatty(STDOUT_FILENO) ? stderr : stdout);
     int64_t started_ms = hive_clock_monotonic_ms();
     hive_process_raise_descriptor_limit(); /* a port and a connection for each node */
+    signal(SIGPIPE, SIG_IGN);              /* it would leave the directory behind */
     int opened = cluster_open(&cluster, &options, &report, &error);
     if (opened)
         return hive_options_fail(opened == -EALREADY ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED, &error);

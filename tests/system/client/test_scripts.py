@@ -191,3 +191,11 @@ def test_every_program_explains_its_environment_and_files():
 def test_the_port_of_a_program_is_a_name(cluster, port):
     result = run(cluster, f"hive run --port {port} -- true")
     assert result.returncode == 2 and "--port takes a name" in result.stderr
+
+
+def test_a_launcher_whose_reader_has_ended_before_its_first_line_leaves_nothing(state):
+    reading, writing = os.pipe()
+    os.close(reading)
+    with open(writing, "wb") as output:
+        subprocess.run([LAUNCHER, "--queens", "1", "--drones", "0"], env=state.environment, stdout=output, timeout=PATIENCE_S, check=False)
+    assert state.clusters() == []
