@@ -84,8 +84,9 @@ static const struct hive_command verbs[] = {
      .description =
          "Runs five copies of the program through scenarios, such as a killed leader or repeated votes, and "
          "checks what clients saw. PROGRAM is a file, a command line in quotes, or its words after '--'. The "
-         "page your-raft.md of the manual lists the scenarios.\n\nExit status 0: all passed. 7: a rule was "
-         "broken. 1: a replica crashed, or there was no progress.",
+         "page your-raft.md of the manual lists the scenarios.\n\nExit status 0: none failed. 7: a rule was "
+         "broken. 1: a replica crashed, or there was no progress. 8, only with --strict: a scenario was not "
+         "tested.",
      .options = check_options,
      .arguments_min = 1,
      .arguments_max = -1,

@@ -3,13 +3,16 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <langinfo.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/user_locale.h"
 #include "chaos/schedule.h"
 #include "check/clients.h"
 #include "check/report.h"
+#include "check/slips.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/random.h"
@@ -18,7 +21,8 @@
 #include "run/recorder.h"
 
 #define TIMEOUT_DEFAULT_MS 20000
-#define ATTEMPTS           3 /* of a scenario that a stall of the machine has disturbed */
+#define ATTEMPTS           3 /* of a scenario whose situation does not arise */
+#define REPEAT_MAX         1000
 #define PROGRESS_COLUMNS   79
 
 struct check {
@@ -26,6 +30,7 @@ struct check {
     int protocol;
     struct hive_strings only;
     const char *junit, *artifacts;
+    int64_t first_id, repeat;
     bool is_json;
 
     struct hive_buffer command;
@@ -33,6 +38,8 @@ struct check {
     char *directory;
     struct check_report report;
     const struct scenario *current;
+    /* Of the current scenario, from 0. */
+    int64_t repetition;
     size_t total;
 };
 
@@ -42,10 +49,15 @@ static const char *const protocols[] = {"udp", "maelstrom", NULL};
 const struct hive_option check_options[] = {
     {"protocol", 0, HIVE_OPTION_CHOICE, AT(protocol), .argument = "NAME", .choices = protocols,
      .help = "udp (default): JSON in datagrams; maelstrom: lin-kv on standard input and output"},
+    {"first-id", 0, HIVE_OPTION_INT, AT(first_id), .argument = "N", .min = 0, .max = 1,
+     .help = "With --protocol maelstrom: 0 calls the replicas n0 to n4; default 1"},
     {"only", 0, HIVE_OPTION_LIST, AT(only), .argument = "SCENARIO",
      .help = "Run only these scenarios, separated by commas"},
     {"seed", 's', HIVE_OPTION_INT, AT(settings.seed), .argument = "N", .min = 0, .max = CHAOS_SEED_MAX,
      .help = "Seed of the random faults; default: random. It is printed"},
+    {"repeat", 0, HIVE_OPTION_INT, AT(repeat), .argument = "N", .min = 1, .max = REPEAT_MAX,
+     .help = "Run each scenario N times, with consecutive seeds; default 1"},
+    {"strict", 0, HIVE_OPTION_FLAG, AT(report.is_strict), .help = "Exit with 8 if a scenario was not tested"},
     {"keeps-state", 0, HIVE_OPTION_FLAG, AT(settings.keeps_state),
      .help = "The program stores its term, vote and log, so also restart it"},
     {"timeout", 0, HIVE_OPTION_MS, AT(settings.timeout_ms), .argument = "TIME", .min = 100, .max = 600000,
@@ -106,17 +118,26 @@ static int check_name(const struct check *check, const char *name, struct hive_e
         result = hive_error_set(error, -EINVAL, "no scenario '%s'; there are: %s", name, names.data);
     else if (scenario->needs_state && !check->settings.keeps_state)
         result = hive_error_set(error, -EINVAL, "the scenario '%s' needs --keeps-state", name);
+    else if (scenario->needs_cas && !protocol_find(protocols[check->protocol])->has_cas)
+        result = hive_error_set(error, -EINVAL, "the scenario '%s' needs --protocol maelstrom", name);
     hive_buffer_finish(&names);
     return result;
+}
+
+static int64_t current_seed(const struct check *check)
+{
+    return (check->settings.seed + check->repetition) % ((int64_t)CHAOS_SEED_MAX + 1);
 }
 
 static char *repeat_command(const struct check *check)
 {
     struct hive_buffer line = {0};
     hive_buffer_format(&line, "launcher check --only %s --seed %" PRId64, check->current->name,
-                       check->settings.seed);
+                       current_seed(check));
     if (check->protocol)
         hive_buffer_format(&line, " --protocol %s", protocols[check->protocol]);
+    if (!check->first_id)
+        hive_buffer_append_text(&line, " --first-id 0");
     if (check->settings.keeps_state)
         hive_buffer_append_text(&line, " --keeps-state");
     if (check->settings.timeout_ms != TIMEOUT_DEFAULT_MS)
@@ -132,7 +153,8 @@ static void keep_evidence(const struct check *check, struct trial *trial, struct
     char *recording = hive_format("%s/" RECORDING_NAME, trial->config.directory);
     verdict->repeat = repeat_command(check);
     verdict->logs = hive_format("%s/logs", trial->config.directory);
-    int64_t at_ms = network_note_at(trial->network, verdict->at_us / 1000 + 1, verdict->reason);
+    int64_t at_ms = network_note_at(trial->network, verdict->at_us / 1000 + 1, verdict->reason,
+                                    verdict->kind == VERDICT_BROKEN);
     if (network_save_recording(trial->network, recording, &error)) {
         hive_options_print_error(&error);
         free(recording);
@@ -148,20 +170,26 @@ static void keep_evidence(const struct check *check, struct trial *trial, struct
 static int attempt(const struct check *check, struct verdict *verdict, struct hive_error *error)
 {
     struct trial trial;
-    char *directory = hive_format("%s/%s", check->directory, check->current->name);
+    struct trial_settings settings = check->settings;
+    settings.seed = current_seed(check);
+    char *directory = check->repetition ? hive_format("%s/%s-%" PRId64, check->directory,
+                                                      check->current->name, check->repetition + 1)
+                                        : hive_format("%s/%s", check->directory, check->current->name);
     char *data = hive_format("%s/data", directory);
     verdict_finish(verdict);
-    int result = trial_init(&trial, &check->settings, directory, clients_on_reply, error);
+    int result = trial_init(&trial, &settings, directory, clients_on_reply, error);
     if (!result) {
         scenario_run(check->current, &trial);
         verdict_init(verdict, check->current, &trial);
         if (verdict_is_failure(verdict))
             keep_evidence(check, &trial, verdict);
         else
-            result = trial.was_disturbed && check->current->is_delicate;
+            result = verdict->kind == VERDICT_NOT_TESTED && !trial.is_miss_final;
         trial_finish(&trial);
     }
     hive_file_remove_tree(verdict_is_failure(verdict) ? data : directory, NULL);
+    if (verdict_is_failure(verdict) && !verdict->acknowledged && !check->report.count)
+        slips_try_options(verdict, &settings, data);
     free(data);
     free(directory);
     return result;
@@ -173,8 +201,12 @@ static const char *reason_to_skip(const struct check *check)
         return "interrupted";
     if (check->current->needs_state && !check->settings.keeps_state)
         return "needs --keeps-state";
-    return check->report.count && !check->report.verdicts[0].acknowledged ? "the program served no request"
-                                                                          : NULL;
+    if (check->current->needs_cas && !check->settings.protocol->has_cas)
+        return "needs --protocol maelstrom";
+    const struct verdict *first = check->report.verdicts;
+    return check->report.count && verdict_is_failure(first) && !first->acknowledged
+               ? "the program served no request"
+               : NULL;
 }
 
 static int run_scenario(struct check *check, struct hive_error *error)
@@ -187,12 +219,25 @@ static int run_scenario(struct check *check, struct hive_error *error)
     show_progress(check, NULL);
     if (result < 0)
         return result;
-    if (!verdict_is_failure(verdict) && reason_to_skip(check))
-        *verdict =
-            (struct verdict){check->current, VERDICT_SKIPPED, .reason = hive_strdup(reason_to_skip(check))};
+    if (!verdict_is_failure(verdict) && reason_to_skip(check)) {
+        verdict_finish(verdict);
+        *verdict = (struct verdict){check->current, VERDICT_SKIPPED, current_seed(check),
+                                    .reason = hive_strdup(reason_to_skip(check))};
+    }
     check->report.count++;
     check_report_line(verdict, &line);
     print(check->is_json ? stderr : stdout, &line);
+    return 0;
+}
+
+/* A scenario that is skipped is listed once. */
+static int repeat_scenario(struct check *check, struct hive_error *error)
+{
+    for (check->repetition = 0; check->repetition < check->repeat; check->repetition++) {
+        int result = run_scenario(check, error);
+        if (result || check->report.verdicts[check->report.count - 1].kind == VERDICT_SKIPPED)
+            return result;
+    }
     return 0;
 }
 
@@ -225,7 +270,7 @@ static int run(struct check *check)
     print(check->is_json ? stderr : stdout, &text);
     int result = 0;
     for (check->current = scenarios; check->current->name && !result; check->current++)
-        result = is_chosen(check, check->current) ? run_scenario(check, &error) : 0;
+        result = is_chosen(check, check->current) ? repeat_scenario(check, &error) : 0;
     rmdir(check->directory);
     if (result)
         return hive_options_fail(check->report.count ? HIVE_EXIT_FAILED : HIVE_EXIT_USAGE, &error);
@@ -246,11 +291,14 @@ static void prepare(struct check *check, const struct hive_strings *arguments)
         words_append_quoted(&check->command, arguments->items[i]);
     bool is_line = arguments->count == 1 && access(arguments->items[0], F_OK) != 0;
     check->settings.command = is_line ? arguments->items[0] : check->command.data;
-    check->settings.protocol = protocol_find(protocols[check->protocol]);
+    check->settings.protocol = protocol_find(check->first_id ? protocols[check->protocol] : PROTOCOL_FROM_N0);
     for (const struct scenario *scenario = scenarios; scenario->name; scenario++)
-        check->total += is_chosen(check, scenario);
-    check->report =
-        (struct check_report){&check->settings, hive_calloc(check->total, sizeof(struct verdict)), 0};
+        check->total += is_chosen(check, scenario) * (size_t)check->repeat;
+    check->report.settings = &check->settings;
+    check->report.verdicts = hive_calloc(check->total, sizeof(struct verdict));
+    check->report.is_repeated = check->repeat > 1;
+    hive_use_user_locale();
+    check->report.has_unicode = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
 }
 
 int check_run(const struct hive_command *command, int argc, char **argv)
@@ -259,10 +307,16 @@ int check_run(const struct hive_command *command, int argc, char **argv)
                                        .timeout_ms = TIMEOUT_DEFAULT_MS,
                                        .interrupted_by = &interrupted_by,
                                        .progress = show_progress,
-                                       .context = &check}};
+                                       .context = &check},
+                          .first_id = 1,
+                          .repeat = 1};
     struct hive_strings arguments = {0};
     struct hive_error error = {0};
     int result = hive_options_parse(command, argc, argv, &check, &arguments, &error);
+    if (result < 0)
+        slips_advise_quotes(argc, argv, check_options, &error);
+    if (!result && !check.first_id && !check.protocol)
+        result = hive_error_set(&error, -EINVAL, "--first-id needs --protocol maelstrom");
     for (size_t i = 0; i < check.only.count && !result; i++)
         result = check_name(&check, check.only.items[i], &error);
     int status = result < 0 ? hive_options_usage_error(command, &error) : HIVE_EXIT_OK;

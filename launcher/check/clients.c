@@ -4,8 +4,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
+#include <string.h>
 
+#include "check/values.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 
@@ -23,75 +24,156 @@ struct client {
     int64_t sent_ms;
 };
 
-static bool is_done(const struct trial *trial, uint64_t number)
+bool clients_is_done(const struct trial *trial, uint64_t number)
 {
     return number && trial->history.ops[number].outcome == HIVE_HISTORY_DONE;
 }
 
-/* The replica that answered may only have forwarded the request. */
-static int guess_leader(const struct trial *trial, const struct trial_request *request)
+/* ---- replies ---- */
+
+static void take_slip(struct trial_slip *slip, const struct replica_reply *reply, char *text)
 {
-    int leader = request->leader == REPLICA_NONE ? request->from : request->leader;
-    struct network_replica best = network_replica(trial->network, leader);
-    for (int i = 0; i < REPLICAS && request->leader == REPLICA_NONE; i++) {
-        struct network_replica replica = network_replica(trial->network, i);
-        if (trial_reach(trial, ONLY(request->from)) & ONLY(i) && replica.role == HIVE_RAFT_LEADER &&
-            replica.term >= best.term + (best.role == HIVE_RAFT_LEADER)) {
-            leader = i;
-            best = replica;
-        }
+    if (!slip->number) {
+        slip->number = (uint64_t)reply->id;
+        snprintf(slip->text, sizeof slip->text, "%s", text);
+        snprintf(slip->quote, sizeof slip->quote, "%.*s", (int)reply->bytes, reply->data);
     }
-    return trial->alive & ONLY(leader) ? leader : request->from;
+    free(text);
 }
 
-static uint64_t parse_value(const char *value)
+static void on_value(void *has_value, uint64_t number)
 {
-    char *end;
-    uint64_t number = strtoull(value, &end, 10);
-    return *end || *value == '0' ? UINT64_MAX : number;
+    (void)number;
+    *(bool *)has_value = true;
+}
+
+static void check_form(struct trial *trial, const struct replica_reply *reply)
+{
+    const struct protocol *protocol = trial->settings->protocol;
+    bool is_get = trial->history.ops[reply->id].type == GET, has_value = false;
+    const char *type = is_get ? protocol->get_ok : protocol->put_ok;
+    if (trial->requests[reply->id].expected)
+        type = protocol->cas_ok;
+    if (strcmp(reply->type, type) != 0)
+        take_slip(&trial->mistyped, reply,
+                  hive_format("a reply has the type \"%s\" instead of \"%s\"", reply->type, type));
+    if (is_get)
+        values_find(reply->data, reply->bytes, on_value, &has_value);
+    if (has_value && !reply->value)
+        take_slip(&trial->misnamed, reply,
+                  hive_strdup("the reply to a get has its value in another field than \"value\""));
+    else if (has_value && *reply->value && value_parse(reply->value) == UINT64_MAX)
+        take_slip(&trial->misnamed, reply,
+                  hive_strdup("the field \"value\" has more than the value that was written"));
+    else if (has_value && !reply->is_value_typed)
+        take_slip(&trial->mistyped, reply,
+                  hive_format("a value that was written as a %s comes back as another type",
+                              protocol->is_piped ? "number" : "string"));
+}
+
+static void take_commit(struct trial *trial, uint64_t number)
+{
+    int leader = traffic_take_commit(trial, number);
+    trial->last_put = number;
+    if (leader == REPLICA_NONE) {
+        trial->leader = trial->requests[number].from;
+        trial->is_leader_known = false;
+    } else {
+        trial_take_leader(trial, leader);
+    }
+    if (trial->fatal_put && number >= trial->fatal_put && trial->history.ops[number].key) {
+        trial->fatal_put = 0;
+        trial_expect(trial, trial->is_leader_known, "the messages did not show a leader");
+        trial_kill(trial, ONLY(trial->leader));
+    }
+}
+
+static bool is_refusal(const struct trial_request *request)
+{
+    return request->outcome == REPLICA_REFUSED || request->outcome == REPLICA_MISMATCH ||
+           request->outcome == REPLICA_UNSUPPORTED ||
+           (request->outcome == REPLICA_MISSING && request->expected);
 }
 
 void clients_on_reply(void *context, int from, const struct replica_reply *reply)
 {
     struct trial *trial = context;
     uint64_t number = (uint64_t)reply->id;
-    if (!number || number > trial->history.count || is_done(trial, number))
+    if (!number || number > trial->history.count || clients_is_done(trial, number))
         return;
     const struct hive_history_op *op = &trial->history.ops[number];
     struct trial_request *request = &trial->requests[number];
-    request->is_refused = reply->outcome == REPLICA_REFUSED && !request->has_reply;
+    uint32_t *open = &trial->open_requests[request->to][request->client];
+    trial->traffic.tally.replies += !request->has_reply;
+    request->outcome = reply->outcome;
+    request->is_refused = is_refusal(request) && !request->has_reply;
     request->has_reply = true;
+    request->replied_us = trial_now_us(trial);
     request->from = from;
     request->leader = reply->leader;
-    if (reply->outcome != REPLICA_OK && (reply->outcome != REPLICA_MISSING || op->type != GET))
+    if (*open == number && reply->outcome != REPLICA_FAILED) /* after that, it may still take effect */
+        *open = 0;
+    if (reply->outcome == REPLICA_OK)
+        check_form(trial, reply);
+    else if (reply->outcome != REPLICA_MISSING || op->type != GET)
         return;
     if (op->type == GET && reply->value)
         snprintf(request->value, sizeof request->value, "%s", reply->value);
-    const struct hive_history_op answer = {.outcome = HIVE_HISTORY_DONE, .seen = parse_value(request->value)};
-    hive_history_return(&trial->history, number, &answer, trial_now_us(trial));
+    const struct hive_history_op answer = {.outcome = HIVE_HISTORY_DONE, .seen = value_parse(request->value)};
+    hive_history_return(&trial->history, number, &answer, request->replied_us);
     trial->acknowledged++;
-    if (op->type != PUT || !op->key)
-        return;
-    trial->leader = guess_leader(trial, request);
-    if (trial->fatal_put && number >= trial->fatal_put) {
-        trial->fatal_put = 0;
-        trial_kill(trial, ONLY(trial->leader));
-    }
+    if (op->type == PUT)
+        take_commit(trial, number);
+}
+
+/* ---- requests ---- */
+
+/* One without an open request. If there is none, the one that has waited longest gives up. */
+static int choose_client(const struct trial *trial, int replica)
+{
+    const uint32_t *open = trial->open_requests[replica];
+    int chosen = 0;
+    for (int i = 1; i < REPLICA_CLIENTS / REPLICAS && open[chosen]; i++)
+        if (open[i] < open[chosen])
+            chosen = i;
+    return chosen;
+}
+
+static uint64_t invoke(struct trial *trial, enum hive_history_type type, unsigned key, uint64_t expected,
+                       int replica)
+{
+    char key_text[24], value[24], expected_value[24];
+    int client = choose_client(trial, replica);
+    uint64_t number = hive_history_invoke(
+        &trial->history, &(struct hive_history_op){.type = type, .key = key}, trial_now_us(trial));
+    trial->requests = hive_realloc(trial->requests, trial->history.capacity, sizeof *trial->requests);
+    trial->requests[number] = (struct trial_request){.to = replica,
+                                                     .from = replica,
+                                                     .reach = trial_reach(trial, ONLY(replica)),
+                                                     .leader = REPLICA_NONE,
+                                                     .client = client,
+                                                     .expected = expected,
+                                                     .trace = {.spreader = REPLICA_NONE}};
+    trial->open_requests[replica][client] = (uint32_t)number;
+    trial->traffic.tally.requests++;
+    snprintf(key_text, sizeof key_text, "%u", key);
+    snprintf(value, sizeof value, "%" PRIu64, VALUE_BASE + number);
+    snprintf(expected_value, sizeof expected_value, "%" PRIu64, VALUE_BASE + expected);
+    const struct replica_request request = {(int64_t)number, key_text, type == PUT ? value : NULL,
+                                            expected ? expected_value : NULL, client};
+    if (!trial_is_over(trial))
+        network_request(trial->network, replica, &request);
+    return number;
 }
 
 static struct client send_request(struct trial *trial, enum hive_history_type type, unsigned key, int replica)
 {
-    char key_text[24], value[24];
-    uint64_t number = hive_history_invoke(
-        &trial->history, &(struct hive_history_op){.type = type, .key = key}, trial_now_us(trial));
-    trial->requests = hive_realloc(trial->requests, trial->history.capacity, sizeof *trial->requests);
-    trial->requests[number] = (struct trial_request){
-        .to = replica, .from = replica, .reach = trial_reach(trial, ONLY(replica)), .leader = REPLICA_NONE};
-    snprintf(key_text, sizeof key_text, "%u", key);
-    snprintf(value, sizeof value, "%" PRIu64, number);
-    network_request(trial->network, replica,
-                    &(struct replica_request){(int64_t)number, key_text, type == PUT ? value : NULL});
-    return (struct client){number, trial->clock_ms};
+    return (struct client){invoke(trial, type, key, 0, replica), trial->clock_ms};
+}
+
+uint64_t clients_cas(struct trial *trial, unsigned key, uint64_t expected, int replica)
+{
+    return invoke(trial, PUT, key, expected, replica);
 }
 
 /* Some programs check their timers only when a message arrives, or send a put only with later ones. */
@@ -123,7 +205,7 @@ static int within(const struct trial *trial, unsigned side, int replica)
 
 static int next_target(const struct trial *trial, struct client client, unsigned side)
 {
-    if (!client.number || is_done(trial, client.number))
+    if (!client.number || clients_is_done(trial, client.number))
         return within(trial, side, trial->leader);
     const struct trial_request *last = &trial->requests[client.number];
     bool is_redirected =
@@ -131,13 +213,22 @@ static int next_target(const struct trial *trial, struct client client, unsigned
     return is_redirected ? last->leader : within(trial, side, last->to + 1);
 }
 
-void clients_send(struct trial *trial, enum hive_history_type type, unsigned key, int replica, int64_t ms)
+uint64_t clients_send(struct trial *trial, enum hive_history_type type, unsigned key, int replica, int64_t ms)
 {
-    if (trial_is_over(trial))
-        return;
-    struct client client = send_request(trial, type, key, replica);
-    while (!trial->requests[client.number].has_reply && trial_turn(trial, client.sent_ms + ms))
-        continue;
+    uint64_t number = invoke(trial, type, key, 0, replica);
+    TRIAL_AWAIT(trial, trial->requests[number].has_reply, ms);
+    return number;
+}
+
+void clients_await_answer(struct trial *trial, uint64_t number)
+{
+    int replica = trial->requests[number].to;
+    TRIAL_AWAIT(trial, trial->requests[number].has_reply, SETTLE_MS);
+    int64_t before = network_replica(trial->network, replica).sent;
+    TRIAL_AWAIT(trial, trial->requests[number].has_reply, CHANCE_MS - SETTLE_MS);
+    if (!trial->requests[number].has_reply && network_replica(trial->network, replica).sent == before)
+        trial_expect(trial, clients_await_broadcast(trial, ONLY(replica), CAPTURE_LAST),
+                     "the replica under test sent nothing");
 }
 
 bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side, int64_t ms)
@@ -147,7 +238,7 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
     int64_t began_ms = trial->clock_ms, nudged_ms = began_ms;
     do {
         for (uint64_t number = first; number <= trial->history.count; number++)
-            if (trial->history.ops[number].key == key && is_done(trial, number))
+            if (trial->history.ops[number].key == key && clients_is_done(trial, number))
                 return true;
         if (is_due(trial, client, REPLY_MS))
             client = send_request(trial, type, key, next_target(trial, client, side));
@@ -160,6 +251,10 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
 
 void clients_require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side)
 {
+    if (trial_is_over(trial))
+        return;
+    trial->required = type;
+    trial->traffic.tally = (struct tally){0};
     if (!clients_try(trial, type, key, side, trial_patience_ms(trial->settings->timeout_ms)))
         trial_give_up(trial, REPLICA_NONE, "no %s succeeded in %g s, although %s were connected",
                       type == PUT ? "put" : "get", (double)trial->settings->timeout_ms / 1000,
@@ -194,17 +289,40 @@ void clients_flood(struct trial *trial, unsigned side, int count)
     while (trial->acknowledged < before + count && trial->turned_ms < until_ms &&
            trial_turn(trial, INT64_MAX))
         for (int i = 0; i < FLOOD_CLIENTS; i++)
-            if (is_done(trial, clients[i].number) || is_due(trial, clients[i], FLOOD_REPLY_MS))
+            if (clients_is_done(trial, clients[i].number) || is_due(trial, clients[i], FLOOD_REPLY_MS))
                 clients[i] = send_request(trial, PUT, 1, next_target(trial, clients[i], side));
     clients_require(trial, PUT, 1, side);
     trial_step(trial, "%" PRId64 " puts were acknowledged", trial->acknowledged - before);
 }
 
-void clients_await_broadcast(struct trial *trial, unsigned replicas)
+bool clients_await_broadcast(struct trial *trial, unsigned replicas, enum capture capture)
 {
-    int64_t nudged_ms = trial->clock_ms, until_ms = trial->clock_ms + trial->settings->timeout_ms;
-    trial_capture(trial, replicas);
-    while (!trial_has_captured(trial) && trial_turn(trial, until_ms))
+    /* A candidate may put a request into its log once it leads, so it first gets the time to do without. */
+    int64_t nudged_ms = trial->clock_ms + 2 * trial->election_ms;
+    traffic_capture(trial, replicas, capture);
+    TRIAL_AWAIT(trial, traffic_has_captured(trial, replicas, ALL), trial_timer_ms(trial) + trial->election_ms)
+    {
         nudge(trial, GET, replicas, &nudged_ms);
-    trial_capture(trial, 0);
+    }
+    bool is_complete = traffic_has_captured(trial, replicas, ALL);
+    traffic_keep(trial, replicas);
+    return is_complete;
+}
+
+static int count_receivers(const struct trial *trial, int replica, uint64_t put)
+{
+    return COUNT_OF(trial->requests[put].trace.sent[replica]);
+}
+
+bool clients_await_spread(struct trial *trial, int replica, uint64_t put)
+{
+    if (trial_is_over(trial))
+        return false;
+    const int64_t *broadcasts = &trial->traffic.senders[replica].broadcasts, enough = *broadcasts + 2;
+    int64_t earliest_ms = trial->clock_ms + trial_patience_ms(SETTLE_MS);
+    TRIAL_AWAIT(trial,
+                count_receivers(trial, replica, put) == REPLICAS - 1 ||
+                    (*broadcasts >= enough && trial->clock_ms >= earliest_ms),
+                CHANCE_MS + trial->election_ms);
+    return !trial->traffic.has_values || count_receivers(trial, replica, put) >= MAJORITY - 1;
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "check/drawing.h"
+#include "check/values.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
@@ -18,6 +20,7 @@ static const struct {
     [VERDICT_BROKEN] = {"BROKEN", "broken", "failure"},
     [VERDICT_CRASHED] = {"CRASHED", "crashed", "error"},
     [VERDICT_NO_PROGRESS] = {"NO PROGRESS", "no_progress", "error"},
+    [VERDICT_NOT_TESTED] = {"not tested", "not_tested", "skipped"},
     [VERDICT_SKIPPED] = {"skipped", "skipped", "skipped"},
 };
 
@@ -44,7 +47,41 @@ enum hive_exit check_report_status(const struct check_report *report)
 {
     if (count_of(report, VERDICT_BROKEN))
         return HIVE_EXIT_BROKEN;
-    return count_errors(report) ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
+    if (count_errors(report))
+        return HIVE_EXIT_FAILED;
+    return report->is_strict && count_of(report, VERDICT_NOT_TESTED) ? HIVE_EXIT_INCOMPLETE : HIVE_EXIT_OK;
+}
+
+/* ---- causes and rules ---- */
+
+/* The first failure with the same cause. */
+static const struct verdict *cause_of(const struct check_report *report, const struct verdict *failure)
+{
+    const struct verdict *first = report->verdicts;
+    while (!verdict_is_like(first, failure))
+        first++;
+    return first;
+}
+
+enum coverage { RULE_EXERCISED, RULE_SUSPECTED, RULE_NOT_TESTED, COVERAGES };
+static const char *const coverage_texts[] = {"exercised", "suspected", "not tested"};
+static const char *const coverage_codes[] = {"exercised", "suspected", "not_tested"};
+
+/* A rule is exercised if each of its scenarios has passed. */
+static enum coverage coverage_of(const struct check_report *report, const struct rule *rule)
+{
+    for (size_t i = 0; i < report->count; i++)
+        if (report->verdicts[i].rule == rule)
+            return RULE_SUSPECTED;
+    for (const struct scenario *scenario = scenarios; scenario->name; scenario++) {
+        bool is_covered = scenario->rule != rule && scenario->other_rule != rule;
+        for (size_t i = 0; i < report->count; i++)
+            is_covered |=
+                report->verdicts[i].scenario == scenario && report->verdicts[i].kind == VERDICT_PASSED;
+        if (!is_covered)
+            return RULE_NOT_TESTED;
+    }
+    return RULE_EXERCISED;
 }
 
 /* ---- text ---- */
@@ -56,7 +93,8 @@ void check_report_line(const struct verdict *verdict, struct hive_buffer *text)
         hive_buffer_format(text, "%7s%s\n", "", verdict->reason);
     else
         hive_buffer_format(text, "%4.1fs  %s\n", (double)verdict->duration_ms / 1000,
-                           verdict->scenario->summary);
+                           verdict->kind == VERDICT_NOT_TESTED ? verdict->reason
+                                                               : verdict->scenario->summary);
 }
 
 /* Breaks lines at the last space within `columns`. */
@@ -73,37 +111,13 @@ static void describe_part(struct hive_buffer *text, const char *label, const cha
     }
 }
 
-static void describe_op(const struct hive_history_op *op, const struct trial_request *request,
-                        struct hive_buffer *text)
+static void explain(const struct verdict *verdict, bool unicode, struct hive_buffer *text)
 {
-    hive_buffer_format(text, "  %7.3fs  ", (double)op->invoked_us / 1e6);
-    if (op->type == HIVE_HISTORY_PUT) {
-        hive_buffer_format(text, "put key %u = %" PRIu64 " at r%d: %s", op->key, op->number, request->to + 1,
-                           outcomes[op->outcome]);
-    } else {
-        hive_buffer_format(text, "get key %u at r%d: %s", op->key, request->to + 1,
-                           op->seen ? "" : "no value");
-        hive_terminal_escape(text, request->value, strlen(request->value));
-    }
-    if (op->outcome == HIVE_HISTORY_DONE)
-        hive_buffer_format(text, " (answered at %.3fs)", (double)op->returned_us / 1e6);
-    hive_buffer_append_text(text, "\n");
-}
-
-static void explain(const struct verdict *verdict, struct hive_buffer *text)
-{
-    const struct verdict_op *op = verdict->ops, *ops_end = op + verdict->op_count;
-    const struct trial_step *step = verdict->steps, *steps_end = step + verdict->step_count;
     hive_buffer_format(text, "%s: %s\n", verdict->scenario->name, verdict->reason);
-    while (op < ops_end || step < steps_end) {
-        if (step == steps_end || (op < ops_end && op->op.invoked_us < step->at_us)) {
-            describe_op(&op->op, &op->request, text);
-            op++;
-        } else {
-            hive_buffer_format(text, "  %7.3fs  -- %s\n", (double)step->at_us / 1e6, step->text);
-            step++;
-        }
-    }
+    if (!verdict->is_slip)
+        drawing_append(verdict, unicode, text);
+    describe_part(text, "message", verdict->quote, SIZE_MAX);
+    describe_part(text, "seen", verdict->seen, SIZE_MAX);
     if (verdict->rule) {
         char *rule = hive_format("Likely section %s of the Raft paper: %s", verdict->rule->section,
                                  verdict->rule->text);
@@ -119,14 +133,66 @@ static void explain(const struct verdict *verdict, struct hive_buffer *text)
     describe_part(text, "logs", verdict->logs, SIZE_MAX);
 }
 
+/* Names the scenarios that have failed like `cause`, unless it is the only failure of its kind. */
+static void describe_group(const struct check_report *report, const struct verdict *cause,
+                           struct hive_buffer *text)
+{
+    struct hive_buffer names = {0};
+    int total = 0;
+    for (const struct scenario *scenario = scenarios; scenario->name; scenario++) {
+        int runs = 0, failures = 0;
+        for (size_t i = 0; i < report->count; i++) {
+            runs += report->verdicts[i].scenario == scenario;
+            failures +=
+                report->verdicts[i].scenario == scenario && verdict_is_like(&report->verdicts[i], cause);
+        }
+        total += failures;
+        if (failures)
+            hive_buffer_format(&names, "%s%s", names.size ? ", " : "", scenario->name);
+        if (failures && report->is_repeated)
+            hive_buffer_format(&names, " (%d of %d)", failures, runs);
+    }
+    if (total > 1 || report->is_repeated)
+        describe_part(text, "fails", names.data, RULE_COLUMNS);
+    hive_buffer_finish(&names);
+}
+
+/* If most rules were not tested, as with --only, they are only counted. */
+static void describe_rules(const struct check_report *report, struct hive_buffer *text)
+{
+    int counts[COVERAGES] = {0};
+    for (const struct rule *const *rule = rules; *rule; rule++)
+        counts[coverage_of(report, *rule)]++;
+    int tested = counts[RULE_EXERCISED] + counts[RULE_SUSPECTED];
+    if (!tested)
+        return;
+    hive_buffer_append_text(text, "\nrules, with their sections of the Raft paper\n");
+    for (enum coverage coverage = 0; coverage < COVERAGES; coverage++) {
+        const char *label = coverage_texts[coverage];
+        if (coverage == RULE_NOT_TESTED && counts[coverage] > tested) {
+            hive_buffer_format(text, "  %-11s the other %d\n", label, counts[coverage]);
+            break;
+        }
+        for (const struct rule *const *rule = rules; *rule; rule++) {
+            if (coverage_of(report, *rule) == coverage) {
+                hive_buffer_format(text, "  %-11s %s (%s)\n", label, (*rule)->name, (*rule)->section);
+                label = "";
+            }
+        }
+    }
+}
+
 void check_report_text(const struct check_report *report, struct hive_buffer *text)
 {
     for (size_t i = 0; i < report->count; i++) {
-        if (verdict_is_failure(&report->verdicts[i])) {
+        const struct verdict *verdict = &report->verdicts[i];
+        if (verdict_is_failure(verdict) && cause_of(report, verdict) == verdict) {
             hive_buffer_append_text(text, "\n");
-            explain(&report->verdicts[i], text);
+            explain(verdict, report->has_unicode, text);
+            describe_group(report, verdict, text);
         }
     }
+    describe_rules(report, text);
     for (enum verdict_kind kind = 0; kind < VERDICT_KINDS; kind++)
         if (!kind || count_of(report, kind))
             hive_buffer_format(text, "%s%d %s", kind ? ", " : "\n", count_of(report, kind), kinds[kind].text);
@@ -150,8 +216,10 @@ static void add_op(struct hive_buffer *json, const struct hive_history_op *op,
     if (op->outcome == HIVE_HISTORY_DONE)
         hive_buffer_format(json, ",\"answered_ms\":%.3f", (double)op->returned_us / 1000);
     add_string(json, "type", op->type == HIVE_HISTORY_PUT ? "put" : "get");
+    if (request->expected)
+        hive_buffer_format(json, ",\"expected\":\"%" PRIu64 "\"", VALUE_BASE + request->expected);
     if (op->type == HIVE_HISTORY_PUT)
-        hive_buffer_format(json, ",\"value\":\"%" PRIu64 "\"", op->number);
+        hive_buffer_format(json, ",\"value\":\"%" PRIu64 "\"", VALUE_BASE + op->number);
     else
         add_string(json, "value", op->seen ? request->value : NULL);
     add_string(json, "outcome", outcomes[op->outcome]);
@@ -166,8 +234,11 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
         add_op(json, &verdict->ops[i].op, &verdict->ops[i].request);
     }
     hive_buffer_append_text(json, "],\"faults\":[");
-    for (size_t i = 0; i < verdict->step_count; i++) {
-        hive_buffer_format(json, "%s{\"at_ms\":%.3f", i ? "," : "", (double)verdict->steps[i].at_us / 1000);
+    for (size_t i = 0, count = 0; i < verdict->step_count; i++) {
+        if (verdict->steps[i].kind == STEP_LEADER)
+            continue;
+        hive_buffer_format(json, "%s{\"at_ms\":%.3f", count++ ? "," : "",
+                           (double)verdict->steps[i].at_us / 1000);
         add_string(json, "text", verdict->steps[i].text);
         hive_buffer_append_text(json, "}");
     }
@@ -181,6 +252,8 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
     add_string(json, "rule", rule.text);
     add_string(json, "section", rule.section);
     add_string(json, "lesson", rule.lesson);
+    add_string(json, "message", verdict->quote);
+    add_string(json, "seen", verdict->seen);
     add_string(json, "output", verdict->output);
     add_string(json, "repeat", verdict->repeat);
     add_string(json, "recording", verdict->recording);
@@ -203,10 +276,18 @@ void check_report_json(const struct check_report *report, struct hive_buffer *js
                            i ? "," : "", verdict->scenario->name, kinds[verdict->kind].json,
                            verdict->duration_ms, verdict->acknowledged);
         add_string(json, "reason", verdict->reason);
-        if (verdict_is_failure(verdict))
+        hive_buffer_format(json, ",\"seed\":%" PRId64, verdict->seed);
+        if (verdict_is_failure(verdict)) {
+            hive_buffer_format(json, ",\"cause\":%td", cause_of(report, verdict) - report->verdicts);
             add_failure(json, verdict);
+        }
         hive_buffer_append_text(json, "}");
     }
+    hive_buffer_append_text(json, "],\"rules\":[");
+    for (const struct rule *const *rule = rules; *rule; rule++)
+        hive_buffer_format(json, "%s{\"name\":\"%s\",\"section\":\"%s\",\"result\":\"%s\"}",
+                           rule == rules ? "" : ",", (*rule)->name, (*rule)->section,
+                           coverage_codes[coverage_of(report, *rule)]);
     hive_buffer_append_text(json, "]}\n");
 }
 
@@ -225,14 +306,18 @@ static void add_xml(struct hive_buffer *xml, const char *text)
     }
 }
 
-static void add_case(struct hive_buffer *xml, const struct verdict *verdict)
+static void add_case(struct hive_buffer *xml, const struct check_report *report,
+                     const struct verdict *verdict)
 {
-    const char *element = kinds[verdict->kind].junit;
+    bool is_error = verdict->kind == VERDICT_NOT_TESTED && report->is_strict;
+    const char *element = is_error ? "error" : kinds[verdict->kind].junit;
     struct hive_buffer text = {0};
-    hive_buffer_format(xml, "<testcase classname=\"raft\" name=\"%s\" time=\"%.3f\">",
-                       verdict->scenario->name, (double)verdict->duration_ms / 1000);
+    hive_buffer_format(xml, "<testcase classname=\"raft\" name=\"%s", verdict->scenario->name);
+    if (report->is_repeated)
+        hive_buffer_format(xml, " (seed %" PRId64 ")", verdict->seed);
+    hive_buffer_format(xml, "\" time=\"%.3f\">", (double)verdict->duration_ms / 1000);
     if (verdict_is_failure(verdict))
-        explain(verdict, &text);
+        explain(verdict, report->has_unicode, &text);
     if (element) {
         hive_buffer_format(xml, "<%s message=\"", element);
         add_xml(xml, verdict->reason);
@@ -246,13 +331,14 @@ static void add_case(struct hive_buffer *xml, const struct verdict *verdict)
 
 void check_report_junit(const struct check_report *report, struct hive_buffer *xml)
 {
+    int untested = count_of(report, VERDICT_NOT_TESTED), strict_errors = report->is_strict ? untested : 0;
     hive_buffer_format(
         xml,
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n"
         "<testsuite name=\"launcher check\" tests=\"%zu\" failures=\"%d\" errors=\"%d\" skipped=\"%d\">\n",
-        report->count, count_of(report, VERDICT_BROKEN), count_errors(report),
-        count_of(report, VERDICT_SKIPPED));
+        report->count, count_of(report, VERDICT_BROKEN), count_errors(report) + strict_errors,
+        count_of(report, VERDICT_SKIPPED) + untested - strict_errors);
     for (size_t i = 0; i < report->count; i++)
-        add_case(xml, &report->verdicts[i]);
+        add_case(xml, report, &report->verdicts[i]);
     hive_buffer_append_text(xml, "</testsuite>\n</testsuites>\n");
 }

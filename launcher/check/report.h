@@ -8,11 +8,13 @@ struct check_report {
     const struct trial_settings *settings;
     struct verdict *verdicts;
     size_t count;
+    /* "Not tested" changes the exit status; each scenario runs several times; the terminal has UTF-8. */
+    bool is_strict, is_repeated, has_unicode;
 };
 
 /* The line of a scenario. */
 void check_report_line(const struct verdict *verdict, struct hive_buffer *text);
-/* What follows those lines: each failure explained, and the totals. */
+/* What follows those lines: each cause of failures explained, the rules, and the totals. */
 void check_report_text(const struct check_report *report, struct hive_buffer *text);
 void check_report_json(const struct check_report *report, struct hive_buffer *json);
 void check_report_junit(const struct check_report *report, struct hive_buffer *xml);

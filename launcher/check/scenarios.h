@@ -1,24 +1,18 @@
-/* The scenarios of `launcher check`, and the rules of Raft that they test. */
+/* The scenarios of `launcher check`. */
 #ifndef CHECK_SCENARIOS_H
 #define CHECK_SCENARIOS_H
 
+#include "check/rules.h"
 #include "check/trial.h"
-
-struct rule {
-    /* A section of the extended Raft paper, and a name in share/lessons. */
-    const char *section, *lesson, *text;
-};
-
-extern const struct rule rule_of_elections, rule_of_commits, rule_of_reads, rule_of_outcomes;
 
 struct scenario {
     const char *name, *summary;
     void (*run)(struct trial *trial);
-    /* What a wrong answer suggests. */
-    const struct rule *rule;
-    bool needs_state;
-    /* An unplanned election can hide the bug that it looks for. */
-    bool is_delicate;
+    /* What a wrong answer suggests, and another rule that it exercises, or NULL. */
+    const struct rule *rule, *other_rule;
+    bool needs_state, needs_cas;
+    /* A reply of a wrong type fails it. The others go on, so that one slip does not hide their results. */
+    bool judges_types;
 };
 
 /* Ends with a zeroed one. */

@@ -1,7 +1,6 @@
 /* The replicas, the clock and the faults of a trial. */
 #include "check/trial.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,14 +8,10 @@
 #include <unistd.h>
 
 #include "hive/clock.h"
-#include "hive/splitmix.h"
 
 #define TICK_MS      25
-#define STALL_MS     400
 #define BUSY_LOAD    3 /* of each processor, for which the timeout is added once more */
 #define PATIENCE_MAX 4
-/* For each link. Without a limit, replicas that answer every message would multiply the copies. */
-#define COPIES_PER_TICK 4
 
 struct trial_names trial_names(unsigned replicas)
 {
@@ -62,27 +57,66 @@ void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
     trial->culprit = culprit;
 }
 
+static void add_step(struct trial *trial, struct trial_step step, const char *format, va_list arguments)
+    __attribute__((format(printf, 3, 0)));
+
+static void add_step(struct trial *trial, struct trial_step step, const char *format, va_list arguments)
+{
+    /* A program whose leaders keep changing must leave room for the faults. */
+    size_t room = step.kind == STEP_LEADER ? TRIAL_STEPS / 2 : TRIAL_STEPS;
+    if (trial_is_over(trial) || trial->step_count >= room)
+        return;
+    vsnprintf(step.text, sizeof step.text, format, arguments);
+    step.at_us = trial_now_us(trial);
+    trial->steps[trial->step_count++] = step;
+    if (step.kind != STEP_LEADER)
+        network_note(trial->network, step.text);
+    trial->settings->progress(trial->settings->context, step.text);
+}
+
 void trial_step(struct trial *trial, const char *format, ...)
 {
-    if (trial_is_over(trial))
-        return;
-    assert(trial->step_count < TRIAL_STEPS);
-    struct trial_step *step = &trial->steps[trial->step_count++];
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(step->text, sizeof step->text, format, arguments);
+    add_step(trial, (struct trial_step){0}, format, arguments);
     va_end(arguments);
-    step->at_us = trial_now_us(trial);
-    network_note(trial->network, step->text);
-    trial->settings->progress(trial->settings->context, step->text);
+}
+
+void trial_draw(struct trial *trial, enum step_kind kind, unsigned replicas, unsigned receivers,
+                const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add_step(trial, (struct trial_step){.kind = kind, .replicas = replicas, .receivers = receivers}, format,
+             arguments);
+    va_end(arguments);
+}
+
+bool trial_expect(struct trial *trial, bool is_seen, const char *otherwise)
+{
+    if (!is_seen && !trial->missed)
+        trial->missed = otherwise;
+    return is_seen;
+}
+
+void trial_take_leader(struct trial *trial, int leader)
+{
+    if (leader != trial->leader || !trial->is_leader_known)
+        trial_draw(trial, STEP_LEADER, ONLY(leader), 0, "r%d leads", leader + 1);
+    for (unsigned rest = (trial->links[leader] & trial->alive) | ONLY(leader); rest; rest &= rest - 1)
+        network_take_leader(trial->network, FIRST_OF(rest), leader);
+    trial->leader = leader;
+    trial->is_leader_known = true;
+}
+
+int64_t trial_timer_ms(const struct trial *trial)
+{
+    return trial->settings->timeout_ms / 4 + trial->election_ms;
 }
 
 static void on_tick(uv_timer_t *timer)
 {
-    struct trial *trial = timer->data;
-    for (int from = 0; from < REPLICAS; from++)
-        for (int to = 0; to < REPLICAS; to++)
-            trial->copies_left[from][to] = COPIES_PER_TICK;
+    traffic_tick(&((struct trial *)timer->data)->traffic);
 }
 
 bool trial_turn(struct trial *trial, int64_t until_ms)
@@ -93,7 +127,6 @@ bool trial_turn(struct trial *trial, int64_t until_ms)
     int64_t passed_ms = trial_now_us(trial) / 1000 - trial->turned_ms;
     trial->turned_ms += passed_ms;
     trial->clock_ms += passed_ms < TICK_MS ? passed_ms : TICK_MS;
-    trial->was_disturbed |= passed_ms >= STALL_MS && trial->acknowledged;
     return true;
 }
 
@@ -114,9 +147,7 @@ unsigned trial_reach(const struct trial *trial, unsigned replicas)
     return replicas;
 }
 
-/* Call it when messages get a new way: by the links, or from `senders` to `receivers`. The reach of a request
- * never shrinks, so it covers what was under way at a cut. */
-static void extend_reach(struct trial *trial, unsigned senders, unsigned receivers)
+void trial_extend_reach(struct trial *trial, unsigned senders, unsigned receivers)
 {
     for (size_t number = 1; number <= trial->history.count; number++) {
         unsigned *reach = &trial->requests[number].reach;
@@ -131,27 +162,31 @@ static void apply_links(struct trial *trial)
         for (int to = 0; to < REPLICAS; to++) {
             struct network_link link = trial->quality;
             link.is_cut = !(trial->links[from] & ONLY(to)) || !(trial->alive & ONLY(from));
+            link.has_only_pre_votes = trial->muted & ONLY(from);
             if (from != to)
                 network_set_link(trial->network, from, to, &link);
         }
     }
     network_record(trial->network);
-    extend_reach(trial, 0, 0);
+    trial_extend_reach(trial, 0, 0);
 }
 
 void trial_connect_groups(struct trial *trial, const unsigned *groups)
 {
     struct hive_buffer text = {0};
+    unsigned cut_off = ALL;
     memset(trial->links, 0, sizeof trial->links);
     for (const unsigned *group = groups; *group; group++) {
         hive_buffer_format(&text, " [%s]", trial_names(*group).text);
+        if (COUNT_OF(*group) >= MAJORITY)
+            cut_off &= ~*group;
         for (int from = 0; from < REPLICAS; from++)
             trial->links[from] |= *group & ONLY(from) ? *group : 0;
     }
     if (*groups == ALL)
-        trial_step(trial, "the network heals");
+        trial_draw(trial, STEP_LINKS, cut_off, 0, "the network heals");
     else
-        trial_step(trial, "the network splits into%s", text.data);
+        trial_draw(trial, STEP_LINKS, cut_off, 0, "the network splits into%s", text.data);
     hive_buffer_finish(&text);
     apply_links(trial);
 }
@@ -162,60 +197,18 @@ void trial_degrade(struct trial *trial, struct network_link quality)
     apply_links(trial);
 }
 
-/* ---- copies of messages ---- */
-
-static void on_sent(void *context, int from, int to, const char *data, size_t bytes, bool is_request)
+void trial_set_links(struct trial *trial, unsigned senders, unsigned receivers)
 {
-    struct trial *trial = context;
-    struct hive_buffer *captured = &trial->captured[from][to];
-    if (is_request || from == to) /* neither protocol requires that a repeated request is recognized */
-        return;
-    bool is_captured = trial->capturing & ONLY(from);
-    if (trial->duplicating & ONLY(from) && trial->links[from] & ONLY(to) &&
-        trial->copies_left[from][to]-- > 0) {
-        trial->has_duplicated = true;
-        network_inject(trial->network, from, to, data, bytes);
-        if (hive_mix_next(&trial->random) % 4 == 0) { /* an earlier message arrives once more */
-            if (captured->size)
-                network_inject(trial->network, from, to, captured->data, captured->size);
-            is_captured = true;
-        }
-    }
-    if (is_captured) {
-        hive_buffer_clear(captured);
-        hive_buffer_append(captured, data, bytes);
-    }
+    for (; senders; senders &= senders - 1)
+        trial->links[FIRST_OF(senders)] = receivers;
+    apply_links(trial);
 }
 
-void trial_capture(struct trial *trial, unsigned replicas)
+void trial_star(struct trial *trial, unsigned hubs, unsigned others)
 {
-    trial->capturing = replicas;
     for (int from = 0; from < REPLICAS; from++)
-        for (int to = 0; to < REPLICAS && replicas & ONLY(from); to++)
-            hive_buffer_finish(&trial->captured[from][to]);
-}
-
-bool trial_has_captured(const struct trial *trial)
-{
-    unsigned complete = trial->capturing;
-    for (int from = 0; from < REPLICAS; from++)
-        for (int to = 0; to < REPLICAS; to++)
-            if (from != to && !trial->captured[from][to].size)
-                complete &= ~ONLY(from);
-    return complete == trial->capturing;
-}
-
-void trial_deliver(struct trial *trial, int from, unsigned receivers)
-{
-    receivers &= trial->alive & ~ONLY(from);
-    trial_step(trial, "an earlier message of r%d arrives at %s", from + 1, trial_names(receivers).text);
-    trial->has_duplicated = true;
-    extend_reach(trial, ONLY(from), receivers);
-    for (int to = 0; to < REPLICAS && !trial_is_over(trial); to++) {
-        const struct hive_buffer *message = &trial->captured[from][to];
-        if (receivers & ONLY(to) && message->size)
-            network_inject(trial->network, from, to, message->data, message->size);
-    }
+        trial->links[from] = others & ONLY(from) ? hubs : 0;
+    trial_set_links(trial, hubs, others);
 }
 
 /* ---- processes ---- */
@@ -223,7 +216,7 @@ void trial_deliver(struct trial *trial, int from, unsigned receivers)
 static void on_exited(void *context, int replica, int status)
 {
     struct trial *trial = context;
-    trial->has_crashed = true;
+    trial->has_crashed |= !trial_is_over(trial);
     if (WIFSIGNALED(status))
         trial_give_up(trial, replica, "r%d ended by signal %d (%s)", replica + 1, WTERMSIG(status),
                       strsignal(WTERMSIG(status)));
@@ -236,7 +229,7 @@ void trial_start(struct trial *trial, unsigned replicas)
     const struct protocol *protocol = trial->settings->protocol;
     struct hive_error error;
     replicas &= ~trial->alive;
-    trial_step(trial, "started: %s", trial_names(replicas).text);
+    trial_draw(trial, STEP_STARTED, replicas, 0, "started: %s", trial_names(replicas).text);
     trial->alive |= replicas;
     apply_links(trial);
     for (int i = 0; i < REPLICAS && !trial_is_over(trial); i++)
@@ -254,7 +247,7 @@ void trial_start(struct trial *trial, unsigned replicas)
 void trial_kill(struct trial *trial, unsigned replicas)
 {
     replicas &= trial->alive;
-    trial_step(trial, "killed: %s%s", trial_names(replicas).text,
+    trial_draw(trial, STEP_KILLED, replicas, 0, "killed: %s%s", trial_names(replicas).text,
                replicas == ONLY(trial->leader) ? ", the leader" : "");
     for (int i = 0; i < REPLICAS && !trial_is_over(trial); i++) {
         if (replicas & ONLY(i)) {
@@ -263,6 +256,14 @@ void trial_kill(struct trial *trial, unsigned replicas)
         }
     }
     apply_links(trial);
+}
+
+void trial_pause(struct trial *trial, unsigned replicas)
+{
+    for (int i = 0; i < REPLICAS; i++)
+        if ((replicas ^ trial->paused) & ONLY(i))
+            network_signal(trial->network, i, replicas & ONLY(i) ? SIGSTOP : SIGCONT);
+    trial->paused = replicas;
 }
 
 int trial_init(struct trial *trial, const struct trial_settings *settings, const char *directory,
@@ -279,7 +280,7 @@ int trial_init(struct trial *trial, const struct trial_settings *settings, const
                                             .is_recorded = true,
                                             .context = trial,
                                             .replied = replied,
-                                            .sent = on_sent,
+                                            .sent = traffic_on_sent,
                                             .exited = on_exited};
     for (int i = 0; i < REPLICAS; i++)
         trial->links[i] = ALL;
@@ -303,7 +304,7 @@ void trial_finish(struct trial *trial)
     uv_close((uv_handle_t *)&trial->tick, NULL);
     uv_run(&trial->loop, UV_RUN_DEFAULT);
     uv_loop_close(&trial->loop);
-    trial_capture(trial, ALL);
+    traffic_finish(&trial->traffic);
     hive_history_finish(&trial->history);
     free(trial->requests);
 }

@@ -6,15 +6,13 @@
 
 #include <signal.h>
 
+#include "check/traffic.h"
 #include "hive/history.h"
-#include "replicas/network.h"
 
-#define REPLICAS      5
-#define MAJORITY      3
-#define ALL           ((1U << REPLICAS) - 1)
-#define ONLY(replica) (1U << (replica))
-#define TRIAL_STEPS   64
-#define TRIAL_TEXT    160
+#define TRIAL_STEPS 96
+#define TRIAL_TEXT  160
+#define CHANCE_MS   700 /* for an answer that a correct replica does not give */
+#define SETTLE_MS   200
 
 struct trial_settings {
     const struct protocol *protocol;
@@ -35,15 +33,37 @@ struct trial_request {
     /* All replicas that a chain of messages can have informed of it before its "ok". */
     unsigned reach;
     bool has_reply, is_refused;
+    /* Of the last reply. */
+    enum replica_outcome outcome;
+    int64_t replied_us;
+    /* Among those of its replica. */
+    int client;
+    /* Not 0: it is a cas that expects the value of this operation. */
+    uint64_t expected;
+    struct trace trace;
+    /* What an "ok" without a majority would suggest, if not the usual; or NULL. */
+    const struct rule *rule;
     /* The leader that the last reply named; or REPLICA_NONE. */
     int leader;
     /* The start of the value that was read. */
     char value[40];
 };
 
+enum step_kind { STEP_OTHER, STEP_LINKS, STEP_KILLED, STEP_STARTED, STEP_CANDIDATE, STEP_LEADER, STEP_LATE };
+
 struct trial_step {
     int64_t at_us;
     char text[TRIAL_TEXT];
+    /* For the diagram: whom it is about, and who gets their messages. STEP_LINKS: those that are cut off. */
+    enum step_kind kind;
+    unsigned replicas, receivers;
+};
+
+/* A reply that breaks the protocol. */
+struct trial_slip {
+    /* Of its operation; 0: there was none. */
+    uint64_t number;
+    char text[TRIAL_TEXT], quote[NETWORK_QUOTE_BYTES];
 };
 
 struct trial {
@@ -56,19 +76,15 @@ struct trial {
 
     /* Waits are measured by `clock_ms`, which leaves out the delays of a busy machine. */
     int64_t began_us, turned_ms, clock_ms;
-    /* There may have been an election that the scenario did not plan, as after a long delay. */
-    bool was_disturbed;
+    /* How long the first election took. */
+    int64_t election_ms;
 
-    /* The replicas that were not killed, and those that each can send to. */
-    unsigned alive, links[REPLICAS];
+    /* The replicas that were not killed, those that are paused, and those that each can send to. */
+    unsigned alive, paused, links[REPLICAS];
+    /* Of these, only requests for pre-votes get through. Set it before the links. */
+    unsigned muted;
     struct network_link quality;
-    /* Messages of the replicas in `capturing` are copied: the last one of each link. */
-    unsigned capturing;
-    struct hive_buffer captured[REPLICAS][REPLICAS];
-    /* Messages of these replicas arrive several times. */
-    unsigned duplicating;
-    bool has_duplicated;
-    int copies_left[REPLICAS][REPLICAS];
+    struct traffic traffic;
 
     struct hive_history history;
     /* Owned; by the number of the operation. */
@@ -76,6 +92,13 @@ struct trial {
     int64_t acknowledged;
     /* Who seemed to lead at the last "ok". It directs requests and faults, and no verdict depends on it. */
     int leader;
+    bool is_leader_known;
+    /* The last put that was acknowledged. */
+    uint64_t last_put;
+    /* The open request of each client of each replica; or 0. */
+    uint32_t open_requests[REPLICAS][REPLICA_CLIENTS / REPLICAS];
+    /* The first value in a wrong field, and the first reply or value of a wrong type. */
+    struct trial_slip misnamed, mistyped;
     /* Not 0: the leader is killed at the first "ok" for this operation, or a later put. */
     uint64_t fatal_put;
 
@@ -85,8 +108,15 @@ struct trial {
     char trouble[TRIAL_TEXT];
     int culprit;
     bool has_crashed;
+    /* The last kind of request that had to succeed. */
+    enum hive_history_type required;
     /* What a stall would suggest now; or NULL. */
     const struct rule *liveness_rule;
+    /* Why the situation of the scenario did not arise, or NULL; and another attempt would not help. */
+    const char *missed;
+    bool is_miss_final;
+    /* The program does not have what the scenario tests, which `missed` names. */
+    bool is_inapplicable;
 };
 
 /* Creates the network, with its files in `directory`. After 0, call trial_finish. */
@@ -105,30 +135,44 @@ void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Records what the scenario does. */
 void trial_step(struct trial *trial, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void trial_draw(struct trial *trial, enum step_kind kind, unsigned replicas, unsigned receivers,
+                const char *format, ...) __attribute__((format(printf, 5, 6)));
+/* Evidence that the situation arose. Without it, the scenario cannot pass. Returns `is_seen`. */
+bool trial_expect(struct trial *trial, bool is_seen, const char *otherwise);
+/* The replica was seen to lead. */
+void trial_take_leader(struct trial *trial, int leader);
 
 /* Runs the loop once. False instead if the trial is over, or `clock_ms` has reached `until_ms`. */
 bool trial_turn(struct trial *trial, int64_t until_ms);
 void trial_wait(struct trial *trial, int64_t ms);
+/* Runs the loop until the condition holds, or `ms` have passed, with patience. */
+#define TRIAL_AWAIT(trial, condition, ms)                                                                    \
+    for (int64_t end_ms = (trial)->clock_ms + trial_patience_ms(ms);                                         \
+         !(condition) && trial_turn(trial, end_ms);)
+/* How long a scenario waits for a message that one of the program's timers causes. */
+int64_t trial_timer_ms(const struct trial *trial);
 
 /* Starts those that are down, and waits for their first message. */
 void trial_start(struct trial *trial, unsigned replicas);
 /* Their messages that are under way are lost. */
 void trial_kill(struct trial *trial, unsigned replicas);
+/* Pauses these replicas, and resumes all others. */
+void trial_pause(struct trial *trial, unsigned replicas);
 
 /* Connects the replicas within each group, and cuts all other links. Groups may overlap. */
 void trial_connect_groups(struct trial *trial, const unsigned *groups);
 #define trial_connect(trial, ...) trial_connect_groups(trial, (const unsigned[]){__VA_ARGS__, 0})
+/* From now on, `senders` can send to `receivers` only. Neither this nor the next one is a step. */
+void trial_set_links(struct trial *trial, unsigned senders, unsigned receivers);
+/* Cuts all links but those between `hubs` and `others`. */
+void trial_star(struct trial *trial, unsigned hubs, unsigned others);
 /* Sets the delay and the loss of all links. */
 void trial_degrade(struct trial *trial, struct network_link quality);
 /* `replicas`, and all that they can reach now, directly or not. */
 unsigned trial_reach(const struct trial *trial, unsigned replicas);
-
-/* Forgets the captured messages of these replicas, and captures new ones. 0 ends the capture. */
-void trial_capture(struct trial *trial, unsigned replicas);
-/* True if each replica of the capture has sent a message to all others. */
-bool trial_has_captured(const struct trial *trial);
-/* Delivers the captured messages from `from` to `receivers`, whatever the links are. */
-void trial_deliver(struct trial *trial, int from, unsigned receivers);
+/* Call it when messages get a new way: by the links, or from `senders` to `receivers`. The reach of a request
+ * never shrinks, so it covers what was under way at a cut. */
+void trial_extend_reach(struct trial *trial, unsigned senders, unsigned receivers);
 
 /* "r1 r3" */
 struct trial_names {

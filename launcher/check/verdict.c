@@ -6,13 +6,14 @@
 #include <string.h>
 
 #include "check/clients.h"
+#include "check/slips.h"
 #include "hive/memory.h"
 
 #define OUTPUT_LINES 12
 
 static bool lacked_majority(const struct trial *trial, uint64_t number)
 {
-    return __builtin_popcount(trial->requests[number].reach) < MAJORITY;
+    return COUNT_OF(trial->requests[number].reach) < MAJORITY;
 }
 
 /* Takes `reason`. The earliest failure is kept, since later ones may follow from it. */
@@ -38,16 +39,56 @@ static void accuse(struct verdict *verdict, const struct trial *trial, const uin
     }
 }
 
+/* A put that the relay may have repeated can take effect twice, so reads of its value prove nothing. */
+static void excuse_repeats(struct trial *trial)
+{
+    for (uint64_t number = 1; number <= trial->history.count; number++) {
+        struct hive_history_op *op = &trial->history.ops[number];
+        if (op->seen && op->seen <= trial->history.count && trial->history.ops[op->seen].key == op->key &&
+            traffic_may_have_repeated(&trial->requests[op->seen].trace))
+            op->outcome = HIVE_HISTORY_UNKNOWN;
+    }
+}
+
+/* Values are unique, so only one cas can replace a value, and a value that is read later was there before. */
+static void check_cas(struct verdict *verdict, const struct trial *trial, uint64_t number)
+{
+    const struct trial_request *request = &trial->requests[number];
+    const struct hive_history_op *ops = trial->history.ops;
+    bool is_done = clients_is_done(trial, number), is_of_key = ops[request->expected].key == ops[number].key;
+    bool has_failed = request->outcome == REPLICA_MISMATCH || request->outcome == REPLICA_MISSING;
+    if (is_done && !is_of_key)
+        accuse(verdict, trial, &number, 1, &rule_of_cas,
+               hive_strdup("a cas succeeded, although the key never had the expected value"),
+               request->replied_us);
+    for (uint64_t other = 1; other <= trial->history.count && is_of_key; other++) {
+        const uint64_t numbers[] = {request->expected, number, other};
+        if (!clients_is_done(trial, other) || ops[other].returned < ops[number].invoked || other == number)
+            continue;
+        if (is_done && trial->requests[other].expected == request->expected &&
+            ops[other].returned > ops[number].returned)
+            accuse(verdict, trial, numbers, 3, &rule_of_cas, hive_strdup("two cas replaced the same value"),
+                   ops[other].returned_us);
+        if (has_failed && ops[other].seen == request->expected &&
+            ops[other].invoked_us >= request->replied_us)
+            accuse(verdict, trial, numbers, 3, &rule_of_cas,
+                   hive_strdup("a cas failed, although the key had the expected value"),
+                   ops[other].returned_us);
+    }
+}
+
 static void check_puts(struct verdict *verdict, struct trial *trial)
 {
     for (uint64_t number = 1; number <= trial->history.count; number++) {
         struct hive_history_op *op = &trial->history.ops[number];
         const struct trial_request *request = &trial->requests[number];
+        if (request->expected)
+            check_cas(verdict, trial, number);
         /* Of a forwarded put that arrived twice, one copy may be refused and the other applied. */
-        if (request->is_refused && !trial->has_duplicated)
+        if (request->is_refused && !trial->traffic.has_duplicated)
             op->outcome = HIVE_HISTORY_REFUSED;
         if (op->type == PUT && op->outcome == HIVE_HISTORY_DONE && lacked_majority(trial, number))
-            accuse(verdict, trial, &number, 1, &rule_of_commits,
+            accuse(verdict, trial, &number, 1, request->rule ? request->rule : &rule_of_commits,
                    hive_format("r%d acknowledged a put without a majority: only %s can have stored it",
                                request->from + 1, trial_names(request->reach).text),
                    op->returned_us);
@@ -71,8 +112,7 @@ static void check_key(struct verdict *verdict, const struct trial *trial, unsign
            read->returned_us);
 }
 
-/* Takes `text`. */
-static void add_hint(struct verdict *verdict, char *text)
+void verdict_add_hint(struct verdict *verdict, char *text)
 {
     hive_strings_append(&verdict->hints, text, strlen(text));
     free(text);
@@ -83,28 +123,25 @@ static void add_hints(struct verdict *verdict, const struct trial *trial)
     int leaders[2];
     int64_t invalid = 0, overflowed = 0;
     const char *problem = "";
-    bool is_any_ready = false;
     for (int i = 0; i < REPLICAS; i++) {
         struct network_replica replica = network_replica(trial->network, i);
         invalid += replica.invalid;
         overflowed += replica.overflowed;
-        is_any_ready |= replica.is_ready;
         problem = replica.invalid ? replica.problem : problem;
     }
     uint64_t term = network_two_leaders(trial->network, leaders);
     if (term)
-        add_hint(verdict, hive_format("r%d and r%d both seemed to lead in term %" PRIu64, leaders[0] + 1,
-                                      leaders[1] + 1, term));
-    if (invalid)
-        add_hint(verdict, hive_format("invalid messages were dropped (%" PRId64 "): %s", invalid, problem));
+        verdict_add_hint(verdict, hive_format("r%d and r%d both seemed to lead in term %" PRIu64,
+                                              leaders[0] + 1, leaders[1] + 1, term));
+    if (invalid && !verdict->is_slip)
+        verdict_add_hint(verdict,
+                         hive_format("invalid messages were dropped (%" PRId64 "): %s", invalid, problem));
     if (overflowed)
-        add_hint(verdict,
-                 hive_format("messages were dropped because there were too many (%" PRId64 ")", overflowed));
-    if (!is_any_ready && !trial->history.count)
-        add_hint(verdict, hive_format("no replica sent \"%s\"; they were started for --protocol %s",
-                                      trial->settings->protocol->hello, trial->settings->protocol->name));
+        verdict_add_hint(
+            verdict,
+            hive_format("messages were dropped because there were too many (%" PRId64 ")", overflowed));
     if (verdict->kind == VERDICT_BROKEN && *trial->trouble)
-        add_hint(verdict, hive_format("later, %s", trial->trouble));
+        verdict_add_hint(verdict, hive_format("later, %s", trial->trouble));
 }
 
 static char *last_lines(const char *text)
@@ -115,10 +152,51 @@ static char *last_lines(const char *text)
     return *start ? hive_strdup(start) : NULL;
 }
 
+static void describe_exchange(struct hive_buffer *text, int64_t requests, const char *what, int64_t yes,
+                              int64_t no)
+{
+    if (requests && !yes && !no)
+        hive_buffer_format(text, "%" PRId64 " %s, no reply\n", requests, what);
+    else if (requests)
+        hive_buffer_format(text, "%" PRId64 " %s, %" PRId64 " replies, %" PRId64 " of them negative\n",
+                           requests, what, yes + no, no);
+}
+
+static char *describe_tally(const struct tally *tally)
+{
+    struct hive_buffer text = {0};
+    describe_exchange(&text, tally->vote_requests, "requests for votes", tally->votes, tally->refused_votes);
+    describe_exchange(&text, tally->appends, "appends", tally->accepted, tally->rejected);
+    int64_t others = tally->others + (tally->appends ? 0 : tally->accepted + tally->rejected);
+    if (others)
+        hive_buffer_format(&text, "%" PRId64 " messages of unknown kinds\n", others);
+    if (!text.size)
+        hive_buffer_append_text(&text, "no requests for votes, and no appends\n");
+    hive_buffer_format(&text, "%" PRId64 " requests of clients, %" PRId64 " replies", tally->requests,
+                       tally->replies);
+    return hive_buffer_take(&text);
+}
+
+void verdict_blame_slip(struct verdict *verdict, const char *reason, const char *quote)
+{
+    if (verdict->kind == VERDICT_BROKEN || verdict->is_slip)
+        free(verdict->reason);
+    else
+        verdict_add_hint(verdict, verdict->reason);
+    free(verdict->quote);
+    verdict->reason = hive_strdup(reason);
+    verdict->quote = quote ? hive_strdup(quote) : NULL;
+    verdict->is_slip = true;
+    verdict->rule = NULL;
+    verdict->op_count = 0;
+}
+
 void verdict_init(struct verdict *verdict, const struct scenario *scenario, struct trial *trial)
 {
-    *verdict = (struct verdict){
-        .scenario = scenario, .acknowledged = trial->acknowledged, .at_us = trial_now_us(trial)};
+    *verdict = (struct verdict){.scenario = scenario,
+                                .seed = trial->settings->seed,
+                                .acknowledged = trial->acknowledged,
+                                .at_us = trial_now_us(trial)};
     verdict->duration_ms = verdict->at_us / 1000;
     if (*trial->trouble) {
         verdict->kind = trial->has_crashed ? VERDICT_CRASHED : VERDICT_NO_PROGRESS;
@@ -128,11 +206,19 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
         else
             verdict->output = last_lines(network_replica(trial->network, trial->culprit).output);
     }
+    excuse_repeats(trial);
     check_puts(verdict, trial);
-    for (unsigned key = 1; key <= KEYS; key++)
+    for (unsigned key = 1; key <= MISSING_KEY; key++)
         check_key(verdict, trial, key);
+    slips_find(verdict, trial);
+    if (!verdict_is_failure(verdict) && trial->missed) {
+        verdict->kind = trial->is_inapplicable ? VERDICT_SKIPPED : VERDICT_NOT_TESTED;
+        verdict->reason = hive_strdup(trial->missed);
+    }
     if (!verdict_is_failure(verdict))
         return;
+    if (verdict->kind == VERDICT_NO_PROGRESS && trial->culprit == REPLICA_NONE)
+        verdict->seen = describe_tally(&trial->traffic.tally);
     for (size_t i = 1; i < trial->step_count && trial->steps[i].at_us <= verdict->at_us;
          i++) /* 0 is the start */
         verdict->steps[verdict->step_count++] = trial->steps[i];
@@ -141,13 +227,34 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
 
 bool verdict_is_failure(const struct verdict *verdict)
 {
-    return verdict->kind != VERDICT_PASSED && verdict->kind != VERDICT_SKIPPED;
+    return verdict->kind == VERDICT_BROKEN || verdict->kind == VERDICT_CRASHED ||
+           verdict->kind == VERDICT_NO_PROGRESS;
+}
+
+/* The last line of its output, which usually names the error, or else its reason without the replica. */
+static const char *crash_of(const struct verdict *verdict)
+{
+    if (!verdict->output)
+        return verdict->reason + strcspn(verdict->reason, " ");
+    const char *before = memrchr(verdict->output, '\n', strlen(verdict->output) - 1);
+    return before ? before + 1 : verdict->output;
+}
+
+bool verdict_is_like(const struct verdict *one, const struct verdict *other)
+{
+    if (one->kind != other->kind || one->rule != other->rule || one->is_slip != other->is_slip)
+        return false;
+    if (one->is_slip)
+        return strcmp(one->reason, other->reason) == 0;
+    return one->rule || strcmp(crash_of(one), crash_of(other)) == 0;
 }
 
 void verdict_finish(struct verdict *verdict)
 {
     hive_strings_finish(&verdict->hints);
     free(verdict->reason);
+    free(verdict->quote);
+    free(verdict->seen);
     free(verdict->output);
     free(verdict->repeat);
     free(verdict->watch);

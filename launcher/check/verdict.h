@@ -1,5 +1,6 @@
 /* The result of a scenario. It rests on the requests, the replies and the faults alone. What was guessed from
- * the messages between replicas appears only among the hints. */
+ * the messages between replicas appears only in the explanation, and decides between "passed" and
+ * "not tested". */
 #ifndef CHECK_VERDICT_H
 #define CHECK_VERDICT_H
 
@@ -12,6 +13,7 @@ enum verdict_kind {
     VERDICT_BROKEN,
     VERDICT_CRASHED,
     VERDICT_NO_PROGRESS,
+    VERDICT_NOT_TESTED,
     VERDICT_SKIPPED,
     VERDICT_KINDS
 };
@@ -25,7 +27,7 @@ struct verdict_op {
 struct verdict {
     const struct scenario *scenario;
     enum verdict_kind kind;
-    int64_t duration_ms, acknowledged;
+    int64_t seed, duration_ms, acknowledged;
     char *reason;
 
     /* The rest explains a failure: its time, and the operations and steps that led to it, in order. */
@@ -34,6 +36,13 @@ struct verdict {
     struct trial_step steps[TRIAL_STEPS];
     size_t op_count, step_count;
     const struct rule *rule;
+    /* The reason is a slip in the use of the protocol, so there is no rule; and the message that shows it. */
+    bool is_slip;
+    char *quote;
+    /* The messages during the wait for progress. */
+    char *seen;
+    /* No replica has said hello. */
+    bool was_mute;
     struct hive_strings hints;
     /* The last lines of the replica that crashed or did not start. */
     char *output;
@@ -45,5 +54,12 @@ struct verdict {
 void verdict_init(struct verdict *verdict, const struct scenario *scenario, struct trial *trial);
 void verdict_finish(struct verdict *verdict);
 bool verdict_is_failure(const struct verdict *verdict);
+/* Two failures seem to have the same cause. */
+bool verdict_is_like(const struct verdict *one, const struct verdict *other);
+
+/* Makes a slip the reason of a failure, whose former reason becomes a hint. `quote` may be NULL. */
+void verdict_blame_slip(struct verdict *verdict, const char *reason, const char *quote);
+/* Takes `text`. */
+void verdict_add_hint(struct verdict *verdict, char *text);
 
 #endif

@@ -8,6 +8,9 @@
 #include <strings.h>
 
 #define NUMBER_MAX    (INT64_C(1) << 53)
+#define WRAPPER_DEPTH 3
+#define LEADER_ROUNDS 3    /* a candidate may have one for pre-votes, and one for votes */
+#define CATCH_UP_MS   1500 /* for which a leader may deal with only one follower */
 #define PATTERNS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 static bool matches(const char *text, const char *const *patterns)
@@ -52,7 +55,7 @@ static enum hive_message_kind kind_of(const struct packet *packet, const struct 
     return has_entries(packet) ? HIVE_MESSAGE_ENTRIES : HIVE_MESSAGE_HEARTBEAT;
 }
 
-struct clue clue_of(const struct packet *packet, int from)
+static struct clue read_clue(const struct packet *packet, int from)
 {
     struct clue clue = {.leader = packet->reply.leader};
     snprintf(clue.type, sizeof clue.type, "%s", packet->type);
@@ -67,6 +70,44 @@ struct clue clue_of(const struct packet *packet, int from)
         clue.kind = HIVE_MESSAGE_PRE_VOTE;
     if (!is_pre_vote && cJSON_IsNumber(term) && term->valuedouble > 0 && term->valuedouble < NUMBER_MAX)
         clue.term = (uint64_t)term->valuedouble;
+    return clue;
+}
+
+static bool is_raft_name(const char *text)
+{
+    return text && strlen(text) < CLUE_TYPE_BYTES &&
+           matches(text, PATTERNS("*append*", "*heartbeat*", "*vote*"));
+}
+
+/* Looks for a message of Raft in `object`, as in {"type":"raft","msg":{"type":"vote"}} and {"Vote":{}}. */
+static bool unwrap(const struct packet *packet, const cJSON *object, int depth, int from, struct clue *clue)
+{
+    struct packet inner = *packet;
+    const cJSON *field;
+    if (!cJSON_IsObject(object) || depth > WRAPPER_DEPTH)
+        return false;
+    inner.body = object;
+    inner.type = object->prev == object ? object->string : NULL; /* an only child */
+    cJSON_ArrayForEach(field, object)
+        if (!is_raft_name(inner.type) && matches(field->string, PATTERNS("*type", "kind", "rpc", "method")))
+            inner.type = cJSON_GetStringValue(field);
+    bool is_found = is_raft_name(inner.type);
+    if (is_found)
+        *clue = read_clue(&inner, from);
+    for (field = object->child; field && !is_found; field = field->next) {
+        bool is_json = cJSON_IsString(field) && *field->valuestring == '{';
+        cJSON *parsed = is_json ? cJSON_Parse(field->valuestring) : NULL;
+        is_found = unwrap(packet, parsed ? parsed : field, depth + 1, from, clue);
+        cJSON_Delete(parsed);
+    }
+    return is_found;
+}
+
+struct clue clue_of(const struct packet *packet, int from)
+{
+    struct clue clue = read_clue(packet, from);
+    if (!clue.is_request && !is_raft_name(packet->type))
+        unwrap(packet, packet->body, 0, from, &clue);
     return clue;
 }
 
@@ -86,15 +127,18 @@ static void guess(struct hints *hints, enum hive_raft_state role, int leader, ui
 }
 
 /* A request comes before any reply. */
-static void learn_vote_type(struct hints *hints, const struct clue *clue)
+static void learn_names(struct hints *hints, const struct clue *clue)
 {
+    hints->has_names |= clue_is_append(clue);
+    if (clue->is_election || clue->term > hints->term)
+        hints->pattern.answered_rounds = 0;
     if (clue->kind == HIVE_MESSAGE_VOTE && !*hints->vote_type)
         memcpy(hints->vote_type, clue->type, sizeof hints->vote_type);
 }
 
 void hints_sent(struct hints *hints, struct clue *clue)
 {
-    learn_vote_type(hints, clue);
+    learn_names(hints, clue);
     if (clue->kind == HIVE_MESSAGE_VOTE && strcmp(clue->type, hints->vote_type) != 0)
         clue->kind = HIVE_MESSAGE_YES;
     if (clue_is_append(clue))
@@ -110,10 +154,52 @@ void hints_sent(struct hints *hints, struct clue *clue)
 /* Some followers never answer a heartbeat. */
 void hints_received(struct hints *hints, int from, const struct clue *clue)
 {
-    learn_vote_type(hints, clue);
+    learn_names(hints, clue);
     bool is_current = hints->role != HIVE_RAFT_LEADER && (!clue->term || clue->term == hints->term);
     if (clue_is_append(clue) && from != hints->self && (is_current || clue->term > hints->term))
         guess(hints, HIVE_RAFT_FOLLOWER, from, clue->term);
+}
+
+static void end_round(struct hints *hints, int count)
+{
+    struct pattern *pattern = &hints->pattern;
+    bool is_answered = __builtin_popcountll(pattern->answered_by) >= count / 2;
+    pattern->answered_rounds = is_answered ? pattern->answered_rounds + 1 : 0;
+    pattern->addressed = pattern->answered_by = 0;
+    if (pattern->answered_rounds >= LEADER_ROUNDS)
+        guess(hints, HIVE_RAFT_LEADER, hints->self, 0);
+    else if (hints->role != HIVE_RAFT_LEADER)
+        guess(hints, hints->role, REPLICA_NONE, 0);
+}
+
+void hints_take_leader(struct hints *hints, int leader)
+{
+    if (!hints->has_names)
+        guess(hints, leader == hints->self ? HIVE_RAFT_LEADER : HIVE_RAFT_FOLLOWER, leader, 0);
+}
+
+void hints_exchanged(struct hints *hints, int peer, bool is_sent, int count, int64_t now_ms)
+{
+    struct pattern *pattern = &hints->pattern;
+    if (hints->has_names || peer == hints->self || count < 3) /* of two, each has one partner */
+        return;
+    if (peer != pattern->partner) {
+        pattern->partner = peer;
+        pattern->partner_ms = now_ms;
+        pattern->from_partner = 0;
+    }
+    if (is_sent) {
+        pattern->addressed |= UINT64_C(1) << peer;
+        if (__builtin_popcountll(pattern->addressed) == count - 1)
+            end_round(hints, count);
+        return;
+    }
+    pattern->answered_by |= UINT64_C(1) << peer;
+    bool may_lead = hints->role == HIVE_RAFT_LEADER && now_ms - pattern->partner_ms < CATCH_UP_MS;
+    if (++pattern->from_partner >= LEADER_ROUNDS && !may_lead) {
+        *pattern = (struct pattern){.partner = peer, .partner_ms = now_ms};
+        guess(hints, HIVE_RAFT_FOLLOWER, peer, 0);
+    }
 }
 
 /* A log whose indexes begin with 0 has -1 for "none". */

@@ -19,6 +19,16 @@ struct clue {
     int leader;
 };
 
+/* Whom a replica has exchanged messages with. Sets have a bit for each replica. */
+struct pattern {
+    /* A round ends once it has sent to all others. `answered_rounds` counts those in a row with replies. */
+    uint64_t addressed, answered_by;
+    int answered_rounds;
+    /* The only one since `partner_ms`, and how many messages came from it. */
+    int partner, from_partner;
+    int64_t partner_ms;
+};
+
 /* Starts as {.self = …, .leader = REPLICA_NONE}. Numbers are 0 while they are unknown. */
 struct hints {
     int self, leader;
@@ -28,6 +38,9 @@ struct hints {
     bool has_role, has_term, has_leader;
     /* The type of vote requests: "vote" is the request in some programs, and the reply in others. */
     char vote_type[CLUE_TYPE_BYTES];
+    /* An append was recognized, so `pattern` is not needed. */
+    bool has_names;
+    struct pattern pattern;
 };
 
 struct clue clue_of(const struct packet *packet, int from);
@@ -36,6 +49,12 @@ bool clue_is_append(const struct clue *clue);
 /* Also corrects the kind of the clue. */
 void hints_sent(struct hints *hints, struct clue *clue);
 void hints_received(struct hints *hints, int from, const struct clue *clue);
+
+/* For messages whose names reveal nothing: a leader keeps sending to all `count` replicas and gets replies,
+ * while a follower has only one partner. */
+void hints_exchanged(struct hints *hints, int peer, bool is_sent, int count, int64_t now_ms);
+/* Likewise, if the traffic of all replicas has shown its leader. */
+void hints_take_leader(struct hints *hints, int leader);
 
 /* 0, or -EINVAL and a message; then nothing has changed. */
 int hints_take_status(struct hints *hints, const struct packet *packet, struct hive_error *error);

@@ -37,9 +37,9 @@ void journal_add(struct journal *journal, int level, const char *text, size_t by
 {
     struct hive_buffer *pending = &journal->pending;
     size_t kept = bytes < JOURNAL_LINE_BYTES ? bytes : JOURNAL_LINE_BYTES;
-    if (!hive_clock_parse(text, bytes)) {
+    if (journal->shift_ms || !hive_clock_parse(text, bytes)) {
         char time[HIVE_CLOCK_TEXT_BYTES];
-        int64_t now_us = hive_clock_unix_us();
+        int64_t now_us = hive_clock_unix_us() + journal->shift_ms * 1000;
         hive_clock_format(now_us / 1000, time);
         if (journal->is_precise)
             hive_buffer_format(pending, "%.*s%03dZ ", HIVE_CLOCK_TEXT_LENGTH - 1, time, (int)(now_us % 1000));

@@ -3,6 +3,7 @@
 #define REPLICAS_JOURNAL_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "hive/buffer.h"
 #include "hive/error.h"
@@ -18,6 +19,8 @@ struct journal {
     struct hive_buffer pending;
     /* Times have microseconds, so that a reply is listed after its request. */
     bool is_precise;
+    /* Not 0: it is added to the time, and lines that have a time get this one, too. */
+    int64_t shift_ms;
 };
 
 /* Owns `path` from now on. 0, or a negative errno and a message. */

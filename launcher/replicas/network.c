@@ -21,7 +21,7 @@
 static void set_state(struct copy *copy, enum hive_node_state state)
 {
     copy->state = state;
-    copy->changed_ms = hive_clock_unix_ms();
+    copy->changed_ms = network_unix_ms(copy->network);
     copy->is_running = state == HIVE_NODE_RUNNING || state == HIVE_NODE_PAUSED;
     copy->is_ready &= copy->is_running;
     record_processes(copy->network);
@@ -161,6 +161,7 @@ static int open_logs(struct copy *copy, struct hive_error *error)
     if (!result)
         result = journal_open(&copy->message_log, hive_format("%s/%s.messages", logs, copy->name), error);
     copy->message_log.is_precise = true;
+    copy->message_log.shift_ms = copy->output_log.shift_ms = copy->network->shift_ms;
     free(logs);
     return result;
 }
@@ -183,7 +184,7 @@ static bool connect_by_pipes(struct copy *copy, int streams[3])
     copy->messages = open_pipe(copy, routing_take, &streams[STDOUT_FILENO]);
     if (!copy->input || !copy->messages)
         return false;
-    config->protocol->write_start(copy->number, config->count, &start);
+    config->protocol->write_start(config->protocol, copy->number, config->count, &start);
     channel_write(copy->input, start.data, start.size);
     hive_buffer_finish(&start);
     return true;
@@ -205,11 +206,11 @@ static bool connect_by_socket(struct copy *copy, int streams[3], struct words *c
         getsockname(file, (struct sockaddr *)&address, &bytes))
         return false;
     words_add(command, hive_format("%d", ntohs(address.sin_port)));
-    config->protocol->write_id(copy->number, config->count, false, id);
+    protocol_write_id(config->protocol, copy->number, config->count, id);
     words_copy(command, id);
     for (int i = 0; i < config->count; i++) {
         int other = (i + config->count - 1) % config->count; /* in the order of the ids */
-        config->protocol->write_id(other, config->count, false, id);
+        protocol_write_id(config->protocol, other, config->count, id);
         if (other != copy->number)
             words_copy(command, id);
     }
@@ -256,7 +257,7 @@ int network_start(struct network *network, int replica, struct hive_error *error
     copy->transition_count = 0;
     copy->heartbeat_ms = 0;
     copy->was_started = true;
-    copy->started_ms = hive_clock_unix_ms();
+    copy->started_ms = network_unix_ms(copy->network);
     set_state(copy, HIVE_NODE_RUNNING);
     observe_role(copy);
     return 0;
@@ -270,6 +271,11 @@ void network_kill(struct network *network, int replica)
     program_signal(copy->guard, SIGKILL);
     copy->exit_status = SIGKILL;
     set_state(copy, HIVE_NODE_STOPPED);
+}
+
+void network_close_input(struct network *network, int replica)
+{
+    channel_close(&network->copies[replica].input);
 }
 
 void network_signal(struct network *network, int replica, int number)

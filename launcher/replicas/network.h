@@ -12,7 +12,9 @@
 
 #include "hive/api.h"
 #include "hive/events.h"
-#include "replicas/protocol.h"
+#include "replicas/hints.h"
+
+#define NETWORK_QUOTE_BYTES 200
 
 /* The faults in one direction; zeroed: none. Clients are never affected. */
 struct network_link {
@@ -21,6 +23,16 @@ struct network_link {
     /* Each message takes `delay_ms` ± `jitter_ms`, so that it can overtake others. */
     int64_t delay_ms, jitter_ms;
     double loss_percent;
+    /* Drops all but what seems to be a request for a pre-vote. */
+    bool has_only_pre_votes;
+};
+
+/* A message on its way to a replica. */
+struct transit {
+    int from, to;
+    struct clue clue;
+    const char *data;
+    size_t bytes;
 };
 
 struct network_config {
@@ -33,15 +45,15 @@ struct network_config {
     uint64_t seed;
     /* Of the replicas, for network_health; NULL: their names. */
     char *const *addresses;
-    /* network_save_recording may be called. */
+    /* network_save_recording may be called. Times of day then begin at midnight, with network_create. */
     bool is_recorded;
 
     /* Each callback may be NULL. */
     void *context;
     /* Every reply to a client, also a repeated one. */
     void (*replied)(void *context, int from, const struct replica_reply *reply);
-    /* Every message to a replica, before the faults of its link. `is_request`: it passes on a client's. */
-    void (*sent)(void *context, int from, int to, const char *data, size_t bytes, bool is_request);
+    /* Every message to a replica, after its link has taken or dropped it. */
+    void (*sent)(void *context, const struct transit *transit, bool is_lost);
     /* A program has ended, but not by network_kill. `status` is that of waitpid. */
     void (*exited)(void *context, int replica, int status);
     /* Takes what is for a replica that was never started here, or for its client: see network_take. */
@@ -52,14 +64,16 @@ struct network_config {
 struct network_replica {
     /* It was started and has not ended; it has also said hello. */
     bool is_running, is_ready;
+    /* It has said hello, even if it has ended since. */
+    bool was_ready;
     /* Guessed from its messages, unless it sends its status. The term is 0 if it is unknown. */
     enum hive_raft_state role;
     uint64_t term;
     int leader;
     /* Messages to replicas; messages that were not valid; and messages for which there was no room. */
     int64_t sent, invalid, overflowed;
-    /* What was wrong with the last invalid one; or empty. */
-    const char *problem;
+    /* What was wrong with the last invalid one, and its beginning; or empty. JSON goes before other text. */
+    const char *problem, *quote;
     /* The end of its output. */
     const char *output;
 };
@@ -83,6 +97,9 @@ void network_kill(struct network *network, int replica);
 /* Sends SIGSTOP, SIGCONT or SIGTERM to all its processes. */
 void network_signal(struct network *network, int replica, int number);
 
+/* Closes its standard input, if it gets messages there. */
+void network_close_input(struct network *network, int replica);
+
 void network_set_link(struct network *network, int from, int to, const struct network_link *link);
 
 /* Sends one message. False if it was not sent, for example because the replica is not ready. */
@@ -97,6 +114,9 @@ void network_take(struct network *network, int from, int to, const char *data, s
 /* Its texts are valid until the loop continues. */
 struct network_replica network_replica(const struct network *network, int replica);
 
+/* The replica is known to follow `leader`, or to be it. */
+void network_take_leader(struct network *network, int replica, int leader);
+
 /* A term in which two replicas seemed to lead, and these two; 0: there was none. Only a hint. */
 uint64_t network_two_leaders(const struct network *network, int leaders[2]);
 
@@ -107,7 +127,7 @@ void network_motion(const struct network *network, int replica, struct hive_moti
 /* Adds a line to the events of the recording. Kills, pauses and faults on links are recorded anyway. */
 void network_note(struct network *network, const char *text);
 /* Adds a note at an earlier time. Returns that time, or the present if it has not come yet. */
-int64_t network_note_at(struct network *network, int64_t time_ms, const char *text);
+int64_t network_note_at(struct network *network, int64_t time_ms, const char *text, bool is_violation);
 /* Records the roles and links now, instead of with the next tick. */
 void network_record(struct network *network);
 

@@ -23,7 +23,7 @@ struct copy {
 
     /* Until it is reaped, which can be after network_kill. */
     struct hive_process guard;
-    bool was_started, is_running, is_ready;
+    bool was_started, is_running, is_ready, was_ready;
     enum hive_node_state state;
     int exit_status;
     int64_t started_ms, changed_ms; /* Unix time */
@@ -37,6 +37,7 @@ struct copy {
     int64_t in_second;
     int64_t sent, invalid, overflowed;
     struct hive_error problem;
+    char quote[NETWORK_QUOTE_BYTES];
 
     struct hints hints;
     int64_t heartbeat_ms; /* Unix time */
@@ -71,6 +72,8 @@ struct network {
 
     struct hive_buffer recording;
     int64_t created_ms; /* monotonic */
+    /* Is added to Unix times. */
+    int64_t shift_ms;
 };
 
 /* ---- routing.c ---- */
@@ -81,6 +84,7 @@ void routing_finish(struct network *network);
 
 /* ---- observation.c ---- */
 
+int64_t network_unix_ms(const struct network *network);
 const char *copy_address(const struct copy *copy);
 
 /* Its hints may have changed. */

@@ -6,6 +6,11 @@
 #include "hive/memory.h"
 #include "replicas/network_private.h"
 
+int64_t network_unix_ms(const struct network *network)
+{
+    return hive_clock_unix_ms() + network->shift_ms;
+}
+
 const char *copy_address(const struct copy *copy)
 {
     char *const *addresses = copy->network->config.addresses;
@@ -38,8 +43,8 @@ void observe_role(struct copy *copy)
         return;
     if (count == HIVE_TRANSITIONS)
         memmove(all, all + 1, --count * sizeof *all);
-    all[count] =
-        (struct hive_transition){.time_ms = hive_clock_unix_ms(), .term = hints->term, .state = hints->role};
+    all[count] = (struct hive_transition){
+        .time_ms = network_unix_ms(copy->network), .term = hints->term, .state = hints->role};
     copy->transition_count = count + 1;
     record_health(copy);
     if (hints->role == HIVE_RAFT_LEADER)
@@ -51,9 +56,10 @@ void observe_sent(struct copy *copy, int to, const struct clue *clue)
     struct hive_sent_message *message = &copy->motion[copy->sent++ % HIVE_MOTION_MESSAGES];
     message->time_us = hive_clock_monotonic_us();
     message->kind = clue->kind;
+    hints_exchanged(&copy->hints, to, true, copy->network->config.count, message->time_us / 1000);
     write_address(copy->network, to, message->to);
     if (clue_is_append(clue))
-        copy->heartbeat_ms = hive_clock_unix_ms();
+        copy->heartbeat_ms = network_unix_ms(copy->network);
 }
 
 struct network_replica network_replica(const struct network *network, int replica)
@@ -61,6 +67,8 @@ struct network_replica network_replica(const struct network *network, int replic
     const struct copy *copy = &network->copies[replica];
     return (struct network_replica){.is_running = copy->is_running,
                                     .is_ready = copy->is_ready,
+                                    .was_ready = copy->was_ready,
+                                    .quote = copy->quote,
                                     .role = copy->hints.role,
                                     .term = copy->hints.term,
                                     .leader = copy->hints.leader,
@@ -69,6 +77,12 @@ struct network_replica network_replica(const struct network *network, int replic
                                     .overflowed = copy->overflowed,
                                     .problem = copy->problem.message,
                                     .output = copy->tail.size ? copy->tail.data : ""};
+}
+
+void network_take_leader(struct network *network, int replica, int leader)
+{
+    hints_take_leader(&network->copies[replica].hints, leader);
+    observe_role(&network->copies[replica]);
 }
 
 uint64_t network_two_leaders(const struct network *network, int leaders[2])
@@ -95,7 +109,7 @@ void network_health(const struct network *network, int replica, struct hive_heal
     const struct copy *copy = &network->copies[replica];
     const struct protocol *protocol = network->config.protocol;
     size_t count = (size_t)network->config.count;
-    int64_t now_ms = hive_clock_unix_ms();
+    int64_t now_ms = network_unix_ms(network);
     *health = (struct hive_health){
         .ready = copy->is_ready,
         .can_fault = true,
@@ -118,7 +132,7 @@ void network_health(const struct network *network, int replica, struct hive_heal
         .warnings = hive_calloc(1, sizeof *health->warnings),
         .warning_count = copy->invalid > 0,
     };
-    protocol->write_id(replica, network->config.count, false, health->id);
+    protocol_write_id(protocol, replica, network->config.count, health->id);
     write_address(network, replica, health->address);
     write_address(network, copy->hints.leader, health->leader);
     if (!copy->is_ready)

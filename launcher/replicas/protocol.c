@@ -10,7 +10,8 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 
-#define DIGITS "0123456789"
+#define DIGITS           "0123456789"
+#define UDP_FIRST_CLIENT 1000
 
 static const char *text_of(const cJSON *object, const char *name)
 {
@@ -36,22 +37,58 @@ static void append_field(struct hive_buffer *json, const char *name, const char 
         hive_json_append_string(json, text, strlen(text));
 }
 
-/* ---- JSON over UDP ---- */
+/* ---- ids ---- */
 
-/* Some programs expect decimal ids from 0000. So that r1 is 0001 nevertheless, the last one is 0000. */
-static void udp_id(int number, int count, bool is_client, char id[REPLICA_ID_BYTES])
+static int id_number(const struct protocol *protocol, int replica, int count)
 {
-    snprintf(id, REPLICA_ID_BYTES, "%d%03d", is_client, (number + 1) % count);
+    return protocol->first_id ? replica + 1 : (replica + 1) % count;
 }
 
-static void udp_request(int replica, int count, const struct replica_request *request,
-                        struct hive_buffer *json)
+void protocol_write_id(const struct protocol *protocol, int replica, int count, char id[REPLICA_ID_BYTES])
 {
-    int id = (replica + 1) % count;
+    snprintf(id, REPLICA_ID_BYTES, protocol->is_piped ? "n%d" : "%04d", id_number(protocol, replica, count));
+}
+
+/* Clients are dealt to the replicas in turn. */
+static int client_offset(const struct replica_request *request, int count)
+{
+    return request->client % (REPLICA_CLIENTS / count) * count;
+}
+
+static int replica_of(const struct protocol *protocol, int count, const char *text)
+{
+    char id[REPLICA_ID_BYTES];
+    for (int replica = 0; replica < count; replica++) {
+        protocol_write_id(protocol, replica, count, id);
+        if (strcmp(id, text) == 0)
+            return replica;
+    }
+    return REPLICA_NONE;
+}
+
+static int replica_of_client(const struct protocol *protocol, int count, const char *text)
+{
+    if (protocol->is_piped && *text != 'c')
+        return REPLICA_NONE;
+    const char *digits = text + protocol->is_piped;
+    int64_t first = protocol->is_piped ? 1 : UDP_FIRST_CLIENT;
+    int64_t client = is_number(digits) ? strtoll(digits, NULL, 10) - first : -1;
+    if (client < 0 || client >= REPLICA_CLIENTS)
+        return REPLICA_NONE;
+    return (int)(protocol->is_piped ? client : client + count - 1) % count;
+}
+
+/* ---- JSON over UDP ---- */
+
+static void udp_request(const struct protocol *protocol, int replica, int count,
+                        const struct replica_request *request, struct hive_buffer *json)
+{
+    int id = id_number(protocol, replica, count);
     hive_buffer_format(json,
-                       "{\"src\":\"1%03d\",\"dst\":\"0%03d\",\"leader\":\"0%03d\",\"type\":\"%s\","
+                       "{\"src\":\"%d\",\"dst\":\"%04d\",\"leader\":\"%04d\",\"type\":\"%s\","
                        "\"MID\":\"%" PRId64 "\"",
-                       id, id, id, request->value ? "put" : "get", request->id);
+                       UDP_FIRST_CLIENT + client_offset(request, count) + id, id, id,
+                       request->value ? "put" : "get", request->id);
     append_field(json, "key", request->key, false);
     append_field(json, "value", request->value, false);
     hive_buffer_append_text(json, "}");
@@ -60,8 +97,11 @@ static void udp_request(int replica, int count, const struct replica_request *re
 static int udp_reply(struct packet *packet, struct hive_error *error)
 {
     const char *id = text_of(packet->body, "MID");
+    const cJSON *similar = cJSON_GetObjectItem(packet->body, "MID"); /* in any case */
+    if (!*id && similar && strcmp(similar->string, "MID") != 0)
+        return hive_error_set(error, -EINVAL, "a reply has \"%s\" instead of \"MID\"", similar->string);
     if (!is_number(id))
-        return hive_error_set(error, -EINVAL, "a reply must have the \"MID\" of its request");
+        return hive_error_set(error, -EINVAL, "a reply must have the \"MID\" of its request, as a string");
     packet->reply.id = strtoll(id, NULL, 10);
     if (strcmp(packet->type, "redirect") == 0)
         packet->reply.outcome = REPLICA_REDIRECT;
@@ -74,44 +114,45 @@ static int udp_reply(struct packet *packet, struct hive_error *error)
 
 /* ---- Maelstrom's lin-kv ---- */
 
-static void maelstrom_id(int number, int count, bool is_client, char id[REPLICA_ID_BYTES])
+static void maelstrom_start(const struct protocol *protocol, int replica, int count, struct hive_buffer *json)
 {
-    (void)count;
-    snprintf(id, REPLICA_ID_BYTES, "%c%d", is_client ? 'c' : 'n', number + 1);
-}
-
-static void maelstrom_start(int replica, int count, struct hive_buffer *json)
-{
+    int id = id_number(protocol, replica, count);
     hive_buffer_format(json,
                        "{\"id\":0,\"src\":\"c0\",\"dest\":\"n%d\",\"body\":{\"type\":\"init\",\"msg_id\":1,"
                        "\"node_id\":\"n%d\",\"node_ids\":[",
-                       replica + 1, replica + 1);
+                       id, id);
     for (int i = 0; i < count; i++)
-        hive_buffer_format(json, "%s\"n%d\"", i ? "," : "", i + 1);
+        hive_buffer_format(json, "%s\"n%d\"", i ? "," : "", protocol->first_id + i);
     hive_buffer_append_text(json, "]}}");
 }
 
-static void maelstrom_request(int replica, int count, const struct replica_request *request,
-                              struct hive_buffer *json)
+static void maelstrom_request(const struct protocol *protocol, int replica, int count,
+                              const struct replica_request *request, struct hive_buffer *json)
 {
-    (void)count;
+    const char *type = request->value ? "write" : "read";
     hive_buffer_format(json,
                        "{\"id\":%" PRId64 ",\"src\":\"c%d\",\"dest\":\"n%d\",\"body\":{\"type\":\"%s\","
                        "\"msg_id\":%" PRId64,
-                       request->id, replica + 1, replica + 1, request->value ? "write" : "read", request->id);
+                       request->id, client_offset(request, count) + replica + 1,
+                       id_number(protocol, replica, count), request->expected ? "cas" : type, request->id);
     append_field(json, "key", request->key, true);
-    append_field(json, "value", request->value, true);
+    append_field(json, "from", request->expected, true);
+    append_field(json, request->expected ? "to" : "value", request->value, true);
     hive_buffer_append_text(json, "}}");
 }
 
 static enum replica_outcome maelstrom_error(int64_t code)
 {
-    enum { KEY_DOES_NOT_EXIST = 20 };
-    static const int definite[] = {1, 10, 11, 12, 14, 21, 22, 30};
+    static const struct {
+        int code;
+        enum replica_outcome outcome;
+    } definite[] = {{1, REPLICA_REFUSED},  {10, REPLICA_UNSUPPORTED}, {11, REPLICA_REFUSED},
+                    {12, REPLICA_REFUSED}, {14, REPLICA_REFUSED},     {20, REPLICA_MISSING},
+                    {21, REPLICA_REFUSED}, {22, REPLICA_MISMATCH},    {30, REPLICA_REFUSED}};
     for (size_t i = 0; i < sizeof definite / sizeof *definite; i++)
-        if (code == definite[i])
-            return REPLICA_REFUSED;
-    return code == KEY_DOES_NOT_EXIST ? REPLICA_MISSING : REPLICA_FAILED;
+        if (code == definite[i].code)
+            return definite[i].outcome;
+    return REPLICA_FAILED;
 }
 
 static int maelstrom_reply(struct packet *packet, struct hive_error *error)
@@ -122,35 +163,41 @@ static int maelstrom_reply(struct packet *packet, struct hive_error *error)
     hive_json_int(packet->body, "code", 0, INT32_MAX, &code, NULL);
     if (strcmp(packet->type, "error") == 0)
         packet->reply.outcome = maelstrom_error(code);
-    else if (strcmp(packet->type, "read_ok") != 0 && strcmp(packet->type, "write_ok") != 0)
-        return hive_error_set(error, -EINVAL, "the type of a reply must be read_ok, write_ok or error");
+    else if (strcmp(packet->type, "read_ok") != 0 && strcmp(packet->type, "write_ok") != 0 &&
+             strcmp(packet->type, "cas_ok") != 0)
+        return hive_error_set(error, -EINVAL,
+                              "the type of a reply must be read_ok, write_ok, cas_ok or error");
     return 0;
 }
 
 /* ---- both ---- */
 
+#define MAELSTROM                                                                                            \
+    .name = "maelstrom", .is_piped = true, .has_cas = true, .hello = "init_ok", .destination = "dest",       \
+    .get_ok = "read_ok", .put_ok = "write_ok", .cas_ok = "cas_ok", .write_start = maelstrom_start,           \
+    .write_request = maelstrom_request, .read_reply = maelstrom_reply
+
 const struct protocol *protocol_find(const char *name)
 {
-    static const struct protocol protocols[] = {
-        {"udp", false, "hello", "dst", udp_id, NULL, udp_request, udp_reply},
-        {"maelstrom", true, "init_ok", "dest", maelstrom_id, maelstrom_start, maelstrom_request,
-         maelstrom_reply},
+    static const struct {
+        const char *name;
+        struct protocol protocol;
+    } rows[] = {
+        {"udp",
+         {.name = "udp",
+          .hello = "hello",
+          .destination = "dst",
+          .get_ok = "ok",
+          .put_ok = "ok",
+          .write_request = udp_request,
+          .read_reply = udp_reply}},
+        {"maelstrom", {MAELSTROM, .first_id = 1}},
+        {PROTOCOL_FROM_N0, {MAELSTROM}},
     };
-    for (size_t i = 0; i < sizeof protocols / sizeof *protocols; i++)
-        if (strcmp(protocols[i].name, name) == 0)
-            return &protocols[i];
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (strcmp(rows[i].name, name) == 0)
+            return &rows[i].protocol;
     return NULL;
-}
-
-static int number_of(const struct protocol *protocol, int count, const char *text, bool is_client)
-{
-    char id[REPLICA_ID_BYTES];
-    for (int number = 0; number < count; number++) {
-        protocol->write_id(number, count, is_client, id);
-        if (strcmp(id, text) == 0)
-            return number;
-    }
-    return REPLICA_NONE;
 }
 
 static int read_destination(const struct protocol *protocol, int count, struct packet *packet,
@@ -158,11 +205,13 @@ static int read_destination(const struct protocol *protocol, int count, struct p
 {
     const char *to = text_of(packet->document, protocol->destination);
     packet->kind = !protocol->is_piped && strcmp(to, "FFFF") == 0 ? PACKET_BROADCAST : PACKET_PEER;
-    packet->to = number_of(protocol, count, to, false);
+    packet->to = replica_of(protocol, count, to);
     if (packet->kind == PACKET_BROADCAST || packet->to != REPLICA_NONE)
         return 0;
     packet->kind = PACKET_REPLY;
-    packet->to = number_of(protocol, count, to, true);
+    packet->to = replica_of_client(protocol, count, to);
+    if (protocol->first_id && strcmp(to, "n0") == 0)
+        return hive_error_set(error, -EINVAL, "there is no n0 without --first-id 0");
     if (packet->to == REPLICA_NONE)
         return hive_error_set(error, -EINVAL, "\"%s\" must be the id of a replica or a client",
                               protocol->destination);
@@ -170,6 +219,8 @@ static int read_destination(const struct protocol *protocol, int count, struct p
     if (value)
         packet->reply.value =
             cJSON_IsString(value) ? hive_strdup(value->valuestring) : cJSON_PrintUnformatted(value);
+    packet->reply.is_value_typed = protocol->is_piped ? cJSON_IsNumber(value) : cJSON_IsString(value);
+    packet->reply.type = packet->type;
     return protocol->read_reply(packet, error);
 }
 
@@ -188,7 +239,7 @@ static cJSON *parse_object(const char *data, size_t bytes)
 int packet_parse(const struct protocol *protocol, int count, const char *data, size_t bytes,
                  struct packet *packet, struct hive_error *error)
 {
-    *packet = (struct packet){.document = parse_object(data, bytes)};
+    *packet = (struct packet){.document = parse_object(data, bytes), .reply = {.data = data, .bytes = bytes}};
     if (!packet->document)
         return hive_error_set(error, -EINVAL, "not a JSON object%s",
                               protocol->is_piped ? " (print other text to standard error)" : "");
@@ -197,7 +248,7 @@ int packet_parse(const struct protocol *protocol, int count, const char *data, s
         return hive_error_set(error, -EINVAL, "\"body\" must be an object");
     packet->type = text_of(packet->body, "type");
     packet->has_leader = hive_json_has(packet->body, "leader");
-    packet->reply.leader = number_of(protocol, count, text_of(packet->body, "leader"), false);
+    packet->reply.leader = replica_of(protocol, count, text_of(packet->body, "leader"));
     if (strcmp(packet->type, protocol->hello) == 0)
         packet->kind = PACKET_HELLO;
     else if (strcmp(packet->type, "hive_status") == 0)

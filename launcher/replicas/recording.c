@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "client/recording_lines.h"
 #include "hive/clock.h"
@@ -29,11 +30,20 @@ static void record(struct network *network, enum recording_type type, const stru
         recording_append(&network->recording, type, elapsed_ms(network), line);
 }
 
+static int64_t time_of_day_ms(void)
+{
+    struct tm local;
+    int64_t now_ms = hive_clock_unix_ms();
+    localtime_r(&(time_t){now_ms / 1000}, &local);
+    return (local.tm_hour * 3600 + local.tm_min * 60 + local.tm_sec) * INT64_C(1000) + now_ms % 1000;
+}
+
 void record_header(struct network *network)
 {
     if (!is_recorded(network))
         return;
-    recording_append_header(&network->recording, "launcher", hive_clock_unix_ms());
+    network->shift_ms = -time_of_day_ms();
+    recording_append_header(&network->recording, "launcher", network_unix_ms(network));
     record(network, RECORDING_SYSTEM, &(struct recording_line){.text = "replica"});
     record(network, RECORDING_LAUNCHER, &(struct recording_line){.flag = true});
     record_processes(network);
@@ -84,11 +94,12 @@ void network_note(struct network *network, const char *text)
     record(network, RECORDING_EVENT, &(struct recording_line){.text = text});
 }
 
-int64_t network_note_at(struct network *network, int64_t time_ms, const char *text)
+int64_t network_note_at(struct network *network, int64_t time_ms, const char *text, bool is_violation)
 {
     int64_t now_ms = elapsed_ms(network);
     time_ms = time_ms < now_ms ? time_ms : now_ms;
-    const struct recording_line line = {.unix_ms = hive_clock_unix_ms() - (now_ms - time_ms), .text = text};
+    const struct recording_line line = {
+        .unix_ms = network_unix_ms(network) - (now_ms - time_ms), .text = text, .flag = is_violation};
     recording_insert(&network->recording, RECORDING_NOTE, time_ms, &line);
     return time_ms;
 }

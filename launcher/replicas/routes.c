@@ -131,7 +131,8 @@ static void use_key(struct hive_request *request, void *context)
                hive_request_header(request, "If-None-Match")) {
         hive_request_reply_problem(request, 400, "bad-request", "a replica has only plain put and get");
     } else if (!network_request(api->network, api->self,
-                                &(struct replica_request){id, key, is_put(request) ? value : NULL})) {
+                                &(struct replica_request){id, key, is_put(request) ? value : NULL,
+                                                          .client = (int)(call_of(api, id) - api->calls)})) {
         hive_request_reply_problem(request, 503, "no-leader", "the replica does not take the request");
     } else {
         give_up(call_of(api, id), "the replica has not replied");
@@ -162,7 +163,7 @@ void replica_api_take_reply(struct replica_api *api, const struct replica_reply 
         give_up(call, "the replica reports a failure");
     else if (reply->outcome == REPLICA_REDIRECT)
         redirect(api, request, reply->leader);
-    else if (reply->outcome == REPLICA_REFUSED)
+    else if (reply->outcome != REPLICA_OK && reply->outcome != REPLICA_MISSING)
         redirect(api, request, network_replica(api->network, api->self).leader);
     else if (reply->outcome == REPLICA_OK && is_put(request))
         hive_request_reply(request, 200, "application/json", "{}\n", 3);

@@ -12,15 +12,6 @@
 
 #define DELAYED_BYTES     ((size_t)16 * 1024 * 1024)
 #define LOGGED_PER_SECOND 1000 /* of each replica, so that a storm does not push its cause out of the log */
-#define QUOTED_BYTES      200
-
-/* A message on its way to a replica. */
-struct transit {
-    int from, to;
-    struct clue clue;
-    const char *data;
-    size_t bytes;
-};
 
 struct delivery {
     LIST_ENTRY(delivery) link;
@@ -63,10 +54,13 @@ static enum hive_log_level level_of(const struct clue *clue, bool is_lost)
 
 static void reject(struct copy *copy, const struct hive_error *error, const char *data, size_t bytes)
 {
-    char *quoted = hive_memdup(data, bytes < QUOTED_BYTES ? bytes : QUOTED_BYTES);
+    char *quoted = hive_memdup(data, bytes < NETWORK_QUOTE_BYTES ? bytes : NETWORK_QUOTE_BYTES);
     char *line = hive_format("invalid message: %s: %s", error->message, quoted);
     copy->invalid++;
-    copy->problem = *error;
+    if (*quoted == '{' || *copy->quote != '{') {
+        copy->problem = *error;
+        snprintf(copy->quote, sizeof copy->quote, "%s", quoted);
+    }
     if (may_log(copy)) {
         journal_add(&copy->message_log, HIVE_LOG_ERROR, line, strlen(line));
         journal_add(&copy->output_log, HIVE_LOG_ERROR, line, strlen(line));
@@ -79,8 +73,10 @@ static void reject(struct copy *copy, const struct hive_error *error, const char
 
 static bool write_to(struct copy *copy, const char *data, size_t bytes)
 {
-    bool is_written =
-        copy->is_ready && channel_write(copy->input ? copy->input : copy->messages, data, bytes);
+    struct channel *channel = copy->network->config.protocol->is_piped ? copy->input : copy->messages;
+    if (!channel)
+        return false;
+    bool is_written = copy->is_ready && channel_write(channel, data, bytes);
     copy->overflowed += copy->is_ready && !is_written;
     return is_written;
 }
@@ -100,10 +96,12 @@ static void deliver(struct network *network, const struct transit *transit)
     if (forward(network, transit->to, transit->data, transit->bytes) ||
         !write_to(to, transit->data, transit->bytes))
         return;
-    if (to->state != HIVE_NODE_PAUSED)
+    if (to->state != HIVE_NODE_PAUSED) {
         hints_received(&to->hints, transit->from, &transit->clue);
+        hints_exchanged(&to->hints, transit->from, false, network->config.count, hive_clock_monotonic_ms());
+    }
     if (clue_is_append(&transit->clue) && (to->hints.leader == transit->from || to->hints.leader < 0))
-        to->heartbeat_ms = hive_clock_unix_ms();
+        to->heartbeat_ms = network_unix_ms(network);
     observe_role(to);
 }
 
@@ -182,7 +180,8 @@ static void send_to_peer(struct copy *copy, const struct transit *transit, const
 {
     struct network *network = copy->network;
     const struct network_link *link = &copy->links[transit->to];
-    bool is_lost = link->is_cut || happens(network, link->loss_percent);
+    bool is_filtered = link->has_only_pre_votes && transit->clue.kind != HIVE_MESSAGE_PRE_VOTE;
+    bool is_lost = link->is_cut || is_filtered || happens(network, link->loss_percent);
     int64_t delay_ms = link->delay_ms - link->jitter_ms + draw(network, 2 * link->jitter_ms);
     char fate[64] = "";
     if (is_lost)
@@ -193,11 +192,10 @@ static void send_to_peer(struct copy *copy, const struct transit *transit, const
     if (may_log(copy))
         log_packet(copy, level_of(&transit->clue, is_lost), copy->name, network->copies[transit->to].name,
                    fate, packet);
-    if (network->config.sent)
-        network->config.sent(network->config.context, transit->from, transit->to, transit->data,
-                             transit->bytes, transit->clue.is_request);
-    if (!is_lost && !link->is_cut) /* the callback may have cut it */
+    if (!is_lost)
         deliver_after(network, transit, delay_ms);
+    if (network->config.sent)
+        network->config.sent(network->config.context, transit, is_lost);
 }
 
 /* ---- what replicas and clients send ---- */
@@ -228,7 +226,7 @@ void routing_take(void *context, const char *data, size_t bytes)
         (packet.kind == PACKET_STATUS && hints_take_status(&copy->hints, &packet, &error))) {
         reject(copy, &error, data, bytes);
     } else if (packet.kind == PACKET_HELLO) {
-        copy->is_ready = true;
+        copy->is_ready = copy->was_ready = true;
     } else if (packet.kind == PACKET_REPLY) {
         log_packet(copy, HIVE_LOG_INFO, copy->name, "client", "", &packet);
         if (!forward(copy->network, packet.to, data, bytes) && config->replied)
@@ -270,7 +268,7 @@ bool network_request(struct network *network, int replica, const struct replica_
     struct copy *copy = &network->copies[replica];
     struct hive_buffer json = {0};
     struct packet packet = {0};
-    config->protocol->write_request(replica, config->count, request, &json);
+    config->protocol->write_request(config->protocol, replica, config->count, request, &json);
     bool is_sent = write_to(copy, json.data, json.size);
     if (is_sent && !packet_parse(config->protocol, config->count, json.data, json.size, &packet, NULL))
         log_packet(copy, HIVE_LOG_INFO, "client", copy->name, "", &packet);

@@ -30,6 +30,7 @@ static const struct kept {
     {.name = "etcd", .is_path = true},
     {.name = "replica"},
     {.name = "protocol"},
+    {.name = "first-id"},
     {.name = "replica-dir", .is_path = true},
     {.name = "bin", .has_key = true, .is_path = true},
     {.name = "env", .has_key = true},

@@ -9,6 +9,7 @@
 #include "client/load.h"
 #include "hive/log.h"
 #include "options/words.h"
+#include "replicas/protocol.h"
 #include "start/kept_options.h"
 #include "start/system_options.h"
 
@@ -94,6 +95,8 @@ const struct hive_option start_options[] = {
     {"protocol", 0, HIVE_OPTION_STRING, AT(protocol), .argument = "NAME", .completion = "udp|maelstrom",
      .group = SYSTEMS,
      .help = "What the replica speaks: udp (JSON in datagrams; the default) or maelstrom (lin-kv)"},
+    {"first-id", 0, HIVE_OPTION_STRING, AT(first_id), .argument = "N", .completion = "0|1", .group = SYSTEMS,
+     .help = "With --protocol maelstrom: 0 numbers the replicas from n0; default 1"},
     {"replica-dir", 0, HIVE_OPTION_STRING, AT(replica_directory), .argument = "DIR", .completion = "file",
      .group = SYSTEMS, .help = "Where the replica's relative paths begin; default: the current directory"},
     {"hosts", 0, HIVE_OPTION_LIST, AT(hosts), .argument = "HOST", .completion = "file", .group = HOSTS,
@@ -115,6 +118,13 @@ static int split_all(const struct hive_strings *texts, struct hive_strings *word
     return result;
 }
 
+static const char *protocol_of(const struct start *start)
+{
+    if (start->first_id && strcmp(start->first_id, "0") == 0)
+        return PROTOCOL_FROM_N0;
+    return start->protocol ? start->protocol : "udp";
+}
+
 int start_prepare(struct start *start, struct hive_error *error)
 {
     struct node_command_options *node = &start->node;
@@ -128,7 +138,7 @@ int start_prepare(struct start *start, struct hive_error *error)
         .log_level = hive_log_level_names[start->log_level == NOT_GIVEN ? HIVE_LOG_INFO : start->log_level],
         .environment = start->environment,
         .withholds = start->sys->withholds,
-        .protocol = start->protocol ? start->protocol : "udp",
+        .protocol = protocol_of(start),
         .origin = start->replica_directory ? start->replica_directory : ".",
         .backup = start->backup,
         .is_insecure = start->is_insecure,

@@ -22,7 +22,7 @@ struct start {
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;
     int log_level;
-    const char *system_name, *hive, *etcd, *replica, *protocol, *replica_directory;
+    const char *system_name, *hive, *etcd, *replica, *protocol, *first_id, *replica_directory;
     struct hive_strings programs, environment, queen_arguments, drone_arguments, hosts;
     const char *ssh;
     bool is_insecure;

@@ -104,6 +104,10 @@ int system_options_choose(struct start *start, struct hive_error *error)
     if (start->protocol && !protocol_find(start->protocol))
         return hive_error_set(error, -EINVAL, "--protocol must be udp or maelstrom, not '%s'",
                               start->protocol);
+    if (start->first_id && (!start->protocol || !protocol_find(start->protocol)->is_piped))
+        return hive_error_set(error, -EINVAL, "--first-id needs --protocol maelstrom");
+    if (start->first_id && strcmp(start->first_id, "0") != 0 && strcmp(start->first_id, "1") != 0)
+        return hive_error_set(error, -EINVAL, "--first-id must be 0 or 1, not '%s'", start->first_id);
     return check_features(start, error);
 }
 

@@ -1,9 +1,16 @@
 /* Whatever a user's replica sends. */
 #include <assert.h>
 
+#include "check/values.h"
 #include "replicas/hints.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
+
+static void on_value(void *context, uint64_t number)
+{
+    (void)context;
+    assert(number > 0 && number < VALUE_BASE);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
@@ -22,5 +29,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         packet_finish(&packet);
         hive_buffer_finish(&text);
     }
+    values_find((const char *)data, bytes, on_value, NULL);
     return 0;
 }

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """A small Raft replica with a switch for each classic bug. Without one, it is correct.
 
-    raft_replica.py [--bug=NAME] [--keep] [PORT ID OTHER_ID...]
+    raft_replica.py [--bug=NAME,...] [--style=NAME,...] [--keep] [PORT ID OTHER_ID...]
 
 Without a port, it uses Maelstrom's protocol. --keep stores the state in the working directory.
 Reads go through the log.
 """
+import binascii
 import json
 import os
 import random
@@ -31,6 +32,42 @@ BUGS = {
     "vote-twice": "a replica votes for several candidates in one term",
     "no-retry": "a leader does not send earlier entries after a rejection",
     "forget-log": "the log is not stored",
+    "forget-vote": "the vote is not stored",
+    "forget-term": "neither the term nor the vote is stored",
+    "length-alone": "a vote depends only on the length of the logs",
+    "term-alone": "a vote depends only on the last terms of the logs",
+    "few-votes": "two of five votes elect a leader",
+    "old-votes": "a candidate counts votes of earlier terms",
+    "old-appends": "a follower accepts entries from a leader of an earlier term",
+    "stay-leader": "a leader takes over a later term, and goes on leading",
+    "no-prev-term": "a follower ignores prevLogTerm",
+    "keep-conflicts": "a follower keeps an entry that conflicts with a new one",
+    "keep-tail": "a follower replaces a conflicting entry, but keeps those after it",
+    "truncate-on-entries": "like always-truncate, but not for heartbeats",
+    "append-again": "a follower appends entries that it has already",
+    "commit-beyond": "a follower commits entries that no append has confirmed",
+    "apply-early": "a leader applies a put before it is committed",
+    "old-replies": "a leader counts replies of earlier terms",
+    "keep-match": "a leader keeps matchIndex from its last term",
+    "commit-old-terms": "a leader commits entries of earlier terms by counting",
+    "missing-is-zero": "a missing key has the value 0",
+    "cas-always": "a cas does not compare",
+    "cas-never": "a cas always fails",
+    "cas-on-arrival": "a cas compares before it is in the log",
+}
+# Ways in which correct programs differ.
+STYLES = {
+    "forward": "followers pass requests on, in a message of their own kind",
+    "wrap": 'all messages are {"type": "raft", "msg": {...}}',
+    "encode": "the same, with the message in base64",
+    "scramble": "the same, in an encoding that hides the values, too",
+    "no-noop": "a new leader appends no entry",
+    "single": "an append has at most one entry",
+    "probe": "heartbeats have no entries",
+    "sessions": "a put is applied only if its serial number is the highest of its client so far",
+    "pre-vote": "an election begins only if a majority without a leader would vote",
+    "fast": "all timers are four times as fast",
+    "clock": "timers follow the clock even in a pause, and go before messages",
 }
 TICK_S = 0.1  # also the interval of heartbeats
 ELECTION_TICKS = 8, 11
@@ -38,12 +75,12 @@ BATCH = 100
 
 
 class Raft:
-    def __init__(self, network, bug, keeps_state):
-        self.network, self.bug, self.me, self.others = network, bug, network.me, network.others
+    def __init__(self, network, bugs, styles, keeps_state):
+        self.network, self.bugs, self.styles, self.me, self.others = network, bugs, styles, network.me, network.others
         self.majority = (len(self.others) + 1) // 2 + 1
         self.role, self.leader, self.term, self.voted_for = "follower", None, 0, None
         self.log = [{"term": 0}]
-        self.commit, self.store = 0, {}
+        self.commit, self.store, self.serials, self.match = 0, {}, {}, {}
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
         self.reset_timer()
@@ -59,8 +96,10 @@ class Raft:
         journal.truncate(sum(len(line) + 1 for line in lines))
         for line in lines:
             self.term, self.voted_for, first, entries = json.loads(line)
-            if self.bug != "forget-log":
+            if "forget-log" not in self.bugs:
                 self.log[first:] = entries
+        if self.bugs & {"forget-vote", "forget-term"}:
+            self.term, self.voted_for = 0 if "forget-term" in self.bugs else self.term, None
         return journal
 
     def save(self, first=None):
@@ -70,7 +109,18 @@ class Raft:
             self.journal.write(json.dumps([self.term, self.voted_for, first, self.log[first:]]).encode() + b"\n")
 
     def send(self, to, kind, **fields):
-        self.network.send(to, {"type": kind, "term": self.term, "leader": self.leader or "FFFF", **fields})
+        message = {"type": kind, "term": self.term, "leader": self.leader or "FFFF", **fields}
+        if "encode" in self.styles:
+            message = binascii.b2a_base64(json.dumps(message).encode(), newline=False).decode()
+        elif "scramble" in self.styles:
+            message = json.dumps(message)[::-1]
+        self.network.send(to, {"type": "raft", "msg": message} if self.styles & {"wrap", "encode", "scramble"} else message)
+
+    def unwrap(self, message):
+        inner = message["msg"]
+        if isinstance(inner, str):
+            inner = json.loads(binascii.a2b_base64(inner) if "encode" in self.styles else inner[::-1])
+        return {**inner, "src": message["src"]}
 
     # ---- elections ----
 
@@ -82,35 +132,62 @@ class Raft:
         if self.role == "leader":
             self.reset_timer()
             for other in self.others:
-                self.send_entries(other)
+                self.send_entries(other, is_empty="probe" in self.styles)
+        elif self.ticks_left <= 0 and "pre-vote" in self.styles:
+            self.role = "pre-candidate"
+            self.ask("pre_vote")
         elif self.ticks_left <= 0:
-            self.role, self.leader, self.term, self.voted_for = "candidate", None, self.term + 1, self.me
-            self.votes = [self.me]
-            self.save()
-            self.reset_timer()
-            for other in self.others:
-                self.send(other, "request_vote", last_term=self.log[-1]["term"], last_index=self.last)
+            self.stand()
+
+    def stand(self):
+        self.role, self.term, self.voted_for = "candidate", self.term + 1, self.me
+        self.save()
+        self.ask("request_vote")
+
+    def ask(self, kind):
+        self.leader, self.votes = None, [self.me]
+        self.reset_timer()
+        for other in self.others:
+            self.send(other, kind, last_term=self.log[-1]["term"], last_index=self.last)
+
+    def is_up_to_date(self, message):
+        theirs, own = (message["last_term"], message["last_index"]), (self.log[-1]["term"], self.last)
+        compared = slice("length-alone" in self.bugs, 1 if "term-alone" in self.bugs else 2)
+        return theirs[compared] >= own[compared] or "any-log" in self.bugs
+
+    def on_pre_vote(self, message):
+        self.send(message["src"], "pre_vote_reply", granted=self.leader in (None, self.me) and self.is_up_to_date(message))
+
+    def on_pre_vote_reply(self, message):
+        if self.role == "pre-candidate" and message["granted"]:
+            self.votes.append(message["src"])
+            if len(set(self.votes)) >= self.majority:
+                self.stand()
 
     def on_request_vote(self, message):
-        is_current = (message["last_term"], message["last_index"]) >= (self.log[-1]["term"], self.last) or self.bug == "any-log"
-        is_free = self.voted_for in (None, message["src"]) or self.bug == "vote-twice"
-        granted = message["term"] == self.term and is_current and is_free
+        is_free = self.voted_for in (None, message["src"]) or "vote-twice" in self.bugs
+        granted = message["term"] == self.term and self.is_up_to_date(message) and is_free
         if granted:
             self.voted_for = message["src"]
             self.save()
             self.reset_timer()
         self.send(message["src"], "vote_reply", granted=granted)
 
+    def is_current(self, message, bug):
+        return message["term"] == self.term or bug in self.bugs
+
     def on_vote_reply(self, message):
-        if self.role != "candidate" or message["term"] != self.term or not message["granted"]:
+        if self.role != "candidate" or not self.is_current(message, "old-votes") or not message["granted"]:
             return
         self.votes.append(message["src"])
-        if len(self.votes if self.bug == "count-votes" else set(self.votes)) >= self.majority:
+        if len(self.votes if "count-votes" in self.bugs else set(self.votes)) >= self.majority - ("few-votes" in self.bugs):
             print(f"{self.me} leads in term {self.term}", file=sys.stderr, flush=True)
             self.role, self.leader, self.replies = "leader", self.me, []
             self.next = dict.fromkeys(self.others, self.last + 1)
-            self.match = dict.fromkeys(self.others, 0)
-            if self.bug != "early-reads":
+            self.match = {other: self.match.get(other, 0) if "keep-match" in self.bugs else 0 for other in self.others}
+            if "no-noop" in self.styles:
+                self.tick()
+            else:
                 self.append()
 
     # ---- replication ----
@@ -122,42 +199,45 @@ class Raft:
             if self.match[other] == self.last - 1 or not entry:  # the others get it after their next reply
                 self.send_entries(other)
 
-    def send_entries(self, to):
+    def send_entries(self, to, is_empty=False):
         before = self.next[to] - 1
-        entries = self.log[before + 1:before + 1 + BATCH]
+        entries = [] if is_empty else self.log[before + 1:before + 1 + (1 if "single" in self.styles else BATCH)]
         self.next[to] += len(entries)
         self.send(to, "append", prev_index=before, prev_term=self.log[before]["term"], entries=entries, commit=self.commit)
 
     def on_append(self, message):
         index = message["prev_index"]
-        if message["term"] == self.term:
+        is_current = self.is_current(message, "old-appends")
+        if is_current:
             self.role, self.leader = "follower", message["src"]
             self.reset_timer()
-        if message["term"] < self.term or index > self.last or self.log[index]["term"] != message["prev_term"]:
+        if not is_current or index > self.last or (self.log[index]["term"] != message["prev_term"] and "no-prev-term" not in self.bugs):
             return self.send(message["src"], "append_reply", success=False, index=min(self.commit, index - 1))
-        if self.bug == "always-truncate":
+        if "always-truncate" in self.bugs or ("truncate-on-entries" in self.bugs and message["entries"]):
             del self.log[index + 1:]
         for entry in message["entries"]:
             index += 1
-            if index > self.last or self.log[index]["term"] != entry["term"]:
-                self.log[index:] = [entry]
+            if index > self.last or (self.log[index]["term"] != entry["term"] and "keep-conflicts" not in self.bugs):
+                self.log[index:index + 1 if "keep-tail" in self.bugs else None] = [entry]
                 self.save(index)
-        self.apply(min(message["commit"], index))
+            elif "append-again" in self.bugs:
+                self.log.append(entry)
+        self.apply(min(message["commit"], self.last if "commit-beyond" in self.bugs else index))
         self.send(message["src"], "append_reply", success=True, index=index)
 
     def on_append_reply(self, message):
         follower, index = message["src"], message["index"]
-        if self.role != "leader" or message["term"] != self.term:
+        if self.role != "leader" or not self.is_current(message, "old-replies"):
             return
         if not message["success"]:
-            if self.bug != "no-retry":
+            if "no-retry" not in self.bugs:
                 self.next[follower] = min(self.next[follower], max(index, 0) + 1)  # sent with the next heartbeat
             return
         self.match[follower] = max(self.match[follower], index)
         self.replies = self.replies[-9:] + [index]
-        copies = 1 + sum(stored >= index for stored in (self.replies if self.bug == "count-replies" else self.match.values()))
-        needed = {"wait-for-all": len(self.others) + 1, "small-majority": self.majority - 1}.get(self.bug, self.majority)
-        if copies >= needed and self.log[index]["term"] == self.term:
+        copies = 1 + sum(stored >= index for stored in (self.replies if "count-replies" in self.bugs else self.match.values()))
+        needed = len(self.others) + 1 if "wait-for-all" in self.bugs else self.majority - ("small-majority" in self.bugs)
+        if copies >= needed and (self.log[index]["term"] == self.term or "commit-old-terms" in self.bugs):
             self.apply(index)
         if self.next[follower] <= self.last:
             self.send_entries(follower)
@@ -166,51 +246,105 @@ class Raft:
         while self.commit < commit:
             self.commit += 1
             entry = self.log[self.commit]
-            if "value" in entry:
-                self.store[entry["key"]] = entry["value"]
+            has_matched = self.execute(entry)
             term, request = self.waiting.pop(self.commit, (None, None))
-            if request and (term == entry["term"] or self.bug == "ok-by-index"):
-                self.network.answer(request, self.store.get(request["key"]))
+            if request and (term == entry["term"] or "ok-by-index" in self.bugs):
+                self.answer(request, has_matched if request["type"] == "cas" else self.store.get(request["key"]))
+
+    def execute(self, entry):
+        """False if a cas finds another value."""
+        if "expected" in entry and (self.store.get(entry["key"]) != entry["expected"] or "cas-never" in self.bugs):
+            return False
+        if "client" in entry:
+            if entry["serial"] <= self.serials.get(entry["client"], 0):
+                return True
+            self.serials[entry["client"]] = entry["serial"]
+        if "value" in entry:
+            self.store[entry["key"]] = entry["value"]
+        return True
 
     # ---- clients ----
 
-    def on_put(self, request):
-        if self.role != "leader":
-            return self.network.redirect(request, self.leader)
-        if self.bug == "early-ok":
-            self.network.answer(request)
+    def answer(self, request, result=None):
+        if "via" in request:
+            self.send(request.pop("via"), "handed_down", request=request, result=result)
+        elif request["type"] == "cas":
+            self.network.reply(request, **({"type": "cas_ok"} if result else {"type": "error", "code": 22}))
         else:
-            self.waiting[self.last + 1] = self.term, request
-        self.append(key=request["key"], value=request["value"])
+            self.network.answer(request, result or ("0" if "missing-is-zero" in self.bugs else None))
 
-    def on_get(self, request):
-        leads = self.role == "leader"
-        is_settled = self.commit <= self.last and self.log[self.commit]["term"] == self.term
-        if {"follower-reads": not leads, "local-reads": leads and is_settled, "early-reads": leads and not is_settled}.get(self.bug):
-            self.network.answer(request, self.store.get(request["key"]))
-        elif leads:
+    def on_handed_up(self, message):
+        getattr(self, "on_" + message["request"]["type"])({**message["request"], "via": message["src"]})
+
+    def on_handed_down(self, message):
+        self.answer(message["request"], message["result"])
+
+    def propose(self, request, **entry):
+        if self.role == "leader":
             self.waiting[self.last + 1] = self.term, request
-            self.append(key=request["key"])
+            if "sessions" in self.styles:
+                entry.update(client=request["src"], serial=int(request.get("MID") or request["msg_id"]))
+            self.append(key=request["key"], **entry)
+        elif "via" in request:
+            pass  # the client times out
+        elif "forward" in self.styles and self.leader:
+            self.send(self.leader, "handed_up", request=request)
         else:
             self.network.redirect(request, self.leader)
 
+    def on_put(self, request):
+        if self.role == "leader" and "early-ok" in self.bugs:
+            self.answer(dict(request))
+        if self.role == "leader" and "apply-early" in self.bugs:
+            self.store[request["key"]] = request["value"]
+        self.propose(request, value=request["value"])
+
+    def on_cas(self, request):
+        if self.role == "leader" and "cas-on-arrival" in self.bugs and self.store.get(request["key"]) != request["from"]:
+            self.answer(request, False)
+        elif self.bugs & {"cas-always", "cas-on-arrival"}:
+            self.propose(request, value=request["to"])
+        else:
+            self.propose(request, value=request["to"], expected=request["from"])
+
+    def on_get(self, request):
+        is_settled = self.commit <= self.last and self.log[self.commit]["term"] == self.term
+        leader_bug = "local-reads" if is_settled else "early-reads"
+        if (leader_bug if self.role == "leader" else "follower-reads") in self.bugs:
+            self.answer(request, self.store.get(request["key"]))
+        else:
+            self.propose(request)
+
+    def take(self, message):
+        if message.get("term", 0) > self.term:
+            self.term, self.voted_for = message["term"], None
+            if self.role != "leader" or "stay-leader" not in self.bugs:
+                self.role, self.leader = "follower", None
+            self.save()
+        getattr(self, "on_" + message["type"])(message)
+
     def run(self):
         """Timeouts are counted in ticks, so a stall of the machine starts no election."""
-        due = time.monotonic() + random.random() * TICK_S
+        tick_s = TICK_S / 4 if "fast" in self.styles else TICK_S
+        due = time.monotonic() + random.random() * tick_s
         while True:
-            if message := self.network.receive(max(due - time.monotonic(), 0)):
-                if message.get("term", 0) > self.term:
-                    self.role, self.leader, self.term, self.voted_for = "follower", None, message["term"], None
-                    self.save()
-                getattr(self, "on_" + message["type"])(message)
+            message = self.network.receive(max(due - time.monotonic(), 0))
             if time.monotonic() >= due:
-                due = time.monotonic() + TICK_S * random.uniform(0.9, 1.1)
+                if "clock" in self.styles:
+                    self.ticks_left -= (time.monotonic() - due) // tick_s
+                due = time.monotonic() + tick_s * random.uniform(0.9, 1.1)
                 self.tick()
+            if message:
+                self.take(self.unwrap(message) if message["type"] == "raft" else message)
+
+
+def choose(options, name, known):
+    chosen = set(filter(None, options.get(name, "").split(",")))
+    return chosen if chosen <= set(known) else sys.exit(f"{name} takes: {', '.join(known)}")
 
 
 if __name__ == "__main__":
     options = dict(word.partition("=")[::2] for word in sys.argv[1:] if word.startswith("--"))
     words = [word for word in sys.argv[1:] if not word.startswith("--")]
-    if options.get("--bug") not in (None, *BUGS):
-        sys.exit(f"--bug is one of: {', '.join(BUGS)}")
-    Raft(Datagrams(*words) if words else Maelstrom(), options.get("--bug"), "--keep" in options).run()
+    bugs, styles = choose(options, "--bug", BUGS), choose(options, "--style", STYLES)
+    Raft(Datagrams(*words) if words else Maelstrom(), bugs, styles, "--keep" in options).run()

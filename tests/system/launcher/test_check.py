@@ -15,35 +15,16 @@ import pytest
 from cluster import ROOT, SLOWNESS, await_
 from launched import LAUNCHER
 from processes import processes_with
+from raft_bugs import FINDINGS, replica
 from raft_replica import BUGS
 from terminal import Terminal
 
 BIN = os.path.dirname(LAUNCHER)
 PYTHON = shlex.join([sys.executable, "-SB"])
-REPLICA = f"{PYTHON} {shlex.quote(f'{ROOT}/tests/lib/raft_replica.py')}"
 SKELETON = pathlib.Path(ROOT, "share/examples/replica.py")
-SCENARIOS = re.findall(r"^\| `([a-z-]+)` \|", pathlib.Path(ROOT, "docs/your-raft.md").read_text(), re.MULTILINE)
+SCENARIOS = re.findall(r"^\| `([a-z0-9-]+)` \|", pathlib.Path(ROOT, "docs/your-raft.md").read_text(), re.MULTILINE)
 SEED = "105"  # first cuts off the leader, and then has the other kinds of faults
 both_protocols = pytest.mark.parametrize("protocol", ["udp", "maelstrom"])
-
-# The bug, its scenario, the result, and words of the rule that is suggested.
-FINDINGS = [
-    ("wait-for-all", "leader-killed", "no_progress", "Any majority"),
-    ("no-retry", "backlog", "no_progress", "earlier entries"),
-    ("follower-reads", "no-faults", "broken", "Only the leader"),
-    ("local-reads", "deposed-read", "broken", "still leads"),
-    ("early-ok", "isolated-write", "broken", "only after a majority"),
-    ("small-majority", "isolated-write", "broken", "only after a majority"),
-    ("ok-by-index", "isolated-write", "broken", "overwrites"),
-    ("any-log", "stale-follower", "broken", "up to date"),
-    ("early-reads", "killed-after-ok", "broken", "its own term"),
-    ("count-replies", "duplicates", "broken", "counts once"),
-    ("always-truncate", "late-message", "broken", "only if they conflict"),
-    ("count-votes", "duplicate-votes", "broken", "each voter once"),
-    ("vote-twice", "two-candidates", "broken", "one candidate"),
-    ("forget-log", "restart", "broken", "stored"),
-    ("local-reads", "random", "broken", "still leads"),
-]
 
 
 @pytest.fixture(autouse=True)
@@ -60,7 +41,7 @@ def check(state, program, scenario, *options):
     result = run(state, "launcher", "check", program, "--only", scenario, "--json", "--seed", SEED, *options)
     report = json.loads(result.stdout)
     found, = report["scenarios"]
-    assert result.returncode == {"passed": 0, "broken": 7}.get(found["result"], 1) and report["ok"] == (result.returncode == 0), result
+    assert result.returncode == {"passed": 0, "not_tested": 0, "skipped": 0, "broken": 7}.get(found["result"], 1) and report["ok"] == (result.returncode == 0), result
     return found
 
 
@@ -77,41 +58,55 @@ def changed_skeleton(old, new):
 
 
 @pytest.mark.slow
-@both_protocols
-def test_each_bug_is_found_by_its_scenario(state, protocol):
-    def find(finding):
-        bug, scenario, result, rule = finding
+@pytest.mark.parametrize("protocol, style, bugs", [
+    ("maelstrom", "", {finding.scenario: bug for bug, finding in FINDINGS.items()}.values()),
+    ("udp", "forward,encode,no-noop", ["local-reads", "no-prev-term", "commit-old-terms", "truncate-on-entries"]),
+], ids=["each-scenario", "other-style"])
+def test_bugs_are_found_by_their_scenarios(state, protocol, style, bugs):
+    """A sample of tests/bench/verdicts.py."""
+
+    def find(bug):
+        scenario, rule, result, _ = FINDINGS[bug]
         patience = [f"--timeout={8 * SLOWNESS}s"] if result == "no_progress" else []
-        for _ in range(3):  # an election that the scenario did not plan can hide a bug, or show it in another way
-            found = check(state, f"{REPLICA} --keep --bug={bug}", scenario, "--keeps-state", "--protocol", protocol, *patience)
+        for _ in range(4):  # an election that the scenario did not plan can hide a bug, or show it in another way
+            found = check(state, replica(bug, style), scenario, "--keeps-state", "--protocol", protocol, *patience)
             if found["result"] == result and rule in (found["rule"] or "") and found["acknowledged"]:
                 break
         assert found["result"] == result and rule in found["rule"] and found["acknowledged"], f"{bug}: {found}"
         assert os.path.exists(f"{ROOT}/share/lessons/{found['lesson']}.lesson")
 
-    assert {finding[0] for finding in FINDINGS} == set(BUGS) and {finding[1] for finding in FINDINGS} == set(SCENARIOS)
-    side_by_side(find, FINDINGS if protocol == "udp" else FINDINGS[2::4])  # the scenarios are the same for both
+    assert set(FINDINGS) == set(BUGS) and {finding.scenario for finding in FINDINGS.values()} == set(SCENARIOS) - {"random"}
+    side_by_side(find, bugs)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("program, protocol", [(f"{REPLICA} --keep", "maelstrom"), ("hive replica --data-dir data", "udp")], ids=["python", "hive"])
+@pytest.mark.parametrize("program, protocol", [(replica(style="forward,wrap,sessions"), "maelstrom"), ("hive replica --data-dir data", "udp")],
+                         ids=["python", "hive"])
 def test_a_correct_replica_passes_and_leaves_nothing(state, program, protocol):
-    for found in side_by_side(lambda name: check(state, program, name, "--keeps-state", "--timeout=1m", "--protocol", protocol), SCENARIOS):
+    def pass_(name):
+        for _ in range(3):
+            found = check(state, program, name, "--keeps-state", "--timeout=1m", "--protocol", protocol)
+            if found["result"] != "not_tested":
+                break
         assert found["result"] == "passed" and found["acknowledged"] >= 4, str(found)
+
+    side_by_side(pass_, [name for name in SCENARIOS if name != "cas" or protocol == "maelstrom"])
     assert not os.listdir(f"{state.home}/hive-runs") and not os.listdir()
     await_(lambda: not processes_with("XDG_STATE_HOME", state.home), "no process is left")
 
 
 def test_a_failure_is_explained_with_commands_that_work(state):
     result = run(state, "launcher", "check", "--only", "deposed-read", "--artifacts", os.path.abspath("my runs"), "--junit=junit.xml",
-                 f"{REPLICA} --bug=local-reads")
-    story = r"put key 1 = (\d+) .*splits into \[(r\d)\].*put key 1 = .*get key 1 at \2: \1 .*section 8 .*launcher lesson stale-leader"
+                 replica("local-reads"))
+    story = r"put key 1 = (\d+) .*splits into \[(r\d)\].*put key 1 = .*get key 1 at \2\n.*\2 answers \1: WRONG.*section 8 .*launcher lesson stale-leader"
     assert result.returncode == 7 and re.search(story, result.stdout, re.DOTALL), result
     assert xml.etree.ElementTree.parse("junit.xml").find(".//testcase/failure").text in result.stdout
     parts = dict(re.findall(r"^  (repeat|watch|logs) +(.*)", result.stdout, re.MULTILINE))
     assert any("leads in term" in log.read_text() for log in pathlib.Path(parts["logs"]).glob("*.log"))
     screen = run(state, *shlex.split(parts["watch"]), "--once").stdout
     assert screen.count("LEADER") == 2 and "not linearizable" in screen and "heals" not in screen, screen
+    seconds = int(re.search(r"--at (\d+)ms", parts["watch"])[1]) // 1000
+    assert re.search(rf"SAFETY VIOLATION +00:0\d:({seconds % 60:02}|{(seconds + 1) % 60:02}|{(seconds - 1) % 60:02}) not lin", screen), screen
     terminal = Terminal(state.environment)
     try:
         terminal.start(parts["watch"].removeprefix("hivetop"))
@@ -141,6 +136,64 @@ def test_only_a_definite_error_promises_that_a_put_has_no_effect(state, protocol
     assert check(state, program, "no-faults", "--protocol", protocol)["result"] == result
 
 
+def test_a_client_has_one_open_request(state):
+    """Followers never answer, and end if a client has not waited for that."""
+    program = changed_skeleton("self.network.redirect(message, self.leader)", 'assert self.store.setdefault(message["src"], message) is message')
+    assert check(state, program, "no-faults", "--protocol", "maelstrom")["result"] == "passed"
+
+
+def test_what_was_not_tested_fails_only_a_strict_check(state):
+    program = changed_skeleton('elif message["type"] == "get":', 'elif {"get": True}[message["type"]]:')
+    words = "launcher", "check", program, "--protocol=maelstrom", "--only=cas", "--junit=junit.xml"
+    for options, status, element in ([], 0, "skipped"), (["--strict"], 8, "error"):
+        result = run(state, *words, *options)
+        assert result.returncode == status and "0 passed, 1 not tested" in result.stdout and "exercised" not in result.stdout, result
+        assert "first cas" in xml.etree.ElementTree.parse("junit.xml").find(f".//{element}").get("message")
+
+
+def test_a_situation_that_cannot_be_verified_has_not_passed(state):
+    assert check(state, replica(style="scramble"), "figure-8")["result"] == "not_tested"
+
+
+def test_repeated_failures_are_explained_once(state):
+    program = changed_skeleton('self.store.get(message["key"])', 'self.store.get(message["key"], 0 if message["key"] == 3 else None)')
+    words = "launcher", "check", program, "--protocol=maelstrom", "--only=answers", "--repeat=2", "--seed=7"
+    text = run(state, *words).stdout
+    assert text.count("WRONG") == 1 and "answers (2 of 2)" in text and "suspected   a get returns the last put" in text, text
+    report = json.loads(run(state, *words, "--json").stdout)
+    assert [(found["seed"], found["cause"]) for found in report["scenarios"]] == [(7, 0), (8, 0)]
+    assert len({found["recording"] for found in report["scenarios"]}) == 2
+
+
+SLIPS = {
+    "mid": ("udp", '"MID": request', '"mid": request', '"mid" instead of "MID"', '"mid": "'),
+    "val": ("udp", '{"value": value', '{"val": value', 'another field than "value"', '"val": "70'),
+    "type": ("maelstrom", '"write_ok"', '"read_ok"', 'instead of "write_ok"', "read_ok"),
+    "string": ("maelstrom", "value=value", "value=str(value)", "another type", '"value": "70'),
+    "flush": ("maelstrom", ", flush=True", "", "flush it", ""),
+    "maelstrom": ("udp", "if sys.argv[1:] else", "if False else", "use --protocol maelstrom", ""),
+    "udp": ("maelstrom", "if sys.argv[1:] else", "if True else", "use --protocol udp", ""),
+    "n0": ("maelstrom", "min(network.me, *network.others)", '{id: id for id in [network.me, *network.others]}["n0"]', "use --first-id 0", ""),
+}
+
+
+@pytest.mark.parametrize("slip", SLIPS)
+def test_a_slip_is_named_without_a_rule_of_raft(state, slip):
+    protocol, old, new, reason, quote = SLIPS[slip]
+    state.environment.pop("PYTHONUNBUFFERED", None)
+    for timeout in 2, 20 * SLOWNESS:  # the first may be too short to start
+        found = check(state, changed_skeleton(old, new), "answers", "--protocol", protocol, f"--timeout={timeout}s")
+        if reason in found["reason"]:
+            break
+    assert reason in found["reason"] and quote in (found["message"] or "") and not found["rule"], found
+
+
+def test_no_progress_comes_with_what_was_seen(state):
+    program = changed_skeleton("self.on_message(message)", '"key" in message and self.network.send("FFFF", {"type": "request_vote"})')
+    seen = check(state, program, "no-faults", "--timeout=2s")["seen"] or check(state, program, "no-faults")["seen"]
+    assert re.match(r"\d+ requests for votes, no reply\n", seen)
+
+
 def test_a_crash_shows_the_end_of_the_output(state):
     result = run(state, "launcher", "check", "--junit", "junit.xml", "--", "sh", "-c", r"seq 100; printf '<&\033[2J\377 last words\n'; exit 3")
     assert result.returncode == 1 and "exited with status 3" in result.stdout, result
@@ -167,5 +220,7 @@ def test_an_interrupted_scenario_has_not_passed(state):
 def test_wrong_command_lines_are_refused(state):
     assert ", ".join(SCENARIOS) in state.refused("check", "--only", "stale", "true", status=2)
     assert "--keeps-state" in state.refused("check", "--only", "restart", "true", status=2)
+    assert "--protocol maelstrom" in state.refused("check", "--first-id", "0", "true", status=2)
+    assert "launcher check 'java -jar raft.jar'" in state.refused("check", "--seed", "1", "java", "-jar", "raft.jar", status=2)
     assert "missing" in state.refused("check", "./missing", status=2)
     assert "nowhere" in state.refused("check", "--junit", "nowhere/junit.xml", "true")

@@ -67,6 +67,16 @@ def test_a_write_survives_the_leader(state, protocol):
     assert "members are fixed" in state.run("remove", old).stderr
 
 
+def test_the_leader_is_found_if_messages_have_no_names(state):
+    cluster = Replicas(state, f"{RAFT} --style=forward,scramble", "--protocol", "maelstrom", "--first-id", "0")
+    assert [cluster.health(name)["id"] for name in cluster.names] == ["n1", "n2", "n0"]
+    old = cluster.leader()
+    cluster.await_log(old, "leads in term")
+    state.order("kill", old)
+    cluster.await_log(cluster.leader(without=old), "leads in term")
+    await_(lambda: f"leader {cluster.leader(without=old)}" in str(run_hivetop("--once", environment=state.environment).stdout), "it is shown")
+
+
 def test_messages_are_relayed_with_faults(state, tmp_path):
     cluster = puppets(state, tmp_path)
     do(cluster, "r1", "send('FFFF', 'hello'); net.send(b'{oops'); send('0009', 'x'); send('FFFF', 'all'); send(me, 'own')")

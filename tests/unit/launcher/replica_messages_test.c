@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "check/values.h"
+#include "hive/encoding.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 #include "lib/unit.h"
@@ -66,6 +68,74 @@ TEST(roles_follow_from_any_usual_names)
         sends(&hints, names[i][1], "'term':2", HIVE_RAFT_LEADER, 2);
         sends(&hints, names[i][3], "'term':3,'leader':'0000'", HIVE_RAFT_FOLLOWER, 3);
         assert_int_equal(hints.leader, 4);
+    }
+}
+
+TEST(wrapped_messages_are_recognized)
+{
+    struct hints hints = {.leader = REPLICA_NONE};
+    sends(&hints, "raft", "'msg':{'type':'request_vote','term':2}", HIVE_RAFT_CANDIDATE, 2);
+    sends(&hints, "raft", "'msg':{'AppendEntries':{'term':3}}", HIVE_RAFT_LEADER, 3);
+    sends(&hints, "raft", "'msg':'{\\'kind\\':\\'vote_reply\\',\\'term\\':4}'", HIVE_RAFT_FOLLOWER, 4);
+    sends(&hints, "log", "'leader':'0001','entry':{'type':'put','term':1}", HIVE_RAFT_LEADER, 4);
+}
+
+static void broadcast(struct hints *hints, int rounds, bool is_answered)
+{
+    for (int i = 0; i < 4 * rounds; i++) {
+        hints_exchanged(hints, 1 + i % 4, true, 5, 0);
+        if (is_answered)
+            hints_exchanged(hints, 1 + i % 4, false, 5, 0);
+    }
+}
+
+TEST(without_names_the_leader_is_found_by_who_sends_to_whom)
+{
+    struct hints hints = {.leader = REPLICA_NONE};
+    broadcast(&hints, 9, false);
+    assert_int_equal(hints.leader, REPLICA_NONE);
+    broadcast(&hints, 4, true);
+    for (int64_t now_ms = 0; now_ms < 3000; now_ms += 100) {
+        assert_true(now_ms > 1000 || hints.role == HIVE_RAFT_LEADER); /* it may be repairing one log */
+        hints_exchanged(&hints, 2, false, 5, now_ms);
+        hints_exchanged(&hints, 2, true, 5, now_ms);
+    }
+    assert_true(hints.role == HIVE_RAFT_FOLLOWER && hints.leader == 2);
+}
+
+static void add_number(void *sum, uint64_t number)
+{
+    *(uint64_t *)sum += number;
+}
+
+TEST(values_are_found_in_text_and_at_any_place_in_base64)
+{
+    for (size_t offset = 0; offset < 3; offset++) {
+        static const char command[] = "\xff\xfe\xfd"
+                                      "17000200";
+        struct hive_buffer text = {0};
+        uint64_t sum = 0;
+        hive_buffer_append_text(&text, "[7000001,17000010,70000101,\"");
+        hive_base64_append(&text, command + offset, strlen(command) - offset);
+        values_find(text.data, text.size, add_number, &sum);
+        assert_int_equal(sum, 201);
+        hive_buffer_finish(&text);
+    }
+}
+
+TEST(the_reply_to_any_client_belongs_to_its_replica)
+{
+    static const char *const names[] = {"udp", "maelstrom", PROTOCOL_FROM_N0};
+    for (int i = 0; i < 2000; i++) {
+        const char *name = names[i % 3];
+        const struct protocol *protocol = protocol_find(name);
+        struct hive_buffer json = {0};
+        protocol->write_request(protocol, i % 5, 5, &(struct replica_request){1, "k", .client = i}, &json);
+        assert_true(parse(name, hive_buffer_take(&json)) == 0 && packet.to == i % 5);
+        char *reply =
+            hive_format("{'%s':'%s','type':'ok','MID':'1','body':{'type':'read_ok','in_reply_to':1}}",
+                        protocol->destination, cJSON_GetStringValue(hive_json_find(packet.document, "src")));
+        assert_true(parse(name, reply) == 0 && packet.kind == PACKET_REPLY && packet.to == i % 5);
     }
 }
 

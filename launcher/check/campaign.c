@@ -1,0 +1,196 @@
+/* Voters must not start elections of their own while the candidate's timer runs, or their votes are gone. So
+ * they keep their leader until the request arrives, or else are paused. With pre-votes, neither is needed. */
+#include "check/campaign.h"
+
+#include "check/clients.h"
+
+#define ROUNDS 4
+#define PHASES 2 /* of an election: pre-votes and votes */
+
+bool campaign_await_replies(struct trial *trial, unsigned senders, int to, int64_t ms)
+{
+    TRIAL_AWAIT(trial, (traffic_answered(trial, to) & senders) == senders, ms);
+    return (traffic_answered(trial, to) & senders) == senders;
+}
+
+void campaign_introduce(struct trial *trial, int replica, unsigned voters)
+{
+    trial_draw(trial, STEP_LINKS, ALL & ~voters & ~ONLY(replica), 0, "r%d reaches %s; other links are cut",
+               replica + 1, trial_names(voters).text);
+    trial_star(trial, ONLY(replica), voters);
+    traffic_mark(trial);
+    campaign_await_replies(trial, voters, replica, trial_timer_ms(trial));
+    if (!trial->traffic.has_names) /* its last heartbeat would pass for a request for votes */
+        trial_wait(trial, trial_patience_ms(SETTLE_MS / 4));
+}
+
+bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned voters)
+{
+    unsigned one = ONLY(FIRST_OF(candidates));
+    trial_connect(trial, ALL & ~candidates, one, candidates & ~one);
+    if (trial->traffic.has_pre_votes) {
+        trial_step(trial, "only the pre-votes for %s get through", trial_names(candidates).text);
+        trial->muted = candidates;
+        trial_star(trial, candidates, voters);
+    }
+    bool has_all = clients_await_broadcast(trial, candidates, trial->muted ? CAPTURE_VOTE : CAPTURE_ELECTION);
+    trial->muted = 0;
+    trial_set_links(trial, candidates, 0);
+    return trial_expect(trial, has_all, "a follower without a leader requested no votes");
+}
+
+/* A voter that is resumed may time out before it reads the request, so later rounds skip a term. */
+static bool await_request(struct trial *trial, const struct campaign *campaign, int round)
+{
+    unsigned candidate = ONLY(campaign->candidate), leader = ONLY(trial->leader) & trial->alive & ~candidate;
+    bool is_led = !round && leader && (trial->links[trial->leader] & campaign->voters) == campaign->voters;
+    if (trial->traffic.has_pre_votes) {
+        trial_set_links(trial, ALL, 0);
+    } else if (is_led) {
+        trial_star(trial, leader, trial->links[trial->leader] & ~candidate);
+    } else {
+        trial_set_links(trial, ALL, 0);
+        trial_pause(trial, trial->paused | campaign->voters);
+        if (round)
+            clients_await_broadcast(trial, candidate, CAPTURE_ELECTION);
+    }
+    return clients_await_broadcast(trial, candidate, CAPTURE_ELECTION);
+}
+
+/* Delivers the kept request. True if all voters have run since. */
+static bool ask_voters(struct trial *trial, const struct campaign *campaign)
+{
+    traffic_mark(trial);
+    traffic_deliver(trial, ONLY(campaign->candidate), campaign->voters);
+    trial_pause(trial, trial->paused & ~campaign->voters);
+    return campaign_await_replies(trial, campaign->voters, campaign->candidate, trial_timer_ms(trial));
+}
+
+/* Without names, only a put shows whether the candidate's next broadcast is that of a leader. */
+static bool leads_in_silence(struct trial *trial, int candidate, int64_t appends)
+{
+    if (trial->traffic.has_names)
+        return trial->traffic.senders[candidate].appends > appends;
+    uint64_t put = clients_send(trial, PUT, 2, candidate, 0);
+    TRIAL_AWAIT(trial,
+                trial->requests[put].has_reply || COUNT_OF(trial->requests[put].trace.sent[candidate]) > 1,
+                trial->election_ms / 3);
+    return COUNT_OF(trial->requests[put].trace.sent[candidate]) > 1;
+}
+
+static bool win_in_silence(struct trial *trial, const struct campaign *campaign)
+{
+    unsigned candidate = ONLY(campaign->candidate);
+    int64_t appends = trial->traffic.senders[campaign->candidate].appends;
+    bool has_won = false;
+    trial_set_links(trial, candidate, 0);
+    for (int phase = 0; phase < PHASES && !has_won; phase++) {
+        trial_set_links(trial, campaign->voters, candidate);
+        traffic_capture(trial, candidate, CAPTURE_LAST);
+        ask_voters(trial, campaign);
+        trial_set_links(trial, campaign->voters, 0);
+        TRIAL_AWAIT(trial, traffic_has_captured(trial, candidate, ALL), CHANCE_MS + trial->election_ms / 2);
+        traffic_keep(trial, candidate);
+        has_won = leads_in_silence(trial, campaign->candidate, appends);
+    }
+    return has_won;
+}
+
+static bool has_spread(const struct trial *trial, const struct campaign *campaign, int64_t appends)
+{
+    enum { REPAIR_APPENDS = 5 * (REPLICAS - 1) };
+    if (trial->traffic.has_values)
+        return !(trial->links[campaign->candidate] & campaign->voters);
+    return trial->traffic.senders[campaign->candidate].appends >= appends + REPAIR_APPENDS;
+}
+
+static bool win_and_spread(struct trial *trial, const struct campaign *campaign)
+{
+    int64_t appends = trial->traffic.senders[campaign->candidate].appends;
+    trial->traffic.last_put = campaign->put;
+    ask_voters(trial, campaign);
+    TRIAL_AWAIT(trial, has_spread(trial, campaign, appends), CHANCE_MS + 2 * trial->election_ms);
+    trial->traffic.last_put = 0;
+    return has_spread(trial, campaign, appends);
+}
+
+/* A candidate that sends appends has won, and gets the time to repair the logs of the voters. */
+static bool commits(struct trial *trial, const struct campaign *campaign, int64_t appends, int64_t ms)
+{
+    const struct sender *sender = &trial->traffic.senders[campaign->candidate];
+    unsigned candidate = ONLY(campaign->candidate);
+    int64_t broadcasts = sender->broadcasts;
+    if (clients_try(trial, PUT, 0, candidate, trial_patience_ms(ms)))
+        return true;
+    bool may_lead =
+        trial->traffic.has_names ? sender->appends > appends : sender->broadcasts > broadcasts + PHASES;
+    return may_lead &&
+           clients_try(trial, PUT, 0, candidate, trial_patience_ms(CHANCE_MS + trial->election_ms));
+}
+
+static uint64_t highest_term(const struct trial *trial, unsigned replicas)
+{
+    uint64_t highest = 0;
+    for (; replicas; replicas &= replicas - 1) {
+        uint64_t term = network_replica(trial->network, FIRST_OF(replicas)).term;
+        highest = term > highest ? term : highest;
+    }
+    return highest;
+}
+
+/* No voter had reached the term of the request, or has voted for itself in it. */
+static bool were_free(const struct trial *trial, const struct campaign *campaign)
+{
+    for (unsigned rest = campaign->voters; rest; rest &= rest - 1)
+        if (trial->traffic.senders[FIRST_OF(rest)].candidate_term == campaign->term)
+            return false;
+    return campaign->voter_term < campaign->term;
+}
+
+enum round_result { ROUND_WON, ROUND_REFUSED, ROUND_UNCLEAR };
+
+static enum round_result run_round(struct trial *trial, struct campaign *campaign, int round)
+{
+    int candidate = campaign->candidate;
+    const struct sender *sender = &trial->traffic.senders[candidate];
+    int64_t appends = sender->appends;
+    campaign->term = sender->kept[FIRST_OF(campaign->voters)].clue.term;
+    campaign->voter_term = highest_term(trial, campaign->voters);
+    trial_draw(trial, STEP_CANDIDATE, ONLY(candidate), campaign->voters, "r%d asks %s for votes",
+               candidate + 1, trial_names(campaign->voters).text);
+    trial_star(trial, ONLY(candidate), campaign->voters);
+    if (campaign->goal == GOAL_SILENCE)
+        return win_in_silence(trial, campaign) ? ROUND_WON : ROUND_UNCLEAR;
+    if (campaign->goal == GOAL_SPREAD)
+        return win_and_spread(trial, campaign) ? ROUND_WON : ROUND_UNCLEAR;
+    int64_t refusals = trial->traffic.tally.refused_votes;
+    bool have_run = ask_voters(trial, campaign);
+    bool is_fair = campaign->term ? were_free(trial, campaign) : round > 0;
+    bool is_refused = COUNT_OF(campaign->voters) - (trial->traffic.tally.refused_votes - refusals) < MAJORITY - 1;
+    if (commits(trial, campaign, appends, is_refused ? SETTLE_MS : CHANCE_MS))
+        return ROUND_WON;
+    return have_run && is_fair && sender->appends == appends ? ROUND_REFUSED : ROUND_UNCLEAR;
+}
+
+bool campaign_run(struct trial *trial, struct campaign *campaign)
+{
+    if (campaign->goal != GOAL_COMMIT && !trial->traffic.has_names && !trial->traffic.has_values) {
+        trial->is_miss_final = true;
+        return trial_expect(trial, false, "the messages show neither appends nor values");
+    }
+    for (int round = 0; round < ROUNDS; round++) {
+        if (!trial_expect(trial, await_request(trial, campaign, round),
+                          "the chosen candidate requested no votes"))
+            break;
+        enum round_result result = run_round(trial, campaign, round);
+        if (result == ROUND_WON) {
+            trial_take_leader(trial, campaign->candidate);
+            return true;
+        }
+        if (campaign->is_single || (result == ROUND_REFUSED && campaign->may_lose))
+            return false;
+    }
+    trial_pause(trial, trial->paused & ~campaign->voters);
+    trial_star(trial, ONLY(campaign->candidate), campaign->voters);
+    return trial_expect(trial, false, "the planned election did not take place");
+}

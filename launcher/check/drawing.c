@@ -1,0 +1,176 @@
+/* Operations and steps become events, which are sorted by time and then drawn. */
+#include "check/drawing.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "check/values.h"
+#include "diagram/lanes.h"
+#include "hive/terminal.h"
+
+#define COLUMNS 80
+#define CLIENT  REPLICAS /* its lane */
+#define EVENTS  (TRIAL_STEPS + CONTRADICTION_OPS * (2 + REPLICAS))
+
+struct event {
+    int64_t at_us;
+    enum { EVENT_STEP, EVENT_REQUEST, EVENT_SPREAD, EVENT_REPLY } kind;
+    const struct trial_step *step;
+    const struct verdict_op *op;
+    int sender;
+};
+
+struct drawing {
+    struct event events[EVENTS];
+    size_t count;
+    struct lanes lanes;
+    unsigned down, cut_off, leader;
+};
+
+static void add_op(struct drawing *drawing, const struct verdict_op *op)
+{
+    const struct trace *trace = &op->request.trace;
+    drawing->events[drawing->count++] = (struct event){op->op.invoked_us, EVENT_REQUEST, .op = op};
+    if (op->request.has_reply)
+        drawing->events[drawing->count++] = (struct event){op->request.replied_us, EVENT_REPLY, .op = op};
+    for (int from = 0; from < REPLICAS; from++) {
+        int64_t at_us = trace->got[from] ? trace->got_us[from] : trace->sent_us[from];
+        if (trace->sent[from] && (op->op.outcome != HIVE_HISTORY_DONE || at_us <= op->op.returned_us))
+            drawing->events[drawing->count++] = (struct event){at_us, EVENT_SPREAD, .op = op, .sender = from};
+    }
+}
+
+/* A leader is noticed at a commit, but has led since it sent the put. */
+static void add_step(struct drawing *drawing, const struct trial_step *step, int64_t earliest_us)
+{
+    int64_t at_us = step->at_us;
+    for (size_t i = 0; i < drawing->count && step->kind == STEP_LEADER; i++) {
+        const struct event *event = &drawing->events[i];
+        if (event->kind == EVENT_SPREAD && ONLY(event->sender) == step->replicas &&
+            event->at_us > earliest_us && event->at_us < at_us)
+            at_us = event->at_us;
+    }
+    drawing->events[drawing->count++] = (struct event){at_us, EVENT_STEP, .step = step};
+}
+
+static int by_time(const void *a, const void *b)
+{
+    const struct event *one = a, *other = b;
+    if (one->at_us == other->at_us)
+        return (int)one->kind - (int)other->kind;
+    return one->at_us < other->at_us ? -1 : 1;
+}
+
+static enum lanes_line line_of(const struct drawing *drawing, int replica)
+{
+    if (drawing->down & ONLY(replica))
+        return LANES_LINE_DOWN;
+    if (drawing->cut_off & ONLY(replica))
+        return LANES_LINE_CUT_OFF;
+    return drawing->leader & ONLY(replica) ? LANES_LINE_LEADER : LANES_LINE_UP;
+}
+
+static void draw_step(struct drawing *drawing, int64_t at_us, const struct trial_step *step)
+{
+    static const enum lanes_sign signs[] = {
+        [STEP_LINKS] = LANES_SIGN_CUT,     [STEP_KILLED] = LANES_SIGN_DOWN,
+        [STEP_STARTED] = LANES_SIGN_DOT,   [STEP_CANDIDATE] = LANES_SIGN_CANDIDATE,
+        [STEP_LEADER] = LANES_SIGN_LEADER, [STEP_LATE] = LANES_SIGN_DOT};
+    struct lanes_row *row = lanes_add(&drawing->lanes, at_us, LANES_PLAIN, "%s", step->text);
+    unsigned marked = step->replicas;
+    if (step->kind == STEP_LINKS) {
+        marked &= ~drawing->cut_off & ~drawing->down;
+        drawing->cut_off = step->replicas;
+    } else if (step->kind == STEP_CANDIDATE) {
+        drawing->cut_off = ALL & ~step->replicas & ~step->receivers;
+    } else if (step->kind == STEP_KILLED) {
+        drawing->down |= step->replicas;
+        drawing->leader &= ~step->replicas;
+    } else if (step->kind == STEP_STARTED) {
+        drawing->down &= ~step->replicas;
+    } else if (step->kind == STEP_LEADER) {
+        drawing->leader = step->replicas;
+    }
+    row->senders = step->receivers ? step->replicas : 0;
+    row->receivers = step->receivers;
+    for (int i = 0; i < REPLICAS; i++) {
+        row->lines[i] = line_of(drawing, i);
+        row->signs[i] = marked & ONLY(i) ? signs[step->kind] : LANES_SIGN_NONE;
+    }
+}
+
+static void describe_request(const struct verdict_op *op, struct hive_buffer *text)
+{
+    uint64_t value = VALUE_BASE + op->op.number;
+    if (op->request.expected)
+        hive_buffer_format(text, "cas key %u from %" PRIu64 " to %" PRIu64, op->op.key,
+                           VALUE_BASE + op->request.expected, value);
+    else if (op->op.type == HIVE_HISTORY_PUT)
+        hive_buffer_format(text, "put key %u = %" PRIu64, op->op.key, value);
+    else
+        hive_buffer_format(text, "get key %u", op->op.key);
+    hive_buffer_format(text, " at r%d", op->request.to + 1);
+}
+
+static void describe_reply(const struct verdict_op *op, struct hive_buffer *text)
+{
+    hive_buffer_format(text, "r%d ", op->request.from + 1);
+    if (op->op.type == HIVE_HISTORY_PUT) {
+        hive_buffer_format(text, "%s %" PRIu64,
+                           op->op.outcome == HIVE_HISTORY_DONE ? "acknowledges" : "refuses",
+                           VALUE_BASE + op->op.number);
+    } else {
+        hive_buffer_append_text(text, op->op.seen ? "answers " : "answers: no value");
+        hive_terminal_escape(text, op->request.value, strlen(op->request.value));
+    }
+}
+
+static void draw_message(struct drawing *drawing, const struct event *event, bool is_wrong)
+{
+    const struct verdict_op *op = event->op;
+    struct hive_buffer text = {0};
+    int from = CLIENT;
+    unsigned receivers = ONLY(op->request.to);
+    if (event->kind == EVENT_REQUEST) {
+        describe_request(op, &text);
+    } else if (event->kind == EVENT_REPLY) {
+        from = op->request.from;
+        receivers = ONLY(CLIENT);
+        describe_reply(op, &text);
+    } else {
+        from = event->sender;
+        receivers = op->request.trace.got[from];
+        hive_buffer_format(&text, "%" PRIu64 " reaches %s", VALUE_BASE + op->op.number,
+                           receivers ? trial_names(receivers).text : "no other replica");
+    }
+    struct lanes_row *row =
+        lanes_add(&drawing->lanes, event->at_us, LANES_PLAIN, "%s%s", text.data, is_wrong ? ": WRONG" : "");
+    row->senders = receivers ? ONLY(from) : 0;
+    row->receivers = receivers;
+    row->signs[from] = is_wrong ? LANES_SIGN_NO : LANES_SIGN_DOT;
+    hive_buffer_finish(&text);
+}
+
+void drawing_append(const struct verdict *verdict, bool unicode, struct hive_buffer *text)
+{
+    struct drawing drawing = {0};
+    for (int i = 0; i < REPLICAS; i++)
+        lanes_lane(&drawing.lanes, trial_names(ONLY(i)).text);
+    lanes_lane(&drawing.lanes, "you");
+    for (size_t i = 0; i < verdict->op_count; i++)
+        add_op(&drawing, &verdict->ops[i]);
+    for (size_t i = 0; i < verdict->step_count; i++)
+        add_step(&drawing, &verdict->steps[i], i ? verdict->steps[i - 1].at_us : 0);
+    qsort(drawing.events, drawing.count, sizeof *drawing.events, by_time);
+    for (size_t i = 0; i < drawing.count; i++) {
+        const struct event *event = &drawing.events[i];
+        if (event->kind == EVENT_STEP)
+            draw_step(&drawing, event->at_us, event->step);
+        else
+            draw_message(&drawing, event, event->kind == EVENT_REPLY && event->at_us == verdict->at_us);
+    }
+    if (drawing.count)
+        lanes_print(&drawing.lanes, COLUMNS, unicode, text);
+    lanes_finish(&drawing.lanes);
+}

@@ -1,0 +1,131 @@
+/* Only a connected majority has to answer. Whatever else is missing is no failure of the program. */
+#include "check/moves.h"
+
+#include "check/rules.h"
+
+#define SETTLE_ATTEMPTS 3
+
+int move_follower(const struct trial *trial, int steps)
+{
+    return (trial->leader + steps) % REPLICAS;
+}
+
+unsigned move_followers(const struct trial *trial, unsigned replicas, int count)
+{
+    unsigned chosen = 0;
+    for (int steps = 1; steps < REPLICAS && COUNT_OF(chosen) < count; steps++)
+        chosen |= ONLY(move_follower(trial, steps)) & replicas & trial->alive;
+    return chosen;
+}
+
+unsigned move_cut_off(struct trial *trial, unsigned replicas)
+{
+    trial_connect(trial, replicas, ALL & ~replicas);
+    return ALL & ~replicas;
+}
+
+void move_duplicate(struct trial *trial, unsigned senders)
+{
+    if (senders)
+        trial_step(trial, "messages of %s arrive several times", trial_names(senders).text);
+    else
+        trial_step(trial, "messages arrive once");
+    trial->traffic.duplicating = senders;
+}
+
+void move_deliver_late(struct trial *trial, unsigned senders, unsigned receivers, const char *what)
+{
+    receivers &= trial->alive & ~senders;
+    trial_draw(trial, STEP_LATE, senders, receivers, "%s of %s arrives late", what,
+               trial_names(senders).text);
+    traffic_deliver(trial, senders, receivers);
+}
+
+int move_settle(struct trial *trial, unsigned side)
+{
+    for (int i = 0; i < SETTLE_ATTEMPTS; i++) {
+        clients_require(trial, PUT, 0, side);
+        if (!trial->is_leader_known)
+            continue;
+        clients_await_spread(trial, trial->leader, trial->last_put);
+        if (side & ONLY(trial->leader) && !(trial->traffic.broadcasters & side & ~ONLY(trial->leader)))
+            return trial->leader;
+    }
+    trial_expect(trial, false, "the messages did not show a stable leader");
+    return trial->leader;
+}
+
+uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count)
+{
+    trial_step(trial, "r%d gets %d put%s", leader + 1, count, count == 1 ? "" : "s");
+    uint64_t first = clients_send(trial, PUT, key, leader, 0);
+    for (int i = 1; i < count; i++)
+        clients_send(trial, PUT, 0, leader, 0);
+    /* A leader that waits for replies may hold the put back, but has no reason to refuse it. */
+    bool is_sent = clients_await_spread(trial, leader, first) && trial->traffic.has_values;
+    trial_expect(trial, is_sent || !trial->requests[first].has_reply,
+                 "the leader in the minority took no put");
+    return first;
+}
+
+/* The delay keeps the news of the commit from the followers. */
+void move_put_and_kill_leader(struct trial *trial, unsigned side)
+{
+    trial_degrade(trial, (struct network_link){.delay_ms = trial_patience_ms(20)});
+    trial->fatal_put = trial->history.count + 1;
+    clients_require(trial, PUT, 1, side);
+    trial_degrade(trial, (struct network_link){0});
+}
+
+void move_require_repair(struct trial *trial, unsigned key, unsigned side)
+{
+    if (trial_is_over(trial))
+        return;
+    clients_require(trial, PUT, key, side);
+    if (trial_is_over(trial))
+        trial->liveness_rule = &rule_of_repair;
+}
+
+bool move_challenge(struct trial *trial, int candidate, unsigned voters)
+{
+    bool has_won = campaign_run(trial, &(struct campaign){candidate, voters, .may_lose = true});
+    for (unsigned key = 1; key <= KEYS; key++) {
+        if (has_won || trial->missed)
+            clients_try(trial, GET, key, ONLY(candidate), trial_patience_ms(CHANCE_MS));
+        else
+            clients_send(trial, GET, key, candidate, 0);
+    }
+    return has_won;
+}
+
+bool move_elect(struct trial *trial, int replica, unsigned others)
+{
+    unsigned side = ONLY(replica) | (ONLY(trial->leader) & others & trial->alive);
+    side |= move_followers(trial, others & ~side, MAJORITY - COUNT_OF(side));
+    move_cut_off(trial, side);
+    move_require_repair(trial, 0, side);
+    return move_settle(trial, side) == replica ||
+           campaign_run(trial, &(struct campaign){.candidate = replica, .voters = side & ~ONLY(replica)});
+}
+
+void move_read_through(struct trial *trial, int replica)
+{
+    if (!move_elect(trial, replica, ALL))
+        return;
+    for (unsigned key = 1; key <= KEYS; key++)
+        trial_expect(trial,
+                     clients_try(trial, GET, key, ONLY(replica), trial_patience_ms(trial_timer_ms(trial))),
+                     "the chosen leader answered no get");
+    trial_kill(trial, ONLY(replica));
+}
+
+void move_heal(struct trial *trial)
+{
+    bool is_whole = true;
+    for (int i = 0; i < REPLICAS; i++)
+        is_whole &= trial->links[i] == ALL;
+    trial_pause(trial, 0);
+    if (!is_whole)
+        trial_connect(trial, ALL);
+    clients_require(trial, PUT, 0, ALL);
+}

@@ -1,0 +1,39 @@
+/* What each scenario does after its keys were written. A script knows neither the messages nor the timeouts
+ * of the program. It may leave faults behind. */
+#ifndef CHECK_SCRIPTS_H
+#define CHECK_SCRIPTS_H
+
+#include "check/trial.h"
+
+#define TRAFFIC_MS 1000
+
+/* scripts_clients.c */
+void script_no_faults(struct trial *trial);
+void script_answers(struct trial *trial);
+void script_cas(struct trial *trial);
+void script_deposed_read(struct trial *trial);
+void script_killed_after_ok(struct trial *trial);
+void script_random(struct trial *trial);
+
+/* scripts_votes.c */
+void script_leader_killed(struct trial *trial);
+void script_stale_follower(struct trial *trial);
+void script_longer_log(struct trial *trial);
+void script_duplicate_votes(struct trial *trial);
+void script_two_candidates(struct trial *trial);
+void script_late_votes(struct trial *trial);
+void script_restarted_voters(struct trial *trial);
+
+/* scripts_logs.c */
+void script_isolated_write(struct trial *trial);
+void script_divergent_log(struct trial *trial);
+void script_repaired_voter(struct trial *trial);
+void script_deposed_append(struct trial *trial);
+void script_duplicates(struct trial *trial);
+void script_late_message(struct trial *trial);
+void script_late_replies(struct trial *trial);
+void script_figure_8(struct trial *trial);
+void script_backlog(struct trial *trial);
+void script_restart(struct trial *trial);
+
+#endif

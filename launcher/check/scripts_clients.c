@@ -1,0 +1,140 @@
+/* Scenarios about what clients are answered. */
+#include "check/moves.h"
+#include "check/scripts.h"
+#include "hive/splitmix.h"
+
+#define RANDOM_FAULTS 4
+#define CAS_RIVALS    4
+
+void script_no_faults(struct trial *trial)
+{
+    for (int i = 0; i < 2 * REPLICAS; i++) {
+        clients_require(trial, PUT, 1, ALL);
+        clients_send(trial, GET, 1, i % REPLICAS, SETTLE_MS);
+    }
+    clients_mix(trial, ALL, TRAFFIC_MS / 2);
+}
+
+void script_answers(struct trial *trial)
+{
+    bool is_answered = clients_try(trial, GET, MISSING_KEY, ALL, trial_patience_ms(trial_timer_ms(trial)));
+    trial->is_miss_final = !trial_expect(trial, is_answered, "a get of a missing key got no answer");
+}
+
+/* True if the program has compared. */
+static bool await_cas(struct trial *trial, uint64_t number)
+{
+    TRIAL_AWAIT(trial, trial->requests[number].has_reply, CHANCE_MS + trial->election_ms);
+    const struct trial_request *request = &trial->requests[number];
+    return request->has_reply && (request->outcome == REPLICA_OK || request->outcome == REPLICA_MISMATCH ||
+                                  request->outcome == REPLICA_MISSING);
+}
+
+/* A program without cas may refuse it, take it for another request, ignore it, or crash. */
+static bool has_cas(struct trial *trial)
+{
+    uint64_t number = clients_cas(trial, 1, trial->last_put, trial->leader);
+    bool has_compared = await_cas(trial, number);
+    const struct trial_request *request = &trial->requests[number];
+    if (request->outcome == REPLICA_UNSUPPORTED) {
+        trial->is_inapplicable = true;
+        return trial_expect(trial, false, "the program has no cas");
+    }
+    if (trial->has_crashed || trial->mistyped.number == number) {
+        trial->is_miss_final = true;
+        trial_expect(trial, false,
+                     trial->has_crashed ? "the program ended at its first cas"
+                                        : "a cas was answered like another request");
+        trial->history.count = number - 1;
+        *trial->trouble = '\0';
+        return false;
+    }
+    return trial_expect(trial, has_compared, "a cas got no answer");
+}
+
+void script_cas(struct trial *trial)
+{
+    uint64_t of_other_key = trial->last_put, numbers[CAS_RIVALS];
+    trial->mistyped.number = 0;
+    clients_require(trial, PUT, 1, ALL);
+    if (trial_is_over(trial) || !has_cas(trial))
+        return;
+    clients_require(trial, GET, 1, ALL);
+    bool has_compared = await_cas(trial, clients_cas(trial, 1, of_other_key, trial->leader));
+    has_compared &= await_cas(trial, clients_cas(trial, MISSING_KEY, of_other_key, trial->leader));
+    clients_require(trial, GET, 1, ALL);
+    clients_require(trial, PUT, 1, ALL);
+    trial_degrade(trial, (struct network_link){.delay_ms = 20}); /* so all arrive before one is applied */
+    for (int i = 0; i < CAS_RIVALS; i++)
+        numbers[i] = clients_cas(trial, 1, trial->last_put, trial->leader);
+    for (int i = 0; i < CAS_RIVALS; i++)
+        has_compared &= await_cas(trial, numbers[i]);
+    trial_degrade(trial, (struct network_link){0});
+    trial_expect(trial, has_compared, "a cas got no answer");
+}
+
+void script_deposed_read(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    clients_require(trial, PUT, 1, move_cut_off(trial, ONLY(old)));
+    clients_await_answer(trial, clients_send(trial, GET, 1, old, 0));
+    trial_wait(trial, SETTLE_MS); /* for the recording */
+}
+
+/* Each replica gets a read as soon as it broadcasts. The delay lets that overtake the replies. */
+void script_killed_after_ok(struct trial *trial)
+{
+    move_put_and_kill_leader(trial, ALL);
+    int64_t acknowledged = trial->acknowledged;
+    trial_degrade(trial, (struct network_link){.delay_ms = 10});
+    TRIAL_AWAIT(trial, trial->acknowledged > acknowledged, CHANCE_MS + 2 * trial->election_ms)
+    {
+        for (unsigned *rest = &trial->traffic.broadcasters; *rest; *rest &= *rest - 1)
+            clients_send(trial, GET, 1, FIRST_OF(*rest), 0);
+    }
+    trial_degrade(trial, (struct network_link){0});
+    clients_require(trial, GET, 1, ALL);
+}
+
+/* Clients use all replicas, before and after `side` has dealt with the fault. */
+static void endure(struct trial *trial, unsigned side)
+{
+    clients_mix(trial, ALL, SETTLE_MS);
+    clients_require(trial, PUT, 1, side);
+    for (int i = 0; i < REPLICAS; i++)
+        clients_send(trial, GET, 1, i, 0);
+    clients_mix(trial, ALL, SETTLE_MS);
+}
+
+void script_random(struct trial *trial)
+{
+    enum { CUT, CUT_TWO, PAUSE, LOSE, KILL, KINDS };
+    uint64_t plan = (uint64_t)trial->settings->seed;
+    for (int i = 0; i < RANDOM_FAULTS && !trial_is_over(trial); i++) {
+        uint64_t kind = hive_mix_next(&plan) % KINDS;
+        int other = move_follower(trial, 1 + (int)(hive_mix_next(&plan) % (REPLICAS - 1)));
+        int victim = hive_mix_next(&plan) % 2 || !(trial->alive & ONLY(other)) ? trial->leader : other;
+        if (kind == PAUSE) {
+            trial_step(trial, "paused: r%d", victim + 1);
+            trial_pause(trial, ONLY(victim));
+            endure(trial, ALL & ~ONLY(victim));
+            trial_step(trial, "resumed: r%d", victim + 1);
+            trial_pause(trial, 0);
+        } else if (kind == LOSE) {
+            trial_step(trial, "messages overtake each other, and 20%% are lost");
+            trial_degrade(trial, (struct network_link){.delay_ms = 15, .jitter_ms = 15, .loss_percent = 20});
+            clients_mix(trial, ALL, TRAFFIC_MS);
+            trial_degrade(trial, (struct network_link){0});
+            trial_connect(trial, ALL);
+        } else if (kind == KILL && trial->alive == ALL) {
+            trial_kill(trial, ONLY(victim));
+            endure(trial, ALL);
+            if (trial->settings->keeps_state)
+                trial_start(trial, ALL);
+        } else {
+            bool is_pair = kind == CUT_TWO && trial->alive == ALL;
+            endure(trial, move_cut_off(trial, is_pair ? ONLY(trial->leader) | ONLY(other) : ONLY(victim)));
+            trial_connect(trial, ALL);
+        }
+    }
+}

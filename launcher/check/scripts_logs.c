@@ -1,0 +1,174 @@
+/* Scenarios about replication and commits. */
+#include "check/moves.h"
+#include "check/rules.h"
+#include "check/scripts.h"
+
+#define BACKLOG 1000
+#define BACKLOG_MIN 20
+
+void script_isolated_write(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned minority = ONLY(old) | ONLY(move_follower(trial, 1)), majority = move_cut_off(trial, minority);
+    clients_await_answer(trial, move_strand(trial, old, 1, 1));
+    clients_require(trial, PUT, 2, majority);
+    /* The next commits need the repaired logs of the minority. */
+    unsigned side = minority | ONLY(majority & ONLY(trial->leader) ? trial->leader : FIRST_OF(majority));
+    move_cut_off(trial, side);
+    move_require_repair(trial, 2, side);
+    clients_require(trial, PUT, 2, side);
+    clients_require_all(trial, GET, side);
+}
+
+/* The third leader begins with the end of its log, where the first has an entry of another term. */
+void script_divergent_log(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned majority = move_cut_off(trial, ONLY(old));
+    move_strand(trial, old, 1, STRANDED_PUTS);
+    clients_require(trial, PUT, 2, majority);
+    trial_kill(trial, ONLY(move_settle(trial, majority)));
+    move_settle(trial, majority);
+    move_read_through(trial, old);
+}
+
+/* If old entries stay at the end of its log, the first leader takes a stale candidate for up to date. */
+void script_repaired_voter(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned majority = move_cut_off(trial, ONLY(old));
+    move_strand(trial, old, 0, STRANDED_PUTS);
+    move_settle(trial, majority);
+    unsigned stale = move_followers(trial, majority, 2);
+    int candidate = FIRST_OF(stale);
+    move_require_repair(trial, 1, move_cut_off(trial, stale));
+    move_challenge(trial, candidate, (stale & ~ONLY(candidate)) | ONLY(old));
+}
+
+void script_deposed_append(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned majority = move_cut_off(trial, ONLY(old));
+    traffic_capture(trial, ONLY(old), CAPTURE_LONGEST);
+    uint64_t put = move_strand(trial, old, 0, 1);
+    trial_expect(trial, clients_await_spread(trial, old, put), "the old leader sent no entry");
+    traffic_keep(trial, ONLY(old));
+    move_put_and_kill_leader(trial, majority);
+    move_deliver_late(trial, ONLY(old), ALL, "an append");
+    campaign_introduce(trial, old, majority & trial->alive);
+    clients_try(trial, GET, 1, ONLY(old), trial_patience_ms(CHANCE_MS));
+}
+
+void script_duplicates(struct trial *trial)
+{
+    int leader = move_settle(trial, ALL), follower = move_follower(trial, 1);
+    move_duplicate(trial, ALL);
+    move_cut_off(trial, ONLY(leader) | ONLY(follower));
+    clients_await_answer(trial, move_strand(trial, leader, 0, 1));
+    trial_expect(trial, trial->traffic.senders[follower].copies > 0, "the follower did not reply");
+    trial_connect(trial, ALL);
+    trial_wait(trial, SETTLE_MS);
+    clients_require(trial, PUT, 2, ALL);
+    trial_step(trial, "messages overtake each other");
+    trial_degrade(trial, (struct network_link){.delay_ms = 15, .jitter_ms = 15});
+    clients_mix(trial, ALL, TRAFFIC_MS);
+    move_duplicate(trial, 0);
+    trial_degrade(trial, (struct network_link){0});
+    clients_require_all(trial, GET, ALL);
+    trial_kill(trial, ONLY(trial->leader)); /* shows what a follower has stored */
+}
+
+static void deliver_after_put(struct trial *trial, int old, const char *what)
+{
+    move_put_and_kill_leader(trial, ALL);
+    trial_expect(trial, trial->leader == old, "there was an unplanned election");
+    move_deliver_late(trial, ONLY(old), ALL, what);
+    clients_require(trial, PUT, 0, ALL);
+    clients_require_all(trial, GET, ALL);
+}
+
+void script_late_message(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    trial_expect(trial, clients_await_broadcast(trial, ONLY(old), CAPTURE_LAST),
+                 "the leader sent no heartbeat");
+    deliver_after_put(trial, old, "a heartbeat");
+    old = move_settle(trial, ALL);
+    traffic_capture(trial, ONLY(old), CAPTURE_LONGEST);
+    clients_require(trial, PUT, 2, ALL);
+    clients_await_spread(trial, old, trial->last_put);
+    trial_expect(trial, traffic_has_captured(trial, ONLY(old), trial->alive), "the leader sent no entry");
+    traffic_keep(trial, ONLY(old));
+    clients_require(trial, PUT, 2, ALL); /* is undone if the old entry is appended again */
+    deliver_after_put(trial, old, "an append");
+}
+
+/* A follower confirms indexes at which the same leader has other entries two terms later. */
+void script_late_replies(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), follower = move_follower(trial, 1);
+    unsigned majority = move_cut_off(trial, ONLY(old) | ONLY(follower));
+    int64_t before = trial->acknowledged;
+    traffic_capture(trial, ONLY(follower), CAPTURE_LAST);
+    uint64_t last = move_strand(trial, old, 0, STRANDED_PUTS) + STRANDED_PUTS - 1;
+    clients_await_spread(trial, old, last);
+    trial_wait(trial, trial_patience_ms(SETTLE_MS));
+    trial_expect(trial, traffic_has_captured(trial, ONLY(follower), ONLY(old)), "the follower did not reply");
+    traffic_keep(trial, ONLY(follower));
+    trial_kill(trial, ONLY(follower));
+    move_settle(trial, majority);
+    if (!move_elect(trial, old, majority))
+        return;
+    trial_expect(trial, trial->acknowledged - before < STRANDED_PUTS, "the log outgrew the old reply");
+    move_cut_off(trial, ONLY(old) | move_followers(trial, trial->links[old], 1));
+    uint64_t put = move_strand(trial, old, 0, STRANDED_PUTS);
+    for (uint64_t number = put; number < put + STRANDED_PUTS; number++)
+        trial->requests[number].rule = &rule_of_old_replies;
+    move_deliver_late(trial, ONLY(follower), ONLY(old), "a reply");
+    clients_await_answer(trial, put);
+}
+
+/* The first leader is S1 of the figure, and the rival is S5. If S1 sends an entry of its new term together
+ * with the old one, the voters refuse the rival, as in part (e). */
+void script_figure_8(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), rival = move_follower(trial, 1);
+    unsigned voters = move_followers(trial, ~ONLY(rival), MAJORITY - 1);
+    trial_kill(trial, ALL & ~voters & ~ONLY(old) & ~ONLY(rival));
+    trial_connect(trial, ONLY(old), ONLY(rival), voters);
+    uint64_t put = move_strand(trial, old, 1, 1);
+    if (!campaign_run(trial, &(struct campaign){rival, voters, .goal = GOAL_SILENCE}))
+        return;
+    move_strand(trial, rival, 2, 1);
+    campaign_introduce(trial, old, voters);
+    if (!campaign_run(trial, &(struct campaign){old, voters, GOAL_SPREAD, .put = put}))
+        return;
+    TRIAL_AWAIT(trial, clients_is_done(trial, put), SETTLE_MS);
+    campaign_introduce(trial, rival, voters);
+    if (move_challenge(trial, rival, voters))
+        move_read_through(trial, old);
+}
+
+void script_backlog(struct trial *trial)
+{
+    move_settle(trial, ALL);
+    int behind = move_follower(trial, 1);
+    int64_t before = trial->acknowledged;
+    clients_flood(trial, move_cut_off(trial, ONLY(behind)), BACKLOG);
+    trial_expect(trial, trial->acknowledged - before >= BACKLOG_MIN, "too few puts were acknowledged");
+    unsigned spare = ALL & ~ONLY(behind) & ~ONLY(trial->leader);
+    while (COUNT_OF(spare) > REPLICAS - MAJORITY)
+        spare &= spare - 1;
+    trial_kill(trial, spare); /* the next commit needs the one that is behind */
+    trial_connect(trial, ALL);
+    /* A leader that goes back one entry at a time is slow, but correct. */
+    if (!clients_try(trial, PUT, 2, ALL, 2 * trial->settings->timeout_ms))
+        move_require_repair(trial, 2, ALL);
+}
+
+void script_restart(struct trial *trial)
+{
+    move_put_and_kill_leader(trial, ALL);
+    trial_kill(trial, ALL);
+    trial_start(trial, ALL);
+}

@@ -1,0 +1,141 @@
+/* Scenarios about elections. */
+#include "check/moves.h"
+#include "check/scripts.h"
+
+#define CATCH_UP_TERMS 8
+
+static uint64_t term_of(const struct trial *trial, int replica)
+{
+    return network_replica(trial->network, replica).term;
+}
+
+void script_leader_killed(struct trial *trial)
+{
+    for (int i = 0; i < REPLICAS - MAJORITY; i++) {
+        trial_wait(trial, SETTLE_MS);
+        trial_kill(trial, ONLY(move_settle(trial, ALL)));
+        clients_require(trial, PUT, 2, ALL);
+        clients_require_all(trial, GET, ALL);
+    }
+}
+
+void script_stale_follower(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), candidate = move_follower(trial, 1);
+    unsigned others = move_cut_off(trial, ONLY(candidate));
+    clients_require_all(trial, PUT, others);
+    trial_expect(trial, move_settle(trial, others) == old, "there was an unplanned election");
+    move_challenge(trial, candidate, others & ~ONLY(old));
+    trial_kill(trial, ONLY(old));
+}
+
+void script_longer_log(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned majority = move_cut_off(trial, ONLY(old));
+    int64_t before = trial->acknowledged;
+    move_strand(trial, old, 0, STRANDED_PUTS);
+    clients_require(trial, PUT, 1, majority);
+    trial_kill(trial, ONLY(move_settle(trial, majority)));
+    trial_expect(trial, trial->acknowledged - before < STRANDED_PUTS, "the old log was not the longer one");
+    unsigned voters = move_followers(trial, majority, MAJORITY - 1);
+    campaign_introduce(trial, old, voters);
+    move_challenge(trial, old, voters);
+}
+
+/* A leader of the pair has the higher term, and overwrites what the others have committed. */
+void script_duplicate_votes(struct trial *trial)
+{
+    move_settle(trial, ALL);
+    int candidate = move_follower(trial, 1), voter = move_follower(trial, 2);
+    unsigned pair = ONLY(candidate) | ONLY(voter);
+    campaign_keep_requests(trial, ONLY(candidate), move_followers(trial, ~ONLY(candidate), MAJORITY));
+    unsigned majority = move_cut_off(trial, pair);
+    move_duplicate(trial, pair);
+    move_deliver_late(trial, ONLY(candidate), pair, "a vote request");
+    clients_require_all(trial, PUT, majority);
+    clients_await_broadcast(trial, ONLY(candidate), CAPTURE_LAST); /* a heartbeat, or its next election */
+    trial_wait(trial, SETTLE_MS);
+    trial_expect(trial, trial->traffic.senders[voter].copies > 0, "the voter did not reply");
+    move_duplicate(trial, 0);
+    trial_kill(trial, ONLY(trial->leader));
+}
+
+/* Two followers with complete logs request votes for the same term, and never reach each other. */
+void script_two_candidates(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
+    unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair & ~ONLY(old);
+    const struct sender *senders = trial->traffic.senders;
+    int64_t lead = senders[one].broadcasts - senders[other].broadcasts;
+    campaign_keep_requests(trial, pair, voters);
+    bool is_same_term = term_of(trial, one) ? term_of(trial, one) == term_of(trial, other)
+                                            : senders[one].broadcasts - senders[other].broadcasts == lead;
+    trial_kill(trial, ONLY(old));
+    trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
+    move_deliver_late(trial, ONLY(one), voters, "a vote request");
+    move_deliver_late(trial, ONLY(other), voters, "a vote request");
+    trial_expect(trial, is_same_term, "the candidates were in different terms");
+    bool has_winner = clients_try(trial, PUT, 1, pair, trial_patience_ms(2 * CHANCE_MS + trial->election_ms));
+    if (trial_expect(trial, has_winner, "neither candidate was elected"))
+        clients_try(trial, GET, 1, pair & ~ONLY(trial->leader), trial_patience_ms(CHANCE_MS));
+}
+
+/* The votes were right when they were given. When they arrive, the candidate lacks a committed put. */
+void script_late_votes(struct trial *trial)
+{
+    move_settle(trial, ALL);
+    int candidate = move_follower(trial, 1);
+    unsigned others = ALL & ~ONLY(candidate), voters = move_followers(trial, others, MAJORITY - 1);
+    if (!campaign_keep_requests(trial, ONLY(candidate), voters))
+        return;
+    trial_set_links(trial, ALL, 0);
+    traffic_capture(trial, voters, CAPTURE_LAST);
+    traffic_mark(trial);
+    trial_draw(trial, STEP_CANDIDATE, ONLY(candidate), voters, "r%d asks %s for votes", candidate + 1,
+               trial_names(voters).text);
+    traffic_deliver(trial, ONLY(candidate), voters);
+    bool has_votes = campaign_await_replies(trial, voters, candidate, trial_timer_ms(trial));
+    traffic_keep(trial, voters);
+    for (unsigned rest = voters; rest; rest &= rest - 1) {
+        enum hive_message_kind kind = trial->traffic.senders[FIRST_OF(rest)].kept[candidate].clue.kind;
+        has_votes &= kind == HIVE_MESSAGE_YES || kind == HIVE_MESSAGE_OTHER;
+    }
+    if (!trial_expect(trial, has_votes, "the candidate got no votes"))
+        return;
+    clients_require(trial, PUT, 1, move_cut_off(trial, ONLY(candidate)));
+    bool is_ahead = false;
+    for (int i = 0; i < CATCH_UP_TERMS && !is_ahead; i++) {
+        if (!clients_await_broadcast(trial, ONLY(candidate), CAPTURE_ELECTION))
+            break;
+        is_ahead =
+            term_of(trial, candidate) ? term_of(trial, candidate) > term_of(trial, trial->leader) : i > 1;
+        is_ahead |= trial->traffic.has_pre_votes; /* its term stays */
+    }
+    trial_expect(trial, is_ahead, "the candidate did not reach a later term");
+    move_deliver_late(trial, voters, ONLY(candidate), "a vote");
+    trial_star(trial, ONLY(candidate), voters);
+    clients_try(trial, GET, 1, ONLY(candidate), trial_patience_ms(CHANCE_MS));
+}
+
+/* The second candidate is paused during the first election, so it asks for the same term. */
+void script_restarted_voters(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
+    unsigned voters = ALL & ~ONLY(old) & ~ONLY(one) & ~ONLY(other);
+    struct campaign first = {one, voters, GOAL_SILENCE, .is_single = !trial->traffic.has_pre_votes};
+    struct campaign second = {other, voters, GOAL_COMMIT, .is_single = true};
+    trial_pause(trial, ONLY(other));
+    if (!trial_expect(trial, campaign_run(trial, &first), "the first candidate was not elected"))
+        return;
+    trial_kill(trial, voters);
+    trial_start(trial, voters);
+    trial_pause(trial, 0);
+    if (campaign_run(trial, &second)) {
+        clients_try(trial, PUT, 1, ONLY(other), trial_patience_ms(CHANCE_MS));
+        campaign_introduce(trial, one, voters);
+        clients_try(trial, GET, 1, ONLY(one), trial_patience_ms(CHANCE_MS));
+    }
+    trial_expect(trial, !first.term || second.voter_term <= first.term, "a voter began an election of its own");
+    trial_expect(trial, first.term == second.term, "the candidates were in different terms");
+}

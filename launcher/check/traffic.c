@@ -1,0 +1,292 @@
+/* Names of messages are used if they are recognized. Who sends what to whom works for all programs. */
+#include "check/traffic.h"
+
+#include "check/trial.h"
+#include "check/values.h"
+#include "hive/splitmix.h"
+
+/* For each link. Without a limit, replicas that answer every message would multiply the copies. */
+#define COPIES_PER_TICK 4
+
+struct sighting {
+    struct trial *trial;
+    const struct transit *transit;
+    bool is_lost, is_append;
+};
+
+static struct trace *trace_of(struct trial *trial, uint64_t number)
+{
+    bool is_put = number <= trial->history.count && trial->history.ops[number].type == HIVE_HISTORY_PUT;
+    return is_put ? &trial->requests[number].trace : NULL;
+}
+
+static bool is_reply(const struct clue *clue)
+{
+    return clue->kind == HIVE_MESSAGE_YES || clue->kind == HIVE_MESSAGE_NO;
+}
+
+/* ---- copies ---- */
+
+static void on_repeated_value(void *context, uint64_t number)
+{
+    const struct sighting *sighting = context;
+    struct trace *trace = trace_of(sighting->trial, number);
+    if (trace && sighting->is_append)
+        trace->repeated_appends |= ONLY(sighting->transit->from);
+    else if (trace)
+        trace->may_be_repeated = true;
+}
+
+/* A message of unknown kind can forward any put that was open when it was sent, in any encoding. */
+static void repeat(struct trial *trial, const struct transit *transit, uint64_t order, bool is_of_leader)
+{
+    bool is_append = trial->traffic.has_names ? clue_is_append(&transit->clue) : is_of_leader;
+    bool is_unknown = (transit->clue.kind == HIVE_MESSAGE_OTHER && !is_append) || !trial->traffic.has_values;
+    for (size_t number = 1; number <= trial->history.count && is_unknown; number++) {
+        const struct hive_history_op *op = &trial->history.ops[number];
+        trial->requests[number].trace.may_be_repeated |= op->invoked <= order && op->returned >= order;
+    }
+    values_find(transit->data, transit->bytes, on_repeated_value, &(struct sighting){trial, transit, .is_append = is_append});
+    trial->traffic.has_duplicated = true;
+    trial->traffic.senders[transit->from].copies++;
+    network_inject(trial->network, transit->from, transit->to, transit->data, transit->bytes);
+}
+
+bool traffic_may_have_repeated(const struct trace *trace)
+{
+    /* What looked like an append may have been a forward, unless its sender has replicated the put. */
+    unsigned spreader = trace->spreader == REPLICA_NONE ? 0 : ONLY(trace->spreader);
+    return trace->may_be_repeated || trace->repeated_appends & ~spreader;
+}
+
+static void repeat_captured(struct trial *trial, int from, int to, struct captured *captured)
+{
+    const struct transit transit = {from, to, captured->clue, captured->data.data, captured->data.size};
+    if (transit.bytes && captured->is_lost)
+        network_inject(trial->network, from, to, transit.data, transit.bytes);
+    else if (transit.bytes)
+        repeat(trial, &transit, captured->order, captured->is_of_leader);
+    captured->is_lost = false;
+}
+
+static bool is_wanted(const struct sender *sender, const struct transit *transit)
+{
+    switch (sender->capture) {
+    case CAPTURE_LONGEST:
+        return transit->bytes > sender->captured[transit->to].data.size;
+    case CAPTURE_ELECTION:
+        return !clue_is_append(&transit->clue);
+    case CAPTURE_VOTE:
+        return transit->clue.kind == HIVE_MESSAGE_VOTE;
+    default:
+        return sender->capture == CAPTURE_LAST;
+    }
+}
+
+static void copy(struct trial *trial, const struct transit *transit, bool is_lost)
+{
+    struct sender *sender = &trial->traffic.senders[transit->from];
+    struct captured *captured = &sender->captured[transit->to];
+    bool is_captured = is_wanted(sender, transit);
+    if (trial->traffic.duplicating & ONLY(transit->from) && !is_lost &&
+        sender->copies_left[transit->to]-- > 0) {
+        repeat(trial, transit, trial->history.order, transit->from == trial->leader);
+        if (hive_mix_next(&trial->random) % 4 == 0) { /* an earlier message arrives once more */
+            repeat_captured(trial, transit->from, transit->to, captured);
+            is_captured = true;
+        }
+    }
+    if (is_captured) {
+        hive_buffer_clear(&captured->data);
+        hive_buffer_append(&captured->data, transit->data, transit->bytes);
+        captured->clue = transit->clue;
+        captured->is_lost = is_lost;
+        captured->is_of_leader = transit->from == trial->leader;
+        captured->order = trial->history.order;
+    }
+}
+
+void traffic_capture(struct trial *trial, unsigned replicas, enum capture capture)
+{
+    for (; replicas; replicas &= replicas - 1) {
+        struct sender *sender = &trial->traffic.senders[FIRST_OF(replicas)];
+        sender->capture = capture;
+        for (int to = 0; to < REPLICAS; to++)
+            hive_buffer_clear(&sender->captured[to].data);
+    }
+}
+
+bool traffic_has_captured(const struct trial *trial, unsigned replicas, unsigned receivers)
+{
+    for (int from = 0; from < REPLICAS; from++)
+        for (int to = 0; to < REPLICAS && replicas & ONLY(from); to++)
+            if (from != to && receivers & ONLY(to) && !trial->traffic.senders[from].captured[to].data.size)
+                return false;
+    return true;
+}
+
+void traffic_keep(struct trial *trial, unsigned replicas)
+{
+    for (; replicas; replicas &= replicas - 1) {
+        struct sender *sender = &trial->traffic.senders[FIRST_OF(replicas)];
+        sender->capture = CAPTURE_NONE;
+        for (int to = 0; to < REPLICAS; to++) {
+            hive_buffer_finish(&sender->kept[to].data);
+            sender->kept[to] = sender->captured[to];
+            sender->captured[to] = (struct captured){0};
+        }
+    }
+}
+
+void traffic_deliver(struct trial *trial, unsigned senders, unsigned receivers)
+{
+    receivers &= trial->alive;
+    trial_extend_reach(trial, senders, receivers);
+    for (int from = 0; from < REPLICAS && !trial_is_over(trial); from++)
+        for (int to = 0; to < REPLICAS; to++)
+            if (senders & ONLY(from) && receivers & ONLY(to))
+                repeat_captured(trial, from, to, &trial->traffic.senders[from].kept[to]);
+}
+
+/* ---- observations ---- */
+
+static void on_value(void *context, uint64_t number)
+{
+    const struct sighting *sighting = context;
+    struct trial *trial = sighting->trial;
+    struct trace *trace = trace_of(trial, number);
+    int from = sighting->transit->from, to = sighting->transit->to;
+    if (!trace)
+        return;
+    if (!trace->sent[from])
+        trace->sent_us[from] = trial_now_us(trial);
+    trace->sent[from] |= ONLY(to);
+    if (!sighting->is_lost && number == trial->traffic.last_put)
+        trial_set_links(trial, ONLY(from), trial->links[from] & ~ONLY(to));
+    if (sighting->is_lost || trial->history.ops[number].outcome == HIVE_HISTORY_DONE)
+        return;
+    if (!trace->got[from])
+        trace->got_us[from] = trial_now_us(trial);
+    trace->got[from] |= ONLY(to);
+    if (COUNT_OF(trace->got[from]) >= MAJORITY - 1 && !is_reply(&sighting->transit->clue)) {
+        trace->spreader = from;
+        trial->traffic.has_values = true;
+    }
+}
+
+static int64_t *counter_of(struct tally *tally, const struct clue *clue)
+{
+    switch (clue->kind) {
+    case HIVE_MESSAGE_PRE_VOTE:
+    case HIVE_MESSAGE_VOTE:
+        return &tally->vote_requests;
+    case HIVE_MESSAGE_YES:
+        return clue->is_election ? &tally->votes : &tally->accepted;
+    case HIVE_MESSAGE_NO:
+        return clue->is_election ? &tally->refused_votes : &tally->rejected;
+    default:
+        return clue_is_append(clue) ? &tally->appends : &tally->others;
+    }
+}
+
+static void count_sent(struct traffic *traffic, const struct transit *transit)
+{
+    struct sender *sender = &traffic->senders[transit->from];
+    const struct clue *clue = &transit->clue;
+    traffic->has_names |= clue_is_append(clue);
+    traffic->has_pre_votes |= clue->kind == HIVE_MESSAGE_PRE_VOTE;
+    sender->messages++;
+    sender->appends += clue_is_append(clue);
+    sender->answered |= ONLY(transit->to);
+    if (clue->kind == HIVE_MESSAGE_VOTE)
+        sender->candidate_term = clue->term;
+    if (!is_reply(clue) || !traffic->has_names)
+        sender->addressed |= ONLY(transit->to);
+    if (COUNT_OF(sender->addressed) == REPLICAS - 1) {
+        sender->addressed = 0;
+        sender->broadcasts++;
+        traffic->broadcasters |= ONLY(transit->from);
+    }
+}
+
+void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
+{
+    struct trial *trial = context;
+    struct traffic *traffic = &trial->traffic;
+    struct sender *receiver = &traffic->senders[transit->to];
+    if (transit->clue.is_request || transit->from == transit->to)
+        return; /* neither protocol requires that a repeated request is recognized */
+    is_lost |= !(trial->alive & ONLY(transit->to));
+    count_sent(traffic, transit);
+    values_find(transit->data, transit->bytes, on_value, &(struct sighting){trial, transit, .is_lost = is_lost});
+    copy(trial, transit, is_lost);
+    if (is_lost)
+        return;
+    ++*counter_of(&traffic->tally, &transit->clue);
+    traffic->messages++;
+    if (receiver->partner != transit->from)
+        receiver->partner_changed = traffic->messages;
+    receiver->partner = transit->from;
+}
+
+/* A commit follows replies from several replicas, while a follower receives from only one. */
+static int find_hub(const struct trial *trial, unsigned replicas)
+{
+    int hub = REPLICA_NONE;
+    int64_t latest = 0;
+    for (int i = 0; i < REPLICAS; i++) {
+        bool may_lead =
+            !trial->traffic.has_names || network_replica(trial->network, i).role == HIVE_RAFT_LEADER;
+        if (replicas & ONLY(i) && may_lead && trial->traffic.senders[i].partner_changed > latest) {
+            latest = trial->traffic.senders[i].partner_changed;
+            hub = i;
+        }
+    }
+    return hub;
+}
+
+int traffic_take_commit(struct trial *trial, uint64_t put)
+{
+    const struct trial_request *request = &trial->requests[put];
+    unsigned near = trial_reach(trial, ONLY(request->from));
+    int leader = request->trace.spreader;
+    if (leader == REPLICA_NONE || !(near & ONLY(leader)))
+        leader = find_hub(trial, near);
+    trial->traffic.broadcasters = 0;
+    for (int i = 0; i < REPLICAS; i++)
+        if (i != leader)
+            trial->traffic.senders[i].addressed = 0;
+    return leader;
+}
+
+void traffic_mark(struct trial *trial)
+{
+    for (int i = 0; i < REPLICAS; i++)
+        trial->traffic.senders[i].answered = 0;
+}
+
+unsigned traffic_answered(const struct trial *trial, int to)
+{
+    unsigned replicas = 0;
+    for (int from = 0; from < REPLICAS; from++)
+        if (trial->traffic.senders[from].answered & ONLY(to))
+            replicas |= ONLY(from);
+    return replicas;
+}
+
+void traffic_tick(struct traffic *traffic)
+{
+    for (int from = 0; from < REPLICAS; from++)
+        for (int to = 0; to < REPLICAS; to++)
+            traffic->senders[from].copies_left[to] = COPIES_PER_TICK;
+}
+
+void traffic_finish(struct traffic *traffic)
+{
+    for (int from = 0; from < REPLICAS; from++) {
+        for (int to = 0; to < REPLICAS; to++) {
+            hive_buffer_finish(&traffic->senders[from].captured[to].data);
+            hive_buffer_finish(&traffic->senders[from].kept[to].data);
+        }
+    }
+}
