@@ -31,7 +31,8 @@ static const struct {
     {"LEADER", STYLE_GOOD},  {"CANDIDATE", STYLE_BUSY}, {"PRE-VOTE", STYLE_BUSY}, {"unreachable", STYLE_BAD},
     {"healthy", STYLE_GOOD}, {"suspect", STYLE_BUSY},   {"lost", STYLE_BAD},      {"held", STYLE_BUSY},
     {"pending", STYLE_BUSY}, {"assigned", STYLE_BUSY},  {"running", STYLE_BUSY},  {"succeeded", STYLE_GOOD},
-    {"failed", STYLE_BAD},
+    {"failed", STYLE_BAD},   {"failing", STYLE_BAD},    {"unhealthy", STYLE_BAD}, {"up", STYLE_GOOD},
+    {"waiting", STYLE_BUSY},
 };
 
 void cli_print_text(const void *data, size_t bytes)

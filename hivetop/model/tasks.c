@@ -157,6 +157,7 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .exit_code = document.exit_code,
         .signal = document.signal,
         .is_stopping = document.is_stopping,
+        .is_unhealthy = document.is_unhealthy,
         .replicas = document.is_service ? document.replicas : 0,
         .running = -1,
         .outdated = document.outdated,
@@ -313,7 +314,8 @@ static void count_instances(struct task_list *list)
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct task *task = list->items[i];
-        bool runs = task->state == TASK_RUNNING && !task->is_stopping && task->pass == list->pass;
+        bool runs = task->state == TASK_RUNNING && !task->is_stopping && !task->is_unhealthy &&
+                    task->pass == list->pass;
         size_t at = task->service && runs ? place_of(list, task->service) : list->count;
         if (at == list->count || list->items[at]->number != task->service)
             continue;
@@ -469,6 +471,8 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
         describe_schedule(task, now_ms, text, bytes);
     else if (task->is_stopping && !task_is_finished(task->state))
         snprintf(text, bytes, "being stopped");
+    else if (task->is_unhealthy && task->state == TASK_RUNNING)
+        snprintf(text, bytes, "fails its health check");
     else if (task_is_unstable(task, now_ms))
         snprintf(text, bytes, "%lld restarts, the last one %llds ago", (long long)task->restarts,
                  (long long)(now_ms > task->restarted_ms ? now_ms - task->restarted_ms : 0) / 1000);

@@ -60,7 +60,7 @@ struct task {
     /* Of the last attempt of a program: the exit code, or -1; and the signal that ended it, or 0. */
     int exit_code, signal;
     /* It is being stopped. */
-    bool is_stopping;
+    bool is_stopping, is_unhealthy;
     /* Of a service: how many instances it should have, and how many of the listed tasks run for it; -1: not
      * counted. Of an instance: the number of its service. */
     int replicas, running;

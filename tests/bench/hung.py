@@ -12,6 +12,11 @@ from programs import alive, start_drone, verb
 
 PAUSE_S = 0.05
 REQUESTS = 160
+# With Python's backlog of 5, a frozen server would soon accept nothing, and be avoided without any check.
+SERVER = """import http.server as web, sys
+web.HTTPServer.request_queue_size = 511
+web.HTTPServer(("127.0.0.1", int(sys.argv[1])), web.SimpleHTTPRequestHandler).serve_forever()
+"""
 
 
 def has_failed(port):
@@ -45,7 +50,7 @@ def hung(options, directory):
         for _ in range(3):
             start_drone(cluster)
         verb(cluster, "run", "--wait", "--replicas=3", f"--publish=http={port}", "--check-http=/", f"--env=MARK={mark}", "--",
-             sys.executable, "-m", "http.server", "--bind=127.0.0.1", "$PORT_http").check_returncode()
+             sys.executable, "-c", SERVER, "$PORT_http").check_returncode()
         for number in range(options.rounds):
             time.sleep(2.3)
             failed = measure(port, sorted(alive(mark))[number % 3])

@@ -6,6 +6,7 @@ import signal
 import subprocess
 
 import pytest
+from certificates import Authority
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, hive
 from programs import alive, instances_of, run, start_drone, verb
 from terminal import Terminal
@@ -54,6 +55,16 @@ def test_a_command_has_the_directory_and_variables_of_the_instance(start_cluster
 @pytest.mark.needs("root")
 def test_a_command_has_the_user_of_the_instance(start_cluster):
     assert Web(start_cluster, "--user=nobody").exec("sh", "-c", "touch a && id -un > /dev/stdout").stdout == b"nobody\n"
+
+
+def test_a_command_works_with_tls(start_cluster, tmp_path):
+    authority = Authority(tmp_path)
+    cluster = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path)
+    start_drone(cluster, *authority.options("drone", unit="drone"))
+    environment = {**cluster.environment, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TLS_CA": authority.path}
+    task = hive("run", "sleep", "600", environment=environment).stdout.decode().strip()
+    cluster.await_task(task, "running")
+    assert hive("exec", task, "cat", environment=environment, stdin=b"text").stdout == b"text"
 
 
 def test_large_streams_arrive_whole(web):
