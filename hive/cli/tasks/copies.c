@@ -157,7 +157,7 @@ static void warn_of_broken_link(const struct listing *listing)
     for (size_t i = 0; i < listing->count; i++) {
         const struct project_entry *entry = &listing->entries[i];
         if (entry->type == ENTRY_LINK && leads_outside(entry)) {
-            cli_fail(HIVE_EXIT_OK, "%s is a link to %s, which is outside the project, and is not sent",
+            cli_fail(HIVE_EXIT_OK, "%s is a link to %s, which is outside the project: only the link is sent",
                      entry->path, entry->target);
             return;
         }
