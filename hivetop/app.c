@@ -51,7 +51,8 @@ static void init_screens(struct app *app)
     app->ui.tasks = &app->tasks;
 }
 
-/* Without a token that grants changes, somebody else's cluster is only watched, unless the user allows more. */
+/* Without a token that grants changes, somebody else's cluster is only watched, unless the user allows
+ * more. */
 static void set_rights(struct app *app, const struct hive_system *sys)
 {
     app->ui.needs_permission = !app->is_readonly && !app->allows_changes && !app->source.cluster[0] &&

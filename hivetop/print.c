@@ -49,7 +49,8 @@ static enum hive_exit check_well(const struct model *model, const struct app_opt
     return HIVE_EXIT_CONFLICT;
 }
 
-/* Further polls may supply what is missing: a login is under way, or the leader may still receive from nodes that do not answer us. */
+/* Further polls may supply what is missing: a login is under way, or the leader may still receive from nodes
+ * that do not answer us. */
 static bool expects_evidence(const struct model *model, const struct summary *summary)
 {
     for (size_t i = 0; i < model->queen_count; i++) {

@@ -620,7 +620,8 @@ static const struct node *find_unreached(const struct model *model)
     return found;
 }
 
-/* A voter that answers, if all that do have been without a leader for longer than an election takes; else NULL. */
+/* A voter that answers, if all that do have been without a leader for longer than an election takes; else
+ * NULL. */
 static const struct node *find_stranded(const struct model *model)
 {
     const struct node *found = NULL;

@@ -216,8 +216,8 @@ static uint64_t due_index(const struct model *model, const struct node *leader)
     return earlier >= 0 ? (uint64_t)earlier : leader->health.log_commit;
 }
 
-/* It has acknowledged the leader's entries since it stopped answering us, as if the leader is behind a tunnel.
- * Progress without a time proves nothing: that of a frozen member stays as it was. */
+/* It has acknowledged the leader's entries since it stopped answering us, as if the leader is behind a
+ * tunnel. Progress without a time proves nothing: that of a frozen member stays as it was. */
 static bool is_led_elsewhere(const struct model *model, const struct summary *summary,
                              const struct node *node)
 {

@@ -22,13 +22,15 @@ struct summary {
     /* No queen answers: term and commit are the last known values. */
     bool is_old;
     uint64_t commit;
-    /* Voters that are in contact with the leader (if none, with the queen that reaches the most); and all voters. */
+    /* Voters that are in contact with the leader (if none, with the queen that reaches the most); and all
+     * voters. */
     int queens_up, queens;
     /* Voters for which there is no evidence, neither that they work nor that they do not. */
     int queens_unseen;
     /* Nodes that cannot be seen from here may have a leader and a majority. */
     bool may_work_unseen;
-    /* Unless the members were observed, `queens`, `needed` and `spare` are only about the nodes that are known. */
+    /* Unless the members were observed, `queens`, `needed` and `spare` are only about the nodes that are
+     * known. */
     struct fact members, alarms;
     /* The nodes whose answers have them; or NULL. */
     const struct node *lister, *alarmer;

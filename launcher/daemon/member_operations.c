@@ -99,6 +99,8 @@ static bool check_quorum(struct operation *operation, const char *name)
     struct quorum quorum = quorum_of(&operation->status, name);
     if (operation->request->is_forced || quorum_survives(&quorum, is_removal))
         return true;
+    char advice[64];
+    snprintf(advice, sizeof advice, "use 'launcher add %s'", operation->nodes->sys->member);
     if (quorum.voters == 0)
         answer_problem(operation, 409, "conflict",
                        "no queen answers, so the cluster cannot %s: start the queens first (see 'launcher "
@@ -112,8 +114,7 @@ static bool check_quorum(struct operation *operation, const char *name)
             "lost for good",
             name, quorum.live_voters - quorum.is_live, quorum.voters - is_removal,
             is_removal ? "change its members" : "let it rejoin",
-            quorum.live_voters < quorum.voters ? "start or reconnect the others"
-                                               : "use 'launcher add queen'");
+            quorum.live_voters < quorum.voters ? "start or reconnect the others" : advice);
     return false;
 }
 

@@ -103,7 +103,8 @@ struct hive_system {
     char letter;
     /* Of enum system_feature. */
     unsigned features;
-    /* For advice: the unit of systemd that runs a member, or NULL; and with SYSTEM_MEMBERSHIP, the command that lists the members. */
+    /* For advice: the unit of systemd that runs a member, or NULL; and with SYSTEM_MEMBERSHIP, the command
+     * that lists the members. */
     const char *unit, *members_command;
 
     /* ---- clients ---- */

@@ -140,7 +140,7 @@ def test_a_queen_that_ends_with_an_error_shows_the_reason(start_local, open_term
     terminal.start()
     terminal.await_queens(3)
     shutil.rmtree(cluster.nodes()["q3"]["data_directory"])
-    terminal.await_text(r"q3 is down \(.+ p select q3")  # a leader's reason is longer, and cut off
+    terminal.await_text(r"q3 is down \(.+ (p select|l log of) q3")  # a leader's reason is longer, and cut off
     terminal.await_text(r"q3 went down: (?!exit)")
 
 
@@ -196,6 +196,6 @@ def test_other_programs_on_the_ports_are_harmless(open_terminal):
         await_(lambda: re.search(r"SILENT .* timed out", terminal.row(silent)), "the mute one is silent")
         seen = Stranger.number
         await_(lambda: Stranger.number > seen + 2 * len(Stranger.ANSWERS), "it was asked in every way")
-        assert terminal.lines()[0].startswith(" hivetop   queens 0/2")
+        assert terminal.lines()[0].startswith(" hivetop   queens 0/?")
         terminal.press("q")
         terminal.await_prompt()

@@ -52,7 +52,7 @@ def test_json_output_for_scripts(start_local):
     frames = [json.loads(line) for line in result.stdout.splitlines()]
     assert len(frames) == 3
     assert frames[0]["cluster"] == "hive-a" and frames[0]["leader_name"] in ("q1", "q2", "q3")
-    assert frames[0]["quorum"] == {"queens": 3, "up": 3, "needed": 2, "spare": 1}
+    assert frames[0]["quorum"] == {"queens": 3, "up": 3, "unseen": 0, "needed": 2, "spare": 1}
     assert {d["name"]: d["state"] for d in frames[0]["drones"]} == {"d1": "up", "d2": "up"}
     nodes = cluster.nodes()
     assert all(q["pid"] == nodes[q["name"]]["pid"] for q in frames[0]["queens"])

@@ -1,5 +1,5 @@
-/* A random cluster is in a steady state, and any of its answers are withheld or refused. The report may become
- * unknown, but never false. etcd's answers pass through the real translation. */
+/* A random cluster is in a steady state, and any of its answers are withheld or refused. The report may
+ * become unknown, but never false. etcd's answers pass through the real translation. */
 #include "hive/splitmix.h"
 #include "hivetop/model/diagnosis.h"
 #include "systems/etcd/state.h"

@@ -1,5 +1,6 @@
 /* etcd's keys for a viewer, by serializable reads. Listings are never sorted and have no values: etcd would
- * load the whole range to sort it, and cannot cut a value. Since 3.7, a key without its value also lacks its lease. */
+ * load the whole range to sort it, and cannot cut a value. Since 3.7, a key without its value also lacks its
+ * lease. */
 #include "systems/etcd/browse.h"
 
 #include <inttypes.h>

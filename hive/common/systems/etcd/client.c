@@ -13,7 +13,8 @@
 #include "systems/etcd/state.h"
 
 #define LOGIN_MS 5000 /* etcd hashes the password slowly */
-/* A login hangs if the majority has just been lost. A poll must not wait for that, unless logins keep failing. */
+/* A login hangs if the majority has just been lost. A poll must not wait for that, unless logins keep
+ * failing. */
 #define QUICK_LOGIN_MS 1000
 #define QUICK_LOGINS   3
 

@@ -2,7 +2,8 @@
  * A member answers these by itself, also without a majority. /health and the list of alarms are never
  * requested, since each such request adds an entry to the log.
  *
- * If users are enabled, newer versions refuse the status and the members without a login. A login needs a majority, so it is tried only after /debug/vars has shown whether the member has a leader. */
+ * If users are enabled, newer versions refuse the status and the members without a login. A login needs a
+ * majority, so it is tried only after /debug/vars has shown whether the member has a leader. */
 #include <errno.h>
 #include <math.h>
 
@@ -101,7 +102,8 @@ static double metric(const struct hive_http_response *response, const char *star
     return value > 0 && value < 1e13 ? value : 0;
 }
 
-/* The status has most of this, too, but it may be refused. The first time of a sync is the mean since the start. */
+/* The status has most of this, too, but it may be refused. The first time of a sync is the mean since the
+ * start. */
 static void take_database(struct etcd_endpoint *endpoint, const struct hive_http_response *response)
 {
     const char *version = find_metric(response, "\netcd_server_version{server_version=\"");

@@ -265,7 +265,8 @@ static void add_process(const struct report *report)
         add_number(usage, "sync_us", (uint64_t)ceil(own->sync_us.rate));
 }
 
-/* The member's own list, or else the newest that has this member. One that the leader's progress contradicts is out of date. */
+/* The member's own list, or else the newest that has this member. One that the leader's progress contradicts
+ * is out of date. */
 static const struct etcd_endpoint *find_lister(const struct report *report)
 {
     const struct etcd_endpoint *own = report->own, *best = NULL;
