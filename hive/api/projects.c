@@ -13,6 +13,9 @@
 
 #define BYTES_TYPE "application/octet-stream"
 
+/* More than an edit needs. */
+#define LONG_FETCH_REQUESTS 16
+
 char *projects_print_spec(const cJSON *spec)
 {
     const char *id;
@@ -181,17 +184,46 @@ static struct project_fetch *fetch_of(struct project_fetches *fetches, uint64_t 
     return &fetches->recent[task % (sizeof fetches->recent / sizeof *fetches->recent)];
 }
 
-const char *projects_explain_wait(struct project_fetches *fetches, const struct fsm_task *task)
+static void record_fetch(struct project_fetches *fetches, const struct fsm_task *task, size_t percent)
 {
+    struct project_fetch *fetch = fetch_of(fetches, task->number);
+    if (fetch->task != task->number || fetch->attempt != task->attempt)
+        *fetch = (struct project_fetch){.task = task->number, .attempt = task->attempt};
+    fetch->requests++;
+    if (percent > fetch->percent)
+        fetch->percent = (uint32_t)percent;
+}
+
+static bool awaits_files(const struct fsm_task *task)
+{
+    return task->state == FSM_TASK_ASSIGNED && !task->is_unready && fsm_project_of(task->spec).size;
+}
+
+/* Sets the explanation and returns false if a long fetch is under way for the task. */
+static bool look_for_fetch(const struct fsm_task *task, void *context)
+{
+    struct project_fetches *fetches = context;
     const struct project_fetch *fetch = fetch_of(fetches, task->number);
-    if (!fsm_project_of(task->spec).size || task->is_unready)
-        return NULL;
-    if (fetch->task != task->number || fetch->attempt != task->attempt || fetch->percent == 100)
-        return "its drone is preparing its files";
+    if (!awaits_files(task) || fetch->task != task->number || fetch->attempt != task->attempt ||
+        fetch->requests < LONG_FETCH_REQUESTS || fetch->percent == 100)
+        return true;
     /* In steps, as clients print each new text. */
     snprintf(fetches->explanation, sizeof fetches->explanation,
-             "its drone has fetched %" PRIu32 " %% of its files", fetch->percent / 10 * 10);
-    return fetches->explanation;
+             "a drone has fetched %" PRIu32 " %% of its files", fetch->percent / 10 * 10);
+    return false;
+}
+
+const char *projects_explain_wait(struct project_fetches *fetches, const struct fsm *fsm,
+                                  const struct fsm_task *task)
+{
+    fetches->explanation[0] = '\0';
+    if (task->state == FSM_TASK_SERVICE && fsm_project_of(task->spec).size)
+        fsm_task_each_instance(fsm, task->number, look_for_fetch, fetches);
+    else
+        look_for_fetch(task, fetches);
+    if (*fetches->explanation)
+        return fetches->explanation;
+    return awaits_files(task) ? "its drone is preparing its files" : NULL;
 }
 
 /* True if the task of the query has this project, and is on the drone that has signed the request. */
@@ -223,8 +255,7 @@ static void answer_with(struct hive_request *request, const struct queen_answer 
     if (is_piece && !read_number(request, index, &number))
         return;
     if (is_piece && is_own)
-        *fetch_of(node->fetches, task.number) = (struct project_fetch){
-            task.number, task.attempt, (uint32_t)(100 * (number + 1) / fsm_index_count(index))};
+        record_fetch(node->fetches, &task, 100 * (number + 1) / fsm_index_count(index));
     struct fsm_bytes content =
         is_piece ? fsm_project_piece(answer->fsm, fsm_index_hash(index, number)) : index;
     if (content.size)

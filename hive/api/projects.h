@@ -9,14 +9,15 @@
 struct project_fetches {
     struct project_fetch {
         uint64_t task;
-        uint32_t attempt, percent;
+        uint32_t attempt, requests, percent;
     } recent[64];
     char explanation[64];
 };
 
-/* Why an assigned task has not started, if that is because of its project; or NULL. Valid until the next
- * call. */
-const char *projects_explain_wait(struct project_fetches *fetches, const struct fsm_task *task);
+/* Why a task, or an instance of this service, has not started, if that is because of its project; or NULL.
+ * Valid until the next call. */
+const char *projects_explain_wait(struct project_fetches *fetches, const struct fsm *fsm,
+                                  const struct fsm_task *task);
 
 /* The text of a checked specification, as the state needs it (FSM_PROJECT_PREFIX). Equal documents have equal
  * texts. Owned by the caller. */

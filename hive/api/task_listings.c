@@ -280,11 +280,11 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
         return controller_explain_pending(node->controller, task);
     if (task->is_unreachable)
         return "its drone does not answer, but the program may still run";
-    if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
-        return NULL;
-    const char *preparation = projects_explain_wait(node->fetches, task);
+    const char *preparation = projects_explain_wait(node->fetches, queen_state(node->queen), task);
     if (preparation)
         return preparation;
+    if (task->state != FSM_TASK_ASSIGNED || !task->spec.size)
+        return NULL;
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
     bool has_check =
         hive_json_has(spec, "check") || hive_json_has(spec, "check_http") || hive_json_has(spec, "check_tcp");

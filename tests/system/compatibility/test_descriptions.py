@@ -55,7 +55,7 @@ def test_a_project_waits_for_new_queens_and_drones(start_cluster, tmp_path):
     assert b"upgrade all queens" in hive(*command, environment=cluster.environment).stderr
     upgrade(queen)
     task = hive(*command, environment=cluster.environment).stdout.decode().strip()
-    await_(lambda: "version" in (cluster.task(task)["waiting_for"] or ""), "the old drone is named as the cause")
+    await_(lambda: "upgrade" in (cluster.task(task)["waiting_for"] or ""), "the old drone is named as the cause")
     upgrade(drone)
     cluster.await_task(task)
 

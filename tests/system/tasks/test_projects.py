@@ -264,7 +264,7 @@ def test_a_slow_fetch_shows_progress_blocks_nothing_and_can_be_stopped(start_clu
     cluster.await_drones()
     assert drone.call("PUT", "/faults", {"rules": [{"to": cluster.queens[0].address, "delay_ms": 300}]}).status == 200
     write("large", noise(40 * MB))
-    stopped = succeed(cluster, "run", "--copy=large", "true").decode().strip()
+    stopped = succeed(cluster, "run", "--replicas=1", "--copy=large", "true").decode().strip()
     await_(lambda: re.search("fetched [1-9]0 %", cluster.task(stopped)["waiting_for"] or ""), "there is progress")
     left = succeed(cluster, "run", "--copy=large", "true").decode().strip()
     Project().upload(cluster)
