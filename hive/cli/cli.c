@@ -348,7 +348,14 @@ char *cli_path(const char *start, const char *name, const char *end)
 {
     struct hive_buffer path = {0};
     hive_buffer_append_text(&path, start);
-    hive_path_append(&path, name);
+    char *copy = hive_strdup(name), *rest = copy;
+    bool keeps_slashes = strcmp(start, "/kv/") == 0 || strchr(start, '?'); /* else it is one segment */
+    while (rest) {
+        hive_path_append(&path, strsep(&rest, "/"));
+        if (rest)
+            hive_buffer_append_text(&path, keeps_slashes ? "/" : "%2F");
+    }
+    free(copy);
     hive_buffer_append_text(&path, end);
     return hive_buffer_take(&path);
 }

@@ -28,7 +28,7 @@ const struct hive_command cli_verbs[] = {
                     "application NAME or of all. 'hive tasks SERVICE' lists the instances.",
      .arguments_max = 1, .examples = "hive apps shop\n    Show how the application shop is doing\n"},
     {VERB(data), .known_as = "volume volumes",
-     .completion = "move|save|restore|adopt|delete|abandon - drone -",
+     .completion = "move|save|restore|adopt|delete|abandon - drone|file drone -",
      .summary = "List and manage the data of services", .synopsis = "[ACTION NAME …]",
      .description = "Each instance of a service with --data has a directory in the --data-dir of its drone. "
                     "It stays when the service is stopped, and the next service with that name and "

@@ -10,7 +10,7 @@ import signal
 import stat
 import subprocess
 
-from cluster import HIVE, TOKEN, await_
+from cluster import HIVE, PATIENCE_S, TOKEN, await_
 from programs import start_drone, verb
 
 GATE = 'gate() {{ touch "{0}/at-$1"; while [ -e "{0}/closed-$1" ]; do sleep 0.02; done; }}\n'
@@ -56,8 +56,9 @@ class Moves:
         cluster.await_drones()
         (self.files() / "table").write_bytes(os.urandom(8_000_000))
 
-    def hive(self, *arguments, status=0):
-        result = verb(self.cluster, *map(str, arguments))
+    def hive(self, name, *arguments, status=0):
+        patience = [f"--timeout={PATIENCE_S}s"] if name == "data" else []
+        result = verb(self.cluster, name, *patience, *map(str, arguments))
         assert result.returncode == status, result
         return (result.stdout + result.stderr).decode()
 

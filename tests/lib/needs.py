@@ -8,7 +8,6 @@ Either skips the test, and names what is missing and how to install it.
 
 import contextlib
 import glob
-import glob
 import os
 import resource
 import shutil
@@ -20,7 +19,7 @@ from cluster import ROOT
 GROUPS = {
     "compose": "docker-compose",
     "containers": "podman runc busybox",
-    "django": "django-admin gunicorn initdb",
+    "django": "django-admin gunicorn",
     "etcd": "etcd etcdctl",
     "kubernetes": "kubectl kube-apiserver",
     "lint": "git clang-format clang-tidy flake8 mypy shellcheck",
@@ -35,7 +34,7 @@ GROUPS = {
     "systemd": "systemd-analyze",
 }
 GROUP_OF = {name: group for group, names in GROUPS.items() for name in names.split()}
-OUTSIDE_PATH = {"sshd": "/usr/sbin", "initdb": max(glob.glob("/usr/lib/postgresql/*/bin"), default="/usr/bin"), "initdb": "/usr/lib/postgresql/*/bin"}
+OUTSIDE_PATH = {"sshd": "/usr/sbin", "initdb": "/usr/lib/postgresql/*/bin"}
 
 
 def path_of(name, group=None):

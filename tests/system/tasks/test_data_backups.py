@@ -7,7 +7,7 @@ import subprocess
 import tarfile
 
 import pytest
-from cluster import PATIENCE_S, await_
+from cluster import PATIENCE_S, SLOWNESS, await_
 from moves import Moves, contents
 
 
@@ -60,12 +60,21 @@ def test_data_is_restored_elsewhere_after_the_loss_of_its_drone_or_under_a_new_n
     moves.await_running("old")
     moves.source.kill()
     assert "name a running drone" in moves.hive("data", "restore", "db.1", saved, status=3)
-    moves.hive("data", "restore", "db.1", saved, "new", f"--timeout={PATIENCE_S}s")
+    moves.hive("data", "restore", "db.1", saved, "new")
     assert moves.data()["drone_name"] == "new" and contents(moves.files()) == before
     assert "name a drone" in moves.hive("data", "restore", "twin.1", saved, status=5)
     moves.hive("data", "restore", "twin.1", saved, "new")
     moves.hive("run", "--wait", "--name=twin", "--data", "--", "sh", "-c", 'ls "$HIVE_DATA"; exec sleep 600')
     await_(lambda: "table" in moves.hive("logs", "twin"), "it has the files")
+
+
+def test_a_restore_is_not_done_while_the_instance_has_the_previous_files(moves):
+    (moves.root / "db.tar").write_bytes(archive_of("file"))
+    client = moves.begin_until("stopping", "restore", "db.1", moves.root / "db.tar", f"--timeout={3 * SLOWNESS}s")
+    status = client.wait(PATIENCE_S)
+    moves.open_gates()
+    assert status == 9
+    await_((moves.files() / "log").exists, "it runs on the restored files")
 
 
 def test_a_damaged_archive_changes_nothing(moves):
@@ -76,7 +85,7 @@ def test_a_damaged_archive_changes_nothing(moves):
         (b"", "no tar archive"),
         (gzip.compress(good[:100_000]), "zcat"),
         (good[:middle], "Unexpected EOF"),
-        (good[:middle] + bytes([good[middle] ^ 1]) + good[middle + 1 :], "checksum"),
+        (good[:middle] + bytes([good[middle] ^ 1]) + good[middle + 1:], "checksum"),
         (good.replace(b"hive-data 1 ", b"hive-data 1 x", 1), "label"),
         (archive_of("a", "b")[:1024], "incomplete"),
     ]:
