@@ -221,6 +221,8 @@ static bool is_at(const struct data_hold *hold, const struct data_site *site)
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site)
 {
     enum hive_exit status = adopt(hold, site);
+    if (!status)
+        hold->switched_generation = hold->record.generation;
     /* An earlier attempt may have succeeded. */
     if (status && request(hold, "", NULL, &hold->record, NULL)) {
         if (status != HIVE_EXIT_UNAVAILABLE && status != HIVE_EXIT_CONFLICT)
@@ -239,27 +241,34 @@ enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *
     return is_at(hold, site) ? HIVE_EXIT_OK : explain_conflict(hold, HIVE_EXIT_CONFLICT);
 }
 
+static bool has_started(struct data_hold *hold)
+{
+    struct cli cli = *hold->cli;
+    const char *state = "";
+    cli.reports_outage = true;
+    if (request(hold, "", NULL, &hold->record, NULL))
+        return false;
+    if (!*hold->record.task)
+        return true;
+    if (hold->record.is_busy && hold->record.generation == hold->switched_generation)
+        return false;
+    char *path = cli_path("/tasks/", hold->record.task, "");
+    cJSON *task = cli_get_json(&cli, path, &(enum hive_exit){0});
+    bool is_settled = task && !hive_json_string(task, "state", &state, NULL) &&
+                      strcmp(state, "pending") != 0 && strcmp(state, "assigned") != 0;
+    cJSON_Delete(task);
+    free(path);
+    return is_settled;
+}
+
 enum hive_exit data_hold_await_start(struct data_hold *hold)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
-    struct cli cli = *hold->cli;
-    cli.reports_outage = true;
-    if (!*hold->record.task)
-        return HIVE_EXIT_OK;
-    char *path = cli_path("/tasks/", hold->record.task, "");
-    bool is_settled;
     do {
-        const char *state = "";
-        cJSON *task = cli_get_json(&cli, path, &(enum hive_exit){0});
-        if (task)
-            hive_json_string(task, "state", &state, NULL);
-        is_settled = task && strcmp(state, "pending") != 0 && strcmp(state, "assigned") != 0;
-        cJSON_Delete(task);
-        cli_progress(&cli, "starting %s", hold->record.task);
-    } while (!is_settled && hive_clock_monotonic_ms() < end_ms && !pause_briefly(hold));
-    free(path);
-    if (is_settled)
-        return HIVE_EXIT_OK;
+        if (has_started(hold))
+            return HIVE_EXIT_OK;
+        cli_progress(hold->cli, "starting %s", hold->record.task);
+    } while (hive_clock_monotonic_ms() < end_ms && !pause_briefly(hold));
     hive_error_set(&hold->error, -ETIMEDOUT,
                    "%s is on %s now, but its instance does not run yet: see 'hive tasks %s'", hold->name,
                    data_site_label(&hold->record.site), hold->record.task);

@@ -25,6 +25,8 @@ struct data_hold {
     /* The leader's last answer; zeros if there is no such data. */
     struct data_record record;
     struct hive_error error;
+    /* Of the switch, or 0. Until a start raises it, a program that runs has the previous copy. */
+    uint64_t switched_generation;
 
     /* While it is held: at which generation, and the thread that renews that. */
     bool is_held;
