@@ -56,7 +56,7 @@ static cJSON *describe(const struct node *node, const struct fsm *fsm, const str
     add_text_or_null(json, "task", id);
     cJSON_AddBoolToObject(json, "deleting", data->is_deleting);
     cJSON_AddBoolToObject(json, "busy", fsm_data_is_busy(fsm, data));
-    cJSON_AddBoolToObject(json, "held", fsm_data_is_held(data, clock.now_ms - clock.ahead_ms));
+    cJSON_AddBoolToObject(json, "on_hold", fsm_data_is_held(data, clock.now_ms - clock.ahead_ms));
     cJSON_AddNumberToObject(json, "created_index", (double)data->created_index);
     return json;
 }

@@ -67,7 +67,7 @@ const struct api_document api_documents[] = {
     {"Allowed",
      .fields =
          "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text, "
-         "protocol? int, store? text, copies? text, published? text, unopened? text"},
+         "protocol? int, store? text, store_digest? text, published? text, unopened? text"},
     {"RunningTask", .fields = "id text, state TaskState"},
 
     {"Fault", .fields = "to text, cut flag, delay_ms int, jitter_ms int, loss_percent number"},
@@ -127,7 +127,7 @@ const struct api_document api_documents[] = {
                   "exec? task_exec, container? task_container, sealed? text"},
     {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, task "
                        "text|null, deleting flag, generation int, condition text, bytes int|null, busy flag, "
-                       "held flag, created_index int"},
+                       "on_hold flag, created_index int"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                             "generation int, condition text, bytes int|null"},
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
@@ -138,8 +138,9 @@ const struct api_document api_documents[] = {
     {"NewTransfer", .table = transfer_order_fields},
     {"Transfer", .table = transfer_status_fields, .is_whole = true},
     {"CopyPage", .fields = "digest text, copies [Copy], more flag"},
-    {"Mark", .fields = "cluster text, term int, copy Copy, seen_generation? int, seen_flaw? text, new? flag, "
-                       "starting? flag, for_container? flag"},
+    {"Mark",
+     .fields =
+         "cluster text, term int, copy Copy, seen? Copy, new? flag, starting? flag, for_container? flag"},
     {"Listener", .fields = "address text, name text, targets [text], backups [text]"},
     {"PortTable",
      .fields = "cluster text, term int, index int, digest text, listeners [Listener], detail text"},
@@ -240,7 +241,8 @@ const struct api_meaning api_meanings[] = {
     {"busy", "A program has the data, or it is being deleted"},
     {"bytes", "Its size on disk"},
     {"condition", "Such as current, outdated or missing: see docs/data.md"},
-    {"copies", "On the last page of data: all other copies. Of a drone: its own, or their digest"},
+    {"copies", "On the last page of data: all other copies. Of a drone: its own"},
+    {"created_index", "The log index at which the data began empty; 0: not known"},
     {"copy", "As it is to be"},
     {"flaw", "none, torn, damaged or no-files"},
     {"for_container", "A container gets the new directory"},
@@ -248,8 +250,7 @@ const struct api_meaning api_meanings[] = {
     {"identity", "Its owner and generation; the generation is 0 if it has none"},
     {"more", "Another page follows"},
     {"new", "The directory may be created"},
-    {"seen_flaw", "The flaw that the copy must have"},
-    {"seen_generation", "The generation that the copy must have"},
+    {"seen", "The copy as it must be now"},
     {"starting", "A program is about to start on it"},
     {"targets", "HOST:PORT of programs"},
     {"Service.endpoints", "The ready instances, by the name of the port"},
@@ -339,7 +340,7 @@ const struct api_meaning api_meanings[] = {
     {"from", "The first entry, or byte"},
     {"group", "Identifies the log: queens of one cluster have the same"},
     {"hash", "Of all entries up to this one"},
-    {"held", "Tasks of a backup that wait for their release. Of data: nothing starts on it for now"},
+    {"held", "Tasks of a backup that wait for their release"},
     {"id", "Of a task: such as task-12. Of a queen: a number in a text. Of a drone: its name"},
     {"index", "Of an entry in the log. Of a key: of its last change"},
     {"instance", "The task is an instance of a service"},
@@ -389,6 +390,7 @@ const struct api_meaning api_meanings[] = {
     {"now_ms", "The sender's own time: compare other times of the document with this"},
     {"now_us", "The sender's clock: compare other times of the document with this"},
     {"number", "Counts the events of one queen"},
+    {"on_hold", "Nothing starts on this data for now"},
     {"offset", "Of the data in the snapshot"},
     {"oldest", "The index of the oldest change that is known"},
     {"op", "What is done with the key"},
@@ -427,6 +429,7 @@ const struct api_meaning api_meanings[] = {
     {"replicas", "How many instances the service should have"},
     {"protocol", "The version of orders and of their answers; missing in version 1.0.0"},
     {"keep_ms", "How long the program runs without its drone; 0: for ever"},
+    {"store_digest", "The digest of its list of copies"},
     {"store", "Identifies the directory with the data of services"},
     {"ready", "False while the program has started, but is not ready"},
     {"restart", "When the program is run again after its end"},

@@ -30,17 +30,17 @@ static bool is_plain_word(const char *text)
 bool cli_offer(const char *kind, const char *prefix)
 {
     static const struct {
-        const char *kind, *path, *array, *fields[2];
+        const char *kind, *path, *array, *fields[3];
         /* Offers only entries with this field, and with this text in it unless that is NULL. */
         const char *needed, *text;
     } lists[] = {
         {.kind = "key", .path = "/kv?values=0&limit=1000", .array = "entries", .fields = {"key"}},
-        {.kind = "task", .path = "/tasks?limit=1000", .array = "tasks", .fields = {"id", "name"}},
-        {.kind = "unfinished", .path = UNFINISHED, .array = "tasks", .fields = {"id", "name"}},
+        {.kind = "task", .path = "/tasks?limit=1000", .array = "tasks", .fields = {"id", "name", "label"}},
+        {.kind = "unfinished", .path = UNFINISHED, .array = "tasks", .fields = {"id", "name", "label"}},
         {.kind = "service",
          .path = UNFINISHED,
          .array = "tasks",
-         .fields = {"id", "name"},
+         .fields = {"id", "name", "label"},
          .needed = "replicas"},
         {.kind = "held",
          .path = UNFINISHED,
@@ -64,7 +64,7 @@ bool cli_offer(const char *kind, const char *prefix)
     const cJSON *members = cJSON_GetObjectItemCaseSensitive(json, "configuration"), *entry,
                 *entries = cJSON_GetObjectItemCaseSensitive(members ? members : json, lists[i].array);
     cJSON_ArrayForEach(entry, entries) {
-        for (int j = 0; j < 2 && lists[i].fields[j]; j++) {
+        for (int j = 0; j < 3 && lists[i].fields[j]; j++) {
             if (lists[i].needed && !has_field(entry, lists[i].needed, lists[i].text))
                 break;
             const cJSON *field = cJSON_GetObjectItemCaseSensitive(entry, lists[i].fields[j]);

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -30,6 +31,7 @@ struct copies {
     pthread_t thread;
     /* Readable when the thread is to end. */
     int stop;
+    atomic_bool is_closed;
     /* Is held from a check to the change that depends on it. */
     pthread_mutex_t disk_lock;
     /* Guards the rest. */
@@ -148,7 +150,7 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
     int result = mark->is_new ? create(copies, mark, error) : 0;
     if (!result && mark->is_starting)
         result = set_in_use(copies, name, error);
-    else if (!result && mark->seen_flaw == DATA_FLAW_TORN)
+    else if (!result && mark->seen.flaw == DATA_FLAW_TORN)
         remove_file(copies, name, IN_USE_FILE);
     hive_buffer_append_text(&json, "{");
     hive_json_append_fields(&json, data_identity_fields, NULL, &mark->copy);
@@ -162,6 +164,8 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
 int copies_mark(struct copies *copies, const struct data_mark *mark, struct hive_error *error)
 {
     struct data_copy found;
+    if (copies->is_closed)
+        return -ESHUTDOWN;
     pthread_mutex_lock(&copies->disk_lock);
     int result = read_copy(copies, mark->copy.directory, &found);
     if (result && result != -ENOENT)
@@ -346,6 +350,12 @@ struct copies *copies_start(const struct data_store *store)
         close(copies->stop);
     free(copies);
     return NULL;
+}
+
+void copies_close(struct copies *copies)
+{
+    if (copies)
+        copies->is_closed = true;
 }
 
 void copies_destroy(struct copies *copies)

@@ -15,6 +15,8 @@ struct copies;
 
 /* Starts a thread that looks for changes and measures sizes. `store` is not copied. NULL: there is no thread. */
 struct copies *copies_start(const struct data_store *store);
+/* The drone is stopping: marks get -ESHUTDOWN, so that it leaves nothing marked as in use. NULL is allowed. */
+void copies_close(struct copies *copies);
 /* NULL is allowed. */
 void copies_destroy(struct copies *copies);
 

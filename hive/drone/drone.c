@@ -154,6 +154,7 @@ bool drone_end_programs(struct drone *drone)
         task_runner_stop(drone->task_runner);
     drone->is_stopping = true;
     bool can_report = drone->exec && !drone->keep_programs && drone_is_ready(drone);
+    copies_close(drone_copies(drone));
     return exec_end_programs(drone->exec) || (can_report && task_runner_has_news(drone->task_runner));
 }
 
@@ -280,7 +281,7 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
     if (drone_copies(drone)) {
         char digest[DATA_COPIES_DIGEST_BYTES];
         copies_digest(drone_copies(drone), digest);
-        hive_buffer_format(json, ",\"copies\":\"%s\"", digest);
+        hive_buffer_format(json, ",\"store_digest\":\"%s\"", digest);
     }
     hive_buffer_append_text(json, "},\"warnings\":");
     struct hive_warning warnings[DRONE_WARNINGS];
@@ -355,7 +356,7 @@ int drone_mark_data(struct drone *drone, const struct task_order *order, struct 
         return code;
     mark->is_starting |= task_runner_uses_data(drone->task_runner, mark->copy.directory);
     code = copies_mark(drone_copies(drone), mark, error);
-    return code && code != -ESTALE ? -EIO : code;
+    return code && code != -ESTALE && code != -ESHUTDOWN ? -EIO : code;
 }
 
 struct transfers *drone_transfers(const struct drone *drone)

@@ -67,6 +67,8 @@ enum data_condition data_condition_of_copy(const struct fsm *fsm, const struct d
         return fsm_data_was_given_up(fsm, &owner) ? DATA_ABANDONED : DATA_UNCLAIMED;
     if (copy->generation > data->issued)
         return DATA_NEWER;
+    if (copy->generation < data->created_index) /* the present data does not descend from it */
+        return DATA_UNCLAIMED;
     if (data->phase != FSM_DATA_IS_MARKED || copy->generation < data->generation)
         return DATA_OUTDATED;
     return copy->flaw == DATA_FLAW_TORN ? DATA_TORN : DATA_DUPLICATE;

@@ -147,11 +147,8 @@ static void send_mark(struct pending_request *request, const struct fsm_data *da
                              .is_starting = item != NULL,
                              .is_for_container = item && item->policy.needs.container};
     struct hive_buffer body = {0};
-    if (seen) {
-        mark.copy = *seen;
-        mark.seen_generation = seen->generation;
-        mark.seen_flaw = seen->flaw;
-    }
+    if (seen)
+        mark.copy = mark.seen = *seen;
     memcpy(mark.copy.directory, data->directory, sizeof mark.copy.directory - 1);
     memcpy(mark.copy.application, data->owner.application, sizeof mark.copy.application);
     memcpy(mark.copy.name, data->owner.name, sizeof mark.copy.name);

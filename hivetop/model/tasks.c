@@ -180,7 +180,7 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .started_ms = document.started_at_ms,
         .finished_ms = document.finished_at_ms,
         .restart_ms = document.restart_at_ms,
-        .name = copy_text(document.name, text_bytes),
+        .name = copy_text(hive_task_label(&document), text_bytes),
         .text = copy_text(document.text, text_bytes),
         .detail = copy_text(document.detail, text_bytes),
         .waiting_for = copy_text(document.waiting_for, text_bytes),

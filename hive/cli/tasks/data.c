@@ -47,7 +47,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, DRONE_STORE_FOLDER "/%s/files", text_of(entry, "directory"));
     cli_table_add(table, "%s", size);
     cli_table_add(table, "%s%s", text_of(entry, "condition"),
-                  cJSON_IsTrue(hive_json_find(entry, "held")) ? ", held" : "");
+                  cJSON_IsTrue(hive_json_find(entry, "on_hold")) ? ", on hold" : "");
     return result;
 }
 

@@ -32,8 +32,7 @@ const struct hive_json_field data_copies_fields[] = {
 
 const struct hive_json_field data_mark_fields[] = {
     {"copy", HIVE_JSON_OBJECT, MARK(copy), .fields = copy_fields, .is_required = true},
-    {"seen_generation", HIVE_JSON_NUMBER, MARK(seen_generation)},
-    {"seen_flaw", HIVE_JSON_CHOICE, MARK(seen_flaw), .names = flaw_names},
+    {"seen", HIVE_JSON_OBJECT, MARK(seen), .fields = copy_fields},
     {"new", HIVE_JSON_FLAG, MARK(is_new)},
     {"starting", HIVE_JSON_FLAG, MARK(is_starting)},
     {"for_container", HIVE_JSON_FLAG, MARK(is_for_container)},
@@ -83,10 +82,15 @@ bool data_copy_admits(const struct data_copy *found, uint64_t generation)
     return found && !found->flaw && found->generation == generation;
 }
 
+static bool are_alike(const struct data_copy *a, const struct data_copy *b)
+{
+    return a->generation == b->generation && a->flaw == b->flaw && strcmp(a->name, b->name) == 0 &&
+           strcmp(a->application, b->application) == 0;
+}
+
 bool data_mark_fits(const struct data_mark *mark, const struct data_copy *found)
 {
     if (!found)
         return mark->is_new;
-    return data_copy_admits(found, mark->copy.generation) ||
-           (found->generation == mark->seen_generation && found->flaw == mark->seen_flaw);
+    return are_alike(found, &mark->seen) || are_alike(found, &mark->copy);
 }

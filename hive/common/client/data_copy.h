@@ -43,8 +43,7 @@ struct data_copies {
 struct data_mark {
     struct data_copy copy;
     /* What the leader has based that on. */
-    uint64_t seen_generation;
-    enum data_flaw seen_flaw;
+    struct data_copy seen;
     /* The directory may be created; a program is about to start in it; that is a container. */
     bool is_new, is_starting, is_for_container;
 };

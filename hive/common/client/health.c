@@ -123,7 +123,7 @@ static const struct hive_json_field allow_fields[] = {
     {"labels", HIVE_JSON_TEXT, HEALTH(labels)},
     {"protocol", HIVE_JSON_INT, REPORT(features.protocol)},
     {"store", HIVE_JSON_TEXT, REPORT(features.store)},
-    {"copies", HIVE_JSON_TEXT, REPORT(features.copies)},
+    {"store_digest", HIVE_JSON_TEXT, REPORT(features.copies)},
     {"published", HIVE_JSON_TEXT, REPORT(features.published)},
     {"unopened", HIVE_JSON_TEXT, REPORT(features.unopened)},
     {0},

@@ -131,7 +131,7 @@ static int answer_heartbeat(const struct drone *drone, struct hive_buffer *body)
     free(list.items);
     hive_buffer_format(body,
                        "{\"status\":\"READY\",\"mode\":\"%s\",\"allow\":{\"exec\":true,\"protocol\":2,"
-                       "\"store\":\"%s\",\"copies\":\"%s\"},\"tasks\":[",
+                       "\"store\":\"%s\",\"store_digest\":\"%s\"},\"tasks\":[",
                        hive_mode_names[HIVE_MODE_DRONE], drone->store, list.digest);
     for (size_t i = 0; i < drone->count; i++)
         if (attempt_is_alive(&drone->attempts[i]))

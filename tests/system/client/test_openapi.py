@@ -186,6 +186,22 @@ def test_a_state_machine_program_may_answer_any_json():
         assert not errors_of({"$ref": "#/components/schemas/Applied"}, {"index": 1, "term": 1, "result": result})
 
 
+def copies_of_data(api, queen, drone):
+    await_(lambda: api.call(queen, "GET", "/data/db.1").json()["condition"] == "current", "it is marked")
+    data = api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000}).json()
+    api.call(queen, "GET", f"/tasks/{data['task']}")
+    api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000, "generation": data["generation"]})
+    await_(lambda: not api.call(queen, "GET", "/data/db.1").json()["busy"], "its instance has stopped")
+    api.call(queen, "POST", "/data/db.1/adopt", {name: data[name] for name in ("drone", "directory", "generation")})
+    copy = {"directory": "other.1-1", "identity": {"application": "shop", "name": "other.1", "generation": 1}, "bytes": 0}
+    order = {"cluster": drone.health()["cluster"], "term": queen.health()["term"], "starting": False, "for_container": False}
+    api.call(drone, "POST", "/copies", {**order, "copy": copy, "seen": copy}, status=409)
+    api.call(drone, "POST", "/copies", {**order, "copy": {**copy, "directory": "../a"}, "new": True}, status=400)
+    api.call(drone, "POST", "/copies", {**order, "copy": copy, "new": True})
+    api.call(drone, "GET", "/copies?after=a")
+    await_(lambda: api.call(queen, "GET", "/data").json()["copies"], "the leader lists it")
+
+
 def raft(api, receiver, leader):
     """The RPCs, from a candidate and a leader of the first term, which is over."""
     sender, to = int(leader.health()["id"]), int(receiver.health()["id"])
@@ -332,14 +348,17 @@ def tasks(api, cluster, queen):
     api.call(drone, "POST", "/do_task", {**stranger, "container": container}, status=409)
     api.call(drone, "POST", "/do_task", {**stranger, "sealed": "c29tZXRoaW5n"}, status=400)
     api.call(drone, "POST", "/tasks/task-4711/stop", {"attempt": 1, "cluster": "", "term": 0}, status=409)
-    database = api.call(queen, "POST", "/submit_task", {"name": "db", "replicas": 1, "exec": {"argv": ["true"], "data": True}})
+    keeper = {"argv": ["true"], "data": True, "env": {"HIVE_APPLICATION": "shop"}}
+    database = api.call(queen, "POST", "/submit_task", {"name": "db", "replicas": 1, "exec": keeper})
     await_(lambda: api.call(queen, "GET", "/data").json()["directories"], "it has a drone")
     api.call(queen, "DELETE", "/data/db.1", status=409)
+    copies_of_data(api, queen, drone)
     api.call(queen, "POST", f"/tasks/{database.json()['id']}/stop")
     api.call(queen, "DELETE", "/data/db.1?abandon=1")
     health, term = drone.health(), queen.health()["term"]
-    terms = {"protocol": 2, "keep_ms": 0, "restart": "always", "data": "db.1", "store": health["allow"]["store"]}
-    api.call(drone, "DELETE", f"/data/db.1?cluster={health['cluster']}&term={term}")
+    terms = {"protocol": 2, "keep_ms": 0, "restart": "always", "data": "db.1", "store": health["allow"]["store"],
+             "generation": 0}  # fmt: skip
+    api.call(drone, "DELETE", f"/data/db.1?cluster={health['cluster']}&term={term}&generation=0")
     listener = {"address": f"127.0.0.1:{free_port()}", "name": "web", "targets": [drone.address], "backups": [drone.address]}
     table = {"cluster": health["cluster"], "term": term, "index": 1, "digest": "ab", "listeners": [listener], "detail": ""}
     api.call(drone, "POST", "/publish", table)

@@ -134,8 +134,9 @@ def test_the_next_apply_continues_after_a_dependency_has_failed(cluster, file, t
 def test_only_own_tasks_are_stopped_and_data_is_kept(cluster, file):
     write(file, name="other", services={"theirs": SLEEP})
     output(cluster, "apply", file)
-    write(file, services={"db": SLEEP, "theirs": SLEEP})
-    assert "'theirs' exists, but is no part of shop" in output(cluster, "apply", file, status=6)
+    output(cluster, "run", "--name=loose", "--replicas=1", "sleep", "600")
+    write(file, services={"db": SLEEP, "theirs": SLEEP, "loose": SLEEP})
+    assert "'loose' exists, but is no part of shop" in output(cluster, "apply", file, status=6)
     assert output(cluster, "down", file) == "shop is not running\n"
     write(file, services={"db": {**SLEEP, "data": True}})
     output(cluster, "apply", file)

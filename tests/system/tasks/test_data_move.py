@@ -97,7 +97,7 @@ def test_after_a_kill_the_repeated_move_finishes(start_cluster, step, victim):
 def test_an_interrupt_gives_the_data_back_at_once(moves):
     client = moves.begin_until("copying", *MOVE)
     client.send_signal(signal.SIGINT)
-    assert client.wait(PATIENCE_S) == -signal.SIGINT and not moves.data()["held"]
+    assert client.wait(PATIENCE_S) == -signal.SIGINT and not moves.data()["on_hold"]
     moves.await_running("old")
 
 

@@ -1,0 +1,69 @@
+"""Data of 1.1.0 gets its owner without anything moving or running again."""
+
+import shutil
+
+import pytest
+from cluster import HIVE, await_
+from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, listing, starts, store_of
+from programs import start_drone
+from releases import V1_1
+
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
+
+UNCHANGED = "db: unchanged\nmigrate: unchanged\nseed: unchanged\n"
+
+
+def start_shop(start_cluster, queens):
+    cluster = start_cluster(queens=queens, queen_options=["--drone-lost", "60s"], program=V1_1.program())
+    cluster.await_drones(start_drone(cluster, "--name", "first"))
+    shop = application(cluster, "shop", MIGRATION)
+    do(cluster, "apply", shop, *WAIT)
+    return cluster, shop, await_starts(cluster, ["shop"])
+
+
+def upgrade(node):
+    """Its programs keep running."""
+    node.program = HIVE
+    node.restart()
+    await_(node.is_up, f"{node} is up")
+
+
+def await_owner(cluster):
+    def found():
+        return [(each.get("application"), each.get("condition")) for each in listing(cluster)["directories"]]
+
+    await_(lambda: found() == [("shop", "current")], "it has its owner")
+
+
+@pytest.mark.parametrize("drone_first", [False, True])
+def test_running_data_gets_its_owner_node_by_node(start_cluster, drone_first):
+    cluster, shop, folder = start_shop(start_cluster, queens=3)
+    *others, last = [*cluster.drones, *cluster.queens] if drone_first else [*cluster.queens, *cluster.drones]
+    for node in others:
+        upgrade(node)
+        do(cluster, "wait", "--queens", "3")
+        assert do(cluster, "apply", shop) == UNCHANGED and starts(folder) == ["shop"]
+    do(cluster, "restart", "db")  # while the versions are mixed
+    await_starts(cluster, ["shop"] * 2)
+    upgrade(last)
+    await_owner(cluster)
+    assert do(cluster, "apply", shop) == UNCHANGED and starts(folder) == ["shop"] * 2
+    do(cluster, "restart", "shop/db")
+    assert await_starts(cluster, ["shop"] * 3) == folder
+
+
+def test_stopped_data_keeps_its_application_and_its_drone(start_cluster):
+    cluster, shop, folder = start_shop(start_cluster, queens=1)
+    do(cluster, "down", shop)
+    first = cluster.drones[0]
+    first.terminate()
+    shutil.copytree(store_of(first), store_of(first).parent.with_name("data2") / "service-data")
+    upgrade(cluster.queens[0])
+    upgrade(start_drone(cluster, "--name", "second"))
+    assert do(cluster, "apply", shop) == UNCHANGED.replace("unchanged", "created", 1)
+    await_waiting(cluster, "the copy on second is unclaimed")
+    upgrade(first)
+    await_owner(cluster)
+    assert await_starts(cluster, ["shop"] * 2) == folder
+    do(cluster, "apply", application(cluster, "blog"))
+    await_starts(cluster, ["blog"], "blog/db.1")
