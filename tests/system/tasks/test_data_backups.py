@@ -123,7 +123,7 @@ def test_nothing_is_written_outside_the_new_folder(moves):
 def test_a_save_that_cannot_be_written_starts_the_instance_again(moves):
     client = moves.begin("save", "db.1", "-")
     client.stdout.close()
-    assert client.wait(PATIENCE_S) == 1 and b"is not saved" in client.stderr.read() and not moves.data()["held"]
+    assert client.wait(PATIENCE_S) == 1 and b"is not saved" in client.stderr.read() and not moves.data()["on_hold"]
     moves.await_running("old")
 
 
