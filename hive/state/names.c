@@ -1,57 +1,10 @@
 /* Names belong to their application: "shop/web" for a task, and "shop/db.1" for data. A name alone is enough
- * while it is unique.
- *
- * A description is opaque to the state, but for its application and whether it has data. These two are read
- * from it, so that tasks from older logs and older clients have them, too. */
+ * while it is unique. */
 #include <assert.h>
 #include <inttypes.h>
 
 #include "state/data_rows.h"
 #include "state/task_rows.h"
-
-/* ---- descriptions ---- */
-
-static bool starts_with(struct fsm_bytes bytes, const char *text)
-{
-    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
-}
-
-/* What follows `start`, the beginning of a member, in the JSON object with which `json` begins; or nothing.
- * Descriptions are stored without white space. */
-static struct fsm_bytes after_member(struct fsm_bytes json, const char *start)
-{
-    bool is_quoted = false;
-    int depth = 0;
-    for (size_t at = 0; at < json.size && (depth > 0 || !at); at++) {
-        char byte = json.data[at];
-        struct fsm_bytes rest = {json.data + at, json.size - at};
-        if (byte == '"' && !is_quoted && depth == 1 && starts_with(rest, start))
-            return (struct fsm_bytes){rest.data + strlen(start), rest.size - strlen(start)};
-        if (byte == '"')
-            is_quoted = !is_quoted;
-        else if (is_quoted)
-            at += byte == '\\';
-        else
-            depth += (byte == '{') - (byte == '}');
-    }
-    return fsm_bytes_of("");
-}
-
-struct fsm_bytes names_application_in(struct fsm_bytes spec)
-{
-    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
-    struct fsm_bytes value = after_member(after_member(spec, "\"env\":"), "\"HIVE_APPLICATION\":\"");
-    size_t size = 0;
-    while (size < value.size && memchr(allowed, value.data[size], sizeof allowed - 1))
-        size++;
-    bool is_name = size < value.size && size < HIVE_NAME_BYTES && value.data[size] == '"';
-    return (struct fsm_bytes){value.data, is_name ? size : 0};
-}
-
-bool names_has_data(struct fsm_bytes spec)
-{
-    return after_member(spec, "\"data\":true").size > 0;
-}
 
 /* ---- tasks ---- */
 
@@ -81,8 +34,8 @@ void names_upgrade(struct fsm *fsm)
         const struct task_row *parent =
             task_row_find(fsm->tasks, task->service ? task->service : task->scheduled_by);
         /* A dump of format 4 lacks this field, so the row need not be saved. */
-        fsm_text_replace(&task->application,
-                         parent ? fsm_bytes_of(parent->task.application) : names_application_in(task->spec));
+        fsm_text_replace(&task->application, parent ? fsm_bytes_of(parent->task.application)
+                                                    : description_application(task->spec));
     }
 }
 

@@ -115,8 +115,11 @@ void task_row_save(struct fsm *fsm, struct task_row *row);
 struct task_row *task_row_next_named(struct tasks *tasks, const char *name, struct task_row *row);
 /* Services and schedules share a name only if they belong to different applications. */
 bool names_is_taken(const struct fsm *fsm, struct fsm_bytes application, struct fsm_bytes name);
+
+/* ---- description.c ---- */
+
 /* Empty: none. */
-struct fsm_bytes names_application_in(struct fsm_bytes spec);
-bool names_has_data(struct fsm_bytes spec);
+struct fsm_bytes description_application(struct fsm_bytes spec);
+bool description_has_data(struct fsm_bytes spec);
 
 #endif

@@ -277,14 +277,14 @@ static struct fsm_bytes application_of(const struct fsm *fsm, const struct fsm_c
 {
     if (origin)
         return fsm_bytes_of(origin->application);
-    return fsm->format >= 5 ? names_application_in(command->spec) : fsm_bytes_of("");
+    return fsm->format >= 5 ? description_application(command->spec) : fsm_bytes_of("");
 }
 
 /* The leader chooses the slots of instances. All runs of a job have the first one. */
 static uint32_t slot_of(const struct fsm *fsm, const struct fsm_task *task, const struct fsm_command *command)
 {
     bool is_job = task->state == FSM_TASK_PENDING && !task->service && command->name.size;
-    return fsm->format >= 5 && is_job && names_has_data(command->spec) ? 1 : command->slot;
+    return fsm->format >= 5 && is_job && description_has_data(command->spec) ? 1 : command->slot;
 }
 
 void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,

@@ -9,10 +9,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct fsm_bytes spec = {(const char *)data, size};
-    const struct fsm_bytes application = names_application_in(spec);
+    const struct fsm_bytes application = description_application(spec);
     if (application.size >= HIVE_NAME_BYTES || memchr(application.data, '/', application.size))
         abort();
-    if (names_has_data(spec) && !memmem(data, size, "true", 4))
+    if (description_has_data(spec) && !memmem(data, size, "true", 4))
         abort();
     return 0;
 }

@@ -1,0 +1,45 @@
+/* A description is opaque to the state, but for a few members. Its application and whether it has data are read
+ * from it, so that tasks from older logs and older clients have them, too. */
+#include "state/task_rows.h"
+
+static bool starts_with(struct fsm_bytes bytes, const char *text)
+{
+    return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
+}
+
+/* What follows `start`, the beginning of a member, in the JSON object with which `json` begins; or nothing.
+ * Descriptions are stored without white space. */
+static struct fsm_bytes after_member(struct fsm_bytes json, const char *start)
+{
+    bool is_quoted = false;
+    int depth = 0;
+    for (size_t at = 0; at < json.size && (depth > 0 || !at); at++) {
+        char byte = json.data[at];
+        struct fsm_bytes rest = {json.data + at, json.size - at};
+        if (byte == '"' && !is_quoted && depth == 1 && starts_with(rest, start))
+            return (struct fsm_bytes){rest.data + strlen(start), rest.size - strlen(start)};
+        if (byte == '"')
+            is_quoted = !is_quoted;
+        else if (is_quoted)
+            at += byte == '\\';
+        else
+            depth += (byte == '{') - (byte == '}');
+    }
+    return fsm_bytes_of("");
+}
+
+struct fsm_bytes description_application(struct fsm_bytes spec)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    struct fsm_bytes value = after_member(after_member(spec, "\"env\":"), "\"HIVE_APPLICATION\":\"");
+    size_t size = 0;
+    while (size < value.size && memchr(allowed, value.data[size], sizeof allowed - 1))
+        size++;
+    bool is_name = size < value.size && size < HIVE_NAME_BYTES && value.data[size] == '"';
+    return (struct fsm_bytes){value.data, is_name ? size : 0};
+}
+
+bool description_has_data(struct fsm_bytes spec)
+{
+    return after_member(spec, "\"data\":true").size > 0;
+}
