@@ -65,6 +65,7 @@ def test_a_paused_and_a_dead_node_never_hold_the_dashboard_up(start_local, open_
     assert "~" in terminal.row(paused) and "~" in terminal.row(dead)
 
     delays = []
+    terminal.select("q1")
     for key in "jjjjkkkk" * 3:
         before, start = terminal.selected(), time.monotonic()
         terminal.press(key)

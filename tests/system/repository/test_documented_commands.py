@@ -84,8 +84,7 @@ ASSUMED = {
     "docs/tutorial.md": {
         "hive put greeting bye": "$ while hive status | grep -q LEADER; do sleep 0.1; done",  # readers are slower
         "launcher restart d1": "$ until [ $(hive tasks nap | grep -c 'running .*d[23]') = 3 ]; do sleep 0.2; done",
-        "hive restart --wait nap": "$ until hive status 2>&1 | grep -q 'share a drone'; do sleep 0.2; done",
-        "launcher stop": "$ until hivetop --once | grep -q '^ WELL'; do sleep 0.2; done",
+        "launcher stop": "$ until hive tasks nap | grep 'running .*d1' && hivetop --once | grep '^ WELL'; do sleep 0.2; done",
     },
     "docs/applications.md": {
         "launcher --name": "$ cp share/examples/shop/*.* .",

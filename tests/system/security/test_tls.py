@@ -345,7 +345,8 @@ def test_answers_that_nobody_reads_do_not_use_up_the_descriptors(authority, star
             client = stack.enter_context(context.wrap_socket(plain, server_hostname=host))
             client.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n" * 80)
             most = max(most, len(os.listdir(f"/proc/{queen.process.pid}/fd")))
-    assert 200 < most < 250  # half of the limit is for connections, and some are needed otherwise
+    # Half of the limit is for connections. Those that are closing come on top, and a slow queen has more of them.
+    assert 200 < most < 300
 
 
 @pytest.mark.parametrize("make", [make_costly, make_long])

@@ -98,6 +98,7 @@ TEST(wrong_clocks_of_nodes_change_nothing)
         ui_init(&scene->ui, 500);
         press(scene, "jj");
         compare_screen(scene, "troubled", 160, 50, false);
+        press(scene, "\r");
         compare_screen(scene, "details", 160, 45, false);
     }
     fixture_clock_ms = 0;
