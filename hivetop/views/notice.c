@@ -9,7 +9,7 @@
 
 static bool set(struct notice *notice, enum style style, const char *text)
 {
-    notice->style = style;
+    notice->style = style == STYLE_NORMAL ? STYLE_HEADING : style; /* unlike the panel above it */
     snprintf(notice->text, sizeof notice->text, "%s", text);
     return true;
 }
