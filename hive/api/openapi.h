@@ -50,7 +50,7 @@ struct api_operation {
     const char *name;
     /* Names of parameters, with spaces between them; or NULL. */
     const char *parameters;
-    /* The TYPE of a JSON body, or "bytes"; NULL: none. */
+    /* The TYPE of a JSON body, or its media type; NULL: none. */
     const char *body;
     /* The statuses of a good answer (NULL: 200), and those of problems that this operation can have. */
     const char *good, *problems;

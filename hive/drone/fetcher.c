@@ -1,8 +1,8 @@
 /* Each task has a thread, so that a long transfer delays no other project. Tasks with the same project take
  * turns, and all but the first find it in the cache.
  *
- * `lock` guards the list. The task runner calls fetcher_cancel with its own lock held, so nothing here calls the
- * task runner with `lock` held. */
+ * `lock` guards the list. The task runner calls fetcher_cancel with its own lock held, so nothing here calls
+ * the task runner with `lock` held. */
 #include "drone/fetcher.h"
 
 #include <dirent.h>

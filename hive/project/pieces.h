@@ -1,7 +1,8 @@
 /* The stream of a project is its listing (listing.h), followed by the contents of its files in that order. It
  * is cut into pieces, at places that depend on the bytes there, so a change leaves the other pieces as they
- * are. A piece is named by the SHA-256 of its bytes, and stored and sent packed: as a Zstandard frame. So names
- * do not depend on the version of the compressor. state/projects.h has the format of the index. Thread-safe. */
+ * are. A piece is named by the SHA-256 of its bytes, and stored and sent packed: as a Zstandard frame. So
+ * names do not depend on the version of the compressor. state/projects.h has the format of the index.
+ * Thread-safe. */
 #ifndef PROJECT_PIECES_H
 #define PROJECT_PIECES_H
 
@@ -16,8 +17,8 @@ bool pieces_is_id(const char *text);
 /* Appends the index of a stream. The listing ends with a piece. */
 void pieces_cut(struct fsm_bytes stream, size_t listing_bytes, struct hive_buffer *index);
 
-/* 0 if this is the index of project `id`, and is within the limits; else -EBADMSG. The functions below need an
- * index that has passed. */
+/* 0 if this is the index of project `id`, and is within the limits; else -EBADMSG. The functions below need
+ * an index that has passed. */
 int pieces_check_index(struct fsm_bytes index, const char *id, struct hive_error *error);
 
 size_t pieces_listing_bytes(struct fsm_bytes index);

@@ -1,4 +1,5 @@
-/* Writes a project from a drone's cache (cache.h) into a directory. Functions return 0 or a negative errno. */
+/* Writes a project from a drone's cache (cache.h) into a directory. Functions return 0 or a negative
+ * errno. */
 #ifndef PROJECT_UNPACK_H
 #define PROJECT_UNPACK_H
 

@@ -6,11 +6,11 @@
 
 #include "cli/cli.h"
 
-/* Both change the files that `program` has, and return 0 or a negative errno. `cli` may be NULL unless it has a
- * project already. */
+/* Both change the files that `program` has, and return 0 or a negative errno. `cli` may be NULL unless it has
+ * a project already. */
 
-/* `base` and each entry are as for cli_files_add. After an error, `*culprit` is the number of the entry that has
- * caused it, or their count if all have. */
+/* `base` and each entry are as for cli_files_add. After an error, `*culprit` is the number of the entry that
+ * has caused it, or their count if all have. */
 int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
                    const struct hive_strings *entries, size_t *culprit, struct hive_error *error);
 

@@ -107,8 +107,10 @@ int cli_files_parse(const char *base, const char *entry, struct scan_source *sou
 {
     size_t bytes = strcspn(entry, ":");
     *source = (struct scan_source){0};
-    if (!bytes)
-        return hive_error_set(error, -EINVAL, "the name of a file is empty");
+    if (!bytes) {
+        hive_error_set(error, -EINVAL, "the name of a file is empty");
+        return -EINVAL;
+    }
     char *written = hive_memdup(entry, bytes), *clean = cli_files_normalize(written);
     bool is_outside = *clean == '/' || strstr(clean, "../");
     const char *own_path = is_outside ? strrchr(clean, '/') + 1 : clean;

@@ -4,9 +4,8 @@ import json
 import subprocess
 
 import pytest
-from cluster import HIVE, await_, hive, Cluster, await_
+from cluster import HIVE, Cluster, await_, hive
 from programs import run, start_drone, verb
-from programs import start_drone
 from releases import V1_1, each_release
 from task_fields import OF_CLIENT, example, table
 
