@@ -116,13 +116,13 @@ static const struct {
     bool is_raft;
     enum raft_message_type raft;
 } types[] = {
-    [DATAGRAM_HELLO] = {no_fields},
-    [DATAGRAM_GET] = {get_fields},
-    [DATAGRAM_PUT] = {put_fields},
-    [DATAGRAM_VALUE] = {value_fields},
-    [DATAGRAM_OK] = {answer_fields},
-    [DATAGRAM_REDIRECT] = {answer_fields},
-    [DATAGRAM_FAIL] = {answer_fields},
+    [DATAGRAM_HELLO] = {.fields = no_fields},
+    [DATAGRAM_GET] = {.fields = get_fields},
+    [DATAGRAM_PUT] = {.fields = put_fields},
+    [DATAGRAM_VALUE] = {.fields = value_fields},
+    [DATAGRAM_OK] = {.fields = answer_fields},
+    [DATAGRAM_REDIRECT] = {.fields = answer_fields},
+    [DATAGRAM_FAIL] = {.fields = answer_fields},
     [DATAGRAM_VOTE] = {vote_fields, true, RAFT_REQUEST_VOTE},
     [DATAGRAM_VOTE_REPLY] = {vote_reply_fields, true, RAFT_REQUEST_VOTE_REPLY},
     [DATAGRAM_APPEND] = {append_fields, true, RAFT_APPEND_ENTRIES},

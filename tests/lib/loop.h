@@ -28,7 +28,8 @@ void loop_close(void);
 
 #define LOOP_LOOK(condition, pause_ms)                                                                       \
     do {                                                                                                     \
-        for (loop_start_waiting(pause_ms); !(condition);)                                                    \
+        loop_start_waiting(pause_ms);                                                                        \
+        while (!(condition))                                                                                 \
             if (!loop_wait())                                                                                \
                 fail_msg("%s:%d: waited in vain for: %s", __FILE__, __LINE__, #condition);                   \
         loop_stop_waiting();                                                                                 \

@@ -391,7 +391,8 @@ static void every_change_arrives_once_and_in_order(void **state)
     (void)state;
     for (unsigned run = 1; run <= RUNS; run++) {
         seed = chosen ? (unsigned)strtoul(chosen, NULL, 10) : run;
-        print_message(run == 1 && chosen ? "seed %u\n" : "", seed);
+        if (run == 1 && chosen)
+            print_message("seed %u\n", seed);
         one_run();
         if (chosen)
             return;

@@ -152,9 +152,9 @@ TEST(two_leaders_of_a_term_are_found)
     }
     assert_found(scene, CHECKS_TWO_LEADERS, "q1 and q3 have both led term 15");
     ANSWER(.number = 1, .term = 9, /* both between two polls */
-           .transitions = {{5, 7, HIVE_RAFT_LEADER, ""}, {6, 9, HIVE_RAFT_FOLLOWER, ""}});
+           .transitions = {{5, 7, HIVE_RAFT_LEADER, .reason = ""}, {6, 9, HIVE_RAFT_FOLLOWER, .reason = ""}});
     ANSWER(.number = 2, .term = 9,
-           .transitions = {{5, 7, HIVE_RAFT_LEADER, ""}, {6, 8, HIVE_RAFT_FOLLOWER, ""}});
+           .transitions = {{5, 7, HIVE_RAFT_LEADER, .reason = ""}, {6, 8, HIVE_RAFT_FOLLOWER, .reason = ""}});
     assert_found(scene, CHECKS_TWO_LEADERS, "q1 and q2 have both led term 7");
 }
 
@@ -275,8 +275,9 @@ TEST(queens_can_differ_as_long_as_their_logs_agree)
     ANSWER(.number = 2, .state = HIVE_RAFT_LEADER, .term = 5); /* q1 was paused meanwhile */
     ANSWER(.number = 1, .state = HIVE_RAFT_LEADER, .term = 4);
     ANSWER(.number = 1, .state = HIVE_RAFT_LEADER, .term = 6,
-           .transitions = {
-               {1, 4, HIVE_RAFT_LEADER, ""}, {2, 5, HIVE_RAFT_FOLLOWER, ""}, {3, 6, HIVE_RAFT_LEADER, ""}});
+           .transitions = {{1, 4, HIVE_RAFT_LEADER, .reason = ""},
+                           {2, 5, HIVE_RAFT_FOLLOWER, .reason = ""},
+                           {3, 6, HIVE_RAFT_LEADER, .reason = ""}});
     assert_int_equal(scene->model.checks.leaders, 3);
     ANSWER(.number = 3, .applied = 90000, .digests = {{90000, 3, SAME}});
     ANSWER(.number = 4, .applied = 10, .digests = {{10, 2, OTHER}});

@@ -356,8 +356,8 @@ static void invalid_answers_are_refused(void **state)
         ANSWER("1", "voter", "", "{\"members\":[]}"),
         ANSWER("1", "voter", "", "{\"members\":[{}]}"),
         "{\"id\":\"1\",\"address\":\"q:1\",\"standing\":\"voter\",\"founding\":null}",
-        "{\"id\":\"1\",\"address\":\"\",\"standing\":\"none\",\"configuration\":{\"index\":0,\"members\":[]}"
-        "}",
+        ("{\"id\":\"1\",\"address\":\"\",\"standing\":\"none\",\"configuration\":{\"index\":0,\"members\":[]}"
+         "}"),
     };
     static struct members_answer answer;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {

@@ -101,7 +101,7 @@ static void what_small_entries_read_and_do_counts_for_the_size_of_a_part(void **
     test_settle(&test);
     fsm_list_add(&reads, &(struct fsm_command){.type = FSM_KV_GET, .key = {"key0", 4}});
     for (size_t i = 0; i < STEPS; i++)
-        fsm_list_add(&deletes, &(struct fsm_command){.type = FSM_KV_DELETE, .key = {"12345678" + i, 1}});
+        fsm_list_add(&deletes, &(struct fsm_command){.type = FSM_KV_DELETE, .key = {&"12345678"[i], 1}});
     struct fsm_command commands[] = {
         {.type = FSM_TXN, .success = {reads.data, reads.size}},
         {.type = FSM_TXN, .success = {deletes.data, deletes.size}},
@@ -110,7 +110,7 @@ static void what_small_entries_read_and_do_counts_for_the_size_of_a_part(void **
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         expect_one_at_a_time(&test, &commands[i]);
         commands[i].idempotency_key =
-            (struct fsm_bytes){"123" + i, 1}; /* the second and third are repetitions */
+            (struct fsm_bytes){&"123"[i], 1}; /* the second and third are repetitions */
         expect_one_at_a_time(&test, &commands[i]);
     }
     hive_buffer_finish(&reads);

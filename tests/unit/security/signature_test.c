@@ -106,7 +106,7 @@ static void a_signature_comes_through_a_header(void **state)
             assert_false(hive_signature_parse(cut, &parsed));
         }
     }
-    static const char *const others[] = {"Bearer " TOKEN, "Basic x", "Hive-HMAC", "Hive-HMAC ",
+    static const char *const others[] = {("Bearer " TOKEN), "Basic x", "Hive-HMAC", "Hive-HMAC ",
                                          "Hive-HMAC - - - - -"};
     struct hive_signature parsed;
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
