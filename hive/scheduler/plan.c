@@ -219,5 +219,7 @@ struct plan plan_next(const struct plan_service *service)
         !least(service, is_outdated, NULL))
         return take(FSM_STEP_COMPLETE, NULL);
     struct plan plan = replace(service, &census);
-    return !plan.step && broken ? (struct plan){.instance = broken, .obstacle = PLAN_FAILING} : plan;
+    /* What keeps it from its next attempt matters more than its earlier failures. */
+    bool is_failing = !plan.step && broken && broken->health != PLAN_HOMELESS;
+    return is_failing ? (struct plan){.instance = broken, .obstacle = PLAN_FAILING} : plan;
 }

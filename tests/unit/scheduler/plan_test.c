@@ -143,6 +143,7 @@ TEST(an_instance_stays_with_its_data)
     EXPECT("wait 1", "1dtr", "X1o");
     EXPECT("silent 1", "2dtr", "N1o", "U2of");
     EXPECT("tied 1", "1dr", "U1d");
+    EXPECT("no room 1", "1dr", "H1b");
     EXPECT("move 1", "1dr", "U1d!");
     EXPECT("stop 1", "1dr", "U2", "N1");
 }
