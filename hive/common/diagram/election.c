@@ -341,8 +341,9 @@ static void set_scenes(const struct search *search)
     }
 }
 
-/* Requests are repeated, so an answer after the end of a fault is not one to the request that is drawn. */
-static void count_answers(const struct election *election, struct election_step *request)
+/* Returns the votes that were cast. Requests are repeated, so an answer after the end of a fault is not one
+ * to the request that is drawn. */
+static int count_answers(const struct election *election, struct election_step *request)
 {
     const struct election_scene *scene = &request->scene;
     lanes_set out_of_reach = scene->down | scene->paused | scene->cuts[request->candidate], excluded = 0;
@@ -357,6 +358,7 @@ static void count_answers(const struct election *election, struct election_step 
         votes += step->kind == ELECTION_VOTE || step->kind == ELECTION_WOULD_VOTE;
         step->votes = votes;
     }
+    return votes;
 }
 
 static void count_votes(struct election *election)
@@ -364,13 +366,16 @@ static void count_votes(struct election *election)
     uint64_t last_term = 0;
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
-        if (step->kind == ELECTION_PRE_VOTE || step->kind == ELECTION_CANDIDATE)
-            count_answers(election, step);
+        if (step->kind != ELECTION_PRE_VOTE && step->kind != ELECTION_CANDIDATE)
+            continue;
+        int votes = count_answers(election, step);
         if (step->kind != ELECTION_CANDIDATE)
             continue;
         struct election_step *failure = find_step(election, ELECTION_NOBODY_WON, step->term, LANES_NONE);
-        if (failure)
+        if (failure) {
             failure->actors |= step->actors;
+            failure->is_too_late |= votes >= election->needed;
+        }
         if (step->term > last_term) {
             last_term = step->term;
             election->rounds++;

@@ -41,6 +41,8 @@ struct election_step {
     int candidate;
     /* That queen's votes after the step, with its own; 0: nothing is counted. */
     int votes;
+    /* Of ELECTION_NOBODY_WON: a majority has voted, but their candidate gave up before it knew. */
+    bool is_too_late;
     /* In the story. */
     const struct hive_event *event;
     /* After the step. */

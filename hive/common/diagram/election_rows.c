@@ -53,6 +53,8 @@ static const struct wording fault_wordings[HIVE_EVENT_KINDS] = {
 
 static const struct wording partition =
     {LANES_SIGN_CUT, LANES_BAD, "@^ [is|are] cut off", "@ [is|are] cut off"};
+static const struct wording too_late =
+    {LANES_SIGN_NONE, LANES_BAD, "no winner in term #: votes came too late", "votes came too late"};
 static const struct wording late_vote =
     {LANES_SIGN_YES, LANES_GOOD, "@ vote[s|] for &, which has won", "@ vote[s|] for &"};
 
@@ -69,6 +71,8 @@ static const struct wording *wording_of(const struct election *election, const s
     if (step->kind == ELECTION_VOTE && election->is_won && step->time_us > election->won_us &&
         step->candidate == election->favourite)
         return &late_vote;
+    if (step->is_too_late)
+        return &too_late;
     if (step->kind != ELECTION_FAULT)
         return &step_wordings[step->kind];
     if (step->event->kind == HIVE_EVENT_CUT && !(step->actors & ~election_cut_off(election, &step->scene)))

@@ -124,6 +124,19 @@ TEST(a_minority_gets_no_arrowheads_and_is_forgotten_in_the_next_election)
               " 2.0 ms  |   #   |     q2 wins and leads term 2\n");
 }
 
+TEST(votes_that_arrive_after_the_timeout_are_no_split_vote)
+{
+    begin();
+    ADD(0, 2, CANDIDATE, 0, 2);
+    ADD(1, 3, VOTED, 2, 2);
+    ADD(2, 2, FOLLOWER, 0, 2);
+    expect(9, "of term 2: nobody won\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  |   C-->|  *o q2 runs in term 2, votes for itself\n"
+              " 1.0 ms  |   |<--Y  ** q3 votes for q2\n"
+              " 2.0 ms  |   |   |     no winner in term 2: votes came too late\n");
+}
+
 static bool has(const char *node, enum hive_event_kind kind, const char *peer, uint64_t term)
 {
     for (size_t i = 0; i < story.count; i++) {
