@@ -243,7 +243,7 @@ int export_recording(struct playback *playback, struct ui *ui, const struct expo
         continue;
     int64_t end_ms = replay_last_ms(playback->replay) - RECORDING_START_MS;
     playback->is_running = false;
-    ui->is_print_out = true;
+    ui->is_print_out = ui->is_export = true;
     find_moments(&animation, playback->replay, options->from_ms, end_ms);
     for (size_t i = 0; i < animation.moment_count; i++)
         animation.moments[i].frame = SIZE_MAX;

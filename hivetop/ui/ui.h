@@ -269,6 +269,8 @@ struct ui {
     const struct hive_system *sys;
     /* Drawn for standard output: without selection and keys. */
     bool is_print_out;
+    /* That print-out is watched by people, and not read by scripts. */
+    bool is_export;
 
     /* Not owned; NULL: there are none. `tail` has the last messages of the selected node, and `newest` the
      * newest tasks. */

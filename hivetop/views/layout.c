@@ -75,7 +75,7 @@ static void scroll_details(const struct view *view, struct ui *ui, struct area a
 /* Scripts read that frame, so it has only tables and lists. */
 static bool is_for_scripts(const struct ui *ui)
 {
-    return ui->is_print_out && !ui->replay[0];
+    return ui->is_print_out && !ui->is_export;
 }
 
 static bool has_commits(const struct model *model)

@@ -120,7 +120,8 @@ class Terminal:
         return match[1] if match else None
 
     def row(self, name):
-        return next((line for line in self.lines() if re.match(rf"[ >].[ +]{name} ", line)), "")
+        """The row of a node. Idle drones can share one."""
+        return next((line for line in self.lines() if re.match(rf"[ >].[ +](\S+ idle    )*{name} ", line)), "")
 
     def leader(self):
         match = re.search(r"leader (\S+), term (\d+)", self.lines()[0])

@@ -105,7 +105,7 @@ def test_pause_resume_and_submit(start_local, open_terminal):
 
 def test_confirming_an_outdated_dialog_does_nothing(start_local, open_terminal):
     cluster = start_local(queens=3, drones=1)
-    terminal = open_terminal(cluster.environment, rows=50)  # so that the dialog does not cover the events
+    terminal = open_terminal(cluster.environment, rows=90)  # so that the dialog does not cover the events
     terminal.start()
     terminal.await_queens(3)
     terminal.select("d1")

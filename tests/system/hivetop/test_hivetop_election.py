@@ -4,7 +4,7 @@ import json
 import re
 
 import pytest
-from cluster import await_
+from cluster import await_, free_ports
 from terminal import run_hivetop
 
 CALM = ("--election-timeout", "1000-2000")  # a busy machine starts no election of its own
@@ -20,7 +20,7 @@ def read_arrows(text):
     lanes = {match[0]: match.start() for match in re.finditer(r"q\d", lines[top])}
     arrows = set()
     for line in (line.ljust(200) for line in lines[top + 1 :]):
-        if "nobody got" in line:
+        if re.search("split vote in|no winner in", line):
             arrows.clear()
         if not re.match(r" +[\d.]+ m?s  ", f" {line}") or "would" in line:
             continue
@@ -41,7 +41,7 @@ def agrees(state, text, term):
 
 def watch(state, open_terminal, *arguments, environment=""):
     state.cluster(5, 0, *CALM)
-    terminal = open_terminal(state.environment, 100, 50)
+    terminal = open_terminal(state.environment, columns=100, rows=50)
     terminal.start(*arguments, environment=environment)
     terminal.await_queens(5)
     return terminal
@@ -106,8 +106,8 @@ def test_the_leader_is_killed_in_the_picture(state, open_terminal):
 
 @pytest.mark.needs("etcd")
 def test_an_election_of_etcd_has_no_arrows(state, open_terminal):
-    state.cluster(3, 0, "--system", "etcd")
-    terminal = open_terminal(state.environment, 100, 40)
+    state.order("--system", "etcd", "--detach", "--queens", "3", "--port-queens", str(free_ports(9)))
+    terminal = open_terminal(state.environment, columns=100, rows=40)
     terminal.start()
     old, term = await_(terminal.leader, "there is a leader")
     state.order("kill", old)

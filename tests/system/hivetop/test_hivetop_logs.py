@@ -127,7 +127,7 @@ def test_a_large_screen_has_the_end_of_the_selected_nodes_log(start_local, open_
     terminal.press("S")
     terminal.type("a new task")
     terminal.press("Enter")
-    terminal.await_text(r"TASKS 1 done(.*\n)+ +\d+s +d1 +a new task")
+    terminal.await_text(r"TASKS 1 done(.*\n)+.* \d+s +d1 +a new task")
     terminal.resize(120, 40)
     await_(lambda: "LOGS d1" not in terminal.text(), "the panel is gone")
 
@@ -142,7 +142,7 @@ def test_a_large_screen_has_the_newest_tasks_even_if_they_are_old(start_local, o
     connection.close()
     terminal = open_terminal(cluster.environment, columns=120, rows=40)
     terminal.start()
-    terminal.await_text(r"TASKS 1 done(.*\n)+ +\d+s +d1 +text 0")
+    terminal.await_text(r"TASKS 1 done(.*\n)+.* \d+s +d1 +text 0")
 
 
 def test_without_a_launcher_the_screen_explains_why_there_are_no_messages(shared, open_terminal):

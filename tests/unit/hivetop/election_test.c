@@ -1,0 +1,113 @@
+/* The election on the main screen and in the picture of the cluster, in virtual time. */
+#include "unit/hivetop/fixture.h"
+
+static void add(struct scene *scene, int ms, int node, enum hive_event_kind kind, int peer, int term)
+{
+    struct hive_event event = {
+        .time_us = (FIXTURE_UNIX_MS + ms) * 1000, .kind = kind, .term = (uint64_t)term};
+    snprintf(event.node, sizeof event.node, "q%d", node);
+    if (peer)
+        snprintf(event.peer, sizeof event.peer, "q%d", peer);
+    hive_story_add(&scene->model.story, &event);
+}
+
+/* q2 is killed, and all others vote for q1. */
+static void elect(struct scene *scene)
+{
+    add(scene, -9000, 2, HIVE_EVENT_LEADER, 0, 2);
+    add(scene, 0, 2, HIVE_EVENT_KILLED, 0, 0);
+    add(scene, 5, 1, HIVE_EVENT_CANDIDATE, 2, 3);
+    for (int queen = 3; queen <= (int)scene->model.queen_count; queen++)
+        add(scene, 7, queen, HIVE_EVENT_VOTED, 1, 3);
+    add(scene, 9, 1, HIVE_EVENT_LEADER, 0, 3);
+}
+
+static void go_to(struct scene *scene, int ms)
+{
+    model_set_time(&scene->model, FIXTURE_NOW_MS + ms, FIXTURE_UNIX_MS + ms);
+    player_set_time(&scene->ui.player, FIXTURE_NOW_MS + ms);
+}
+
+static void assert_lacks(struct scene *scene, const char *text)
+{
+    assert_null(strstr(screen_text(scene, 80, 24, false), text));
+}
+
+TEST(an_election_unfolds_within_three_seconds_below_live_tables)
+{
+    elect(scene);
+    scene->ui.player.unfolds = true;
+    go_to(scene, 100);
+    assert_shows(scene, "q1 LEADER");
+    assert_shows(scene, "q2, the leader, is killed");
+    assert_lacks(scene, "votes for q1");
+    go_to(scene, 2000);
+    assert_shows(scene, "REPLAY");
+    assert_shows(scene, "**o q3 votes for q1");
+    assert_lacks(scene, "q1 wins");
+    assert_true(scene->ui.player.is_moving);
+    go_to(scene, 3000);
+    assert_shows(scene, "q1 wins and leads term 3");
+    assert_lacks(scene, "REPLAY");
+    assert_false(scene->ui.player.is_moving);
+}
+
+TEST(the_replay_can_be_held_and_stepped_and_ends_in_the_present)
+{
+    elect(scene);
+    go_to(scene, 0);
+    press(scene, "v");
+    assert_shows(scene, "q2 DOWN");
+    go_to(scene, PLAYER_STEP_MS + 100);
+    press(scene, " ");
+    go_to(scene, 60000);
+    assert_shows(scene, "REPLAY step 2 of 6");
+    press(scene, ".");
+    assert_shows(scene, "**o 2 votes");
+    assert_shows(scene, "yes");
+    press(scene, ",");
+    assert_shows(scene, "vote?");
+    assert_lacks(scene, "voted for q1");
+    press(scene, " ");
+    go_to(scene, 120000);
+    assert_lacks(scene, "REPLAY");
+    assert_shows(scene, "q2 follower");
+}
+
+TEST(a_long_list_of_queens_makes_room_only_for_a_new_election)
+{
+    calm_model(scene, 15, 3);
+    elect(scene);
+    assert_shows(scene, "13 nodes vote for q1");
+    go_to(scene, 60000);
+    assert_lacks(scene, "ELECTION");
+}
+
+TEST(empty_panels_take_no_room)
+{
+    static const char *const titles[] = {"DRONES 0", "COMMITS", "TASKS", "ELECTION", "DETAILS"};
+    calm_model(scene, 5, 0);
+    assert_shows_at(scene, 200, 55, "CLUSTER");
+    for (size_t i = 0; i < LENGTH(titles); i++)
+        assert_null(strstr(screen_text(scene, 200, 55, false), titles[i]));
+}
+
+TEST(nothing_overlaps_at_any_size_and_moment)
+{
+    static const int counts[] = {1, 2, 3, 5, 8, 15, HIVE_QUEENS};
+    setlocale(LC_CTYPE, "C.UTF-8");
+    scene->ui.player.unfolds = true;
+    for (size_t i = 0; i < LENGTH(counts); i++) {
+        calm_model(scene, counts[i], 3);
+        elect(scene);
+        for (int frame = 0; frame < 120; frame++) {
+            struct cells cells;
+            int columns = 40 + frame * 37 % 190, rows = 8 + frame * 11 % 53;
+            scene->ui.picture = frame < 40 ? UI_PICTURE_NONE : UI_PICTURE_MESSAGES;
+            go_to(scene, frame * 130);
+            render(&scene->model, &scene->ui, columns, rows, frame % 2, &cells);
+            check_cells(&cells, columns, rows);
+            cells_finish(&cells);
+        }
+    }
+}
