@@ -592,12 +592,14 @@ static bool is_unformed(const struct model *model)
 }
 
 /* Queens still follow a leader that has not answered us for longer than an election takes: only we cannot
- * reach it, as through a tunnel to one queen, or a firewall protects it from everybody. */
+ * reach it, as through a tunnel to one queen, or a firewall protects it from everybody. A learner is no
+ * witness: without an election timer, it may keep a dead leader. */
 static bool is_leader_unseen(const struct model *model)
 {
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *node = model->nodes[i], *leader = model_node(model, node->health.leader);
         if (node->condition == CONDITION_UP && node->failures == 0 && node->health.ready && leader &&
+            node->health.raft_state != HIVE_RAFT_LEARNER &&
             (leader->condition == CONDITION_DOWN || leader->condition == CONDITION_SILENT) &&
             !node_has_ended(leader) && model->unix_ms - leader->since_ms > election_ms(model))
             return true;
@@ -627,12 +629,12 @@ static const struct node *find_stranded(const struct model *model)
     const struct node *found = NULL;
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *node = model->nodes[i];
-        if (node->condition != CONDITION_UP)
+        if (node->condition != CONDITION_UP || node->health.raft_state == HIVE_RAFT_LEARNER)
             continue;
         if (!node->leaderless_ms ||
             node->answered_ms - node->leaderless_ms < STRANDED_MS + ELECTION_SLOW_MS * (int64_t)model->slow)
             return NULL;
-        if (!found && node->health.raft_state != HIVE_RAFT_LEARNER)
+        if (!found)
             found = node;
     }
     return found;
@@ -665,11 +667,17 @@ static bool judge_ignorance(const struct model *model, const struct summary *sum
 }
 
 /* A node whose first answer is still to come; or NULL. */
-static const struct node *find_awaited(const struct model *model)
+static const struct node *find_awaited(const struct model *model, const struct summary *summary)
 {
-    for (size_t i = 0; i < model->node_count; i++)
-        if (model->nodes[i]->condition < CONDITION_UP)
-            return model->nodes[i];
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (node->condition >= CONDITION_UP)
+            continue;
+        bool is_former = node->role == HIVE_ROLE_QUEEN && !node->is_supervised &&
+                         summary->lister == summary->leader && !summary_peer(summary, node->address);
+        if (!is_former)
+            return node;
+    }
     return NULL;
 }
 
@@ -678,7 +686,7 @@ static void judge_working(const struct model *model, const struct summary *summa
                           struct diagnosis *diagnosis)
 {
     const char *member = model_system(model)->member;
-    const struct node *awaited = find_awaited(model);
+    const struct node *awaited = find_awaited(model, summary);
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long waiting = tasks->pending + tasks->assigned;
     const char *plural = summary->spare == 1 ? "" : "s";

@@ -111,7 +111,9 @@ static void find_facts(const struct model *model, struct summary *summary)
             take_fact(model, node, &parts->members, &summary->members) &&
             (health->peer_count || node == summary->leader))
             summary->lister = node;
-        if (is_up(node) && knows_better(summary, node, summary->alarmer) &&
+        /* A learner may not notice that it is cut off. */
+        if (is_up(node) && health->raft_state != HIVE_RAFT_LEARNER &&
+            knows_better(summary, node, summary->alarmer) &&
             take_fact(model, node, &parts->alarms, &summary->alarms))
             summary->alarmer = node;
     }

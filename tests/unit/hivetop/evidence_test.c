@@ -72,6 +72,8 @@ static void make_world(struct world *world, uint64_t seed, bool is_etcd)
 
 static int leader_of(const struct world *world, int at)
 {
+    if (world->is_etcd && at >= world->voters && world->leader < 0)
+        return 0; /* a learner of etcd has no election timer, and keeps its last leader */
     return world->members[at].life == WORKS ? world->leader : -1;
 }
 
