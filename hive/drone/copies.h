@@ -1,8 +1,8 @@
 /* What identifies the directories in a drone's store (data.h). Beside NAME/files, there are:
  *
  *     identity   owner and generation as JSON; written durably on the leader's request, before each start
- *     in-use     exists while a program may write. It has the inode and the birth time of NAME/, so it does not
- *                match a copy that was made meanwhile
+ *     in-use     exists while a program may write. It has the inode and the birth time of NAME/, so it does
+ *                not match a copy that was made meanwhile
  *
  * Thread-safe. */
 #ifndef DRONE_COPIES_H
@@ -13,9 +13,11 @@
 
 struct copies;
 
-/* Starts a thread that looks for changes and measures sizes. `store` is not copied. NULL: there is no thread. */
+/* Starts a thread that looks for changes and measures sizes. `store` is not copied. NULL: there is no
+ * thread. */
 struct copies *copies_start(const struct data_store *store);
-/* The drone is stopping: marks get -ESHUTDOWN, so that it leaves nothing marked as in use. NULL is allowed. */
+/* The drone is stopping: marks get -ESHUTDOWN, so that it leaves nothing marked as in use. NULL is
+ * allowed. */
 void copies_close(struct copies *copies);
 /* NULL is allowed. */
 void copies_destroy(struct copies *copies);

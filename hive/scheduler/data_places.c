@@ -1,6 +1,6 @@
-/* A task starts only on a copy that has its owner and is not older than the state knows. A directory without an
- * identity is trusted only on the drone that had it last. New data begins only if no drone reports a copy that
- * could be this owner's. */
+/* A task starts only on a copy that has its owner and is not older than the state knows. A directory without
+ * an identity is trusted only on the drone that had it last. New data begins only if no drone reports a copy
+ * that could be this owner's. */
 #include "scheduler/data_places.h"
 
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");

@@ -1,5 +1,6 @@
-/* The leader's requests about data: for a drone's list of copies, to mark a copy with a new generation, and to
- * delete one. Each drone has one of them at a time, so an older list never replaces the result of a change. */
+/* The leader's requests about data: for a drone's list of copies, to mark a copy with a new generation, and
+ * to delete one. Each drone has one of them at a time, so an older list never replaces the result of a
+ * change. */
 #include <assert.h>
 #include <inttypes.h>
 

@@ -127,7 +127,8 @@ void data_remove(struct fsm *fsm, const struct fsm_data_owner *owner)
     row_remove(fsm->data, row);
 }
 
-/* Removes one row that was given up. That is safe: copies of it then make its owner wait. False: there is none. */
+/* Removes one row that was given up. That is safe: copies of it then make its owner wait. False: there is
+ * none. */
 static bool remove_given_up(struct fsm *fsm)
 {
     const struct data_row *row = RB_MIN(place_tree, &fsm->data->places);

@@ -179,7 +179,8 @@ void data_deleted(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     give_up(fsm, &data.owner);
 }
 
-/* A task without a row may wait because of copies that the cluster does not know. These are abandoned then. */
+/* A task without a row may wait because of copies that the cluster does not know. These are abandoned
+ * then. */
 void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {

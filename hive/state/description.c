@@ -1,5 +1,5 @@
-/* A description is opaque to the state, but for a few members. Its application and whether it has data are read
- * from it, so that tasks from older logs and older clients have them, too. */
+/* A description is opaque to the state, but for a few members. Its application and whether it has data are
+ * read from it, so that tasks from older logs and older clients have them, too. */
 #include "state/task_rows.h"
 
 static bool starts_with(struct fsm_bytes bytes, const char *text)

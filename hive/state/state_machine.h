@@ -218,8 +218,8 @@ struct fsm_command {
     uint64_t changed_index;
     /* DATA_ASSIGN: see struct fsm_data. */
     struct fsm_bytes store;
-    /* DATA_MARKED: the issued one. DATA_START, DATA_ADOPT: the highest among the copies that the leader has seen.
-     * The condition of DATA_HOLD and DATA_ADOPT is about the issued one. */
+    /* DATA_MARKED: the issued one. DATA_START, DATA_ADOPT: the highest among the copies that the leader has
+     * seen. The condition of DATA_HOLD and DATA_ADOPT is about the issued one. */
     uint64_t generation;
     /* TASK_REPORT: "NAME=PORT NAME=PORT…", up to HIVE_TASK_PORTS_BYTES - 1. */
     struct fsm_bytes ports;
@@ -278,7 +278,8 @@ struct fsm_result {
     uint64_t task;
     /* TASK_ASSIGN: number of this assignment, from 1; TASK_RELEASE: how many tasks were released; TXN: the
      * first comparison that did not hold, from 1, or 0: all did; TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK:
-     * the service's revision, from format 4 on; KV_DELETE_PREFIX: how many keys were deleted; DATA_ (NOT_FOUND): see fsm_data_resolve. */
+     * the service's revision, from format 4 on; KV_DELETE_PREFIX: how many keys were deleted; DATA_
+     * (NOT_FOUND): see fsm_data_resolve. */
     uint32_t attempt;
     /* TXN: for fsm_txn_each. KV_DELETE_PREFIX, for fsm_keys_next: the locks that were spared, then the key
      * after which the next page begins (empty: there is none). Valid until the next fsm_apply. */

@@ -63,8 +63,8 @@ void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);
 
 bool application_has_data(const struct application_entry *entry);
 
-/* The log index at which the entry's newest data began empty, by the `directories` of GET /data. 0: it has none,
- * or only older or adopted data; APPLICATION_DATA_TO_COME: a part does not exist yet. */
+/* The log index at which the entry's newest data began empty, by the `directories` of GET /data. 0: it has
+ * none, or only older or adopted data; APPLICATION_DATA_TO_COME: a part does not exist yet. */
 int64_t application_data_index(const struct application *application, const struct application_entry *entry,
                                const cJSON *directories);
 

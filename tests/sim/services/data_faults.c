@@ -1,5 +1,5 @@
-/* What the user does with data: moves that may end at any step, the commands of 'hive data', and careless work
- * on the folders themselves. */
+/* What the user does with data: moves that may end at any step, the commands of 'hive data', and careless
+ * work on the folders themselves. */
 #include <inttypes.h>
 
 #include "hive/memory.h"

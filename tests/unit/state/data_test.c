@@ -51,7 +51,7 @@ TEST(only_the_variable_itself_names_the_application)
         "{\"files\":{\"env\":{\"HIVE_APPLICATION\":\"a\"}}}",
         "{\"env\":null,\"HIVE_APPLICATION\":\"a\"}",
         "{\"env\":{\"HIVE_APPLICATION\":\"a",
-        IN("a/b"),
+        (IN("a/b")),
     };
     begin_in(5);
     for (size_t i = 0; i < COUNT(others); i++)
