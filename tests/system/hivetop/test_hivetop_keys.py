@@ -324,7 +324,7 @@ def test_a_click_whose_column_the_terminal_cannot_report_is_ignored(start_local,
 def test_without_the_mouse_the_terminal_keeps_it(option, open_terminal):
     terminal = open_terminal()
     terminal.start("--connect", "127.0.0.1:1", option)
-    terminal.await_text("NO WRITES|NO LEADER")
+    terminal.await_text("UNKNOWN")
     assert not terminal.takes_mouse()
 
 
@@ -378,7 +378,7 @@ def test_a_link_is_cut_and_healed(state, open_terminal):
 def test_mouse_reports_are_off_while_it_is_stopped(open_terminal):
     terminal = open_terminal()
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("NO WRITES")
+    terminal.await_text("UNKNOWN")
     await_(terminal.takes_mouse, "it takes the mouse")
     terminal.press("C-z")
     await_(lambda: not terminal.takes_mouse(), "it lets the mouse go")

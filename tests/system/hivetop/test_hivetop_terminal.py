@@ -40,7 +40,7 @@ def test_the_terminal_is_as_it_was_after(way, open_terminal):
     terminal = open_terminal()
     before = terminal.modes()
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("NO WRITES")
+    terminal.await_text("UNKNOWN")
     assert terminal.tmux("display-message", "-p", "#{alternate_on} #{cursor_flag}").split() == ["1", "0"]
     pid = terminal.program()
     if way in ("q", "C-c"):
@@ -56,7 +56,7 @@ def test_control_c_cancels_a_prompt_and_then_quits(open_terminal):
     terminal = open_terminal()
     before = terminal.modes()
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("NO WRITES")
+    terminal.await_text("UNKNOWN")
     for _ in range(2):
         terminal.press("s")
         terminal.await_text("save the last hour as:")
@@ -90,7 +90,7 @@ def test_stopping_and_going_on(open_terminal):
     terminal = open_terminal()
     before = terminal.modes()
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("NO WRITES")
+    terminal.await_text("UNKNOWN")
     terminal.press("C-z")
     terminal.await_text("Stopped")
     assert terminal.modes() == before
@@ -128,7 +128,7 @@ def test_in_the_background_it_leaves_the_terminal_alone(open_terminal):
     with stranger() as address:
         terminal = open_terminal(columns=120)  # so that the whole message is visible
         terminal.start("--connect", address, "-d", "0.1")
-        terminal.await_text("NO WRITES")
+        terminal.await_text("UNKNOWN")
         pid = terminal.program()
         terminal.press("C-z")
         terminal.await_text("Stopped")
@@ -147,7 +147,7 @@ def test_it_can_be_ended_while_it_is_stopped(open_terminal):
     terminal = open_terminal()
     before = terminal.modes()
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("NO WRITES")
+    terminal.await_text("UNKNOWN")
     pid = terminal.program()
     terminal.press("C-z")
     terminal.await_text("Stopped")
@@ -160,7 +160,7 @@ def test_it_can_be_ended_while_it_is_stopped(open_terminal):
 def test_it_continues_after_sigstop(open_terminal):
     terminal = open_terminal(shell=("bash", "--norc", "--noprofile"))  # sh would not read its line in these modes
     terminal.start("--connect", "127.0.0.1:1")
-    terminal.await_text("NO WRITES")
+    terminal.await_text("UNKNOWN")
     os.kill(terminal.program(), signal.SIGSTOP)
     terminal.await_text("Stopped")
     terminal.type("fg")
@@ -175,7 +175,7 @@ def test_different_terminal_types(open_terminal):
     terminal = open_terminal()
     for settings in ("TERM=unheard-of", "TERM=", "TERM=vt100", "TERM=xterm LINES=7 COLUMNS=11", "TERM=linux LC_ALL=C"):
         terminal.start("--connect", "127.0.0.1:1", environment=settings)
-        terminal.await_text(r"^ hivetop +queens 0/1 +no leader +commit 0 +LIVE 500ms")
+        terminal.await_text(r"^ hivetop +queens 0/\? +leader unknown +LIVE 500ms")
         await_(lambda: "? help" in terminal.lines()[23], "all lines are used")
         terminal.press("q")
         terminal.await_prompt()
@@ -270,7 +270,7 @@ def test_a_stopped_terminal_does_not_stop_the_polls():
 @pytest.mark.parametrize("way", ["q", "TERM", "TSTP"])
 def test_a_stopped_terminal_is_restored(way):
     with RawTerminal("--connect", "127.0.0.1:1") as terminal:
-        terminal.await_output(b"NO WRITES")
+        terminal.await_output(b"UNKNOWN")
         terminal.write(b"\x13")  # ^S
         await_(lambda: not terminal.read(0.6), "the terminal has stopped")
         if way == "q":
