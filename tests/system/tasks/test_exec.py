@@ -26,7 +26,7 @@ class Web:
     def start(self, script):
         """Returns once the script has printed a line."""
         pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
-        command = ["env", "--default-signal", HIVE, "exec", "web", "sh", "-c", script]
+        command = ["env", "--default-signal", HIVE, "exec", "--timeout=5m", "web", "sh", "-c", script]
         client = subprocess.Popen(command, env=self.environment, **pipes)
         assert client.stdout.readline()
         return client

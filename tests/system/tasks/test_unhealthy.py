@@ -48,7 +48,7 @@ def test_a_hung_instance_is_taken_out_unless_none_is_better(start_cluster):
     assert b"unhealthy" in verb(cluster, "tasks", "web").stdout
     cluster.queens[0].kill()
     cluster.queens[0].start()
-    await_(lambda: "fails its health check" in cluster.task(service)["progress"], "a new leader knows it, too")
+    await_(lambda: "fails its health check" in cluster.task(service).get("progress", ""), "a new leader knows it, too")
     await_state({second}, 1)
     os.kill(second, signal.SIGUSR1)
     await_state({first, second}, 0)
