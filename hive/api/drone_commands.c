@@ -99,7 +99,7 @@ static int check_request(const cJSON *json, const char *name, struct hive_error 
 
 static int serve(struct hive_request *request, const char *directory, const char *name, const cJSON *json)
 {
-    static const char done[] = "{\"done\":true}";
+    static const char done[] = "{\"served\":true}";
     if (!hive_json_has(json, "argv"))
         return pass_on(request, directory, name, json);
     const struct node *node = hive_request_context(request);

@@ -153,7 +153,7 @@ const struct api_document api_documents[] = {
                          "Encoding, stderr_end? int"},
     {"CommandRequest", .fields = "argv? [text], terminal? text, rows? int, columns? int, read? int, write? "
                                  "int, input? text, input_encoding? Encoding, signal? int, sealed? text"},
-    {"CommandAnswer", .fields = "done? flag, stdout? text, stdout_encoding? Encoding, stderr? text, "
+    {"CommandAnswer", .fields = "served? flag, stdout? text, stdout_encoding? Encoding, stderr? text, "
                                 "stderr_encoding? Encoding, exit_code? int, stopping? flag"},
     {"Input", .fields = "from? int, input? text, input_encoding? Encoding, sealed? text"},
     {"ServiceEndpoint", .fields = "address text, task text"},
@@ -224,7 +224,7 @@ const struct api_meaning api_meanings[] = {
     {"CommandRequest.write", "The number of this part of the input, from 1"},
     {"CommandRequest.signal", "Is sent to the command. 1 also ends the session"},
     {"CommandRequest.sealed", "The other fields, encrypted with the key that signs the request"},
-    {"CommandAnswer.done", "If it is missing, repeat the request"},
+    {"CommandAnswer.served", "If it is missing, repeat the request"},
     {"CommandAnswer.stdout", "A part of the standard output"},
     {"CommandAnswer.stdout_encoding", "Always base64"},
     {"CommandAnswer.stderr", "A part of the standard error"},

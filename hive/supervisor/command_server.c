@@ -147,7 +147,7 @@ static bool make_part(struct server *server)
     if (!is_last && !server->buffers[STDOUT_FILENO].size && !server->buffers[STDERR_FILENO].size)
         return false;
     hive_buffer_clear(part);
-    hive_buffer_append_text(part, "{\"done\":true");
+    hive_buffer_append_text(part, "{\"served\":true");
     for (int i = STDOUT_FILENO; i < STREAMS; i++) {
         hive_buffer_format(part, ",\"%s_encoding\":\"base64\",\"%s\":\"", names[i], names[i]);
         hive_base64_append(part, server->buffers[i].data, server->buffers[i].size);
@@ -208,7 +208,7 @@ static int take_control(struct server *server, struct hive_request *request, con
         hang_up(server);
     else if (number)
         command_process_signal(&server->process, (int)number);
-    reply(request, "{\"done\":true}");
+    reply(request, "{\"served\":true}");
     return 0;
 }
 
@@ -274,7 +274,7 @@ static void step(struct server *server)
     for (int i = STDOUT_FILENO; i < STREAMS; i++)
         read_output(server, i);
     if (!server->buffers[STDIN_FILENO].size)
-        release(&server->writer, "{\"done\":true}");
+        release(&server->writer, "{\"served\":true}");
     if (server->reader.request && make_part(server))
         release(&server->reader, server->part.data);
     check_times(server, hive_clock_monotonic_ms());

@@ -5,9 +5,9 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "hive/clock.h"
 #include "hive/memory.h"
 #include "supervisor/command_server.h"
 
@@ -78,7 +78,7 @@ static void visit(struct commands *commands, const struct launch *launch, const 
             add_server(commands, pid);
         else
             unlink(taken);
-    } else if (stat(folder, &status) == 0 && time(NULL) - status.st_mtime > REMEMBER_S) {
+    } else if (stat(folder, &status) == 0 && hive_clock_unix_ms() / 1000 - status.st_mtime > REMEMBER_S) {
         rmdir(folder); /* fails while it runs */
     }
     free(request);

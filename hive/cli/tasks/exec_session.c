@@ -1,5 +1,5 @@
 /* Three requests can be under way: for output, with input, and one for all else. Each is repeated until the
- * drone reports it as done. Nothing blocks, so signals and a slow reader do not delay the others. */
+ * drone reports it as served. Nothing blocks, so signals and a slow reader do not delay the others. */
 #include "cli/tasks/exec_session.h"
 
 #include <errno.h>
@@ -128,7 +128,7 @@ static void on_answer(struct hive_http_response *response, void *context)
     cJSON *json = hive_json_parse_object(response->body.data, response->body.size, &session->failure);
     channel->failing_ms = channel->pause_ms = 0;
     session->has_started = true;
-    if (hive_json_has(json, "done")) {
+    if (hive_json_has(json, "served")) {
         free(channel->body);
         channel->body = NULL;
         if (channel == &session->channels[OUTPUT])

@@ -241,6 +241,7 @@ STARTERS = {
     "hive/common/base/spawn.c",
     # The supervisor: its start, and what it runs with other users, sessions and control groups.
     "hive/drone/programs.c", "hive/supervisor/launch.c", "hive/supervisor/check.c", "hive/supervisor/engine.c",
+    "hive/supervisor/commands.c", "hive/supervisor/command_process.c",
     # These continue in a copy of themselves, and run no program.
     "hive/common/base/process.c", "launcher/process/detach.c", "launcher/hosts/keeper.c",
     # libuv starts and reaps this one on the queen's event loop.
@@ -256,7 +257,8 @@ def files_with(pattern):
 def test_one_module_starts_processes():
     """Others use base/spawn.h, or base/child.h for a command with its descendants."""
     assert files_with(r"\b(v?fork|forkpty|clone3?|daemon|popen|posix_spawnp?|uv_spawn)\(") == STARTERS
-    assert files_with("PR_SET_CHILD_SUBREAPER") == {"hive/common/base/child.c", "hive/supervisor/supervisor.c"}
+    assert files_with("PR_SET_CHILD_SUBREAPER") == {"hive/common/base/child.c", "hive/supervisor/supervisor.c",
+                                                    "hive/supervisor/command_server.c"}
 
 
 def headers_that_a_source_includes_first():

@@ -125,7 +125,7 @@ def test_requests_need_the_token_and_can_be_repeated(web):
         return web.drone.call("POST", f"/tasks/{web.instance['id']}/commands/{name}", body, token=token)
 
     def done(body):
-        return await_(lambda: (answer := post(body).json()).get("done") and answer, f"{body} is done")
+        return await_(lambda: (answer := post(body).json()).get("served") and answer, f"{body} is done")
 
     start = {"argv": ["sh", "-c", "echo started >> log; cat >> log"]}
     assert post(start, token=None).status == 401
