@@ -13,7 +13,8 @@ from projects import stored_bytes
 
 SIZES = ((10_000_000, 2000), (50_000_000, 10_000), (250_000_000, 49_990))
 APPLICATION = "name: bench\njobs:\n  start: {command: [sleep, '600'], files: [.]}\n"
-COLUMNS = ("MB", "files", "running s", "unchanged s", "edit kB", "client MB", "queen MB", "drone MB", "worst put ms", "elections")
+COLUMNS = ("MB", "files", "running s", "unchanged s", "edit kB", "client MB", "queen MB", "drone MB", "worst put ms",
+           "failed puts", "elections")
 
 
 def create(folder, size, count):
@@ -43,19 +44,23 @@ def apply(hive, folder):
     return time.monotonic() - start, memory
 
 
-def worst_put_ms(hive, end):
-    worst = 0
+def write_meanwhile(hive, end):
+    """Returns the milliseconds of the slowest put, and how many have failed."""
+    worst = failed = 0
     while not end.wait(0.02):
         start = time.monotonic()
-        assert hive.put("probe", b"1").status < 300
+        try:
+            failed += hive.put("probe", b"1").status >= 300
+        except harness.Unknown:
+            failed += 1
         worst = max(worst, time.monotonic() - start)
-    return round(worst * 1000)
+    return round(worst * 1000), failed
 
 
 def measure(hive, folder, count):
     term, end, start = hive.await_leader().health()["term"], threading.Event(), time.monotonic()
     with ThreadPoolExecutor() as pool:
-        puts = pool.submit(worst_put_ms, hive, end)
+        puts = pool.submit(write_meanwhile, hive, end)
         try:
             _, client = apply(hive, folder)
             harness.await_(lambda: hive.request("GET", "/tasks?state=running").json()["tasks"], "it runs", 300)
@@ -69,7 +74,7 @@ def measure(hive, folder, count):
     apply(hive, folder)
     edit = stored_bytes(hive.await_leader()) - before
     return (f"{running:.1f}", f"{unchanged:.2f}", round(edit / 1000), client, max(peak_mb(queen.process) for queen in hive.queens),
-            peak_mb(hive.drones[0].process), puts.result(), hive.await_leader().health()["term"] - term)
+            peak_mb(hive.drones[0].process), *puts.result(), hive.await_leader().health()["term"] - term)
 
 
 def files(_options, directory):
