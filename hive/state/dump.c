@@ -51,8 +51,9 @@
  *
  *     entries   0 1, index 8, term 8, is_external 1, text; or, for a part of the program's state: 1 1, bytes
  *     leases    id 8, ttl_ms 8, ends_at_ms 8 signed (by their clock)
- *     data      task 8, is_deleting 1, name, directory, store, drone, drone_name; and from version 5 on: phase 1
- *               (enum fsm_data_phase), generation 8, issued 8, created_index 8, held_until_ms 8, application
+ *     data      task 8, is_deleting 1, name, directory, store, drone, drone_name; and from version 5 on:
+ *               phase 1 (enum fsm_data_phase), generation 8, issued 8, created_index 8, held_until_ms 8,
+ *               application
  *     projects  uploaded_at_ms 8 signed, id, index; or for a piece: 0 8, hash, bytes (empty: it is missing)
  *
  * Keys, values and texts are their length in 4 bytes, then the bytes; command.c has the limits. A fingerprint
