@@ -264,6 +264,7 @@ test-all: test-deps ## Every test; those that need root or a missing optional pr
 	@$(MAKE) --no-print-directory check
 
 tested: $(BUILD)/mock/hivetop $(BUILD)/mock/launcher programs libraries units docs $(SIM) $(SERVICES_SIM)
+	@:
 
 check: tested fuzzers
 	@$(RUN_TESTS)
