@@ -1,4 +1,4 @@
-/* The election that the screen shows: an attempt that is under way, or else the last one that was won. Pure. */
+/* The election that the screen shows: an attempt that is under way, or the last one won. Pure. */
 #ifndef MODEL_LAST_ELECTION_H
 #define MODEL_LAST_ELECTION_H
 

@@ -19,6 +19,7 @@
 #define STAGE_ROWS_MIN     14
 #define LANES_COLUMNS      53 /* for the times and texts of an election */
 #define LANE_COLUMNS       4
+#define LANES_MIN          5 /* fewer get the same width */
 #define COLUMN_GAP         2
 #define COMMITS_ROWS       4
 
@@ -108,7 +109,7 @@ static int election_rows(const struct panels_content *content, int rows, int kep
 /* Where a wide screen is divided: in the middle, unless the lanes need more. */
 static int left_columns(int columns, const struct panels_content *content)
 {
-    int wanted = LANES_COLUMNS + LANE_COLUMNS * content->queens;
+    int wanted = LANES_COLUMNS + LANE_COLUMNS * MAX(content->queens, LANES_MIN);
     return content->has_details || wanted > columns * 2 / 3 ? columns / 2 : MAX(columns / 2, wanted);
 }
 

@@ -10,6 +10,7 @@
 #define FEW             7   /* up to this many queens, all links are drawn, and straight */
 #define COLUMNS_PER_ROW 4.4 /* of the widest ring */
 #define ROWS_PER_NODE   7   /* of the tallest ring */
+#define LABELS          5   /* with this many messages, only some get one */
 #define PATH_POINTS     512
 #define BRAILLE         0x2800
 
@@ -158,7 +159,7 @@ static void draw_votes(const struct canvas *canvas, const struct ring_node *node
     if (node->votes && is_brief) {
         snprintf(text, sizeof text, " %s ", tally);
     } else if (node->votes && strchr(tally, '/')) {
-        snprintf(text, sizeof text, "%d/%d votes", node->votes, needed);
+        snprintf(text, sizeof text, "%s votes", tally);
     } else if (node->votes) {
         snprintf(text, sizeof text, "%s %d vote%s", tally, node->votes, node->votes == 1 ? "" : "s");
     } else if (node->voted_for) {
@@ -368,8 +369,10 @@ void ring_draw(const struct ring *ring, struct cells *cells, struct area area)
     canvas.inks = hive_calloc((size_t)area.columns * (size_t)area.rows, sizeof *canvas.inks);
     for (int i = 0; i < ring->count; i++)
         draw_node(&canvas, &ring->nodes[i], canvas.boxes[i]);
-    for (int i = 0; i < 2 * ring->message_count; i++)
-        draw_message(&canvas, &ring->messages[i % ring->message_count], i >= ring->message_count);
+    for (int i = 0; i < ring->message_count; i++)
+        draw_message(&canvas, &ring->messages[i], false);
+    for (int i = 0; i < ring->message_count; i += 1 + ring->message_count / LABELS)
+        draw_message(&canvas, &ring->messages[i], true);
     for (int one = 0; one < ring->count; one++)
         for (int other = 0; other < one; other++)
             draw_link(&canvas, one, other);

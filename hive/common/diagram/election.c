@@ -1,5 +1,5 @@
-/* Finds the steps of an election in three passes: faults and requests, the answers to those requests, and then,
- * in the order of cause and effect, the counts of votes. */
+/* Finds the steps of an election in three passes: faults and requests, the answers to those requests, and
+ * then, in the order of cause and effect, the counts of votes. */
 #include "diagram/election.h"
 
 #include <assert.h>
@@ -333,7 +333,7 @@ static void set_scenes(const struct search *search)
         if (step->kind == ELECTION_FAULT)
             apply_fault(election, step->event, &scene);
         else if (step->kind == ELECTION_LEADER)
-            scene.leaders = (scene.leaders & ~step->reached) | step->actors;
+            scene.leaders = (election->lacks_votes ? 0 : scene.leaders & ~step->reached) | step->actors;
         else if (step->kind != ELECTION_HANDOVER && step->kind != ELECTION_WOULD_REFUSE &&
                  step->kind != ELECTION_REFUSAL)
             scene.leaders &= ~step->actors;

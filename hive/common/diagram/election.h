@@ -72,7 +72,8 @@ struct election {
 };
 
 /* Finds the steps that lead to `outcome`: a leader, a term without one, a candidate or a pre-vote. An
- * attempt has failed if nothing has happened since `settled_us`. The story must not change while they are used. */
+ * attempt has failed if nothing has happened since `settled_us`. The story must not change until
+ * election_finish. */
 void election_find(struct election *election, const struct hive_story *story,
                    const struct hive_event *outcome, int64_t settled_us);
 void election_finish(struct election *election);

@@ -87,6 +87,11 @@ static bool is_of_failed_round(const struct election *election, const struct ele
     return is_of_candidacy(step) && step->term < election->term;
 }
 
+static bool is_answer_in_failed_round(const struct election *election, const struct election_step *step)
+{
+    return is_of_failed_round(election, step) && election_is_answer(step);
+}
+
 /* ---- steps that can share a row with their like ---- */
 
 static bool is_minor_answer(const struct election *election, const struct election_step *step)
@@ -135,6 +140,7 @@ static const struct reduction {
     {LOSES_DETAILS,    MERGE,     is_failed_candidate},
     {LOSES_DETAILS,    LEAVE_OUT, is_harmless_refusal},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_loser},
+    {LOSES_ESSENTIALS, LEAVE_OUT, is_answer_in_failed_round},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_failed_round},
 };
 /* clang-format on */

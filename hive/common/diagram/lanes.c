@@ -111,7 +111,8 @@ void lanes_format_time(int64_t time_us, char text[LANES_TIME_BYTES])
 int lanes_format_tally(int votes, int needed, bool unicode, char text[LANES_TALLY_BYTES])
 {
     if (needed > DOTS_MAX)
-        return snprintf(text, LANES_TALLY_BYTES, "%2d/%d", votes, needed);
+        return snprintf(text, LANES_TALLY_BYTES, "%*d/%d", needed > 9 ? 2 : 1,
+                        votes < needed ? votes : needed, needed);
     text[0] = '\0';
     for (int i = 0, used = 0; i < needed; i++)
         used += snprintf(text + used, LANES_TALLY_BYTES - (size_t)used, "%s",

@@ -19,7 +19,7 @@ def read_arrows(text):
         return set()
     lanes = {match[0]: match.start() for match in re.finditer(r"q\d", lines[top])}
     arrows = set()
-    for line in (line.ljust(200) for line in lines[top + 1 :]):
+    for line in (line.ljust(200) for line in lines[top:]):
         if re.search("split vote in|no winner in", line):
             arrows.clear()
         if not re.match(r" +[\d.]+ m?s  ", f" {line}") or "would" in line:

@@ -314,10 +314,11 @@ def test_a_click_whose_column_the_terminal_cannot_report_is_ignored(start_local,
     terminal.start()
     terminal.await_queens(3)
     await_(terminal.takes_mouse, "it takes the mouse")
+    terminal.select("q1")
     terminal.point(222, 23)  # a key in the last row
     terminal.press("j")
-    await_(lambda: terminal.selected() == "q2" and "DETAILS" in terminal.text(), "the key has moved the selection")
-    assert "?" not in terminal.text().replace("? help", "")
+    await_(lambda: terminal.selected() == "q2" and "WHAT HAPPENED" in terminal.text(), "the key has moved the selection")
+    assert "?" not in terminal.text().replace("? help", "").replace("vote?", "")
 
 
 @pytest.mark.parametrize("option", ["-M", "--no-mouse"])
