@@ -310,12 +310,12 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
 
 def test_a_click_whose_column_the_terminal_cannot_report_is_ignored(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
-    terminal = open_terminal(cluster.environment, columns=260, rows=24)
+    terminal = open_terminal(cluster.environment, columns=236, rows=24)
     terminal.start()
     terminal.await_queens(3)
     await_(terminal.takes_mouse, "it takes the mouse")
     terminal.select("q1")
-    terminal.point(222, 23)  # a key in the last row
+    terminal.point(222, 23)  # "? help" in the last row
     terminal.press("j")
     await_(lambda: terminal.selected() == "q2" and "WHAT HAPPENED" in terminal.text(), "the key has moved the selection")
     assert "?" not in terminal.text().replace("? help", "").replace("vote?", "")
