@@ -52,10 +52,10 @@ def http_load(directory, url, what, keys, in_flight, seconds):
 
 
 class Hive:
-    def __init__(self, name, program, directory, keys, authority):
+    def __init__(self, name, program, directory, keys, authority, options=()):
         self.name, self.directory, self.scheme = name, directory, "https" if authority else "http"
-        tls = {"queen_options": authority.options(), "authority": authority.path} if authority else {}
-        self.cluster = harness.Cluster(directory, queens=3, program=program, **tls)
+        tls, path = (authority.options(), authority.path) if authority else ([], None)
+        self.cluster = harness.Cluster(directory, queens=3, program=program, queen_options=[*tls, *options], authority=path)
         self.cluster.fill((key(i), VALUE) for i in range(keys))
 
     def measure(self, what, keys, in_flight, seconds):
@@ -99,29 +99,33 @@ def changing(path, frames):
 class Etcd:
     """etcd with its defaults, over gRPC."""
 
-    def __init__(self, program, directory, keys, authority):
+    def __init__(self, program, directory, keys, authority, options=()):
         version = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout.split()[2]
         self.name, self.directory = f"etcd {version}", directory
         self.scheme, self.authority = ("https", authority.path) if authority else ("http", None)
         self.clients = [f"127.0.0.1:{harness.free_port()}" for _ in range(3)]
         peers = {f"e{i}": f"{self.scheme}://127.0.0.1:{harness.free_port()}" for i in range(3)}
-        common = ["--initial-cluster", ",".join(f"{name}={url}" for name, url in peers.items())]
+        common = ["--initial-cluster", ",".join(f"{name}={url}" for name, url in peers.items()), *options]
         if authority:
             _, certificate, _, secret, _, _ = authority.options("etcd")
             common += ["--cert-file", certificate, "--key-file", secret, "--peer-cert-file", certificate,
                        "--peer-key-file", secret, "--peer-trusted-ca-file", authority.path]
-        self.processes = []
+        self.commands, self.processes = {}, {}
         for address, (name, peer) in zip(self.clients, peers.items()):
             client = f"{self.scheme}://{address}"
             command = [program, "--name", name, "--data-dir", os.path.join(directory, name), *common,
                        "--listen-client-urls", client, "--advertise-client-urls", client,
                        "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
-            with open(os.path.join(directory, name + ".log"), "wb") as log:
-                self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
+            self.commands[address] = command
+            self.start(address)
         leader = harness.await_(self.find_leader, "etcd has a leader")
         puts = [{"requestPut": {"key": self.encode(key(i).encode()), "value": self.encode(VALUE)}} for i in range(keys)]
         for first in range(0, keys, 100):
             assert self.call(leader, "kv/txn", {"success": puts[first:first + 100]})["succeeded"]
+
+    def start(self, address):
+        with open(os.path.join(self.directory, f"{address}.log"), "ab") as log:
+            self.processes[address] = subprocess.Popen(self.commands[address], stdout=log, stderr=log)
 
     @staticmethod
     def encode(data):
@@ -130,12 +134,12 @@ class Etcd:
     def call(self, address, name, body):
         return harness.call(address, "POST", f"/v3/{name}", body, token=None, authority=self.authority).json()
 
+    def is_leader(self, address):
+        status = self.call(address, "maintenance/status", {})
+        return "leader" in status and status["leader"] == status["header"]["member_id"]
+
     def find_leader(self):
-        for address in self.clients:
-            status = self.call(address, "maintenance/status", {})
-            if status.get("leader") and status["leader"] == status["header"]["member_id"]:
-                return address
-        return None
+        return next(filter(self.is_leader, self.clients), None)
 
     def measure_once(self, what, keys, seconds, connections, streams):
         leader = harness.await_(self.find_leader, "etcd has a leader")
@@ -161,9 +165,40 @@ class Etcd:
         return max(results, key=lambda result: result["per_second"])
 
     def stop(self):
-        for process in self.processes:
+        for process in self.processes.values():
             process.kill()
             process.wait(20)
+
+
+class Nginx:
+    """One worker that sends a fixed answer: the practical limit of HTTP/1.1 on this machine."""
+
+    name = "nginx"
+
+    def __init__(self, program, directory, authority):
+        port, tls = harness.free_port(), ""
+        self.directory, self.url = directory, f"{'https' if authority else 'http'}://127.0.0.1:{port}"
+        if authority:
+            _, certificate, _, secret, _, _ = authority.options("nginx")
+            tls = f"ssl; ssl_protocols TLSv1.3; ssl_certificate {certificate}; ssl_certificate_key {secret}"
+        folders = " ".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        settings = f"""
+            daemon off; worker_processes 1; pid nginx.pid;
+            events {{ worker_connections 1000; }}
+            http {{
+                access_log off; keepalive_requests 1000000000; {folders}
+                server {{ listen 127.0.0.1:{port} {tls}; return 200 {VALUE.decode()}; }}
+            }}"""
+        path = write_file(directory, "nginx.conf", settings.encode())
+        self.process = subprocess.Popen([program, "-p", directory, "-c", path, "-e", "stderr"])
+        harness.await_(lambda: is_listening(port), "nginx listens")
+
+    def measure(self, what, keys, in_flight, seconds):
+        return http_load(self.directory, self.url, what, keys, in_flight, seconds)
+
+    def stop(self):
+        self.process.terminate()
+        self.process.wait(20)
 
 
 class Probe:

@@ -1,4 +1,4 @@
-"""Benchmarks of plain load: writes and linearizable reads, side by side with etcd if it is installed, and with a probe."""
+"""Benchmarks of plain load: writes and linearizable reads, side by side with etcd and nginx if installed, and with a probe."""
 
 import contextlib
 import json
@@ -10,7 +10,7 @@ import tempfile
 
 import cluster as harness
 from certificates import Authority
-from contenders import Etcd, Hive, Probe
+from contenders import Etcd, Hive, Nginx, Probe
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 IN_FLIGHT = (1, 64, 256)
@@ -40,6 +40,8 @@ def start_systems(options, directory, what, keys, with_tls):
         yield Hive("baseline", options.baseline, folder(), keys, authority)
     if shutil.which(options.etcd):
         yield Etcd(options.etcd, folder(), keys, authority)
+    if what == "reads" and shutil.which(options.nginx):
+        yield Nginx(options.nginx, folder(), authority)
     if options.probe and what == "writes" and not with_tls:
         yield Probe(options.probe, folder())
 
@@ -82,3 +84,5 @@ def writes(options, directory):
 
 def reads(options, directory):
     compare(options, directory, "reads", "linearizable, of 64-byte values")
+    if not shutil.which(options.nginx):
+        print(f"({options.nginx} is not installed, so its rows are missing; on Debian: apt-get install nginx)")
