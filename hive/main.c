@@ -3,6 +3,7 @@
 #include <malloc.h>
 
 #include "cli/cli.h"
+#include "cli/overviews.h"
 #include "description/fields.h"
 #include "hive/process.h"
 #include "node/node.h"
@@ -70,6 +71,7 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(argv[1], SUPERVISOR_VERB) == 0)
         return supervisor_main(argv[2]);
     hive_process_begin();
+    options_overviews = cli_overviews;
     hive_process_fork_if_init();
     struct hive_error error = {{0}};
     if (argc == 2 && strcmp(argv[1], CLI_OPENAPI_OPTION) == 0) { /* for make */

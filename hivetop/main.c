@@ -11,6 +11,7 @@
 #include "hive/options.h"
 #include "hive/process.h"
 #include "model/format.h"
+#include "overviews.h"
 #include "ui/keys.h"
 
 #define OPTION(field) offsetof(struct app_options, field)
@@ -331,6 +332,7 @@ static int run(const struct app_options *app_options, int64_t interval_ms, struc
 int main(int argc, char **argv)
 {
     hive_process_begin();
+    options_overviews = hivetop_overviews;
     hive_process_fork_if_init();
     hive_use_user_locale();
     struct app_options app_options = {

@@ -8,6 +8,7 @@
 #include "hive/process.h"
 #include "hosts/remote.h"
 #include "lessons/lesson.h"
+#include "overviews.h"
 #include "replicas/node.h"
 #include "run/run.h"
 #include "start/options.h"
@@ -381,6 +382,7 @@ int main(int argc, char **argv)
     struct hive_error error = {0};
     int status;
     hive_process_begin();
+    options_overviews = launcher_overviews;
     if (remote_main(argc, argv, &status))
         return status;
     replica_node_main(argc, argv);

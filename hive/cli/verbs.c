@@ -85,7 +85,7 @@ const struct hive_command cli_verbs[] = {
          "takes, also for a cluster that does not answer yet: --timeout limits only the latter. If "
          "the leadership is lost, COMMAND is ended, and started again once this one is elected "
          "again. 'hive get elect/NAME' shows who leads.\n\nIn a unit of systemd, set "
-         "KillMode=mixed: see 'hive lock --help'.",
+         "KillMode=mixed: see 'hive lock --help-all'.",
      .arguments_min = 2, .arguments_max = -1, .program_argument = 2,
      .examples = "hive elect reports -- ./make-reports\n    Run it on two machines: one works, the other one "
                  "waits\n"},

@@ -11,6 +11,7 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
+#include "options/programs.h"
 #include "process/logs.h"
 #include "session/foreground.h"
 #include "verbs/verbs.h"
@@ -31,8 +32,8 @@ static enum hive_exit check_names(const struct verb *verb, const struct log_set 
             continue;
         fprintf(stderr,
                 "launcher: there is no node '%s' in cluster %s: 'launcher status' lists them, and --cluster "
-                "chooses a cluster\n",
-                name, verb->cluster_file.name);
+                "chooses a cluster%s\n",
+                name, verb->cluster_file.name, options_other_verb_hint());
         return HIVE_EXIT_NOT_FOUND;
     }
     return HIVE_EXIT_OK;

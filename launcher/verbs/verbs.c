@@ -19,6 +19,7 @@
 #include "hive/cluster_file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "options/programs.h"
 #include "process/ending.h"
 #include "systems/system.h"
 
@@ -158,6 +159,10 @@ static enum hive_exit send_request(const struct verb *verb, const struct control
 {
     struct hive_error error = {0};
     enum hive_exit status = control_send(&verb->cluster_file, request, answer, &error);
+    if (status == HIVE_EXIT_NOT_FOUND && !target_is_word(request->node)) {
+        const struct hive_error reason = error;
+        hive_error_set(&error, -ENOENT, "%s%s", reason.message, options_other_verb_hint());
+    }
     return status == HIVE_EXIT_OK ? status : (enum hive_exit)hive_options_fail((int)status, &error);
 }
 

@@ -7,6 +7,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "options/programs.h"
 #include "state/services.h"
 
 const char *cli_task_failure(const struct hive_task *task)
@@ -140,8 +141,8 @@ static enum hive_exit find_by_name(const struct cli *cli, const char *name, bool
         report_siblings(entries, chosen, name);
     cJSON_Delete(json);
     if (json && !*id)
-        return cli_fail(HIVE_EXIT_NOT_FOUND, "no task has the id or name '%s': 'hive tasks' lists them",
-                        name);
+        return cli_fail(HIVE_EXIT_NOT_FOUND, "no task has the id or name '%s': 'hive tasks' lists them%s",
+                        name, options_other_verb_hint());
     return exit_status;
 }
 

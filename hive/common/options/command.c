@@ -4,11 +4,15 @@
 #include <errno.h>
 
 #include "base/nearest.h"
+#include "options/programs.h"
 
 static const char *const shells[] = {"bash", "zsh", "fish", NULL};
 
 const struct hive_option options_common[] = {
-    {"help", 'h', HIVE_OPTION_FLAG, offsetof(struct options_common, help), .help = "Show this help and exit"},
+    {"help", 'h', HIVE_OPTION_FLAG, offsetof(struct options_common, help),
+     .help = "Show the short help and exit"},
+    {"help-all", 0, HIVE_OPTION_FLAG, offsetof(struct options_common, help_all),
+     .help = "Show the whole help and exit"},
     {"version", 'V', HIVE_OPTION_FLAG, offsetof(struct options_common, version),
      .help = "Show the version and exit"},
     {"generate-man", 0, HIVE_OPTION_FLAG, offsetof(struct options_common, generate_man), .group = NULL},
@@ -17,7 +21,7 @@ const struct hive_option options_common[] = {
     {0},
 };
 
-const struct hive_command *options_program;
+const struct hive_command *options_program, *options_verb;
 
 const char *options_full_name(const struct hive_command *command)
 {
@@ -31,12 +35,27 @@ const char *options_full_name(const struct hive_command *command)
     return name;
 }
 
-const struct hive_option *options_at(const struct hive_command *command, size_t index)
+size_t options_count(const struct hive_command *command)
 {
     size_t own = 0;
     while (command->options && command->options[own].name)
         own++;
+    return own;
+}
+
+const struct hive_option *options_at(const struct hive_command *command, size_t index)
+{
+    size_t own = options_count(command);
     return index < own ? &command->options[index] : &options_common[index - own];
+}
+
+const struct hive_option *options_named(const struct hive_command *command, const char *name)
+{
+    const struct hive_option *option;
+    for (size_t i = 0; (option = options_at(command, i))->name; i++)
+        if (strcmp(option->name, name) == 0)
+            return option;
+    return NULL;
 }
 
 const char *options_join_choices(const struct hive_option *option, const char *separator)
@@ -64,7 +83,7 @@ const char *options_value_form(const struct hive_option *option)
     return text;
 }
 
-static bool has_word(const char *words, const char *word)
+bool options_has_word(const char *words, const char *word)
 {
     size_t bytes = strlen(word);
     while (strcspn(words, " ") != bytes || strncmp(words, word, bytes) != 0) {
@@ -93,21 +112,40 @@ static bool is_slip(const char *typed, const char *name)
            strcmp(typed + at + 2, name + at + 2) == 0;
 }
 
+/* A verb of the other program is more likely meant than a similar one of this program. */
+static void explain_unknown_verb(const struct hive_command *command, const struct hive_nearest *nearest,
+                                 struct hive_error *error)
+{
+    const char *name = nearest->typed;
+    const struct options_verbs *other = options_other_with_verb(command->name, name);
+    bool is_synonym = nearest->name && nearest->distance == 0;
+    if (other && is_synonym)
+        hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s'? For %s, use '%s %s'", name,
+                       nearest->name, other->subjects, other->program, name);
+    else if (other)
+        hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s %s'?", name, other->program,
+                       name);
+    else if (nearest->name)
+        hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s'?", name, nearest->name);
+    else
+        hive_error_set(error, -EINVAL, "unknown verb '%s'", name);
+}
+
 const struct hive_command *hive_options_find_verb(const struct hive_command *command, const char *name,
                                                   struct hive_error *error)
 {
     struct hive_nearest nearest = {.typed = name};
     options_program = command;
     for (const struct hive_command *verb = command->verbs; verb && verb->name; verb++) {
-        if (strcmp(verb->name, name) == 0)
+        if (strcmp(verb->name, name) == 0) {
+            options_verb = verb;
             return verb;
-        if (verb->known_as && has_word(verb->known_as, name))
+        }
+        if (verb->known_as && options_has_word(verb->known_as, name))
             nearest = (struct hive_nearest){.typed = name, .name = verb->name}; /* none is nearer */
-        if (!has_word(DESTRUCTIVE_VERBS, verb->name) || is_slip(name, verb->name))
+        if (!options_has_word(DESTRUCTIVE_VERBS, verb->name) || is_slip(name, verb->name))
             hive_nearest_consider(&nearest, verb->name);
     }
-    hive_error_set(error, -EINVAL,
-                   nearest.name ? "unknown verb '%s': did you mean '%s'?" : "unknown verb '%s'", name,
-                   nearest.name);
+    explain_unknown_verb(command, &nearest, error);
     return NULL;
 }

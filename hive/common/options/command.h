@@ -5,7 +5,7 @@
 #include "hive/options.h"
 
 struct options_common {
-    bool help, version, generate_man;
+    bool help, help_all, version, generate_man;
     int generate_completion; /* index into shells, or -1 */
 };
 
@@ -16,14 +16,29 @@ extern const struct hive_option options_common[];
 /* For messages: the program whose verb was looked up last, as in "hive put"; or the one without a verb. */
 extern const struct hive_command *options_program;
 
+/* The verb that was looked up last, or NULL. */
+extern const struct hive_command *options_verb;
+
 /* See hive_options_want_json. */
 extern bool options_wants_json;
 
 /* "hive put". Valid until the next call. */
 const char *options_full_name(const struct hive_command *command);
 
+/* The number of the command's own options. */
+size_t options_count(const struct hive_command *command);
+
 /* The command's own options, followed by the common ones. The last has no name. */
 const struct hive_option *options_at(const struct hive_command *command, size_t index);
+
+/* The option with exactly this long name, or NULL. */
+const struct hive_option *options_named(const struct hive_command *command, const char *name);
+
+/* The option that an abbreviation meant in a release, if later options also begin with it; or NULL. */
+const struct hive_option *options_released_as(const struct hive_command *command, const char *abbreviation);
+
+/* Whether `word` is one of `words`, which are separated by spaces. */
+bool options_has_word(const char *words, const char *word);
 
 /* The choices of an option, joined. Valid until the next call. */
 const char *options_join_choices(const struct hive_option *option, const char *separator);
@@ -36,7 +51,10 @@ const char *options_value_form(const struct hive_option *option);
 int options_set_value(const struct hive_option *option, const char *text, void *field,
                       struct hive_error *error);
 
-/* Prints the help, or the man page. */
+/* Prints the help that fits on a screen; see overview.h. */
+void options_print_overview(const struct hive_command *command);
+
+/* Prints the whole help, or the man page. */
 void options_print_page(const struct hive_command *command, bool is_man);
 
 /* Prints the completion script for one of the choices of --generate-completion. */

@@ -1,13 +1,19 @@
 /* The help and the man page. The same functions write both: `is_man` selects the markup of man(7) instead of
  * text for 80 columns. */
+#include <assert.h>
 #include <ctype.h>
 
 #include "hive/buffer.h"
 #include "hive/memory.h"
 #include "hive/version.h"
 #include "options/command.h"
+#include "options/programs.h"
+
+#define VERBS_HEADING "\nVerbs ('%s VERB --help' shows details):\n"
 
 enum { WIDTH = 79, OPTION_COLUMN_MAX = 34 };
+
+const struct overview *options_overviews;
 
 static const char *const exits[] = {
     [HIVE_EXIT_OK] = "Done",
@@ -133,18 +139,18 @@ static const char *group_of(const struct hive_option *option)
     return option->group ? option->group : "Options";
 }
 
-/* All options, group by group, in the order in which the table first mentions the groups. */
-static void print_options(const struct hive_command *command, bool is_man)
+/* The first `count` options, group by group, in the order in which the table first mentions the groups. */
+static void print_options(const struct hive_command *command, size_t count, bool is_man)
 {
     const struct hive_option *option;
     int column = 1;
-    for (size_t i = 0; (option = options_at(command, i))->help; i++) {
+    for (size_t i = 0; i < count && (option = options_at(command, i))->help; i++) {
         int needed = print_option(option, 0, is_man);
         column = needed > column && needed <= OPTION_COLUMN_MAX ? needed : column;
     }
     if (is_man)
         print_heading("Options", is_man);
-    for (size_t i = 0; (option = options_at(command, i))->help; i++) {
+    for (size_t i = 0; i < count && (option = options_at(command, i))->help; i++) {
         const char *group = group_of(option);
         size_t first = 0;
         while (strcmp(group_of(options_at(command, first)), group) != 0)
@@ -155,7 +161,7 @@ static void print_options(const struct hive_command *command, bool is_man)
             print_heading(group, is_man);
         else if (i > 0 || option->group)
             printf(".SS %s\n", group);
-        for (size_t j = i; (option = options_at(command, j))->help; j++)
+        for (size_t j = i; j < count && (option = options_at(command, j))->help; j++)
             if (strcmp(group_of(option), group) == 0)
                 print_option(option, column, is_man);
     }
@@ -211,7 +217,7 @@ static void print_verbs(const struct hive_command *command, bool is_man)
     if (is_man)
         print_heading("Verbs", is_man);
     else
-        printf("\nVerbs ('%s VERB --help' shows details):\n", command->name);
+        printf(VERBS_HEADING, command->name);
     options_program = command;
     for (const struct hive_command *verb = command->verbs; verb->name; verb++) {
         if (!is_man) {
@@ -260,7 +266,7 @@ void options_print_page(const struct hive_command *command, bool is_man)
     print_paragraphs(command->description ? command->description : "", is_man);
     if (command->verbs && !is_man) /* a person looks for these first */
         print_verbs(command, is_man);
-    print_options(command, is_man);
+    print_options(command, SIZE_MAX, is_man);
     if (command->verbs && is_man)
         print_verbs(command, is_man);
     print_heading("Exit status", is_man);
@@ -279,4 +285,66 @@ void options_print_page(const struct hive_command *command, bool is_man)
         print_entries("Files", command->files, is_man);
     if (command->see_also)
         printf(is_man ? ".SH SEE ALSO\n%s\n" : "\nSee also: %s\n", command->see_also);
+}
+
+/* ---- the help on one screen ---- */
+
+static void print_rows(const struct overview_row *rows)
+{
+    int widest = 0;
+    for (const struct overview_row *row = rows; row->term; row++)
+        if ((int)strlen(row->term) > widest)
+            widest = (int)strlen(row->term);
+    for (const struct overview_row *row = rows; row->term; row++)
+        print_item(row->term, "", row->text, strlen(row->text), 2 + widest + 2, false);
+}
+
+static void print_chosen_options(const struct hive_command *command, const struct overview_row *rows)
+{
+    size_t count = 0;
+    while (rows[count].term)
+        count++;
+    struct hive_option *chosen = hive_calloc(count + 1, sizeof *chosen);
+    for (size_t i = 0; i < count; i++) {
+        const struct hive_option *option = options_named(command, rows[i].term);
+        assert(option);
+        chosen[i] = *option;
+        chosen[i].help = rows[i].text;
+        chosen[i].group = command->verbs ? "Usual options, without a verb" : "Usual options";
+    }
+    print_options(&(struct hive_command){.options = chosen}, count, false);
+    free(chosen);
+}
+
+void options_print_overview(const struct hive_command *command)
+{
+    if (!options_overviews) {
+        options_print_page(command, false);
+        return;
+    }
+    const struct overview *overview = options_overviews; /* the last one replaces nothing */
+    while (overview->command && strcmp(overview->command, options_full_name(command)) != 0)
+        overview++;
+    const char *description = overview->description ? overview->description : command->description;
+    print_usage(command, false);
+    print_paragraphs(command->summary, false);
+    print_paragraphs(description ? description : "", false);
+    if (overview->commands) {
+        print_heading("Usual commands", false);
+        print_rows(overview->commands);
+    }
+    if (command->verbs) {
+        const struct options_verbs *verbs = options_verbs_of(command->name);
+        assert(verbs);
+        printf(VERBS_HEADING, command->name);
+        print_rows(verbs->groups);
+    }
+    if (overview->options)
+        print_chosen_options(command, overview->options);
+    else
+        print_options(command, options_count(command), false);
+    if (command->examples && !overview->commands)
+        print_entries("Examples", command->examples, false);
+    printf("\n'%s --help-all' and 'man %s' have everything.\n", options_full_name(command),
+           options_program->name);
 }

@@ -72,17 +72,15 @@ static bool extends(const char *name, const char *stem)
     return strncmp(name, stem, strlen(stem)) == 0 && name[strlen(stem)] == '-';
 }
 
-/* Finds the option called `name`, or the only one that begins with it. Extensions of that one do not count,
- * so that adding them breaks no abbreviation. Otherwise returns NULL with a message. */
-static const struct hive_option *find_long(const struct parser *parser, const char *name)
+/* Finds the only option that begins with `name`. Extensions of that one do not count, so that adding them
+ * breaks no abbreviation. Otherwise returns NULL with a message. */
+static const struct hive_option *find_by_start(const struct parser *parser, const char *name)
 {
     const struct hive_option *option, *found = NULL;
     char matches[256] = "";
     size_t bytes = strlen(name), used = 0, count = 0;
     struct hive_nearest nearest = {.typed = name};
     for (size_t i = 0; (option = options_at(parser->command, i))->name; i++) {
-        if (strcmp(option->name, name) == 0)
-            return option;
         if (!option->help)
             continue;
         hive_nearest_consider(&nearest, option->name);
@@ -211,7 +209,11 @@ static int parse_long(struct parser *parser, const char *word)
 {
     size_t bytes = strcspn(word, "=");
     char *name = hive_memdup(word + 2, bytes - 2);
-    const struct hive_option *option = find_long(parser, name);
+    const struct hive_option *option = options_named(parser->command, name);
+    if (!option)
+        option = options_released_as(parser->command, name);
+    if (!option)
+        option = find_by_start(parser, name);
     free(name);
     return option ? take_value(parser, option, word[bytes] ? word + bytes + 1 : NULL) : -EINVAL;
 }
@@ -277,7 +279,9 @@ static int add_argument(const struct parser *parser, const char *word)
 static int run_common(const struct parser *parser)
 {
     const struct hive_command *command = parser->command;
-    if (parser->common.help || parser->common.generate_man)
+    if (parser->common.help)
+        options_print_overview(command);
+    else if (parser->common.help_all || parser->common.generate_man)
         options_print_page(command, parser->common.generate_man);
     else if (parser->common.version)
         printf("%s %s\n", options_program ? options_program->name : command->name, HIVE_VERSION);

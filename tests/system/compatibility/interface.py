@@ -39,10 +39,11 @@ def command_lines(build):
     found = {}
     for name in "hive", "hivetop", "launcher":
         program = f"{build}/bin/{name}"
-        text = output(program, "--help")
+        whole = "--help-all" if "--help-all" in output(program, "--help") else "--help"  # before 1.2.0
+        text = output(program, whole)
         found[name] = set(options_in(text))
         for verb in re.findall(r"(?m)^  ([a-z][a-z-]*)  +[A-Z]", text):
-            found[f"{name} {verb}"] = set(options_in(output(program, verb, "--help")))
+            found[f"{name} {verb}"] = set(options_in(output(program, verb, whole)))
         found[name].update("$" + variable for variable in re.findall(r"HIVE_[A-Z_]+", output(program, "--generate-man")))
     return found
 

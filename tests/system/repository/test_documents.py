@@ -57,7 +57,7 @@ def test_the_readme_lists_every_page():
 
 def test_the_reference_has_the_exit_statuses_and_variables():
     page = text_of("docs/reference.md")
-    usage = subprocess.run([HIVE, "--help"], capture_output=True, text=True, check=True).stdout
+    usage = subprocess.run([HIVE, "--help-all"], capture_output=True, text=True, check=True).stdout
     statuses = re.findall(r"^  (\d)  (.*)", usage, re.MULTILINE)
     assert statuses and statuses == re.findall(r"^\| (\d) \| (.*) \|", page, re.MULTILINE)
     names = {name for program in ("hive", "hivetop", "launcher")

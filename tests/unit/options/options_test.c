@@ -428,7 +428,7 @@ static void help_fits_80_columns_and_aligns_its_texts(void **state)
     (void)state;
     char *help = printed(&prog, "--help"), *rest = help, *line;
     static const char *const texts[] = {"Run a queen", "A help text", "of its first line",
-                                        "Other hosts", "How long",    "Show this help"};
+                                        "Other hosts", "How long",    "Show the short help"};
     long column = strstr(help, "Run a queen") - strstr(help, "  -q, --queen");
     size_t found = 0;
     while ((line = strsep(&rest, "\n"))) {
@@ -458,7 +458,8 @@ static void completion_offers_what_the_tables_have(void **state)
         {"put --format j", "text\t\njson\t\n"},
         {"put -p 8", ""},
         {"put --words a", ":file\n"},
-        {"kill -", "--help\tShow this help and exit\n--version\tShow the version and exit\n"},
+        {"kill -", "--help\tShow the short help and exit\n--help-all\tShow the whole help and "
+                   "exit\n--version\tShow the version and exit\n"},
         {"kill a", "q1\t\nd1\t\nall\t\n"},
         {"kill q1 1", "address\t\n"},
         {"kill --help q1 1", "address\t\n"},

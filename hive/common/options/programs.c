@@ -1,0 +1,64 @@
+/* The verbs of hive and launcher by purpose. */
+#include "options/programs.h"
+
+#include <string.h>
+
+#include "options/command.h"
+
+/* These take the name of a task in hive, and of a node in launcher. */
+#define VERBS_WITH_NAMES "logs restart stop"
+
+static const struct overview_row hive_groups[] = {
+    {"Applications", "apply apps down"},
+    {"Programs", "run tasks logs exec stop restart submit"},
+    {"Services", "services scale update rollback data"},
+    {"Keys", "get put del watch txn"},
+    {"Coordination", "lock elect lease"},
+    {"Cluster", "status wait members drones drain token snapshot"},
+    {"Raft", "append trace replica"},
+    {0},
+};
+
+static const struct overview_row launcher_groups[] = {
+    {"Clusters", "start stop ps env prune"},
+    {"Watching", "top status logs events why attach"},
+    {"Nodes", "kill pause resume restart wipe add remove transfer"},
+    {"Network", "cut partition delay lose heal links"},
+    {"Learning", "lesson slow split-vote load client"},
+    {"Testing", "chaos check run"},
+    {0},
+};
+
+static const struct options_verbs hive = {"hive", "tasks", hive_groups};
+static const struct options_verbs launcher = {"launcher", "nodes and local clusters", launcher_groups};
+
+const struct options_verbs *options_verbs_of(const char *program)
+{
+    if (strcmp(program, hive.program) == 0)
+        return &hive;
+    return strcmp(program, launcher.program) == 0 ? &launcher : NULL;
+}
+
+const struct options_verbs *options_other_with_verb(const char *program, const char *verb)
+{
+    const struct options_verbs *own = options_verbs_of(program);
+    if (!own)
+        return NULL;
+    const struct options_verbs *other = own == &hive ? &launcher : &hive;
+    for (const struct overview_row *group = other->groups; group->term; group++)
+        if (options_has_word(group->text, verb))
+            return other;
+    return NULL;
+}
+
+const char *options_other_verb_hint(void)
+{
+    static char hint[128];
+    if (!options_verb || !options_has_word(VERBS_WITH_NAMES, options_verb->name))
+        return "";
+    const struct options_verbs *other = options_other_with_verb(options_program->name, options_verb->name);
+    if (!other)
+        return "";
+    snprintf(hint, sizeof hint, ". For %s, use '%s %s'", other->subjects, other->program, options_verb->name);
+    return hint;
+}
