@@ -6,7 +6,7 @@
 #include "views/view.h"
 
 struct notice {
-    char text[HIVE_ERROR_BYTES + DIAGNOSIS_TEXT_BYTES];
+    char text[UI_INPUT_BYTES];
     enum style style;
     /* 0: there is no notice. */
     int rows;
