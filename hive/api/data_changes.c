@@ -58,6 +58,14 @@ void handle_delete_data(struct hive_request *request, void *context)
         queen_propose(node->queen, &command, on_changed, request);
 }
 
+void handle_confirm_data(struct hive_request *request, void *context)
+{
+    const struct node *node = context;
+    struct fsm_command command = {.type = FSM_DATA_ABANDON, .key = fsm_bytes_of(FSM_UNRECORDED_DATA)};
+    if (!answer_if_drone(request, node))
+        queen_propose(node->queen, &command, on_changed, request);
+}
+
 /* The body of a hold or an adoption. */
 struct change {
     int ttl_ms;

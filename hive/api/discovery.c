@@ -11,8 +11,9 @@
 struct listing {
     const struct fsm *fsm;
     struct controller *controller;
-    bool keeps_unhealthy;    /* Prometheus needs them most */
-    bool skips_unhealthy;    /* of the last service, since it has better ones */
+    bool keeps_unhealthy; /* Prometheus needs them most */
+    bool skips_unhealthy; /* of the last service, since it has better ones */
+    bool has_full_names;
     const char *name, *port; /* NULL: all */
     cJSON *services;
     cJSON *ports; /* of the last service */
@@ -87,6 +88,8 @@ static bool add_service(const struct fsm_task *task, void *context)
         return true;
     char label[FSM_FULL_NAME_BYTES];
     fsm_task_label(listing->fsm, task, label);
+    if (listing->has_full_names && *task->application && *task->name)
+        snprintf(label, sizeof label, "%s/%s", task->application, task->name);
     cJSON *spec = hive_json_parse_object(task->spec.data, task->spec.size, NULL);
     cJSON *service = append_object(listing->services), *publish = publisher_read_ports(task->spec);
     const cJSON *port;
@@ -137,11 +140,28 @@ static void add_for_prometheus(cJSON *document, const char *service, const cJSON
     }
 }
 
+/* A router that has the name alone must not lose its service when another application adds one of that name.
+ * So the oldest one keeps it. */
+static void add_short_names(cJSON *document, const cJSON *services)
+{
+    cJSON *taken = cJSON_CreateObject();
+    for (const cJSON *service = services->child; service; service = service->next) {
+        const char *slash = strchr(text_of(service, "name"), '/');
+        if (!slash || field(taken, slash + 1))
+            continue;
+        cJSON_AddNullToObject(taken, slash + 1);
+        for (const cJSON *port = field(service, "endpoints")->child; port; port = port->next)
+            add_for_traefik(document, slash + 1, port);
+    }
+    cJSON_Delete(taken);
+}
+
 /* Takes the empty `document`. Without `convert`, it gets Hive's own format. */
 static void reply(struct hive_request *request, const struct queen_answer *answer, cJSON *document,
                   convert_port *convert)
 {
-    if (answer_unless_done(request, answer)) {
+    bool has_full_names = false;
+    if (answer_unless_done(request, answer) || !answer_flag(request, "full_names", &has_full_names)) {
         cJSON_Delete(document);
         return;
     }
@@ -149,6 +169,7 @@ static void reply(struct hive_request *request, const struct queen_answer *answe
     struct listing listing = {.fsm = answer->fsm,
                               .controller = node->controller,
                               .keeps_unhealthy = convert == add_for_prometheus,
+                              .has_full_names = has_full_names,
                               .name = hive_request_query(request, "name"),
                               .port = hive_request_query(request, "port"),
                               .services = cJSON_CreateArray()};
@@ -157,6 +178,8 @@ static void reply(struct hive_request *request, const struct queen_answer *answe
         for (const cJSON *service = listing.services->child; service; service = service->next)
             for (const cJSON *port = field(service, "endpoints")->child; port; port = port->next)
                 convert(document, text_of(service, "name"), port);
+        if (convert == add_for_traefik && !has_full_names)
+            add_short_names(document, listing.services);
         cJSON_Delete(listing.services);
     } else {
         cJSON_AddItemToObject(document, "services", listing.services);

@@ -54,6 +54,7 @@ void handle_list_prometheus_targets(struct hive_request *request, void *context)
 void handle_list_data(struct hive_request *request, void *context);
 void handle_get_data(struct hive_request *request, void *context);
 void handle_hold_data(struct hive_request *request, void *context);
+void handle_confirm_data(struct hive_request *request, void *context);
 void handle_adopt_data(struct hive_request *request, void *context);
 void handle_list_copies(struct hive_request *request, void *context);
 void handle_mark_copy(struct hive_request *request, void *context);

@@ -7,6 +7,7 @@
 #include "api/answer.h"
 #include "api/routes.h"
 #include "base/parse.h"
+#include "drone/copies.h"
 #include "drone/drone.h"
 #include "hive/memory.h"
 #include "supervisor/terms.h"
@@ -105,7 +106,15 @@ void handle_delete_copy(struct hive_request *request, void *context)
     struct hive_error error;
     if (!transfers || !check_directory(request, directory))
         return;
-    if (transfers_delete_copy(transfers, directory, &error))
+    const struct node *node = context;
+    const char *expected = hive_request_query(request, "generation");
+    int64_t generation = 0;
+    if (expected && hive_parse_int(expected, 0, INT64_MAX, &generation))
+        hive_request_reply_problem(request, 400, "bad-request", "generation must be a whole number");
+    else if (expected && copies_check(drone_copies(node->drone), directory, (uint64_t)generation))
+        hive_request_reply_problem(request, 409, "conflict", "%s was used or adopted since it was listed",
+                                   directory);
+    else if (transfers_delete_copy(transfers, directory, &error))
         reply_conflict(request, &error);
     else
         hive_request_reply(request, 200, "application/json", done, sizeof done - 1);

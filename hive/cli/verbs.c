@@ -28,21 +28,24 @@ const struct hive_command cli_verbs[] = {
                     "application NAME or of all. 'hive tasks SERVICE' lists the instances.",
      .arguments_max = 1, .examples = "hive apps shop\n    Show how the application shop is doing\n"},
     {VERB(data), .known_as = "volume volumes",
-     .completion = "move|save|restore|adopt|delete|abandon - drone|file drone -",
+     .completion = "move|save|restore|adopt|delete|abandon|discard|confirm - drone|file drone -",
      .summary = "List and manage the data of services", .synopsis = "[ACTION NAME …]",
-     .description = "Each instance of a service with --data has a directory in the --data-dir of its drone. "
-                    "It stays when the service is stopped, and the next service with that name and "
-                    "application gets it. The list has every copy, with its size and condition. An instance "
-                    "starts only on the current one; see docs/data.md.\n\n"
-                    "'move NAME DRONE' stops the instance, copies and verifies its files, and starts it on "
-                    "that drone. If it is interrupted, repeat it. 'save NAME FILE' stops it while the "
-                    "files are written to a tar file. 'restore NAME FILE [DRONE]' restarts it on the files "
-                    "of one, and keeps the previous copy. FILE can be -.\n\n"
-                    "'adopt NAME DRONE [DIRECTORY]' makes another copy the current one, and restarts the "
-                    "instance on it. "
-                    "'delete' removes one that no instance uses, as soon as its drone can be reached. "
-                    "'abandon' is for a drone that will not return: the cluster forgets the directory, and "
-                    "its instance starts again with an empty one. Its files stay.",
+     .description =
+         "Each instance of a service with --data has a directory in the --data-dir of its drone. "
+         "It stays when the service is stopped, and the next service with that name and "
+         "application gets it. The list has every copy, with its size and condition. An instance "
+         "starts only on the current one; see docs/data.md.\n\n"
+         "'move NAME DRONE' stops the instance, copies and verifies its files, and starts it on "
+         "that drone. If it is interrupted, repeat it. 'save NAME FILE' stops it while the "
+         "files are written to a tar file. 'restore NAME FILE [DRONE]' restarts it on the files "
+         "of one, and keeps the previous copy. FILE can be -.\n\n"
+         "'adopt NAME DRONE [DIRECTORY]' makes another copy the current one, and restarts the "
+         "instance on it. "
+         "'delete' removes one that no instance uses, as soon as its drone can be reached. "
+         "'abandon' is for a drone that will not return: the cluster forgets the directory, and "
+         "its instance starts again with an empty one. Its files stay.\n\n"
+         "'discard NAME DRONE [DIRECTORY]' deletes a copy that is not the current one. In a restored "
+         "cluster, services with new data wait until you 'confirm' that all drones with data are back.",
      .arguments_max = 4,
      .examples = "hive data move redis.1 d2\n    Move an instance with its data\n"
                  "hive data save redis.1 redis.tar\n    Back it up\n"

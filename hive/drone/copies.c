@@ -19,12 +19,16 @@
 #include "state/bytes.h"
 #include "supervisor/terms.h"
 
-#define IDENTITY_FILE "identity"
-#define IN_USE_FILE   "in-use"
-#define FILE_BYTES    1024
-#define LOOK_MS       1000
+#define IDENTITY_FILE  "identity"
+#define IN_USE_FILE    "in-use"
+#define FILLED_FILE    "filled"
+#define MAY_EMPTY_FILE "may-empty"
+#define FILE_BYTES     1024
+#define LOOK_MS        1000
 /* Large trees are measured less often, so that this takes about 1/MEASURE_SHARE of a core. */
 #define MEASURE_SHARE 500
+/* A tree with more folders than this is not empty, even without a file. */
+#define EMPTY_FOLDERS 64
 
 struct copies {
     const struct data_store *store;
@@ -72,6 +76,62 @@ static void remove_file(const struct copies *copies, const char *name, const cha
     free(path);
 }
 
+static bool has_file(const struct copies *copies, const char *name, const char *file)
+{
+    char *path = path_of(copies, name, file);
+    bool exists = access(path, F_OK) == 0;
+    free(path);
+    return exists;
+}
+
+struct folders {
+    char *paths[EMPTY_FOLDERS];
+    size_t count;
+};
+
+/* Like find_content for one folder. Adds those in it to `folders`. */
+static int search_folder(const char *path, struct folders *folders)
+{
+    DIR *entries = opendir(path);
+    if (!entries)
+        return errno == ENOENT || hive_error_is_shortage(-errno) ? -errno : 0;
+    int result = -ENOENT;
+    for (const struct dirent *entry; result && (entry = readdir(entries));) {
+        const char *name = entry->d_name;
+        struct stat status;
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0)
+            continue;
+        if (folders->count < EMPTY_FOLDERS &&
+            fstatat(dirfd(entries), name, &status, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(status.st_mode))
+            folders->paths[folders->count++] = hive_format("%s/%s", path, name);
+        else
+            result = 0;
+    }
+    closedir(entries);
+    return result;
+}
+
+/* 0 if the program's folder has a file, or a part that cannot be read; else -ENOENT or a shortage. It stops at
+ * the first file, whereas fts(3) would read whole folders. */
+static int find_content(const struct copies *copies, const char *name)
+{
+    struct folders folders = {.paths = {path_of(copies, name, "files")}, .count = 1};
+    int result = -ENOENT;
+    for (size_t i = 0; i < folders.count; i++) {
+        if (result == -ENOENT)
+            result = search_folder(folders.paths[i], &folders);
+        free(folders.paths[i]);
+    }
+    return result;
+}
+
+/* After a failure, the next call tries again. */
+static void record_content(const struct copies *copies, const char *name)
+{
+    if (!has_file(copies, name, FILLED_FILE) && find_content(copies, name) == 0)
+        write_file(copies, name, FILLED_FILE, "", NULL);
+}
+
 /* A text that no copy of the folder has. False: it is no folder. */
 static bool describe_folder(const struct copies *copies, const char *name, const char *folder,
                             char text[FILE_BYTES])
@@ -117,6 +177,11 @@ static int read_copy(const struct copies *copies, const char *name, struct data_
         copy->flaw = DATA_FLAW_TORN;
     if (!describe_folder(copies, name, "files", folder))
         copy->flaw = DATA_FLAW_NO_FILES;
+    if (!copy->flaw && has_file(copies, name, FILLED_FILE) && !has_file(copies, name, MAY_EMPTY_FILE)) {
+        result = find_content(copies, name);
+        if (result == -ENOENT)
+            copy->flaw = DATA_FLAW_EMPTIED;
+    }
     hive_buffer_finish(&in_use);
     return hive_error_is_shortage(result) ? result : 0;
 }
@@ -148,6 +213,9 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
     const char *name = mark->copy.directory;
     struct hive_buffer json = {0};
     int result = mark->is_new ? create(copies, mark, error) : 0;
+    if (!result && mark->seen.flaw == DATA_FLAW_EMPTIED)
+        result = write_file(copies, name, MAY_EMPTY_FILE, "", error);
+    record_content(copies, name);
     if (!result && mark->is_starting)
         result = set_in_use(copies, name, error);
     else if (!result && mark->seen.flaw == DATA_FLAW_TORN)
@@ -201,14 +269,19 @@ int copies_enter(struct copies *copies, const char *name, uint64_t generation)
     return result;
 }
 
-void copies_leave(struct copies *copies, const char *name)
+void copies_leave(struct copies *copies, const char *name, bool is_done)
 {
     struct data_copy found;
     if (!copies || !*name)
         return;
     pthread_mutex_lock(&copies->disk_lock);
-    if (read_copy(copies, name, &found) == 0 && !found.flaw)
+    if (read_copy(copies, name, &found) == 0 && (!found.flaw || found.flaw == DATA_FLAW_EMPTIED)) {
+        if (found.flaw && is_done)
+            remove_file(copies, name, FILLED_FILE);
+        if (found.generation)
+            record_content(copies, name);
         remove_file(copies, name, IN_USE_FILE);
+    }
     pthread_mutex_unlock(&copies->disk_lock);
 }
 
@@ -318,6 +391,17 @@ static void measure_list(struct copies *copies, struct data_copies *list, bool i
     pthread_mutex_unlock(&copies->lock);
 }
 
+static void record_contents(struct copies *copies, const struct data_copies *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct data_copy *copy = &list->items[i];
+        pthread_mutex_lock(&copies->disk_lock);
+        if (!copy->flaw && has_file(copies, copy->directory, IN_USE_FILE))
+            record_content(copies, copy->directory);
+        pthread_mutex_unlock(&copies->disk_lock);
+    }
+}
+
 static void *watch(void *argument)
 {
     struct copies *copies = argument;
@@ -326,10 +410,12 @@ static void *watch(void *argument)
         struct data_copies list;
         bool is_due = hive_clock_monotonic_ms() >= due_ms;
         int64_t before_us = hive_clock_thread_us();
-        if (read_list(copies, &list) == 0)
+        if (read_list(copies, &list) == 0) {
+            record_contents(copies, &list);
             measure_list(copies, &list, is_due);
-        else
+        } else {
             free(list.items);
+        }
         if (is_due)
             due_ms = hive_clock_monotonic_ms() + (hive_clock_thread_us() - before_us) * MEASURE_SHARE / 1000;
     } while (!is_stopped(copies, LOOK_MS));

@@ -603,7 +603,7 @@ bool controller_drain_progress(struct controller *controller, const char *addres
     return controller->is_leading;
 }
 
-void controller_add_warnings(const struct controller *controller, struct queen_status *status)
+static void warn_of_crowding(const struct controller *controller, struct queen_status *status)
 {
     const struct scheduler_item *item = LIST_FIRST(&controller->scheduler.crowded);
     struct fsm_task service;
@@ -617,6 +617,15 @@ void controller_add_warnings(const struct controller *controller, struct queen_s
     snprintf(warning->detail, sizeof warning->detail,
              "instances of %s share a drone while another has none: %s", *service.name ? service.name : id,
              item->policy.needs.data ? "see 'hive data'" : "'hive restart' spreads them");
+}
+
+void controller_add_warnings(const struct controller *controller, struct queen_status *status)
+{
+    struct queen_warning stray = {.type = "tasks-data-copy"};
+    warn_of_crowding(controller, status);
+    if (controller->is_leading && status->warning_count < QUEEN_WARNINGS &&
+        data_place_describe_stray(&controller->scheduler, stray.detail, sizeof stray.detail))
+        status->warnings[status->warning_count++] = stray;
 }
 
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)

@@ -1,7 +1,9 @@
 /* A task starts only on a copy that has its owner and is not older than the state knows. A directory without
  * an identity is trusted only on the drone that had it last. New data begins only if no drone reports a copy
- * that could be this owner's. */
+ * that could be this owner's, and after a restore only once a user has confirmed that the drones are back. */
 #include "scheduler/data_places.h"
+
+#include "state/bytes.h"
 
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
 
@@ -10,6 +12,7 @@ const char *const data_condition_names[] = {
     [DATA_MISSING] = "missing", [DATA_OUTDATED] = "outdated",   [DATA_TORN] = "torn",
     [DATA_DAMAGED] = "damaged", [DATA_FOREIGN] = "foreign",     [DATA_DUPLICATE] = "duplicate",
     [DATA_NEWER] = "newer",     [DATA_ABANDONED] = "abandoned", [DATA_UNCLAIMED] = "unclaimed",
+    [DATA_EMPTIED] = "emptied",
 };
 
 struct fsm_data_owner data_owner_of_copy(const struct data_copy *copy)
@@ -50,6 +53,8 @@ enum data_condition data_condition_on(const struct fsm_data *data, const struct 
         return DATA_OUTDATED;
     if (copy->flaw == DATA_FLAW_TORN)
         return DATA_TORN;
+    if (copy->flaw == DATA_FLAW_EMPTIED)
+        return DATA_EMPTIED;
     if (data->phase == FSM_DATA_IS_MARKED)
         return DATA_CURRENT;
     return data->phase == FSM_DATA_IS_NEW || is_home(data, drone) ? DATA_UNMARKED : DATA_UNCLAIMED;
@@ -71,6 +76,8 @@ enum data_condition data_condition_of_copy(const struct fsm *fsm, const struct d
         return DATA_UNCLAIMED;
     if (data->phase != FSM_DATA_IS_MARKED || copy->generation < data->generation)
         return DATA_OUTDATED;
+    if (copy->flaw == DATA_FLAW_EMPTIED)
+        return DATA_EMPTIED;
     return copy->flaw == DATA_FLAW_TORN ? DATA_TORN : DATA_DUPLICATE;
 }
 
@@ -125,10 +132,21 @@ static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owne
     }
 }
 
+/* Data that was restored under its name alone, before there was a service to show whose it is. */
+static const struct fsm_data *find_unused(const struct fsm *fsm, const char *name)
+{
+    const struct fsm_data_owner owner = fsm_data_owner_parse(fsm_bytes_of(name));
+    const struct fsm_data *data = fsm_data_find(fsm, &owner);
+    return data && !data->task && !data->is_deleting ? data : NULL;
+}
+
 static void judge_new(const struct fsm *fsm, const struct fsm_data_owner *owner, struct data_place *place)
 {
     struct fsm_data_owner unknown = {.application = FSM_UNKNOWN_APPLICATION};
     memcpy(unknown.name, owner->name, sizeof unknown.name);
+    place->orphan = find_unused(fsm, owner->name);
+    if (place->orphan)
+        return;
     if (fsm_data_was_given_up(fsm, owner)) {
         place->is_open = !place->is_undecided;
         return;
@@ -137,7 +155,7 @@ static void judge_new(const struct fsm *fsm, const struct fsm_data_owner *owner,
         fsm_data_knows_name(fsm, owner->name))
         place->other = NULL; /* it is left from a transfer for another application */
     place->orphan = fsm_data_find(fsm, &unknown);
-    place->is_open = !place->is_undecided && !place->other && !place->orphan;
+    place->is_open = !place->is_undecided && !place->other && !place->orphan && fsm_data_is_complete(fsm);
 }
 
 static void judge_existing(struct data_place *place)
@@ -178,11 +196,44 @@ struct data_place data_place_find(const struct scheduler *scheduler, const struc
 
 /* ---- for people ---- */
 
+/* A copy without an identity may be on its way in, and an abandoned one was left on purpose. */
+static bool is_stray(const struct scheduler *scheduler, const struct live_drone *drone,
+                     const struct data_copy *copy)
+{
+    const struct fsm_data *there = fsm_data_at(scheduler->fsm, drone->offer.store, copy->directory);
+    if (!copy->generation || (there && data_place_drone(scheduler, there) == drone))
+        return false;
+    return data_condition_of_copy(scheduler->fsm, copy) != DATA_ABANDONED;
+}
+
+bool data_place_describe_stray(const struct scheduler *scheduler, char *text, size_t bytes)
+{
+    for (size_t i = 0; i < scheduler->health->count; i++) {
+        const struct live_drone *drone = scheduler->health->drones[i];
+        for (size_t j = 0; j < drone->copies.list.count && !drone->is_suspect; j++) {
+            const struct data_copy *copy = &drone->copies.list.items[j];
+            if (!is_stray(scheduler, drone, copy))
+                continue;
+            char label[FSM_FULL_NAME_BYTES];
+            const struct fsm_data_owner owner = data_owner_of_copy(copy);
+            fsm_data_label(scheduler->fsm, &owner, label);
+            snprintf(text, bytes,
+                     "a copy of %s on %s is %s: see 'hive data', and 'hive data discard' to delete it", label,
+                     drone->name, data_condition_names[data_condition_of_copy(scheduler->fsm, copy)]);
+            return true;
+        }
+    }
+    return false;
+}
+
 static void append_obstacle(const struct data_place *place, struct hive_buffer *text)
 {
     if (place->orphan)
         hive_buffer_format(text, "%s has data of this name, whose application is not known",
                            place->orphan->drone_name);
+    else if (!place->data && !place->other)
+        hive_buffer_append_text(text,
+                                "the cluster was restored from a backup that has no record of its data");
     else if (!place->data)
         hive_buffer_append_text(text, "the cluster has no record of its data");
     else if (!place->drone)
@@ -208,22 +259,37 @@ void data_place_explain(const struct fsm *fsm, const struct fsm_data_owner *owne
         return;
     }
     fsm_data_label(fsm, owner, label);
+    if (fsm_data_resolve(fsm, fsm_bytes_of(label), &(struct fsm_data_owner){.name = ""}) > 1)
+        fsm_data_key(fsm, owner, label); /* another application waits for its first data, too */
     append_obstacle(place, &line);
     const char *candidate = place->orphan ? place->orphan->drone_name : NULL;
-    if (place->other && !place->is_open) {
+    if (place->other && !place->is_open && !place->orphan) {
         candidate = place->other_drone->name;
         hive_buffer_format(&line, ", and the copy on %s is %s", candidate,
                            data_condition_names[data_condition_of_copy(fsm, place->other)]);
-    } else if (place->drone && place->condition > DATA_MISSING) {
+    } else if (place->drone && place->condition > DATA_EMPTIED) {
         candidate = place->drone->name;
     }
+    bool is_unused = place->orphan && !*place->orphan->owner.application;
     if (place->is_open)
         hive_buffer_format(&line, "; 'hive data move %s DRONE' moves it", label);
+    else if (is_unused)
+        hive_buffer_format(&line, "; 'hive data adopt %s %s %s' starts on that copy", label, candidate,
+                           place->orphan->directory);
     else if (candidate)
         hive_buffer_format(&line, "; 'hive data adopt %s %s' starts on that copy", label, candidate);
+    else if (!place->data)
+        hive_buffer_append_text(
+            &line, "; once all drones with data are back, 'hive data confirm' lets new services start");
     else
         hive_buffer_append_text(&line, "; it starts when the data is back, or after 'hive data restore'");
+    if (is_unused)
+        fsm_data_key(fsm, &place->orphan->owner, label);
     hive_buffer_format(&line, ", and 'hive data abandon %s' starts it empty", label);
+    if (place->drone && place->condition == DATA_EMPTIED)
+        hive_buffer_format(&line,
+                           "; if the program removes all its files itself, run 'hive data adopt %s %s'",
+                           label, place->drone->name);
     snprintf(text, HIVE_ERROR_BYTES, "%s", line.data);
     hive_buffer_finish(&line);
 }

@@ -9,6 +9,7 @@ enum data_condition {
     DATA_UNMARKED, /* the right directory, which has not got its identity yet */
     DATA_UNKNOWN,  /* its drone is away, or has not reported it */
     DATA_MISSING,
+    DATA_EMPTIED,
     DATA_OUTDATED,
     DATA_TORN,
     DATA_DAMAGED,
@@ -53,6 +54,9 @@ struct data_place data_place_find(const struct scheduler *scheduler, const struc
 
 /* Only its `drone`. */
 const struct live_drone *data_place_drone(const struct scheduler *scheduler, const struct fsm_data *data);
+
+/* Describes a copy that could be mistaken for the current one. False: the drones report none. */
+bool data_place_describe_stray(const struct scheduler *scheduler, char *text, size_t bytes);
 
 /* Why a task cannot start there, and what the user can do. */
 void data_place_explain(const struct fsm *fsm, const struct fsm_data_owner *owner,

@@ -5,6 +5,10 @@
 #include "hive/memory.h"
 #include "state/data_rows.h"
 
+/* The log of a restored cluster begins above this (store/restore.c), and no other log gets that long. Unlike a
+ * flag, that also holds for backups of older formats. */
+#define RESTORED_INDEX UINT64_C(1000000000000)
+
 struct data_row {
     RB_ENTRY(data_row) by_owner, by_place;
     /* Only while it is being deleted. */
@@ -178,6 +182,12 @@ const struct fsm_data *fsm_data_find(const struct fsm *fsm, const struct fsm_dat
 bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
     return is_given_up(row_find(fsm, owner));
+}
+
+bool fsm_data_is_complete(const struct fsm *fsm)
+{
+    const struct fsm_data_owner unrecorded = fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
+    return fsm->log_hash.index < RESTORED_INDEX || fsm_data_was_given_up(fsm, &unrecorded);
 }
 
 bool fsm_data_knows_name(const struct fsm *fsm, const char *name)

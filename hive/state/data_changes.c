@@ -184,8 +184,9 @@ void data_deleted(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
-    struct fsm_data data;
-    if (!get_named(fsm, command, &data, result) && result->attempt != 1)
+    struct fsm_data data = {.owner = fsm_data_owner_parse(command->key)};
+    bool is_all = fsm->format >= 5 && fsm_bytes_compare(command->key, fsm_bytes_of(FSM_UNRECORDED_DATA)) == 0;
+    if (!is_all && !get_named(fsm, command, &data, result) && result->attempt != 1)
         return;
     result->status = data_has_room(fsm, &data.owner) ? FSM_OK : FSM_FULL;
     if (result->status != FSM_OK)

@@ -57,6 +57,8 @@ void fsm_task_label(const struct fsm *fsm, const struct fsm_task *task, char lab
 #define FSM_HOLD_MOST_MS    600000
 /* Owns data of format 4 whose tasks were forgotten before the upgrade. No application can have this name. */
 #define FSM_UNKNOWN_APPLICATION "?"
+/* For FSM_DATA_ABANDON: all data that the state has no record of, and no drone reports. */
+#define FSM_UNRECORDED_DATA "?/?"
 
 /* What is expected beside the files. Fixed numbers: they are in dumps. */
 enum fsm_data_phase {
@@ -124,6 +126,8 @@ const struct fsm_data *fsm_data_at(const struct fsm *fsm, const char *store, con
 const struct fsm_data *fsm_data_next_deleting(const struct fsm *fsm, const struct fsm_data *data);
 /* True if a user has deleted or abandoned this owner's last data, so that copies of it do not matter. */
 bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *owner);
+/* False after a restore, until a user abandons FSM_UNRECORDED_DATA: data may have begun after the backup. */
+bool fsm_data_is_complete(const struct fsm *fsm);
 /* True if any application has data of this name, or has given it up. */
 bool fsm_data_knows_name(const struct fsm *fsm, const char *name);
 /* True if no task can get it now: another one has not ended, or it is being deleted. */

@@ -1,4 +1,4 @@
-/* hive data: its actions, and those of them that take one request: list, delete, abandon and adopt. */
+/* hive data: its actions, and those of them that take one request: list, delete, abandon, adopt, confirm. */
 #include "base/usage.h"
 #include "cli/cli.h"
 #include "cli/tasks/data_transfers.h"
@@ -16,7 +16,8 @@ const struct hive_option cli_data_options[] = {
     {.name = "force",
      .type = HIVE_OPTION_FLAG,
      .offset = offsetof(struct data_verb, force),
-     .help = "With save: replace FILE if it exists"},
+     .help =
+         "With save: replace FILE if it exists. With discard: also delete a copy that may be the best one"},
     CLI_KEY_OPTION,
     CLI_OPTIONS,
 };
@@ -153,6 +154,29 @@ static int save(const struct cli *cli)
     return cli_data_save(cli, ((const struct data_verb *)cli)->force);
 }
 
+static int discard(const struct cli *cli)
+{
+    char *directory = directory_in(cli->arguments.count > 3 ? cli->arguments.items[3] : "");
+    int exit_status = cli_data_discard(cli, directory, ((const struct data_verb *)cli)->force);
+    free(directory);
+    return exit_status;
+}
+
+static enum hive_exit print_confirmed(const cJSON *json)
+{
+    (void)json;
+    puts("new services start empty, unless a connected drone has data for them");
+    return HIVE_EXIT_OK;
+}
+
+static int confirm(const struct cli *cli)
+{
+    enum hive_exit exit_status;
+    const struct hive_call call = {.method = "POST", .path = "/data/confirm", .is_idempotent = true};
+    cJSON *json = cli_call_json(cli, call, NULL, &exit_status);
+    return json ? cli_print(cli, json, print_confirmed) : exit_status;
+}
+
 static const struct action {
     const char *name, *synopsis;
     size_t least, most; /* words after the name */
@@ -164,6 +188,8 @@ static const struct action {
     {"adopt", "NAME DRONE [DIRECTORY]", 2, 3, adopt},
     {"delete", "NAME", 1, 1, give_up},
     {"abandon", "NAME", 1, 1, give_up},
+    {"discard", "NAME DRONE [DIRECTORY]", 2, 3, discard},
+    {"confirm", "", 0, 0, confirm},
     {0},
 };
 
@@ -174,12 +200,13 @@ static int act(const struct data_verb *verb)
     while (action->name && strcmp(action->name, words->items[0]) != 0)
         action++;
     if (!action->name)
-        return cli_fail(HIVE_EXIT_USAGE,
-                        "write 'hive data' for a list, or add move, save, restore, adopt, delete or abandon");
+        return cli_fail(HIVE_EXIT_USAGE, "write 'hive data' for a list, or add move, save, restore, adopt, "
+                                         "delete, abandon, discard or confirm");
     if (words->count - 1 < action->least || words->count - 1 > action->most)
-        return cli_fail(HIVE_EXIT_USAGE, "write 'hive data %s %s'", action->name, action->synopsis);
-    if (verb->force && action->run != save)
-        return cli_fail(HIVE_EXIT_USAGE, "--force is only for 'hive data save'");
+        return cli_fail(HIVE_EXIT_USAGE, "write 'hive data %s%s%s'", action->name, action->most ? " " : "",
+                        action->synopsis);
+    if (verb->force && action->run != save && action->run != discard)
+        return cli_fail(HIVE_EXIT_USAGE, "--force is only for save and discard");
     if (verb->cli.key && action->run != give_up)
         return cli_fail(HIVE_EXIT_USAGE, "--idempotency-key is only for delete and abandon");
     return action->run(&verb->cli);

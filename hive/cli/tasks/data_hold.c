@@ -29,6 +29,7 @@ const struct hive_json_field data_record_fields[] = {
     {"condition", HIVE_JSON_TEXT, AT(condition)},
     {"generation", HIVE_JSON_NUMBER, AT(generation)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
+    {"on_hold", HIVE_JSON_FLAG, AT(is_on_hold)},
     {0},
 };
 
@@ -303,8 +304,10 @@ void data_hold_report(const struct data_hold *hold, const struct data_link *link
         cJSON_AddStringToObject(json, "drone", hold->record.site.drone);
         cJSON_AddStringToObject(json, "drone_name", hold->record.site.drone_name);
         cJSON_AddStringToObject(json, "directory", hold->record.site.directory);
-        cJSON_AddNumberToObject(json, "archive_bytes", (double)link->offset);
-        cJSON_AddBoolToObject(json, "has_checksum", link->status.has_checksum);
+        if (link) {
+            cJSON_AddNumberToObject(json, "archive_bytes", (double)link->offset);
+            cJSON_AddBoolToObject(json, "has_checksum", link->status.has_checksum);
+        }
         cli_print_json(json);
     } else {
         puts(sentence);

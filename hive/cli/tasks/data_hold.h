@@ -14,7 +14,7 @@ struct data_record {
     struct data_site site;
     char task[HIVE_ID_BYTES], condition[HIVE_ID_BYTES];
     uint64_t generation;
-    bool is_busy;
+    bool is_busy, is_on_hold;
 };
 extern const struct hive_json_field data_record_fields[];
 
@@ -65,7 +65,7 @@ enum hive_exit data_hold_await_start(struct data_hold *hold);
 #define DATA_RANDOM_DIGITS 6
 void data_hold_name_copy(const struct data_hold *hold, const char *mark, struct data_site *site);
 
-/* Prints the result as JSON, or else `sentence`, which it frees. */
+/* Prints the result as JSON, or else `sentence`, which it frees. `link`: the transfer, or NULL. */
 void data_hold_report(const struct data_hold *hold, const struct data_link *link, char *sentence);
 
 #endif

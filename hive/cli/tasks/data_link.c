@@ -197,10 +197,12 @@ void data_link_finish(struct data_link *link)
     hive_buffer_finish(&link->buffer);
 }
 
-int data_link_delete(struct data_link *link, struct hive_error *error)
+int data_link_delete(struct data_link *link, const uint64_t *generation, struct hive_error *error)
 {
+    char *query = generation ? hive_format("?generation=%" PRIu64, *generation) : hive_strdup("");
     call(link, (struct hive_http_request){.method = "DELETE", .timeout_ms = link->cli->timeout_ms},
-         cli_path("/copies/", link->site.directory, ""), take_answer);
+         cli_path("/copies/", link->site.directory, query), take_answer);
+    free(query);
     return outcome(link, error);
 }
 

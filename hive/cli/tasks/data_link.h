@@ -51,8 +51,8 @@ int data_link_write(void *context, const void *data, size_t bytes, struct hive_e
 /* Ends the archive, and waits until the drone has verified and synced the files. */
 int data_link_commit(struct data_link *link, struct hive_error *error);
 
-/* Deletes the directory of the site. The link need not be open. */
-int data_link_delete(struct data_link *link, struct hive_error *error);
+/* Deletes the directory of the site if it has this generation (NULL: any). The link need not be open. */
+int data_link_delete(struct data_link *link, const uint64_t *generation, struct hive_error *error);
 
 /* Sleeps, unless a signal has come. */
 int data_pause(int signals, int pause_ms, struct hive_error *error);

@@ -47,10 +47,11 @@ static bool is_left_over(const struct data_record *current, const struct data_re
     return strncmp(mark, origin, ORIGIN_BYTES) == 0 && copy->generation <= generation;
 }
 
-static enum hive_exit delete_copy(struct data_hold *hold, const struct data_site *site)
+static enum hive_exit delete_copy(struct data_hold *hold, const struct data_site *site,
+                                  const uint64_t *generation)
 {
     struct data_link link = {.cli = hold->cli, .signals = hold->signals, .site = *site};
-    int result = data_link_delete(&link, &hold->error);
+    int result = data_link_delete(&link, generation, &hold->error);
     data_link_finish(&link);
     if (result)
         hive_error_prefix(&hold->error, result,
@@ -66,7 +67,7 @@ static enum hive_exit delete_leftovers(cJSON *page, void *context)
     cJSON_ArrayForEach(entry, hive_json_find(page, "copies")) {
         struct data_record copy = {0};
         if (!hive_json_read(entry, data_record_fields, &copy, NULL) && is_left_over(&hold->record, &copy) &&
-            delete_copy(hold, &copy.site))
+            delete_copy(hold, &copy.site, &copy.generation))
             return HIVE_EXIT_INCOMPLETE;
     }
     return HIVE_EXIT_OK;
@@ -110,7 +111,7 @@ static enum hive_exit move(struct data_hold *hold, struct data_link *target)
         status = copy_files(hold, target);
     if (!status)
         status = data_hold_switch(hold, &target->site);
-    return status ? status : delete_copy(hold, &source);
+    return status ? status : delete_copy(hold, &source, NULL);
 }
 
 static enum hive_exit conclude(struct data_hold *hold, const struct data_link *target)

@@ -53,7 +53,9 @@ static char *describe(const struct data_hold *hold, const struct data_link *targ
                        target->status.has_checksum ? "verified"
                                                    : "not verified: the archive has no checksum");
     if (previous)
-        hive_buffer_format(&text, "\nthe previous files are kept: 'hive data adopt %s %s %s' returns to them",
+        hive_buffer_format(&text,
+                           "\nthe previous files are kept: 'hive data adopt %s %s %s' returns to them, and "
+                           "discard in place of adopt deletes them",
                            hold->name, data_site_label(previous), previous->directory);
     return hive_buffer_take(&text);
 }

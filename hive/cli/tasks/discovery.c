@@ -86,6 +86,13 @@ static enum hive_exit list(const struct cli *cli, const char *path, const char *
         return cli_fail(HIVE_EXIT_NOT_FOUND, "no service has the id or name '%s': 'hive services' lists them",
                         name);
     }
+    const cJSON *found = cJSON_GetObjectItemCaseSensitive(json, "services");
+    if (name && cJSON_GetArraySize(found) > 1 && strchr(text_of(found->child, "name"), '/')) {
+        exit_status = cli_fail(HIVE_EXIT_USAGE, "several applications have '%s': write %s or %s", name,
+                               text_of(found->child, "name"), text_of(found->child->next, "name"));
+        cJSON_Delete(json);
+        return exit_status;
+    }
     return json ? cli_print(cli, json, print_services) : exit_status;
 }
 

@@ -179,14 +179,18 @@ static int check_program(const struct run *run, bool is_container, const cJSON *
     return 0;
 }
 
-static int complete_new_task(struct draft *draft, struct hive_error *error)
+static int complete_new_task(const struct run *run, struct draft *draft, struct hive_error *error)
 {
     bool has_data = hive_json_has(draft->program, "data"), has_name = hive_json_has(draft->request, "name");
     if (has_data && !has_name)
         return REFUSE("--data needs a --name, by which the service finds its data again");
     if (hive_json_has(draft->request, "schedule") && !has_name)
         return REFUSE("--schedule needs a --name");
-    if (has_data && !hive_json_has(draft->request, "replicas") && !hive_json_has(draft->request, "schedule"))
+    if (run->job &&
+        (hive_json_has(draft->request, "replicas") || has_text(draft->request, "restart", "always")))
+        return REFUSE("--job cannot be combined with --replicas or --restart always: a job has an end");
+    if (has_data && !run->job && !hive_json_has(draft->request, "replicas") &&
+        !hive_json_has(draft->request, "schedule"))
         cJSON_AddNumberToObject(draft->request, "replicas", 1);
     if (hive_json_has(draft->request, "container") && !hive_json_has(draft->program, "argv"))
         cJSON_AddArrayToObject(draft->program, "argv");
@@ -245,7 +249,7 @@ static int build(const struct run *run, const cJSON *service, struct draft *draf
             "--data cannot be combined with --order start-first: two programs would use one directory");
     if (!hive_json_has(draft->request, "restart"))
         cJSON_AddStringToObject(draft->request, "restart", "never");
-    return service ? 0 : complete_new_task(draft, error);
+    return service ? 0 : complete_new_task(run, draft, error);
 }
 
 char *cli_program_build_body(const struct run *run, const cJSON *service)
@@ -279,7 +283,7 @@ bool cli_program_has_description(const struct run *run)
 
 char *cli_program_read_body(const struct run *run)
 {
-    if (has_fields(run, false)) {
+    if (run->job || has_fields(run, false)) {
         cli_fail(HIVE_EXIT_USAGE,
                  "--file has the whole task: give no program, and no option that describes it");
         return NULL;

@@ -19,7 +19,7 @@ struct run_value {
 struct run {
     struct cli cli;
     const char *file;
-    bool pipe, wait;
+    bool pipe, wait, job;
     struct hive_strings unset;
     struct run_value values[FIELDS_MAX]; /* in the order of field_table */
 };

@@ -19,6 +19,7 @@ static const struct hive_option of_run[] = {
          "waits for 3 more seconds at most"},
     {"pipe", 0, HIVE_OPTION_FLAG, AT(pipe),
      .help = "Like --wait, but also pass standard input on, and keep standard error apart"},
+    {"job", 0, HIVE_OPTION_FLAG, AT(job), .help = "With --data: run the program once, and not as a service"},
     {"file", 'f', HIVE_OPTION_STRING, AT(file), .argument = "FILE", .completion = "file",
      .help = "Run the task that is described in FILE, as JSON (see docs/tasks.md); '-' is standard input"},
     CLI_KEY_OPTION,

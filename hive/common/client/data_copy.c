@@ -3,7 +3,7 @@
 
 #include "hive/memory.h"
 
-static const char *const flaw_names[] = {"none", "torn", "damaged", "no-files", NULL};
+static const char *const flaw_names[] = {"none", "torn", "damaged", "no-files", "emptied", NULL};
 
 #define COPY(member) HIVE_JSON_AT(struct data_copy, member)
 #define MARK(member) HIVE_JSON_AT(struct data_mark, member)

@@ -17,6 +17,7 @@ enum data_flaw {
     DATA_FLAW_TORN,     /* it was copied while a program had it */
     DATA_FLAW_DAMAGED,  /* its identity cannot be read */
     DATA_FLAW_NO_FILES, /* the folder of the program is missing */
+    DATA_FLAW_EMPTIED,  /* that folder had files, and has none now */
 };
 
 struct data_copy {

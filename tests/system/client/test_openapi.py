@@ -193,6 +193,7 @@ def copies_of_data(api, queen, drone):
     api.call(queen, "GET", "/tasks?name=shop/db")
     api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000, "generation": data["generation"]})
     await_(lambda: not api.call(queen, "GET", "/data/db.1").json()["busy"], "its instance has stopped")
+    api.call(queen, "POST", "/data/confirm")
     api.call(queen, "POST", "/data/db.1/adopt", {name: data[name] for name in ("drone", "directory", "generation")})
     copy = {"directory": "other.1-1", "identity": {"application": "shop", "name": "other.1", "generation": 1}, "bytes": 0}
     order = {"cluster": drone.health()["cluster"], "term": queen.health()["term"], "starting": False, "for_container": False}
@@ -320,7 +321,7 @@ def tasks(api, cluster, queen):
     await_(lambda: any("usage" in task for task in api.call(queen, "GET", "/tasks").json()["tasks"]), "the list has that, too")
     await_(lambda: any("programs" in api.call(node, "GET", "/healthz").json()["usage"] for node in cluster.drones), "so has a drone")
     await_(lambda: api.call(queen, "GET", "/services/prometheus").json(), "an instance is ready")
-    api.call(queen, "GET", "/services/traefik?port=http")
+    api.call(queen, "GET", "/services/traefik?port=http&full_names=1")
     api.call(queen, "GET", f"/services?name={service}")
     api.call(queen, "POST", f"/tasks/{service}/update", {"exec": {"argv": ["sleep", "1000"]}})
     api.call(queen, "POST", f"/tasks/{text}/update", {"container": container}, status=409)

@@ -1,0 +1,106 @@
+/* hive data discard: deletes a copy that is not the current one. */
+#include <errno.h>
+
+#include "cli/tasks/data_hold.h"
+#include "cli/tasks/data_transfers.h"
+#include "hive/memory.h"
+#include "state/services.h"
+
+struct search {
+    const char *name, *drone, *directory;
+    struct data_record copy;
+    size_t count;
+};
+
+static const char *without_application(const char *name)
+{
+    const char *slash = strchr(name, '/');
+    return slash ? slash + 1 : name;
+}
+
+static bool is_wanted(const struct search *search, const struct data_record *copy)
+{
+    const struct data_site *site = &copy->site;
+    return fsm_name_matches(search->name, copy->application, without_application(copy->name)) &&
+           (strcmp(search->drone, site->drone) == 0 || strcmp(search->drone, site->drone_name) == 0) &&
+           (!*search->directory || strcmp(search->directory, site->directory) == 0);
+}
+
+static enum hive_exit search_page(cJSON *page, void *context)
+{
+    struct search *search = context;
+    const cJSON *entry;
+    cJSON_ArrayForEach(entry, hive_json_find(page, "copies")) {
+        struct data_record copy = {0};
+        if (!hive_json_read(entry, data_record_fields, &copy, NULL) && is_wanted(search, &copy)) {
+            search->copy = copy;
+            search->count++;
+        }
+    }
+    return HIVE_EXIT_OK;
+}
+
+static enum hive_exit find(const struct cli *cli, struct search *search)
+{
+    char *path = hive_format("/data?limit=%d", HIVE_LIST_ENTRIES);
+    enum hive_exit status = cli_each_page(cli, path, search_page, search);
+    free(path);
+    if (status || search->count == 1)
+        return status;
+    if (search->count)
+        return cli_fail(HIVE_EXIT_CONFLICT,
+                        "%s has %zu such copies: add one of the directories that 'hive data' lists",
+                        search->drone, search->count);
+    return cli_fail(HIVE_EXIT_NOT_FOUND,
+                    "%s reports no such copy of %s, apart from a current one: see 'hive data'", search->drone,
+                    search->name);
+}
+
+static bool is_in(const struct data_record *record, const char *condition)
+{
+    return strcmp(record->condition, condition) == 0;
+}
+
+static enum hive_exit check(struct data_hold *hold, const struct data_record *copy, bool is_forced)
+{
+    enum hive_exit status = data_hold_look_up(hold);
+    bool is_ambiguous = status == HIVE_EXIT_CONFLICT; /* the copy has no identity */
+    if (status && status != HIVE_EXIT_NOT_FOUND && !is_ambiguous)
+        return status;
+    if (hold->record.is_on_hold) {
+        hive_error_set(&hold->error, -EBUSY, "%s is being moved or saved: try again after that", copy->name);
+        return HIVE_EXIT_CONFLICT;
+    }
+    bool is_superseded = (is_in(copy, "outdated") || is_in(copy, "torn")) && is_in(&hold->record, "current");
+    if (is_forced || is_superseded || is_in(copy, "abandoned"))
+        return HIVE_EXIT_OK;
+    hive_error_set(
+        &hold->error, -EBUSY,
+        "this copy is %s, and no drone reports one that has replaced it: --force deletes it anyway",
+        copy->condition);
+    return HIVE_EXIT_CONFLICT;
+}
+
+int cli_data_discard(const struct cli *cli, const char *directory, bool is_forced)
+{
+    struct search search = {
+        .name = cli->arguments.items[1], .drone = cli->arguments.items[2], .directory = directory};
+    const struct data_record *copy = &search.copy;
+    struct data_hold hold;
+    enum hive_exit status = find(cli, &search);
+    if (status)
+        return status;
+    data_hold_init(&hold, cli, copy->name);
+    struct data_link link = {.cli = cli, .signals = hold.signals, .site = copy->site};
+    status = check(&hold, copy, is_forced);
+    if (!status)
+        status = data_hold_status(data_link_delete(&link, &copy->generation, &hold.error));
+    if (!status) {
+        hold.record = *copy;
+        data_hold_report(&hold, NULL,
+                         hive_format("deleted the %s copy of %s on %s", copy->condition, copy->name,
+                                     data_site_label(&copy->site)));
+    }
+    data_link_finish(&link);
+    return data_hold_finish(&hold, status);
+}

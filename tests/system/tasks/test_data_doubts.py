@@ -1,0 +1,135 @@
+"""If data may exist or be needed, a service waits and a copy stays, until the user decides."""
+
+import shutil
+
+import pytest
+from cluster import await_
+from data_apps import application, await_starts, await_waiting, do, folder_of, listing, starts
+from programs import start_drone
+
+
+@pytest.fixture
+def cluster(start_cluster):
+    made = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
+    made.await_drones(start_drone(made, "--name", "old"))
+    return made
+
+
+def start_shop(cluster):
+    do(cluster, "apply", application(cluster, "shop"))
+    return await_starts(cluster, ["shop"])
+
+
+def advice(reason, action):
+    """The words of the command that the reason suggests."""
+    return next(part for part in reason.split("'") if part.startswith(f"hive data {action}")).split()[1:]
+
+
+def test_a_restored_cluster_creates_no_folder_until_its_drones_are_confirmed(cluster, tmp_path):
+    queen, drone = cluster.queens[0], cluster.drones[0]
+    do(cluster, "data", "confirm")  # it does not outlast a restore
+    do(cluster, "snapshot", "save", str(tmp_path / "backup"))
+    folder = start_shop(cluster)
+    drone.terminate()
+    queen.terminate()
+    queen.arguments += ["--data-dir", str(tmp_path / "restored"), "--restore", str(tmp_path / "backup")]
+    queen.start()
+    cluster.await_drones(start_drone(cluster, "--name", "new"))
+    for name in ("shop", "blog"):
+        do(cluster, "apply", application(cluster, name))
+    confirm = advice(await_waiting(cluster, "restored from a backup"), "confirm")
+    assert queen.call("POST", "/data/confirm", token=None).status == 401
+    drone.start()
+    adopt = advice(await_waiting(cluster, "the copy on old is unclaimed"), "adopt")
+    assert not listing(cluster)["directories"]
+    assert "--force" in do(cluster, "data", "discard", "db.1", "old", status=6)
+    do(cluster, *confirm)
+    await_starts(cluster, ["blog"])
+    do(cluster, *adopt)
+    assert await_starts(cluster, ["shop"] * 2, "shop/db.1") == folder
+
+
+@pytest.mark.parametrize("is_running", [False, True])
+def test_an_emptied_folder_is_not_used_until_its_files_are_back(cluster, tmp_path, is_running):
+    folder = start_shop(cluster)
+    if not is_running:
+        do(cluster, "stop", "--wait", "db")
+    await_((folder / "filled").exists, "the drone has seen the files")
+    (folder / "files/tables/empty").mkdir(parents=True)
+    shutil.move(folder / "files/starts", tmp_path / "starts")
+    do(cluster, *(["restart", "db"] if is_running else ["apply", application(cluster, "shop")]))
+    await_waiting(cluster, "its data on old is emptied")
+    assert not starts(folder)
+    shutil.move(tmp_path / "starts", folder / "files/starts")
+    await_starts(cluster, ["shop"] * 2)
+
+
+def test_a_folder_that_was_adopted_empty_may_be_empty_again(cluster):
+    folder = start_shop(cluster)
+    for is_first in (True, False):
+        do(cluster, "stop", "--wait", "db")
+        (folder / "files/starts").unlink()
+        do(cluster, "apply", application(cluster, "shop"))
+        if is_first:
+            do(cluster, *advice(await_waiting(cluster, "emptied"), "adopt"))
+        assert await_starts(cluster, ["shop"]) == folder
+
+
+def test_single_jobs_share_their_data_and_may_remove_it(cluster):
+    def run_job(script):
+        return do(cluster, "run", "-w", "--job", "--name=dump", "--data", "--", "sh", "-c", f'cd "$HIVE_DATA"; {script}')
+
+    run_job("echo rows > dump")
+    assert "rows" in run_job("cat dump; rm dump")
+    assert "again" in run_job("echo again")
+    assert "--job" in do(cluster, "run", "--job", "--replicas=1", "true", status=2)
+
+
+@pytest.mark.parametrize(("action", "count"), [("adopt", 2), ("abandon", 1)])
+def test_an_application_does_not_overlook_data_that_was_restored_under_its_name_alone(cluster, tmp_path, action, count):
+    start_shop(cluster)
+    do(cluster, "down", application(cluster, "shop"))
+    do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))
+    do(cluster, "data", "delete", "db.1")
+    await_(lambda: not listing(cluster)["directories"], "it is deleted")
+    do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"), "old")
+    do(cluster, "apply", application(cluster, "shop"))
+    do(cluster, *advice(await_waiting(cluster, "whose application is not known"), action))
+    await_starts(cluster, ["shop"] * count)
+
+
+def test_an_outdated_copy_is_reported_until_it_is_discarded(cluster, tmp_path):
+    old = start_shop(cluster)
+    discard = ["data", "discard", "db.1", "old"]
+    do(cluster, "down", application(cluster, "shop"))
+    do(cluster, *discard, old.name, "--force", status=5)  # it is the current one
+    do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))
+    do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"))
+    middle = folder_of(cluster)
+    do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"))
+    new = folder_of(cluster)
+    await_(lambda: "a copy of db.1 on old is outdated" in do(cluster, "status"), "it warns")
+    assert "2 such copies" in do(cluster, *discard, status=6)
+    assert cluster.drones[0].call("DELETE", f"/copies/{old.name}?generation=1").status == 409
+    do(cluster, *discard, middle.name)
+    assert not middle.exists() and starts(new) == ["shop"]
+
+    new.rename(tmp_path / "away")
+    await_(lambda: listing(cluster)["directories"][0]["condition"] == "missing", "the old copy is the last one")
+    assert "--force" in do(cluster, *discard, status=6) and old.exists()
+    do(cluster, *discard, "--force")
+    await_(lambda: "a copy of" not in do(cluster, "status"), "the warning is gone")
+
+
+def test_a_proxy_keeps_its_service_when_another_application_takes_the_name(cluster):
+    def balancers(query=""):
+        services = cluster.request("GET", f"/services/traefik{query}").json()["http"]["services"]
+        return {name: service["loadBalancer"]["servers"] for name, service in services.items()}
+
+    do(cluster, "apply", application(cluster, "shop", "    ports: [sql]\n"))
+    shop = await_(lambda: balancers()["db-sql"], "it is ready")
+    assert balancers() == {"db-sql": shop} and balancers("?full_names=1") == {"shop/db-sql": shop}
+    do(cluster, "apply", application(cluster, "blog", "    ports: [sql]\n"))
+    both = {"shop/db-sql": shop, "blog/db-sql": await_(lambda: balancers()["blog/db-sql"], "it is ready")}
+    assert balancers("?full_names=1") == both and balancers() == {**both, "db-sql": shop}
+    assert "write shop/db or blog/db" in do(cluster, "services", "db", status=2)
