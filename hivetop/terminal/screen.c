@@ -421,15 +421,25 @@ static void draw_accents(const struct cell *cell, int column, int row)
         mvadd_wch(row, column, &character);
 }
 
-/* Sends a row in runs of the same look. */
+static bool is_blank(const struct cell *cell)
+{
+    return cell->rune == L' ' && cell->style == STYLE_NORMAL && !cell->is_marked && !cell->accents[0];
+}
+
+/* Sends a row in runs of the same look. Most of a screen is blank, which it is already after erase(). */
 static void draw_row(const struct cells *cells, int row, wchar_t *run)
 {
     for (int column = 0; column < cells->columns;) {
         const struct cell *first = cells_at(cells, column, row);
+        if (is_blank(first)) {
+            column++;
+            continue;
+        }
         int start = column, length = 0;
         for (; column < cells->columns; column++) {
             const struct cell *cell = cells_at(cells, column, row);
-            if (cell->style != first->style || cell->is_marked != first->is_marked)
+            if (cell->style != first->style || cell->is_marked != first->is_marked ||
+                (is_blank(cell) && is_blank(cell - 1)))
                 break;
             if (cell->rune)
                 run[length++] = cell->rune;

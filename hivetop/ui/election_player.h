@@ -4,7 +4,7 @@
 
 #include "diagram/election.h"
 
-#define PLAYER_FRAME_MS 60
+#define PLAYER_FRAME_MS 70
 #define PLAYER_STEP_MS  1500 /* of the slow replay */
 
 enum player_state { PLAYER_OFF, PLAYER_PLAYING, PLAYER_PAUSED };

@@ -101,7 +101,8 @@ static void draw_glyphs(const struct sheet *sheet, int at, const struct lanes_ro
     struct lanes_glyph glyphs[LANES_GLYPHS];
     lanes_draw(row, &sheet->layout, progress, sheet->cells->unicode, glyphs);
     for (int i = 0; i < sheet->layout.lanes_columns; i++)
-        put(sheet, sheet->layout.lanes_column + i, at, tone_styles[glyphs[i].tone], glyphs[i].text);
+        if (glyphs[i].text[0] != ' ')
+            put(sheet, sheet->layout.lanes_column + i, at, tone_styles[glyphs[i].tone], glyphs[i].text);
 }
 
 /* The lanes as they are after that row. */
