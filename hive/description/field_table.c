@@ -102,7 +102,8 @@ const struct field field_table[] = {
                     "repeated"},
     {ROW("network", "network", "network_mode", TEXT, 1_0), .traits = FIELD_OF_CONTAINERS,
      .group = "Container", .argument = "NAME",
-     .help = "Network of the container, as the engine calls it (host). Ports are not published in others"},
+     .help = "Network of the container, as the engine calls it. Ports are published only in 'host' "
+             "(the default)"},
 
     {ROW("cpus", "cpus", "cpus", CPUS, 1_0), AT(cpus_milli), .max = 1000000000,
      .group = "Drone", .argument = "N",

@@ -72,6 +72,18 @@ static bool is_list(const struct field *field)
     return type_of(field) == HIVE_OPTION_LIST || type_of(field) == HIVE_OPTION_TEXTS;
 }
 
+/* An update keeps what is not given, so the default in parentheses at the end of the help does not apply. The
+ * text lasts as long as the process. */
+static const char *update_help_of(const struct field *field)
+{
+    if (field->update_help)
+        return field->update_help;
+    const char *help = field->help, *opening = strrchr(help, '(');
+    if (!opening || help[strlen(help) - 1] != ')')
+        return help;
+    return hive_memdup(help, (size_t)(opening - help) - strlen(" "));
+}
+
 static struct hive_option option_of(const struct field *field, bool is_update)
 {
     size_t value = offsetof(struct run, values) + (size_t)(field - field_table) * sizeof(struct run_value);
@@ -81,7 +93,7 @@ static struct hive_option option_of(const struct field *field, bool is_update)
         .type = type_of(field),
         .offset = value + (is_list(field) ? offsetof(struct run_value, texts) : 0),
         .argument = field->type == FIELD_TIME ? "TIME" : field->argument,
-        .help = is_update && field->update_help ? field->update_help : field->help,
+        .help = is_update ? update_help_of(field) : field->help,
         .group = field->group,
         .min = field->min,
         .max = field->max,
