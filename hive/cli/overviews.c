@@ -51,6 +51,17 @@ static const struct overview_row update_options[] = {
     {0},
 };
 
+static const struct overview_row data_commands[] = {
+    {"hive data", "List every copy, with size and condition"},
+    {"hive data move NAME DRONE", "Move an instance with its data"},
+    {"hive data save NAME FILE", "Stop it while a tar file is written"},
+    {"hive data restore NAME FILE", "Restart it on the files of one"},
+    {"hive data adopt NAME DRONE", "Make another copy the current one"},
+    {"hive data discard NAME DRONE", "Delete a copy that is not the current one"},
+    {"hive data delete NAME", "Delete data that no instance uses"},
+    {0},
+};
+
 const struct overview cli_overviews[] = {
     {.command = "hive",
      .description = "Queens replicate keys and tasks, and drones run the tasks. 'launcher' starts a whole "
@@ -58,6 +69,11 @@ const struct overview cli_overviews[] = {
                     "--connect HOST:PORT; with --json they print JSON.",
      .commands = hive_commands,
      .options = hive_options},
+    {.command = "hive data",
+     .description = "Each instance of a service with --data has a directory on its drone, with a NAME such "
+                    "as redis.1. It stays when the service is stopped, and the next service with that name "
+                    "and application gets it. See docs/data.md.",
+     .commands = data_commands},
     {.command = "hive lock",
      .description = "Waits until nobody else holds the lock, runs COMMAND, releases the lock, and exits with "
                     "the status of COMMAND. If this machine fails, the lock is released after --ttl. If the "

@@ -15,6 +15,7 @@ static const struct {
     {"hive logs", "attempt", "a"},
     {"hive put", "timeout", "t"},
     {"hive run", "connect", "co"},
+    {"hive run", "json", "j"},
     {"hive run", "label", "l"},
     {"hive run", "start-timeout", "st"},
     {"hive run", "timeout", "t ti tim time"},
