@@ -271,7 +271,7 @@ const struct hive_command cli_verbs[] = {
          "be \"-\". They open DIR as a starting queen does, which removes an incomplete last write, and a "
          "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'hive --queen "
          "--restore FILE'. Commands "
-         "reach it with --connect HOST:PORT. See docs/operations.md.",
+         "reach it with --connect HOST:PORT. See docs/backups.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "
                  "  Check it, and show what it contains\n",

@@ -454,7 +454,7 @@ int cli_snapshot(const struct hive_command *command, int argc, char **argv)
     } else {
         exit_status = cli_fail(HIVE_EXIT_USAGE, "'hive snapshot' saves or verifies a backup; to start a new "
                                                 "cluster from one, use 'hive --queen --restore FILE', and "
-                                                "reach it with --connect: see docs/operations.md");
+                                                "reach it with --connect: see docs/backups.md");
     }
     cli_end(&snapshot.cli);
     return exit_status;

@@ -280,7 +280,7 @@ def test_the_examples_start_a_cluster_of_three_machines_and_restore_it(tmp_path)
         run("put", "a", "saved")
         run("snapshot", "save", "backup")
 
-        with open(os.path.join(ROOT, "docs", "operations.md"), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "docs", "backups.md"), encoding="utf-8") as file:
             example = file.read().partition("If the queens are [services]")[2]
         on_all, on_one = re.findall(r"(?s)```sh\n(.*?)```", example)[:2]
         for number in (0, 1, 2):
