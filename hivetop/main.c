@@ -187,7 +187,7 @@ static const char description[] =
     "Shows in one sentence how the cluster is, and below it the role, term and log of every queen, the "
     "slots and the tasks of every drone, and what happened: elections, crashes and restarts. Without "
     "options it shows the cluster that a launcher runs on this machine.\n\n"
-    "Only capital letters change the cluster. Dangerous actions ask first, and name the process. If an "
+    "No lowercase key changes the cluster. Dangerous actions ask first, and name the process. If an "
     "action would cost the cluster its majority, you must type the name of the node. Actions on nodes "
     "need the launcher, and do not work with --connect. With the mouse you can select, scroll, and sort "
     "by a column.\n\n"
