@@ -267,7 +267,8 @@ static void send_action(struct action_client *client, const struct action *actio
         hive_buffer_finish(&body);
     } else {
         const struct control_request control = action_control(action);
-        control_post(client->http, client->source->control_socket, &control, take_launcher_answer, request);
+        control_post(client->http, client->source->control_socket, client->source->keeps_data, &control,
+                     take_launcher_answer, request);
     }
     poller_speed_up(client->poller, client->model->now_ms);
 }

@@ -137,6 +137,7 @@ static int open_cluster_file(struct source *source, const char *cluster, struct 
     snprintf(source->cluster, sizeof source->cluster, "%s", cluster_file.name);
     source->cluster_file_path = hive_cluster_file_path(&cluster_file, "cluster.json");
     source->control_socket = hive_cluster_file_path(&cluster_file, "control.sock");
+    source->keeps_data = cluster_file.keep;
     source->load_path = hive_cluster_file_path(&cluster_file, LOAD_FILE);
     source->links_path = hive_cluster_file_path(&cluster_file, CONTROL_LINKS_FILE);
     source->highlight_path = hive_cluster_file_path(&cluster_file, HIVE_CLUSTER_HIGHLIGHT);

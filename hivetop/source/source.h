@@ -18,6 +18,8 @@ struct source {
     char *control_socket, *highlight_path, *load_path, *links_path;
     /* The launcher applies the faults of links, not the nodes. */
     bool has_relay;
+    /* See control_post. */
+    bool keeps_data;
     /* Of the cluster state file, when it was read. */
     struct stat last;
     struct hive_process launcher;

@@ -175,15 +175,22 @@ static struct hive_http_request encode(const char *socket_path, const struct con
         .content_type = body->size ? "application/json" : NULL,
         .body = body->data,
         .body_bytes = body->size,
-        .timeout_ms = SEND_TIMEOUT_MS,
     };
 }
 
-void control_post(struct hive_http_client *client, const char *socket_path,
+static int64_t timeout_of(const struct control_request *request, bool keeps_data)
+{
+    bool stops_node = request->verb == CONTROL_STOP || request->verb == CONTROL_RESTART ||
+                      request->verb == CONTROL_WIPE || request->verb == CONTROL_REMOVE;
+    return stops_node && keeps_data ? GRACE_TIMEOUT_MS : SEND_TIMEOUT_MS;
+}
+
+void control_post(struct hive_http_client *client, const char *socket_path, bool keeps_data,
                   const struct control_request *request, hive_http_done *done, void *context)
 {
     struct hive_buffer url = {0}, body = {0};
-    const struct hive_http_request http = encode(socket_path, request, &url, &body);
+    struct hive_http_request http = encode(socket_path, request, &url, &body);
+    http.timeout_ms = timeout_of(request, keeps_data);
     hive_http_client_start(client, &http, done, context);
     hive_buffer_finish(&url);
     hive_buffer_finish(&body);
@@ -248,10 +255,7 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
     struct hive_http_response reply = {0};
     if (check_launcher(cluster_file, error))
         return HIVE_EXIT_UNAVAILABLE;
-    bool stops_node = request->verb == CONTROL_STOP || request->verb == CONTROL_RESTART ||
-                      request->verb == CONTROL_WIPE || request->verb == CONTROL_REMOVE;
-    exchange(cluster_file, request, stops_node && cluster_file->keep ? GRACE_TIMEOUT_MS : SEND_TIMEOUT_MS,
-             &reply, NULL);
+    exchange(cluster_file, request, timeout_of(request, cluster_file->keep), &reply, NULL);
     enum hive_exit status = control_outcome(&reply, error);
     if (status == HIVE_EXIT_OK && answer)
         hive_buffer_append(answer, reply.body.data, reply.body.size);

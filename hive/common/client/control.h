@@ -90,8 +90,9 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
 enum hive_exit control_send_to_node(const struct hive_cluster_file *cluster_file, enum control_verb verb,
                                     const char *node, struct hive_error *error);
 
-/* Sends the request without waiting. It is carried out even if this process ends meanwhile. */
-void control_post(struct hive_http_client *client, const char *socket_path,
+/* Sends the request without waiting. It is carried out even if this process ends meanwhile. If the cluster
+ * `keeps_data`, the answer can take the grace period of a program. */
+void control_post(struct hive_http_client *client, const char *socket_path, bool keeps_data,
                   const struct control_request *request, hive_http_done *done, void *context);
 
 /* What the response means. If that is not HIVE_EXIT_OK, `error` has the reason. */
