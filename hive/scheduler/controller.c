@@ -621,8 +621,11 @@ static void warn_of_crowding(const struct controller *controller, struct queen_s
 
 void controller_add_warnings(const struct controller *controller, struct queen_status *status)
 {
-    struct queen_warning stray = {.type = "tasks-data-copy"};
+    struct queen_warning loss = {.type = "tasks-data-missing"}, stray = {.type = "tasks-data-copy"};
     warn_of_crowding(controller, status);
+    if (controller->is_leading && status->warning_count < QUEEN_WARNINGS &&
+        data_place_describe_loss(&controller->scheduler, loss.detail, sizeof loss.detail))
+        status->warnings[status->warning_count++] = loss;
     if (controller->is_leading && status->warning_count < QUEEN_WARNINGS &&
         data_place_describe_stray(&controller->scheduler, stray.detail, sizeof stray.detail))
         status->warnings[status->warning_count++] = stray;

@@ -95,7 +95,7 @@ bool controller_service_progress(struct controller *controller, const struct fsm
 bool controller_drain_progress(struct controller *controller, const char *address,
                                struct drain_progress *progress);
 
-/* Adds the warnings of crowded services that are not spread by themselves, and of stray copies of data. */
+/* Adds the warnings of crowded services that are not spread by themselves, and of missing or stray data. */
 void controller_add_warnings(const struct controller *controller, struct queen_status *status);
 
 #endif

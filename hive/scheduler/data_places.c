@@ -196,6 +196,27 @@ struct data_place data_place_find(const struct scheduler *scheduler, const struc
 
 /* ---- for people ---- */
 
+bool data_place_describe_loss(const struct scheduler *scheduler, char *text, size_t bytes)
+{
+    const struct fsm *fsm = scheduler->fsm;
+    for (const struct fsm_data *data = fsm_data_after(fsm, NULL); data;
+         data = fsm_data_after(fsm, &data->owner)) {
+        const struct live_drone *drone = drone_health_find(scheduler->health, data->drone);
+        if (!drone || data->phase != FSM_DATA_IS_MARKED || data->is_deleting)
+            continue;
+        enum data_condition condition = data_condition_on(data, drone);
+        if ((condition != DATA_MISSING && condition != DATA_EMPTIED) ||
+            data_place_drone(scheduler, data) != drone)
+            continue;
+        char label[FSM_FULL_NAME_BYTES];
+        fsm_data_label(fsm, &data->owner, label);
+        snprintf(text, bytes, "the data %s on %s is %s, so nothing can start on it: see 'hive data'", label,
+                 drone->name, data_condition_names[condition]);
+        return true;
+    }
+    return false;
+}
+
 /* A copy without an identity may be on its way in, and an abandoned one was left on purpose. */
 static bool is_stray(const struct scheduler *scheduler, const struct live_drone *drone,
                      const struct data_copy *copy)

@@ -55,6 +55,8 @@ struct data_place data_place_find(const struct scheduler *scheduler, const struc
 /* Only its `drone`. */
 const struct live_drone *data_place_drone(const struct scheduler *scheduler, const struct fsm_data *data);
 
+/* Describes data that has vanished from its drone; its program may still run. False: there is none. */
+bool data_place_describe_loss(const struct scheduler *scheduler, char *text, size_t bytes);
 /* Describes a copy that could be mistaken for the current one. False: the drones report none. */
 bool data_place_describe_stray(const struct scheduler *scheduler, char *text, size_t bytes);
 

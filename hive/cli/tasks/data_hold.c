@@ -96,8 +96,9 @@ static enum hive_exit await_condition(struct data_hold *hold, bool must_be_marke
             return HIVE_EXIT_FAILED;
     } while (hive_clock_monotonic_ms() < end_ms);
     if (is_in(hold, "unknown")) {
-        hive_error_set(&hold->error, -EIO, "%s is on %s, which does not report it: see 'hive drones'",
-                       hold->name, drone);
+        hive_error_set(&hold->error, -EIO,
+                       "%s is on %s, which is away or must be upgraded: see 'hive drones'", hold->name,
+                       drone);
         return HIVE_EXIT_UNAVAILABLE;
     }
     hive_error_set(&hold->error, -EIO, "the copy of %s on %s is %s: see 'hive data'", hold->name, drone,

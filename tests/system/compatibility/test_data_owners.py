@@ -52,6 +52,20 @@ def test_running_data_gets_its_owner_node_by_node(start_cluster, drone_first):
     assert await_starts(cluster, ["shop"] * 3) == folder
 
 
+def test_a_move_from_or_to_an_old_drone_leaves_the_instance_running(start_cluster):
+    cluster, _, folder = start_shop(start_cluster, queens=1)
+    second = start_drone(cluster, "--name", "second")
+    upgrade(cluster.queens[0])
+    cluster.await_drones()
+    assert "upgrade" in do(cluster, "data", "move", "db.1", "second", "--timeout=3s", status=3)
+    upgrade(cluster.drones[0])
+    await_owner(cluster)
+    assert "upgrade" in do(cluster, "data", "move", "db.1", "second", status=1) and starts(folder) == ["shop"]
+    upgrade(second)
+    do(cluster, "data", "move", "db.1", "second")
+    assert await_starts(cluster, ["shop"] * 2).parent == store_of(second)
+
+
 def test_stopped_data_keeps_its_application_and_its_drone(start_cluster):
     cluster, shop, folder = start_shop(start_cluster, queens=1)
     do(cluster, "down", shop)

@@ -225,13 +225,20 @@ def test_a_container_is_stopped_with_the_signal_of_its_image(cluster, engine, na
     assert containers(engine) == []
 
 
-def test_a_container_keeps_its_data_whatever_its_user(cluster):
+def test_a_container_keeps_its_data_whatever_its_user(cluster, engine):
     script = 'echo run >> "$0/log"; echo "${HIVE_DATA}" $(cat "$FILE"); exec sleep 600'
     verb(cluster, "run", "--name", "db", "--data", "--replicas", "1", "--image", "box", "--user", "65534", "--grace", "0",
          "--env", "FILE=$HIVE_DATA/log", "--", "sh", "-c", script, "$HIVE_DATA")  # fmt: skip
     await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run\n", "it has written")
     verb(cluster, "restart", "db")
     await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run run\n", "the next one has the file")
+    other = cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/other", "--engine", engine,
+                              f"--engine-args={ENGINE_ARGS}")  # fmt: skip
+    cluster.await_drones(other)
+    moved = verb(cluster, "data", "move", "db.1", other.address, "--timeout=60s")
+    if os.geteuid() == 0:
+        assert moved.returncode == 0, moved
+    await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run run run\n", "it has the file after a move")
 
 
 def test_a_drone_restarts_a_container_while_the_queens_are_down(cluster, tmp_path):
