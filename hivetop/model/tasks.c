@@ -69,6 +69,7 @@ void task_finish(struct task *task)
     free(task->waiting_for);
     free(task->progress);
     free(task->published);
+    free(task->ports);
     free(task->events);
     *task = (struct task){0};
 }
@@ -128,13 +129,17 @@ static void parse_events(const cJSON *json, struct task *task)
     }
 }
 
-static char *list_addresses(const cJSON *publish)
+/* Published ports have an address, and those of a program a number. */
+static char *list_ports(const cJSON *ports)
 {
     struct hive_buffer text = {0};
     const cJSON *port;
-    cJSON_ArrayForEach(port, publish) {
+    cJSON_ArrayForEach(port, ports) {
+        const char *gap = text.size ? " " : "";
         if (cJSON_IsString(port))
-            hive_buffer_format(&text, "%s%s", text.size ? " " : "", port->valuestring);
+            hive_buffer_format(&text, "%s%s", gap, port->valuestring);
+        else if (cJSON_IsNumber(port) && port->string)
+            hive_buffer_format(&text, "%s%s=%d", gap, port->string, port->valueint);
     }
     char *copy = copy_text(text.size ? text.data : "", TASK_TEXT_BYTES);
     hive_buffer_finish(&text);
@@ -171,7 +176,8 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .is_restarted = document.is_restarted,
         .rolled_back_from = document.rolled_back_from,
         .progress = copy_text(document.progress, text_bytes),
-        .published = list_addresses(document.publish),
+        .published = list_ports(document.publish),
+        .ports = list_ports(document.ports),
         .last_run = task_number(document.last_run),
         .last_run_state = task_state_of(document.last_run_state),
         .next_run_ms = document.next_run_at_ms,
@@ -375,6 +381,7 @@ void task_list_merge(struct task_list *list, const struct task_list *newer, bool
         task.waiting_for = hive_strdup(is_gone ? "" : from->waiting_for);
         task.progress = hive_strdup(from->progress);
         task.published = hive_strdup(from->published);
+        task.ports = hive_strdup(is_gone ? "" : from->ports);
         task.events = NULL;
         task.event_count = 0;
         if (is_gone) {

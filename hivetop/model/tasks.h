@@ -73,8 +73,8 @@ struct task {
     bool is_start_first, has_data;
     int revision, rolled_back_from;
     char phase[16];
-    /* Owned; may be empty. `published` has addresses. */
-    char *progress, *published;
+    /* Owned; may be empty. `published` has addresses, and `ports` words such as "http=41234". */
+    char *progress, *published, *ports;
     /* Of a service: how many of `running` have the present revision. */
     int renewed;
     /* Set by task_order.c: it is shown under its service, and it replaces an old instance. */

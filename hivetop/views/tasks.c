@@ -106,6 +106,8 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
                                              : "",
                  task->state_name, task->drone[0] ? on : "", drone_of(tasks, task), (long long)task->attempt,
                  result[0] ? ", exit " : "", result, reason[0] ? ": " : "", reason);
+        if (task->ports[0])
+            format_append(text, sizeof text, " (%s)", task->ports);
         draw_field(page, label, task_style(tasks, task), text);
         label = "";
     }
@@ -161,6 +163,8 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
              (long long)task->attempt);
     if (task->attempt)
         draw_field(page, "drone", STYLE_NORMAL, text);
+    if (task->ports[0])
+        draw_field(page, "ports", STYLE_NORMAL, task->ports);
     draw_service(page, task);
     struct usage_history history = task_order_history(&tasks->list, tasks->model, task->number);
     page->line = page->first + view_usage(page->cells, page->area, page->line - page->first, LABEL_COLUMNS,

@@ -11,7 +11,8 @@ static void list(struct scene *scene, const char *service)
                        "{'tasks':[{'id':'task-1','name':'web','state':'service','publish':{'http':':80'},%s},"
                        "{'id':'task-2','service':'task-1','state':'running','revision':1,'superseded':true},"
                        "{'id':'task-3','state':'running'},"
-                       "{'id':'task-4','service':'task-1','state':'running','revision':2}",
+                       "{'id':'task-4','service':'task-1','state':'running','revision':2,"
+                       "'ports':{'http':41234,'admin':41235}}",
                        service);
     for (int i = 5; i <= 8; i++)
         hive_buffer_format(&page, ",{'id':'task-%d','service':'task-1','state':'stopped'}", i);
@@ -63,6 +64,17 @@ TEST(instances_stay_under_their_service_in_every_order)
     assert_shows(scene, "peak 50%");
     press(scene, ">");
     assert_order(tasks, "31428765");
+    tasks_finish(tasks);
+}
+
+TEST(details_show_the_ports_of_an_instance)
+{
+    struct tasks *tasks = open_tasks(scene);
+    tasks->selected = 1;
+    press(scene, "\r");
+    assert_shows(scene, "task-4 new, running, attempt 0 (http=41234 admin=41235)");
+    tasks->selected = 4;
+    assert_shows(scene, "ports      http=41234 admin=41235");
     tasks_finish(tasks);
 }
 
