@@ -76,14 +76,13 @@ static int become_user(const struct launch *launch)
         if (fstat(i, &stream) == 0 && (S_ISFIFO(stream.st_mode) || isatty(i)) &&
             fchown(i, user->pw_uid, user->pw_gid) < 0) /* so that it can open /dev/stdout */
             return -1;
+    const char *work = launch->spec->cwd ? "" : launch->work;
     if ((*launch->data && data_access_grant(launch->data, user->pw_uid, user->pw_gid) < 0) ||
-        (has_files(launch->spec) && !launch->is_guest &&
-         data_access_grant(launch->work, user->pw_uid, user->pw_gid) < 0) ||
+        (*work && !launch->is_guest && data_access_grant(work, user->pw_uid, user->pw_gid) < 0) ||
         chown(launch->work, user->pw_uid, user->pw_gid) < 0 || initgroups(user->pw_name, user->pw_gid) < 0 ||
         setgid(user->pw_gid) < 0)
         return -1;
-    data_access_open_way((const char *[]){launch->data, has_files(launch->spec) ? launch->work : ""},
-                         user->pw_uid);
+    data_access_open_way((const char *[]){launch->data, work}, user->pw_uid);
     if (setuid(user->pw_uid) < 0)
         return -1;
     setenv("HOME", user->pw_dir, 1);

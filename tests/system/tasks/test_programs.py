@@ -10,6 +10,7 @@ import select
 import signal
 import socket
 import subprocess
+import tempfile
 import threading
 
 import pytest
@@ -390,6 +391,16 @@ def test_a_program_can_have_another_user(cluster):
     for name in ("no-such-user", str(2**32)):
         unknown = verb(cluster, "run", "--wait", "--user", name, "true")
         assert unknown.returncode == 126 and f"cannot become the user {name}: there is no such user" in unknown.stderr.decode()
+
+
+@pytest.mark.needs("root")
+def test_another_user_reaches_its_empty_directory_by_the_full_path(cluster):
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        drone = cluster.add_drone("--allow=exec", "--label=users=all", "--data-dir", directory)
+        result = verb(cluster, "run", "-w", "--label=users=all", "--user=nobody", "--",
+                      "sh", "-c", "touch $PWD/file && test ! -r ../spec")
+        drone.terminate()
+    assert result.returncode == 0, result
 
 
 def test_the_list_of_tasks_can_be_filtered_by_state(cluster):

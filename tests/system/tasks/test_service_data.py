@@ -107,7 +107,8 @@ def test_another_user_reaches_its_data_and_nothing_else_of_the_drone(start_clust
     cluster = start_cluster(queens=1)
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:
         drone = cluster.add_drone("--allow", "exec", "--data-dir", directory)
-        script = f"touch $HIVE_DATA/a; ls -m $HIVE_DATA {directory} {directory}/tasks/drone 2>&-; exec sleep 600"
+        script = (f"touch $HIVE_DATA/a; cd {directory}; test -r tasks/drone && echo readable; "
+                  "ls -m $HIVE_DATA . tasks 2>&-; exec sleep 600")
         assert verb(cluster, *RUN, "--user", "nobody", "--", "sh", "-c", script).returncode == 0
         listed = await_(lambda: verb(cluster, "logs", "db").stdout.split(), "it has looked")
         second = ["run", "--name=second", "--data", "--replicas=1", "--user=daemon", "--", "sh", "-c", script]
