@@ -48,6 +48,8 @@ void cli_set_problem_type(const char *type)
 
 /* The cluster is that of HIVE_CONNECT. */
 static bool is_from_environment;
+/* The command line has no --timeout, and the verb has the usual default. */
+static bool has_usual_timeout;
 
 /* HIVE_CONNECT may be left over from another cluster. */
 static void mention_local_cluster(void)
@@ -136,7 +138,12 @@ static bool is_idempotency_key(const char *key)
 bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, char **argv, int *exit_status)
 {
     struct hive_error error = {{0}};
+    int64_t default_ms = cli->timeout_ms;
+    cli->timeout_ms = 0;
     int result = hive_options_parse(command, argc, argv, cli, &cli->arguments, &error);
+    has_usual_timeout = !cli->timeout_ms && default_ms == CLI_TIMEOUT_MS;
+    if (!cli->timeout_ms)
+        cli->timeout_ms = default_ms;
     if (result) {
         *exit_status = result < 0 ? hive_options_usage_error(command, &error) : HIVE_EXIT_OK;
         return false;
@@ -154,13 +161,19 @@ bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, ch
     return true;
 }
 
-/* Nodes with a port for their peers do not serve Hive's API. Their 404 would look like a missing key. */
-static int check_system(struct cli *cli, struct hive_error *error)
+/* Two attempts through a follower: to the leader, to the others, and both ways back. */
+#define SLOW_MESSAGES 8
+
+/* Allows for the slow motion of a launcher's cluster, and refuses one of another system. */
+static int adapt_to_cluster(struct cli *cli, struct hive_error *error)
 {
     struct hive_cluster_file file;
     int result = 0;
     if (hive_cluster_file_find_running(cli->cluster, &file, NULL))
         return 0;
+    if (has_usual_timeout && file.slow > 1)
+        cli->timeout_ms = CLI_TIMEOUT_MS + (int64_t)file.slow * SLOW_MESSAGES * HIVE_SLOW_MESSAGE_MS;
+    /* Nodes with a port for their peers do not serve Hive's API. Their 404 would look like a missing key. */
     for (size_t i = 0; i < file.node_count; i++)
         if (file.nodes[i].peer_port && strcmp(file.nodes[i].address, cli->target.addresses[0]) == 0)
             result = hive_error_set(error, -EINVAL,
@@ -178,7 +191,7 @@ enum hive_exit cli_look_up(struct cli *cli, struct hive_error *error)
     const char *environment = getenv("HIVE_CONNECT");
     is_from_environment = !cli->connect.count && !cli->cluster && environment && *environment;
     if (!result && !cli->connect.count && !is_from_environment)
-        result = check_system(cli, error);
+        result = adapt_to_cluster(cli, error);
     /* An ambiguous choice is an error of the command line, a cluster that does not run is not. */
     return !result                                  ? HIVE_EXIT_OK
            : result == -EINVAL || result == -EEXIST ? HIVE_EXIT_USAGE

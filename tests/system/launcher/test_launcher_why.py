@@ -5,7 +5,7 @@ import os
 import re
 import signal
 
-from cluster import PATIENCE_S, await_, call
+from cluster import HIVE, PATIENCE_S, await_, call
 from launched import ELECTION
 from test_launcher_links import Lab
 
@@ -125,6 +125,17 @@ def test_a_drone_joins_in_slow_motion(state):
     """The leader's answer takes longer than a drone waits at normal speed."""
     state.cluster(3, 0, "--slow", "30")
     assert "has joined" in state.order("add", "drone")
+
+
+def test_a_read_through_a_follower_succeeds_in_the_slowest_motion(state):
+    """It takes 8 s, which is more than an attempt gets at normal speed."""
+    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.order("transfer", "q3")
+    assert state.run("put", "greeting", "hello", program=HIVE).returncode == 0
+    state.order("slow", "100")
+    assert state.run("get", "greeting", program=HIVE).stdout.strip() == "hello"
+    assert "within 1 s" in state.run("get", "greeting", "--timeout", "1s", program=HIVE).stderr
+    state.order("slow", "off")
 
 
 def test_a_vote_is_split_on_purpose(state):
