@@ -170,12 +170,13 @@ $(EMBED).so.$(EMBED_ABI): $(EMBED).o
 	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml,$(LIBS))
 
 # With -rpath, programs find the library wherever it was installed, also without ldconfig.
+# libzstd is not private, as programs that link libhive.a name only the packages that version 1.1.0 needed.
 $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	@mkdir -p $(@D)
 	@printf '%s\n' 'prefix=' 'Name: hive' 'Description: A queen of a Hive cluster inside another program' \
 	  'Version: $(VERSION)' 'Cflags: -I$${prefix}/include' \
-	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv' \
-	  'Requires.private: $(filter-out libuv yaml-0.1,$(PACKAGES))' > $@
+	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv libzstd' \
+	  'Requires.private: $(filter-out libuv libzstd yaml-0.1,$(PACKAGES))' > $@
 
 $(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
