@@ -153,6 +153,12 @@ static bool merge(const struct election *election, const struct reduction *reduc
         if (!is_like(&kept[i], step) || !reduction->applies(election, &kept[i]))
             continue;
         kept[i].actors |= step->actors;
+        if (step->kind == ELECTION_REFUSAL) { /* in the later place, after the votes that are its reason */
+            struct election_step both = *step;
+            both.actors = kept[i].actors;
+            memmove(&kept[i], &kept[i + 1], (size_t)(count - 1 - i) * sizeof *kept);
+            kept[count - 1] = both;
+        }
         if (step->kind == ELECTION_CANDIDATE)
             kept[i].reached = 0; /* one row cannot show whose request has reached whom */
         if (step->kind != ELECTION_VOTE && step->kind != ELECTION_WOULD_VOTE)
