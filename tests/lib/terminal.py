@@ -124,7 +124,7 @@ class Terminal:
         return next((line for line in self.lines() if re.match(rf"[ >].[ +](\S+ idle    )*{name} ", line)), "")
 
     def leader(self):
-        match = re.search(r"leader (\S+), term (\d+)", self.lines()[0])
+        match = re.search(r"leader (?!unknown)(\S+), term (\d+)", self.lines()[0])
         return (match[1], int(match[2])) if match else None
 
     def await_leader_after(self, term):

@@ -46,6 +46,11 @@ def shown_by_hivetop(recording, text):
     return run_hivetop("--replay", str(recording), "--once", *at).stdout.decode().splitlines()
 
 
+def without_election(text):
+    """The lines that --once prints, too."""
+    return re.sub(r"(?s)─ ELECTION .*?(?=─ WHAT HAPPENED)", "", text).splitlines()
+
+
 def text_of(elements):
     """The text of a drawing in rows and columns."""
     grid = [[" "] * COLUMNS for _ in range(ROWS)]
@@ -77,8 +82,9 @@ def test_a_picture_shows_every_frame_as_hivetop_does(tmp_path):
     frames = []
     for share in sorted(starts):
         frames.append(text_of(text for group in groups if visible(group, share + 1e-6) for text in group.findall("{*}text")))
-        assert frames[-1].splitlines() == shown_by_hivetop(recording, frames[-1])
+        assert without_election(frames[-1]) == shown_by_hivetop(recording, frames[-1])
     assert len(frames) > 10 and "q1 became leader" in frames[-1] and HOSTILE[:20] in frames[-1]
+    assert "q1 wins and leads term 1" in frames[-1]
     still = text_of(text for group in groups if group.get("display") != "none" for text in group.findall("{*}text"))
     assert still == frames[-1]
 
@@ -112,7 +118,7 @@ def test_asciinema_plays_it(tmp_path, open_terminal):
     terminal.press("Enter")
     terminal.await_text(r"REPLAY (\S+)/\1")
     wanted = run_hivetop("--replay", str(recording), "--once").stdout.decode().splitlines()
-    await_(lambda: [line.rstrip() for line in terminal.lines()][: len(wanted)] == wanted, "the last frame is the same")
+    await_(lambda: [line.rstrip() for line in without_election(terminal.text())][: len(wanted)] == wanted, "it ends alike")
 
 
 @needs_browser
