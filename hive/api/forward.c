@@ -5,9 +5,11 @@
  * not at all. A request is forwarded once: ?forward=0 makes the next queen redirect if it does not lead
  * either, which means that nothing was changed. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "api/answer.h"
 #include "api/node.h"
+#include "client/http_withdraw.h"
 #include "faults/faults.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
@@ -20,6 +22,8 @@
 #define READ_IDLE_MS 2000
 /* For the whole answer. Without the token, another program at a dead leader's port can send one slowly. */
 #define READ_MS (120 * 1000)
+/* A leader that has handed over gets this time for its last answers, or an election timeout if that is longer. */
+#define FORMER_LEADER_MS 500
 
 static bool is_read(const struct hive_request *request)
 {
@@ -154,4 +158,49 @@ void forward_to_leader(struct hive_request *request, const char *leader)
     for (size_t i = 0; headers[i]; i++)
         free(headers[i]);
     hive_buffer_finish(&url);
+}
+
+struct leader_watch {
+    uv_prepare_t turn;
+    const struct node *node;
+    uint64_t leader_changes;
+};
+
+/* A former leader may never answer nor refuse. Even if only its process has died, the kernel can drop a SYN
+ * while it closes the port, and TCP repeats that after a whole second. */
+static void withdraw_from_former_leaders(uv_prepare_t *turn)
+{
+    struct leader_watch *watch = turn->data;
+    const struct node *node = watch->node;
+    uint64_t leader_changes = queen_leader_changes(node->queen);
+    if (leader_changes == watch->leader_changes)
+        return;
+    watch->leader_changes = leader_changes;
+    struct queen_status status;
+    queen_status(node->queen, &status);
+    int64_t idle_ms = forward_timeout_ms(node, MAX(FORMER_LEADER_MS, node->config->election_timeout.max_ms));
+    if (*status.leader)
+        http_client_withdraw(node->client, status.leader, idle_ms, "another queen leads now");
+}
+
+void forward_start(struct node *node)
+{
+    struct leader_watch *watch = hive_calloc(1, sizeof *watch);
+    watch->node = node;
+    watch->turn.data = watch;
+    uv_prepare_init(node->loop, &watch->turn);
+    uv_prepare_start(&watch->turn, withdraw_from_former_leaders);
+    node->leader_watch = watch;
+}
+
+static void free_watch(uv_handle_t *turn)
+{
+    free(turn->data);
+}
+
+void forward_stop(struct node *node)
+{
+    if (node->leader_watch)
+        uv_close((uv_handle_t *)&node->leader_watch->turn, free_watch);
+    node->leader_watch = NULL;
 }

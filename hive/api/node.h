@@ -132,6 +132,7 @@ struct node {
     struct queen *queen;
     struct controller *controller;
     struct sweeper *sweeper;
+    struct leader_watch *leader_watch;
     struct project_fetches *fetches;
     /* Drones whose registration is being written: see drones.c. */
     LIST_HEAD(, registration) registrations;
@@ -160,6 +161,10 @@ struct node {
 
 /* True if this queen can serve requests: it is a member and knows the leader. */
 bool node_queen_is_ready(const struct queen_status *status);
+
+/* Between these calls, a queen stops waiting for a leader once it knows the next one: see forward.c. */
+void forward_start(struct node *node);
+void forward_stop(struct node *node);
 
 /* See routes.c. */
 extern const struct hive_route node_routes[];

@@ -157,6 +157,7 @@ static void start_controller(struct node *node)
         .is_loss_final = config->has_drone_lost,
     };
     node->controller = controller_start(&controller);
+    forward_start(node);
     node->sweeper = sweeper_start(node->loop, node->queen, (uint32_t)config->keep_files_ms);
     node->fetches = hive_calloc(1, sizeof *node->fetches);
 }
@@ -329,6 +330,7 @@ void node_stop(struct node *node)
     name_keeper_stop(node->name_keeper);
     controller_stop(node->controller);
     sweeper_stop(node->sweeper);
+    forward_stop(node);
     if (node->queen)
         queen_stop(node->queen);
     if (node->state_program)

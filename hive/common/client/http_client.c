@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "client/foreign_http.h"
+#include "client/http_withdraw.h"
 #include "client/names.h"
 #include "client/signing.h"
 #include "hive/cipher.h"
@@ -82,6 +83,8 @@ struct exchange {
     bool has_no_room;
     /* The idle timeout is over. */
     bool is_silent;
+    /* Why it was withdrawn; or NULL. */
+    const char *withdrawal;
     /* `piece` has cancelled it. */
     bool is_abandoned;
     /* The answer is not signed by a member of the cluster. */
@@ -728,6 +731,8 @@ static void call_back(struct hive_http_client *client, struct exchange *exchange
         response.was_replayed = *response_header(easy, "Idempotency-Replayed");
     } else {
         response.error_number = describe(exchange, code, response.failure);
+        if (exchange->withdrawal && code == CURLE_OPERATION_TIMEDOUT)
+            snprintf(response.failure, sizeof response.failure, "%s", exchange->withdrawal);
         response.was_sent = exchange->was_sent;
     }
     exchange->body = (struct hive_buffer){0};
@@ -1004,6 +1009,25 @@ void hive_http_client_expire(struct hive_http_client *client, int64_t timeout_ms
     for (struct exchange *exchange = client->active; exchange; exchange = exchange->next) {
         exchange->last_piece_ms = now_ms;
         exchange->idle_timeout_ms = timeout_ms;
+    }
+    client->due_ms = next_due_ms(client);
+    set_timer(client);
+}
+
+void http_client_withdraw(struct hive_http_client *client, const char *successor, int64_t idle_ms,
+                          const char *failure)
+{
+    assert(client->loop && !client->is_calling_back && idle_ms > 0);
+    /* Callbacks add requests only at the head of the list, and remove none. */
+    for (struct exchange *exchange = client->active, *next; exchange; exchange = next) {
+        next = exchange->next;
+        if (!exchange->done || exchange->withdrawal || strcmp(exchange->address, successor) == 0)
+            continue;
+        exchange->withdrawal = failure;
+        exchange->last_piece_ms = hive_clock_monotonic_ms();
+        exchange->idle_timeout_ms = idle_ms;
+        if (!exchange->was_sent)
+            finish_exchange(client, exchange, CURLE_OPERATION_TIMEDOUT);
     }
     client->due_ms = next_due_ms(client);
     set_timer(client);

@@ -1,0 +1,13 @@
+/* Ends requests of the HTTP client whose server has been replaced by another one. */
+#ifndef CLIENT_HTTP_WITHDRAW_H
+#define CLIENT_HTTP_WITHDRAW_H
+
+#include "hive/http_client.h"
+
+/* Applies to the present requests to all servers but `successor` (HOST:PORT). Those that are not sent yet fail
+ * at once, and the others once they receive nothing for `idle_ms`, with the static text `failure`. Only for a
+ * client on an event loop, and not from its callbacks. */
+void http_client_withdraw(struct hive_http_client *client, const char *successor, int64_t idle_ms,
+                          const char *failure);
+
+#endif
