@@ -42,7 +42,7 @@ struct writer {
     int64_t waiting_since_us;
     /* Of the newest write that was acknowledged. */
     uint64_t number, term, index;
-    int64_t latency_us;
+    int64_t began_us, latency_us;
     char address[HIVE_ADDRESS_BYTES];
     /* The sum of all latencies, and the last two measurements. */
     int64_t total_us;
@@ -79,7 +79,8 @@ static void take_newest(struct writer *writer, const struct client_op *op, int64
     uint64_t index = op->answer.index;
     if (writer->number && (op->term ? op->term > writer->term : strcmp(op->from, writer->address) != 0)) {
         writer->figures.failovers++;
-        writer->figures.gap_ms = waiting_us(writer, now_us) / 1000;
+        /* The former leader may have failed at any time after its last acknowledged write was sent. */
+        writer->figures.gap_ms = (now_us - writer->began_us + 999) / 1000;
     }
     if (config->sys->compact && writer->number && index / KEPT_CHANGES > writer->index / KEPT_CHANGES)
         config->sys->compact(config->session, op->from, index - KEPT_CHANGES);
@@ -105,6 +106,7 @@ static void take_outcome(struct client_op *op)
         if (op->request.number > writer->number) {
             writer->latency_us = now_us - write->began_us;
             take_newest(writer, op, now_us);
+            writer->began_us = write->began_us;
         }
     }
     hive_target_finish(&write->target);

@@ -19,7 +19,8 @@ struct load_figures {
     int64_t writes_per_s, latency_us;
     /* Since the load was switched on. */
     int64_t acknowledged, refused, unknown, failovers;
-    /* How long writes have waited for any acknowledgement: at the last change of the leader, and now. */
+    /* From the last acknowledged write of the former leader to the first of the present one; and how long
+     * writes have been waiting for any acknowledgement now. */
     int64_t gap_ms, waiting_ms;
 };
 extern const struct hive_json_field load_fields[];

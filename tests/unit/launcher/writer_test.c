@@ -80,7 +80,7 @@ static void fail_over(int64_t rate, int64_t election_ms, uint64_t index)
     world.term = 2;
     figures = run(writer, rate, 40000);
     assert_int_equal(figures.failovers, 1);
-    assert_in_range(figures.gap_ms, election_ms, election_ms + 100);
+    assert_in_range(figures.gap_ms, election_ms, election_ms + 100 + 1000 / rate);
     assert_int_equal(figures.acknowledged, world.index - index);
     assert_true(figures.acknowledged > 40 * rate && figures.unknown > 0);
     writer_destroy(writer);
@@ -92,6 +92,25 @@ static void writes_resume_with_the_new_leader(void **state)
     fail_over(LOAD_LIGHT, 300, 0);
     fail_over(LOAD_HEAVY, 300, 0);
     fail_over(LOAD_HEAVY, 9000, 0);
+}
+
+static void the_gap_covers_an_election_between_two_writes(void **state)
+{
+    (void)state;
+    const int64_t election_ms = 18, interval_ms = 1000 / LOAD_LIGHT;
+    const struct hive_system sys = {.operate = operate};
+    struct hive_cluster_file_node nodes[] = {{.address = "a"}};
+    const struct hive_cluster_file file = {.nodes = nodes, .node_count = 1};
+    for (int64_t phase_ms = 0; phase_ms < interval_ms; phase_ms++) {
+        world = (struct world){.now_ms = 1, .term = 1};
+        struct writer *writer = writer_create(&(struct writer_config){&sys, NULL, &file, "", now_us});
+        run(writer, LOAD_LIGHT, 100 + phase_ms);
+        world.term = 0;
+        run(writer, LOAD_LIGHT, election_ms);
+        world.term = 2;
+        assert_in_range(run(writer, LOAD_LIGHT, 2100).gap_ms, election_ms, election_ms + 2 * interval_ms);
+        writer_destroy(writer);
+    }
 }
 
 static void old_values_are_discarded(void **state)
@@ -107,6 +126,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(writes_resume_with_the_new_leader),
+        cmocka_unit_test(the_gap_covers_an_election_between_two_writes),
         cmocka_unit_test(old_values_are_discarded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
