@@ -14,14 +14,28 @@
 #define TEXT_BYTES     1024
 #define LIST_BYTES     (1024L * 1024)
 #define MOST_PROCESSES 10000
+/* A walk through the pages takes no further process after this many. It is repeated if one page in
+ * WALK_TOLERANCE may have changed. */
+#define WALK_PAGES     (1024L * 1024)
+#define WALK_TOLERANCE 20
+/* PF_FORKNOEXEC among the flags of a process. */
+#define FORKED_WITHOUT_EXEC 0x40
 
 /* Fields of /proc/PID/stat, as proc(5) counts them. */
-enum { STATE = 3, USER = 14, SYSTEM, REAPED_USER, REAPED_SYSTEM, THREADS = 20 };
+enum { STATE = 3, FLAGS = 9, MINOR_FAULTS, USER = 14, SYSTEM, REAPED_USER, REAPED_SYSTEM, THREADS = 20 };
+
+struct member {
+    long pid;
+    int64_t pages;
+    bool is_fork;
+};
 
 struct tree {
     /* Pids, each followed by a blank. */
     struct hive_buffer pids;
-    int64_t ticks, private_pages, shared_pages;
+    /* An array of struct member. */
+    struct hive_buffer members;
+    int64_t ticks, faults, anonymous_pages, forked_pages, shared_pages;
 };
 
 /* The beginning of the file; empty if the process is gone. Returns its size. */
@@ -84,8 +98,7 @@ static void add_children(struct tree *tree, long pid, bool has_threads)
     closedir(threads);
 }
 
-/* Workers mostly map the same files and shared memory, so those count once. The exact share (smaps_rollup)
- * takes a walk through all pages. */
+/* Workers mostly map the same files and shared memory, so those count once. */
 static void add_process(struct tree *tree, long pid, bool is_parent)
 {
     char text[TEXT_BYTES];
@@ -95,23 +108,73 @@ static void add_process(struct tree *tree, long pid, bool is_parent)
     if (is_parent)
         return;
     tree->ticks += stat_field(text, USER) + stat_field(text, SYSTEM);
+    tree->faults += stat_field(text, MINOR_FAULTS);
+    bool is_fork = stat_field(text, FLAGS) & FORKED_WITHOUT_EXEC;
     read_start(pid, "statm", text);
     int64_t resident = number_after(text, 1), shared = number_after(text, 2);
-    tree->private_pages += resident - shared;
+    const struct member member = {pid, resident - shared, is_fork};
+    hive_buffer_append(&tree->members, &member, sizeof member);
+    tree->anonymous_pages += member.pages;
+    if (is_fork)
+        tree->forked_pages += member.pages;
     tree->shared_pages = shared > tree->shared_pages ? shared : tree->shared_pages;
 }
 
+/* The anonymous pages of a process beyond its proportional share; 0 if the kernel does not report that. */
+static int64_t read_duplicates(const struct member *member)
+{
+    char text[TEXT_BYTES];
+    read_start(member->pid, "smaps_rollup", text);
+    const char *line = strstr(text, "Pss_Anon:");
+    if (!line)
+        return 0;
+    int64_t share = number_after(line, 1) * 1024 / sysconf(_SC_PAGESIZE);
+    return share < member->pages ? member->pages - share : 0;
+}
+
+/* Forks beyond WALK_PAGES are assumed to share as much as the processes before them. */
+static int64_t walk_pages(const struct tree *tree)
+{
+    int64_t walked = 0, skipped = 0, duplicates = 0;
+    struct member member;
+    for (size_t at = 0; at < tree->members.size; at += sizeof member) {
+        memcpy(&member, tree->members.data + at, sizeof member);
+        if (walked < WALK_PAGES) {
+            walked += member.pages;
+            duplicates += read_duplicates(&member);
+        } else if (member.is_fork) {
+            skipped += member.pages;
+        }
+    }
+    return walked ? duplicates + skipped * duplicates / walked : 0;
+}
+
+/* After a fork, both processes count the same pages until one writes to them, which is a page fault. Only a
+ * walk through all pages finds these duplicates, so its result is kept while little changes. */
+static int64_t count_distinct_pages(const struct tree *tree, struct page_walk *walk)
+{
+    int64_t pages = tree->anonymous_pages;
+    int64_t changes = llabs(pages - walk->pages) + llabs(tree->faults - walk->faults);
+    if (tree->forked_pages <= pages / WALK_TOLERANCE || tree->members.size == sizeof(struct member))
+        *walk = (struct page_walk){0};
+    else if (changes > (walk->pages - walk->duplicates) / WALK_TOLERANCE)
+        *walk = (struct page_walk){pages, tree->faults, walk_pages(tree)};
+    return pages - walk->duplicates;
+}
+
 /* Returns the processor time in seconds. */
-static double measure_below(pid_t parent, int64_t *memory_bytes)
+static double measure_below(struct measurement *measurement)
 {
     struct tree tree = {0};
-    add_process(&tree, parent, true);
+    add_process(&tree, measurement->parent.pid, true);
     for (size_t at = 0, count = 0; at < tree.pids.size && count < MOST_PROCESSES; count++) {
         add_process(&tree, strtol(tree.pids.data + at, NULL, 10), false);
         at += strcspn(tree.pids.data + at, " ") + 1;
     }
     hive_buffer_finish(&tree.pids);
-    *memory_bytes = (tree.private_pages + tree.shared_pages) * sysconf(_SC_PAGESIZE);
+    int64_t pages = count_distinct_pages(&tree, &measurement->walk) + tree.shared_pages;
+    hive_buffer_finish(&tree.members);
+    measurement->memory_bytes = pages * sysconf(_SC_PAGESIZE);
     return (double)tree.ticks / (double)sysconf(_SC_CLK_TCK);
 }
 
@@ -156,8 +219,8 @@ void measure_program(struct measurement *measurement, struct hive_process superv
             (struct measurement){.parent = is_container(directory) ? find_monitor(directory) : supervisor};
     if (!measurement->parent.started_at)
         return;
-    double amount = 100 * measure_below(measurement->parent.pid, &measurement->memory_bytes);
+    double amount = 100 * measure_below(measurement);
     if (amount < measurement->cpu.amount) /* a process was reaped after its parent had been read */
-        amount = 100 * measure_below(measurement->parent.pid, &measurement->memory_bytes);
+        amount = 100 * measure_below(measurement);
     hive_meter_take(&measurement->cpu, amount, (double)hive_clock_monotonic_ms() / 1000);
 }

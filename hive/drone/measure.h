@@ -12,6 +12,11 @@ struct measurement {
     struct hive_process parent;
     struct hive_meter cpu;
     int64_t memory_bytes;
+    /* At the last walk through the pages: the sums of the anonymous pages and of the page faults of all
+     * processes, and how many of those pages were duplicates. */
+    struct page_walk {
+        int64_t pages, faults, duplicates;
+    } walk;
 };
 
 /* Takes the next reading of the task in `directory`. A container has none unless conmon or containerd runs it
