@@ -208,7 +208,7 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
     struct machine_problems problems = {0};
     struct hive_error expiry = {{0}}, ports = {{0}};
     char failure[HIVE_ERROR_BYTES];
-    registration_failure(drone->registration, failure);
+    const char *failure_type = registration_failure(drone->registration, failure);
     bool is_stalled = task_runner_is_stalled(drone->task_runner);
     if (drone->exec)
         exec_problems(drone->exec, &problems);
@@ -218,7 +218,7 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
     const struct {
         const char *type, *detail;
     } all[DRONE_WARNINGS] = {{"stalled", is_stalled ? "a task has been starting for seconds" : ""},
-                             {"no-queen", failure},
+                             {failure_type, failure},
                              {"low-space", problems.disk.message},
                              {"no-containers", problems.engine.message},
                              {"unpublished", ports.message},

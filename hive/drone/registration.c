@@ -40,6 +40,9 @@
 /* Of the ids of changed tasks in one request. */
 #define CHANGED_BYTES 512
 
+/* The cause if queens answer, but none of them leads. */
+#define NO_LEADER "no-leader"
+
 /* A thread that registers one or more drones. */
 struct registrar {
     pthread_t thread;
@@ -86,6 +89,7 @@ struct registration {
     pthread_mutex_t lock;
     char queen[HIVE_ADDRESS_BYTES];
     char failure[HIVE_ERROR_BYTES];
+    bool lacks_leader;
     char cluster[HIVE_CLUSTER_ID_BYTES];
     uint64_t term;
     uint64_t renewals;
@@ -165,11 +169,13 @@ bool registration_queen(struct registration *registration, char queen[HIVE_ADDRE
     return queen[0] != '\0';
 }
 
-void registration_failure(struct registration *registration, char failure[HIVE_ERROR_BYTES])
+const char *registration_failure(struct registration *registration, char failure[HIVE_ERROR_BYTES])
 {
     pthread_mutex_lock(&registration->lock);
     memcpy(failure, registration->failure, HIVE_ERROR_BYTES);
+    const char *type = registration->lacks_leader ? NO_LEADER : "no-queen";
     pthread_mutex_unlock(&registration->lock);
+    return type;
 }
 
 static void set_queen(struct registration *registration, const char *queen, const char *failure)
@@ -177,6 +183,7 @@ static void set_queen(struct registration *registration, const char *queen, cons
     pthread_mutex_lock(&registration->lock);
     snprintf(registration->queen, sizeof registration->queen, "%s", queen);
     snprintf(registration->failure, sizeof registration->failure, "%s", failure);
+    registration->lacks_leader = *failure && strcmp(registration->cause, NO_LEADER) == 0;
     pthread_mutex_unlock(&registration->lock);
 }
 
@@ -373,10 +380,11 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
     } else if (exit_status == HIVE_EXIT_OK) {
         exit_status = HIVE_EXIT_FAILED;
         hive_error_set(error, 0, "%s is not a queen; check the address", answer.from);
-    } else if (answer.status == 307 || strcmp(answer.problem.type, "no-leader") == 0) {
+    } else if (answer.status == 307 || strcmp(answer.problem.type, "no-leader") == 0 ||
+               strcmp(answer.problem.type, "no-quorum") == 0) {
         /* The advice in these answers is for HTTP clients. */
         hive_error_set(error, 0, "no leader was reached (HTTP %d from %s)", answer.status, answer.from);
-        cause = "no-leader";
+        cause = NO_LEADER;
     }
     if (exit_status != HIVE_EXIT_OK)
         snprintf(registration->cause, sizeof registration->cause, "%.*s", HIVE_ERROR_BYTES - 1, cause);

@@ -57,8 +57,9 @@ uint64_t registration_renewals(struct registration *registration);
  * requests its state. Not for drones that share a thread. */
 void registration_report_change(struct registration *registration, const char *id);
 
-/* Copies why no queen registers the drone. Empty: one does, or an election may be under way. */
-void registration_failure(struct registration *registration, char failure[HIVE_ERROR_BYTES]);
+/* Copies why no queen registers the drone. Empty: one does, or an election may be under way. Returns the
+ * type of the warning. */
+const char *registration_failure(struct registration *registration, char failure[HIVE_ERROR_BYTES]);
 
 /* Checks an order of the leader of `cluster` in `term` (see the answer to POST /register). -EPERM: there is a
  * newer leader, or the drone belongs to another cluster; -EAGAIN: the drone does not know, as it was never

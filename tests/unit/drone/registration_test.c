@@ -249,6 +249,9 @@ static void a_drone_says_why_the_queens_that_it_knows_cannot_register_it(void **
     start(1, 10, NULL);
     AWAIT((registration_failure(registration, failure), failure[0]));
     assert_non_null(strstr(failure, queens[0].address));
+    assert_string_equal(registration_failure(registration, failure), "no-leader");
+    behave(&queens[0], IS_NO_QUEEN, NULL);
+    AWAIT(strcmp(registration_failure(registration, failure), "no-queen") == 0);
     behave(&queens[0], LEADS, NULL);
     await_registered_with(&queens[0]);
     registration_failure(registration, failure);
