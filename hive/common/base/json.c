@@ -35,7 +35,10 @@ static int check_escapes(const char *data, size_t bytes, struct hive_error *erro
                 return json_refuse_at(
                     data, at, "\\u needs four hexadecimal digits; a backslash is written as \\\\", error);
         if (memcmp(at + 2, "0000", 4) == 0)
-            return refuse_nul(error);
+            return json_refuse_at(data, at,
+                                  "NUL characters are not allowed; write such a key or value in base64, and "
+                                  "set \"key_encoding\" or \"value_encoding\" to \"base64\"",
+                                  error);
     }
     return 0;
 }
