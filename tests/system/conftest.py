@@ -7,6 +7,7 @@ The tests run in several processes (pytest-xdist, see tests/run). Tests that sha
 import faulthandler
 import itertools
 import os
+import socket
 import subprocess
 import sys
 import tempfile
@@ -177,6 +178,14 @@ def start_local(tmp_path):
     yield start
     for cluster in clusters:
         cluster.stop()
+
+
+@pytest.fixture
+def dead_address():
+    """An address that refuses connections: its port is bound, so nothing else can listen there."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 @pytest.fixture

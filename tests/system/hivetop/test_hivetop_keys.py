@@ -310,21 +310,21 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
 
 def test_a_click_whose_column_the_terminal_cannot_report_is_ignored(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
-    terminal = open_terminal(cluster.environment, columns=236, rows=24)
+    terminal = open_terminal(cluster.environment, columns=260, rows=24)
     terminal.start()
     terminal.await_queens(3)
     await_(terminal.takes_mouse, "it takes the mouse")
     terminal.select("q1")
-    terminal.point(222, 23)  # "? help" in the last row
+    terminal.point(222, 23)  # a key in the last row
     terminal.press("j")
     await_(lambda: terminal.selected() == "q2" and "WHAT HAPPENED" in terminal.text(), "the key has moved the selection")
     assert "?" not in terminal.text().replace("? help", "").replace("vote?", "")
 
 
 @pytest.mark.parametrize("option", ["-M", "--no-mouse"])
-def test_without_the_mouse_the_terminal_keeps_it(option, open_terminal):
+def test_without_the_mouse_the_terminal_keeps_it(option, open_terminal, dead_address):
     terminal = open_terminal()
-    terminal.start("--connect", "127.0.0.1:1", option)
+    terminal.start("--connect", dead_address, option)
     terminal.await_text("UNKNOWN")
     assert not terminal.takes_mouse()
 
@@ -376,9 +376,9 @@ def test_a_link_is_cut_and_healed(state, open_terminal):
     terminal.await_prompt()
 
 
-def test_mouse_reports_are_off_while_it_is_stopped(open_terminal):
+def test_mouse_reports_are_off_while_it_is_stopped(open_terminal, dead_address):
     terminal = open_terminal()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("UNKNOWN")
     await_(terminal.takes_mouse, "it takes the mouse")
     terminal.press("C-z")

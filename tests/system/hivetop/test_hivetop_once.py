@@ -69,8 +69,8 @@ def test_without_a_cluster_hivetop_explains_how_to_start_one(tmp_path):
         assert not result.stdout or json.loads(result.stdout)["exit_status"] == result.returncode
 
 
-def test_exit_status_3_if_no_node_answers():
-    result = run_hivetop("--connect", "127.0.0.1:1", "--once", "--timeout", "300ms")
+def test_exit_status_3_if_no_node_answers(dead_address):
+    result = run_hivetop("--connect", dead_address, "--once", "--timeout", "300ms")
     assert result.returncode == 3
     assert b" DOWN " in result.stdout and b"none of the 1 nodes answered" in result.stderr
 
@@ -93,7 +93,7 @@ def test_a_closed_standard_output_is_reported_and_does_not_damage_the_recording(
         json.loads(line)
 
 
-def test_a_recording_is_for_its_owner_alone(tmp_path):
+def test_a_recording_is_for_its_owner_alone(tmp_path, dead_address):
     recording = tmp_path / "recording.jsonl"
-    run_hivetop("--connect", "127.0.0.1:1", "--timeout", "0", "--once", "--record", str(recording))
+    run_hivetop("--connect", dead_address, "--timeout", "0", "--once", "--record", str(recording))
     assert stat.S_IMODE(recording.stat().st_mode) == 0o600 and recording.stat().st_size > 0

@@ -293,9 +293,9 @@ def test_command_lines_that_contradict_themselves():
         assert result.returncode == 2 and why in result.stderr, arguments
 
 
-def test_a_setting_is_saved_if_ctrl_c_follows_at_once(open_terminal, tmp_path):
+def test_a_setting_is_saved_if_ctrl_c_follows_at_once(open_terminal, tmp_path, dead_address):
     terminal = open_terminal()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("LIVE 500ms")
     terminal.press(">")
     terminal.await_text("sorted by state")
@@ -304,10 +304,10 @@ def test_a_setting_is_saved_if_ctrl_c_follows_at_once(open_terminal, tmp_path):
     assert (tmp_path / "config" / "hive" / "hivetop.conf").read_text() == "sort = state\n"
 
 
-def test_settings_are_saved(open_terminal, tmp_path):
+def test_settings_are_saved(open_terminal, tmp_path, dead_address):
     config = tmp_path / "config" / "hive" / "hivetop.conf"
     terminal = open_terminal()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("LIVE 500ms")
     terminal.press("+")
     terminal.press(">")
@@ -319,14 +319,14 @@ def test_settings_are_saved(open_terminal, tmp_path):
     terminal.await_prompt()
 
     config.write_text("# mine\n" + config.read_text() + "later = 1\n")
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("LIVE 1s")
     terminal.press("+")
     await_(lambda: config.read_text() == "# mine\ninterval = 2000ms\nsort = state\nlater = 1\n", "the rest stays")
     terminal.press("q")
     terminal.await_prompt()
 
-    terminal.start("--connect", "127.0.0.1:1", "-d", "0.2")  # only this time
+    terminal.start("--connect", dead_address, "-d", "0.2")  # only this time
     terminal.await_text("LIVE 200ms")
     terminal.press(">")
     await_(lambda: "sort = term\n" in config.read_text(), "the order is written")
@@ -334,7 +334,7 @@ def test_settings_are_saved(open_terminal, tmp_path):
     terminal.press("q")
     terminal.await_prompt()
 
-    terminal.start("--connect", "127.0.0.1:1", "--no-config")
+    terminal.start("--connect", dead_address, "--no-config")
     terminal.await_text("LIVE 500ms")
     before = config.read_text()
     terminal.press("+")
@@ -344,7 +344,7 @@ def test_settings_are_saved(open_terminal, tmp_path):
     terminal.await_prompt()
 
     config.write_text("interval = 2\nsort = sideways\n")
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("hivetop.conf:2: sort cannot be 'sideways'")
     terminal.await_text("LIVE 2s")
     terminal.press("+")

@@ -36,10 +36,10 @@ def test_every_size_is_fine_while_it_runs(start_local, open_terminal):
 
 
 @pytest.mark.parametrize("way", ["q", "C-c", "TERM", "HUP", "INT", "SEGV", "ABRT", "BUS", "FPE", "QUIT", "USR1"])
-def test_the_terminal_is_as_it_was_after(way, open_terminal):
+def test_the_terminal_is_as_it_was_after(way, open_terminal, dead_address):
     terminal = open_terminal()
     before = terminal.modes()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("UNKNOWN")
     assert terminal.tmux("display-message", "-p", "#{alternate_on} #{cursor_flag}").split() == ["1", "0"]
     pid = terminal.program()
@@ -52,10 +52,10 @@ def test_the_terminal_is_as_it_was_after(way, open_terminal):
     assert "alive-2" in terminal.run("echo alive-$((1+1))")
 
 
-def test_control_c_cancels_a_prompt_and_then_quits(open_terminal):
+def test_control_c_cancels_a_prompt_and_then_quits(open_terminal, dead_address):
     terminal = open_terminal()
     before = terminal.modes()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("UNKNOWN")
     for _ in range(2):
         terminal.press("s")
@@ -68,8 +68,8 @@ def test_control_c_cancels_a_prompt_and_then_quits(open_terminal):
 
 
 @pytest.mark.parametrize("way", ["q", "TERM", "SEGV", "USR1", "ALRM", "TSTP"])
-def test_the_terminal_no_longer_marks_pasted_text_after(way):
-    with RawTerminal("--connect", "127.0.0.1:1") as terminal:
+def test_the_terminal_no_longer_marks_pasted_text_after(way, dead_address):
+    with RawTerminal("--connect", dead_address) as terminal:
         terminal.await_output(b"\033[?2004h")
         if way == "q":
             terminal.write(b"q")
@@ -78,18 +78,18 @@ def test_the_terminal_no_longer_marks_pasted_text_after(way):
         terminal.await_output(b"\033[?2004l")
 
 
-def test_the_screen_returns_if_the_signal_to_stop_has_no_effect():
+def test_the_screen_returns_if_the_signal_to_stop_has_no_effect(dead_address):
     """Without a shell, the process group is orphaned, and the kernel does not stop it."""
-    with RawTerminal("--connect", "127.0.0.1:1") as terminal:
+    with RawTerminal("--connect", dead_address) as terminal:
         terminal.await_output(b"\033[?2004h")
         os.kill(terminal.pid, signal.SIGTSTP)
         terminal.await_output(b"\033[?2004h")
 
 
-def test_stopping_and_going_on(open_terminal):
+def test_stopping_and_going_on(open_terminal, dead_address):
     terminal = open_terminal()
     before = terminal.modes()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("UNKNOWN")
     terminal.press("C-z")
     terminal.await_text("Stopped")
@@ -107,11 +107,11 @@ def test_stopping_and_going_on(open_terminal):
     assert terminal.modes() == before
 
 
-def test_stopping_with_the_program_that_started_it(open_terminal):
+def test_stopping_with_the_program_that_started_it(open_terminal, dead_address):
     """As in `make run`: the shell notices that the other program has stopped, and not that hivetop has."""
     terminal = open_terminal()
     before = terminal.modes()
-    terminal.start("--connect", "127.0.0.1:1", "|| true)", environment="(")
+    terminal.start("--connect", dead_address, "|| true)", environment="(")
     for _ in range(5):
         terminal.await_text("^ hivetop +queens 0")
         terminal.press("C-z")
@@ -143,10 +143,10 @@ def test_in_the_background_it_leaves_the_terminal_alone(open_terminal):
         terminal.await_prompt()
 
 
-def test_it_can_be_ended_while_it_is_stopped(open_terminal):
+def test_it_can_be_ended_while_it_is_stopped(open_terminal, dead_address):
     terminal = open_terminal()
     before = terminal.modes()
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("UNKNOWN")
     pid = terminal.program()
     terminal.press("C-z")
@@ -157,9 +157,9 @@ def test_it_can_be_ended_while_it_is_stopped(open_terminal):
     assert terminal.modes() == before
 
 
-def test_it_continues_after_sigstop(open_terminal):
+def test_it_continues_after_sigstop(open_terminal, dead_address):
     terminal = open_terminal(shell=("bash", "--norc", "--noprofile"))  # sh would not read its line in these modes
-    terminal.start("--connect", "127.0.0.1:1")
+    terminal.start("--connect", dead_address)
     terminal.await_text("UNKNOWN")
     os.kill(terminal.program(), signal.SIGSTOP)
     terminal.await_text("Stopped")
@@ -171,15 +171,15 @@ def test_it_continues_after_sigstop(open_terminal):
     terminal.await_prompt()
 
 
-def test_different_terminal_types(open_terminal):
+def test_different_terminal_types(open_terminal, dead_address):
     terminal = open_terminal()
     for settings in ("TERM=unheard-of", "TERM=", "TERM=vt100", "TERM=xterm LINES=7 COLUMNS=11", "TERM=linux LC_ALL=C"):
-        terminal.start("--connect", "127.0.0.1:1", environment=settings)
+        terminal.start("--connect", dead_address, environment=settings)
         terminal.await_text(r"^ hivetop +queens 0/\? +leader unknown +LIVE 500ms")
         await_(lambda: "? help" in terminal.lines()[23], "all lines are used")
         terminal.press("q")
         terminal.await_prompt()
-    output = terminal.run(f"TERM=dumb {HIVETOP} --connect 127.0.0.1:1")
+    output = terminal.run(f"TERM=dumb {HIVETOP} --connect {dead_address}")
     assert 'a terminal of type "dumb" cannot show a screen; use --once' in output
 
 
@@ -187,11 +187,11 @@ def colour_codes(terminal):
     return set(re.findall(r"\033\[[0-9;]*?([34]\d(?:;5;\d+)?)[;m]", terminal.text("-e"))) - {"39", "49"}
 
 
-def test_colours_follow_the_terminal_and_the_users_wish(open_terminal):
+def test_colours_follow_the_terminal_and_the_users_wish(open_terminal, dead_address):
     terminal = open_terminal()
     found = {}
     for settings in ("TERM=tmux-256color", "TERM=screen", "TERM=tmux-256color NO_COLOR=1"):
-        terminal.start("--connect", "127.0.0.1:1", environment=settings)
+        terminal.start("--connect", dead_address, environment=settings)
         terminal.await_text("DOWN")
         found[settings] = colour_codes(terminal)
         terminal.press("q")
@@ -202,12 +202,12 @@ def test_colours_follow_the_terminal_and_the_users_wish(open_terminal):
     assert not none
 
 
-def test_a_terminal_with_direct_colours_gets_the_same_ones_as_rgb(open_terminal, tmp_path):
+def test_a_terminal_with_direct_colours_gets_the_same_ones_as_rgb(open_terminal, tmp_path, dead_address):
     rgb = "2;%p1%{65536}%/%d;%p1%{256}%/%{255}%&%d;%p1%{255}%&%dm"
     entry = f"direct|with RGB,\n RGB, colors#0x1000000, ccc@, setaf=\\E[38;{rgb}, setab=\\E[48;{rgb}, use=tmux-256color,\n"
     subprocess.run(["tic", "-x", "-o", tmp_path, "-"], input=entry, text=True, check=True)
     terminal = open_terminal()
-    terminal.start("--connect", "127.0.0.1:1", environment=f"TERMINFO={tmp_path} TERM=direct")
+    terminal.start("--connect", dead_address, environment=f"TERMINFO={tmp_path} TERM=direct")
     terminal.await_text("DOWN")
     colours = set(re.findall(r"[34]8;2;(\d+;\d+;\d+)", terminal.text("-e")))
     assert {"68;68;68", "255;135;95"} <= colours  # of the title, and of what is down
@@ -268,8 +268,8 @@ def test_a_stopped_terminal_does_not_stop_the_polls():
 
 
 @pytest.mark.parametrize("way", ["q", "TERM", "TSTP"])
-def test_a_stopped_terminal_is_restored(way):
-    with RawTerminal("--connect", "127.0.0.1:1") as terminal:
+def test_a_stopped_terminal_is_restored(way, dead_address):
+    with RawTerminal("--connect", dead_address) as terminal:
         terminal.await_output(b"UNKNOWN")
         terminal.write(b"\x13")  # ^S
         await_(lambda: not terminal.read(0.6), "the terminal has stopped")
