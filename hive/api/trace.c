@@ -88,18 +88,26 @@ static void append_event(struct hive_buffer *json, const struct trace_event *eve
     hive_buffer_append_text(json, "}");
 }
 
+/* Leaves `number` as it is without ?after=N. False: the request was refused. */
+static bool read_after(struct hive_request *request, const char *meaning, uint64_t *number)
+{
+    const char *after = hive_request_query(request, "after");
+    if (!after || !*after)
+        return true;
+    if (after[strspn(after, "0123456789")]) {
+        hive_request_reply_problem(request, 400, "bad-request", "after must be %s", meaning);
+        return false;
+    }
+    *number = strtoull(after, NULL, 10);
+    return true;
+}
+
 void handle_list_events(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    const char *after = hive_request_query(request, "after");
-    char *end = NULL;
-    uint64_t number = after ? strtoull(after, &end, 10) : 0;
-    if (answer_if_drone(request, node))
+    uint64_t number = 0;
+    if (answer_if_drone(request, node) || !read_after(request, "the number of an event", &number))
         return;
-    if (after && *after && (*end || *after < '0' || *after > '9')) {
-        hive_request_reply_problem(request, 400, "bad-request", "after must be the number of an event");
-        return;
-    }
     struct raft_configuration members;
     struct hive_buffer json = {0};
     queen_members(node->queen, &members, NULL);
@@ -204,13 +212,16 @@ void handle_get_log(struct hive_request *request, void *context)
     struct hive_log_entry entries[HIVE_LOG_ENTRIES] = {0};
     struct hive_log log = {.entries = entries};
     struct queen_status status;
-    if (answer_if_drone(request, node))
+    uint64_t after = UINT64_MAX;
+    if (answer_if_drone(request, node) || !read_after(request, "the index of an entry", &after))
         return;
     queen_status(node->queen, &status);
     log.commit = status.commit;
     snprintf(log.address, sizeof log.address, "%s", node->address);
     raft_index first = status.last > HIVE_LOG_ENTRIES ? status.last - HIVE_LOG_ENTRIES + 1 : 1;
-    for (raft_index index = first; index <= status.last; index++) {
+    if (after < first)
+        first = after + 1;
+    for (raft_index index = first; index <= status.last && index < first + HIVE_LOG_ENTRIES; index++) {
         const struct raft_entry *entry = queen_entry(node->queen, index);
         if (!entry)
             continue; /* only the snapshot has it */

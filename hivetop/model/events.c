@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/reason.h"
 #include "hive/memory.h"
 
 void events_finish(struct events *events)
@@ -47,6 +48,22 @@ const struct event *events_cause(const struct events *events, const struct event
             end_ms = event->time_ms;
     }
     return cause;
+}
+
+const char *events_fate(const struct events *events, const struct event *elected, const struct event *cause)
+{
+    static const char *const fates[HIVE_EVENT_KINDS] = {
+        [HIVE_EVENT_KILLED] = "was killed",     [HIVE_EVENT_TERMINATED] = "was stopped",
+        [HIVE_EVENT_PAUSED] = "was paused",     [HIVE_EVENT_DIED] = "died",
+        [HIVE_EVENT_FOLLOWER] = "stepped down",
+    };
+    if (cause->has_causes && fates[cause->story_kind])
+        return fates[cause->story_kind];
+    /* Without a launcher, only its successor knows that it has not failed. */
+    for (const struct event *event = events->items; event < elected; event++)
+        if (event->is_handover && event->term == elected->term)
+            return "handed over";
+    return "was lost";
 }
 
 /* Makes room for an event. NULL: it is older than all others of a full list. */
@@ -101,6 +118,7 @@ void events_add_from_story(struct events *events, const struct hive_event *from,
     event->has_causes = true;
     event->story_kind = from->kind;
     event->term = from->term;
+    event->is_handover = from->kind == HIVE_EVENT_CANDIDATE && hive_reason_of(from) == HIVE_REASON_TRANSFER;
     memcpy(event->story_node, from->node, sizeof event->story_node);
     snprintf(event->node, sizeof event->node, "%.*s", HIVE_NAME_BYTES - 1, from->node);
     snprintf(event->text, sizeof event->text, "%s", text);

@@ -43,6 +43,8 @@ struct event {
     char story_node[HIVE_EVENT_NODES_BYTES];
     /* 0: not known. */
     uint64_t term;
+    /* A candidacy at the request of the leader. */
+    bool is_handover;
 };
 
 struct events {
@@ -69,5 +71,8 @@ void events_take_back(struct events *events, int64_t time_ms, const char *node);
 
 /* Why a leader was elected: the first loss of the one before from which it did not recover. NULL: unknown. */
 const struct event *events_cause(const struct events *events, const struct event *elected);
+
+/* What has happened to the former leader, as in "q1 was stopped". `cause` is the result of events_cause. */
+const char *events_fate(const struct events *events, const struct event *elected, const struct event *cause);
 
 #endif

@@ -504,7 +504,8 @@ static void report_lost_drones(struct model *model, const struct hive_health *be
     }
     if (drones > 0)
         events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL,
-                   "the leader gave up %s, which had %lld task%s", who, tasks, tasks == 1 ? "" : "s");
+                   "%s %s lost with %lld task%s", who, drones == 1 ? "was" : "were", tasks,
+                   tasks == 1 ? "" : "s");
 }
 
 /* Also from two answers of a leader. */

@@ -1,14 +1,18 @@
 /* Each queen has a place of its own, which keeps its last answer: so replaced entries are noticed. */
 #include "ui/raft_log.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "hive/clock.h"
 #include "hive/json.h"
 
 #define TIMEOUT_MS   1000
 #define ANSWER_BYTES 65536
+/* Common entries that are requested before the focus. */
+#define COMMON_ENTRIES 2
 
 void raft_log_init(struct raft_log *log, struct hive_http_client *client, const struct source *source,
                    const struct model *model)
@@ -36,6 +40,9 @@ static const struct hive_log_entry *entry_at(const struct hive_log *log, uint64_
 
 void raft_log_take(struct raft_log_queen *queen, struct hive_log *answer, int64_t now_ms)
 {
+    uint64_t focus = queen->owner->focus;
+    if (!answer->count && entry_at(&queen->log, focus) && focus <= queen->log.commit)
+        return; /* a snapshot has replaced them, but committed entries do not change */
     for (size_t i = answer->count; i-- > 0;) {
         const struct hive_log_entry *before = entry_at(&queen->log, answer->entries[i].index);
         if (!before || before->term == answer->entries[i].term)
@@ -92,6 +99,63 @@ static struct raft_log_queen *place_of(struct raft_log *log, const char *address
     return queen;
 }
 
+/* The queen that is up and has the entry of the highest term; or NULL. */
+static const struct node *find_most_current(const struct model *model)
+{
+    const struct node *best = NULL;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (node->condition == CONDITION_UP &&
+            (!best || node->health.log_last_term > best->health.log_last_term))
+            best = node;
+    }
+    return best;
+}
+
+/* The first entry of `node` that is not known to be in the log of `current`; or 0. Two logs are equal up to
+ * an entry that has the same term in both, so each answer moves this on until they differ. */
+static uint64_t find_doubtful(struct raft_log *log, const struct node *node, const struct node *current)
+{
+    struct raft_log_queen *queen = (struct raft_log_queen *)raft_log_find(log, node->address);
+    const struct raft_log_queen *other = raft_log_find(log, current->address);
+    if (!queen || !other)
+        return 0;
+    if (node->condition != CONDITION_UP || node->health.log_last_term == current->health.log_last_term) {
+        queen->shared_index = 0;
+        return 0;
+    }
+    for (size_t i = 0; i < queen->log.count; i++) {
+        const struct hive_log_entry *own = &queen->log.entries[i], *same = entry_at(&other->log, own->index);
+        if (same && same->term == own->term)
+            queen->shared_index = MAX(queen->shared_index, own->index);
+    }
+    uint64_t shared = MAX(queen->shared_index, node->health.log_commit);
+    return shared < node->health.log_last ? shared + 1 : 0;
+}
+
+void raft_log_focus(struct raft_log *log)
+{
+    const struct model *model = log->model;
+    const struct node *current = find_most_current(model);
+    uint64_t first = UINT64_MAX;
+    for (size_t i = 0; current && i < model->queen_count; i++) {
+        uint64_t doubtful = find_doubtful(log, model->nodes[i], current);
+        if (doubtful)
+            first = MIN(first, doubtful);
+    }
+    if (first != UINT64_MAX) {
+        log->focus = first;
+        log->focus_ms = model->now_ms;
+    }
+    /* It stays until the repair of the log was received and shown. */
+    int64_t until_ms = log->focus_ms + TIMEOUT_MS;
+    for (size_t i = 0; i < HIVE_QUEENS; i++)
+        if (log->queens[i].replaced_from)
+            until_ms = MAX(until_ms, log->queens[i].replaced_ms + RAFT_LOG_REPLACED_MS);
+    if (model->now_ms >= until_ms)
+        log->focus = 0;
+}
+
 bool raft_log_wants_motion(const struct ui *ui, const struct model *model)
 {
     if (!hive_system_has(model_system(model), SYSTEM_MOTION) || ui->screen != UI_SCREEN_MAIN)
@@ -115,14 +179,18 @@ int raft_log_turn(struct raft_log *log, const struct ui *ui)
     if (now_ms < log->next_ms)
         return is_motion ? MOTION_FRAME_MS : (int)(log->next_ms - now_ms);
     log->next_ms = now_ms + (is_motion ? MOTION_POLL_MS : RAFT_LOG_POLL_MS);
+    char path[32] = "log";
+    raft_log_focus(log);
+    if (log->focus)
+        snprintf(path, sizeof path, "log?after=%" PRIu64, log->focus - MIN(log->focus, COMMON_ENTRIES + 1));
     for (size_t i = 0; i < log->model->queen_count; i++) {
         const struct node *node = log->model->nodes[i];
         struct raft_log_queen *queen = place_of(log, node->address);
-        char url[HIVE_ADDRESS_BYTES + 16];
+        char url[HIVE_ADDRESS_BYTES + 16 + sizeof path];
         if (!queen || queen->is_under_way || node->condition != CONDITION_UP)
             continue;
         snprintf(queen->log.address, sizeof queen->log.address, "%s", node->address);
-        snprintf(url, sizeof url, "http://%s/%s", node->address, is_motion ? "motion" : "log");
+        snprintf(url, sizeof url, "http://%s/%s", node->address, is_motion ? "motion" : path);
         queen->is_under_way = true;
         hive_http_client_start(
             log->client,

@@ -32,6 +32,8 @@ struct raft_log_queen {
      * (monotonic). */
     uint64_t replaced_from, replaced_to, replaced_term;
     int64_t replaced_ms;
+    /* The newest entry that it was seen to share with the most up-to-date log. */
+    uint64_t shared_index;
     bool is_under_way;
     /* The messages that it has sent lately, in which times are of our monotonic clock; and when its timer
      * ends. */
@@ -46,6 +48,10 @@ struct raft_log {
     const struct model *model;
     struct raft_log_queen queens[HIVE_QUEENS];
     int64_t next_ms, drawn_ms;
+    /* Where logs may diverge: entries are requested from just before this index, and not from the ends; or 0.
+     * And when there was a reason for it last (monotonic). */
+    uint64_t focus;
+    int64_t focus_ms;
     /* Something has changed; cleared when it was drawn. */
     bool has_news;
 };
@@ -62,6 +68,9 @@ int raft_log_turn(struct raft_log *log, const struct ui *ui);
 
 /* A picture with timers and messages is on the screen. */
 bool raft_log_wants_motion(const struct ui *ui, const struct model *model);
+
+/* Sets `focus` from the model and the last answers. Pure. */
+void raft_log_focus(struct raft_log *log);
 
 /* Takes an answer. Pure. */
 void raft_log_take(struct raft_log_queen *queen, struct hive_log *answer, int64_t now_ms);

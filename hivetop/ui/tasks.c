@@ -258,7 +258,7 @@ static void request_details(struct tasks *tasks)
     request(tasks, path, finish_details);
 }
 
-/* A new leader may have other tasks, so everything is listed again. */
+/* A new leader may have other tasks, so everything is listed again. The former one may never answer. */
 static bool find_leader(struct tasks *tasks)
 {
     struct summary summary;
@@ -266,6 +266,8 @@ static bool find_leader(struct tasks *tasks)
     const char *address = summary.leader ? summary.leader->address : "";
     if (strcmp(address, tasks->address) != 0) {
         snprintf(tasks->address, sizeof tasks->address, "%s", address);
+        hive_http_client_forget(tasks->client, tasks);
+        tasks->is_under_way = tasks->is_detail_under_way = false;
         tasks->all_ms = 0;
         tasks->applied = 0;
         tasks->next_ms = 0;

@@ -36,7 +36,8 @@ void view_event_text(const struct events *events, const struct event *event, cha
         format_age(after_ms, age);
     size_t used = strlen(text);
     if (strcmp(cause->node, event->node) != 0)
-        snprintf(text + used, bytes - used, ", %s after %s was lost", age, cause->node);
+        snprintf(text + used, bytes - used, ", %s after %s %s", age, cause->node,
+                 events_fate(events, event, cause));
     else if (after_ms > 0) /* it stepped down, and was elected again */
         snprintf(text + used, bytes - used, ", after %s without a leader", age);
 }

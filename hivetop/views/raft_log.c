@@ -44,7 +44,7 @@ static bool find_ends(const struct raft_log *log, uint64_t *first, uint64_t *las
     return *last > 0;
 }
 
-/* Two logs have different entries there, or one was replaced a moment ago. */
+/* Two logs have or may have different entries there, or one was replaced a moment ago. */
 static bool is_interesting(const struct view *view, uint64_t index)
 {
     const struct raft_log *log = view->ui->raft_log;
@@ -58,7 +58,7 @@ static bool is_interesting(const struct view *view, uint64_t index)
         if (queen->replaced_from == index && view->model->now_ms - queen->replaced_ms < RAFT_LOG_REPLACED_MS)
             return true;
     }
-    return false;
+    return index == log->focus;
 }
 
 /* The first interesting index before `end`; `end` if there is none. Only looks where entries are: a queen
@@ -130,6 +130,23 @@ static void draw_entry(const struct raft_log_queen *queen, const struct hive_log
               text);
 }
 
+/* Why a row has no entries, which would otherwise look like an empty log. */
+static void draw_absence(const struct node *node, const struct window *window, struct cells *cells,
+                         struct area area)
+{
+    const struct hive_health *health = &node->health;
+    char text[96] = "";
+    if (node->condition != CONDITION_UP)
+        snprintf(text, sizeof text, " unknown: it does not answer");
+    else if (health->log_first > window->first)
+        snprintf(text, sizeof text, " in its snapshot; its log ends at %" PRIu64 " with t%" PRIu64,
+                 health->log_last, health->log_last_term);
+    else
+        snprintf(text, sizeof text, " its log ends at %" PRIu64 " with t%" PRIu64, health->log_last,
+                 health->log_last_term);
+    cells_put(cells, area.column + NAME_COLUMNS, area.row, area.columns - NAME_COLUMNS, STYLE_DIM, text);
+}
+
 static void draw_queen(const struct view *view, const struct node *node, const struct window *window,
                        struct cells *cells, struct area area)
 {
@@ -143,6 +160,7 @@ static void draw_queen(const struct view *view, const struct node *node, const s
         cells_put(cells, area.column, area.row, 1, STYLE_NORMAL, ">");
     if (area.rows == 1 && node == view->summary.leader)
         cells_put(cells, area.column + NAME_COLUMNS - 2, area.row, 1, STYLE_LEADER, "*");
+    bool has_entries = false;
     for (size_t i = 0; queen && i < queen->log.count; i++) {
         const struct hive_log_entry *entry = &queen->log.entries[i];
         bool is_replaced = entry->index >= queen->replaced_from && entry->index <= queen->replaced_to &&
@@ -152,7 +170,10 @@ static void draw_queen(const struct view *view, const struct node *node, const s
         struct area place = {area.column + NAME_COLUMNS + (int)(entry->index - window->first) * window->width,
                              area.row, window->width, area.rows};
         draw_entry(queen, entry, is_replaced, cells, place);
+        has_entries = true;
     }
+    if (!has_entries && window->count)
+        draw_absence(node, window, cells, area);
 }
 
 void view_raft_log(const struct view *view, struct cells *cells, struct area area)
@@ -164,6 +185,8 @@ void view_raft_log(const struct view *view, struct cells *cells, struct area are
     int room = area.rows - 2;
     if (area.rows < 3 || !view->ui->raft_log)
         return;
+    if (view->ui->raft_log->focus && !view->is_past)
+        heading.tail = "where the logs diverge; ? not committed yet";
     view_heading(cells, area, &heading);
     uint64_t first, last;
     const struct window window = choose_window(view, area.columns - NAME_COLUMNS);

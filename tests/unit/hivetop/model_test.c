@@ -827,11 +827,11 @@ TEST(drones_that_are_given_up_with_their_tasks_are_an_event)
     struct model *model = model_with_suspects(scene, 3);
     fixture_answer_queen(model, 1, 3, 2, &leader);
     fixture_answer_queen(model, 1, 3, 2, &leader);
-    assert_int_equal(count_events(model, "gave up"), 1);
-    assert_shows(scene, "the leader gave up d3, which had 2 tasks");
+    assert_int_equal(count_events(model, "lost with"), 1);
+    assert_shows(scene, "d3 was lost with 2 tasks");
     fixture_answer_queen(model_with_suspects(scene, 1), 1, 3, 0, &leader);
-    assert_int_equal(count_events(model, "gave up"), 1);
-    assert_shows(scene, "the leader gave up 3 drones, which had 6 tasks");
+    assert_int_equal(count_events(model, "lost with"), 1);
+    assert_shows(scene, "3 drones were lost with 6 tasks");
 }
 
 TEST(other_changes_of_the_list_of_drones_are_no_event)
@@ -848,6 +848,6 @@ TEST(other_changes_of_the_list_of_drones_are_no_event)
         file.node_count -= i == REMOVED;
         model_take_cluster_file(model, &file);
         fixture_answer_queen(model, 1, 3, i == ANSWERS_AGAIN ? 3 : 2, &queen);
-        assert_int_equal(count_events(model, "gave up"), 0);
+        assert_int_equal(count_events(model, "lost with"), 0);
     }
 }

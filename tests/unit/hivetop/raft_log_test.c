@@ -71,6 +71,45 @@ TEST(the_place_where_logs_differ_is_shown)
     raft_log_finish(&raft_log);
 }
 
+static void set_end(struct scene *scene, int number, uint64_t commit, uint64_t last, uint64_t term)
+{
+    struct hive_health *health = &scene->model.nodes[number - 1]->health;
+    health->log_first = 1;
+    health->log_commit = commit;
+    health->log_last = last;
+    health->log_last_term = term;
+}
+
+TEST(the_focus_moves_to_the_first_different_entry_and_stays_for_the_repair)
+{
+    open_log(scene);
+    for (int i = 2; i <= 5; i++)
+        set_end(scene, i, 900, 900, 2);
+    set_end(scene, 1, 2, 8, 1);
+    answer(scene, 1, "11111111", 2);
+    answer(scene, 2, "1111122222222222", 900);
+    raft_log_focus(&raft_log);
+    assert_int_equal(raft_log.focus, 6);
+    assert_shows(scene, "its log ends at 900 with t2");
+
+    answer(scene, 2, "", 900); /* after a snapshot */
+    assert_shows(scene, "q2            t1        t2 ");
+
+    set_end(scene, 1, 900, 900, 2);
+    answer(scene, 1, "1111122222222222", 900);
+    for (int half = 1; half <= 2; half++) {
+        model_set_time(&scene->model, scene->model.now_ms + RAFT_LOG_REPLACED_MS / 2, FIXTURE_UNIX_MS);
+        raft_log_focus(&raft_log);
+        assert_int_equal(raft_log.focus, half == 1 ? 6 : 0);
+    }
+
+    set_end(scene, 1, 2, 4, 1); /* it is only behind */
+    answer(scene, 1, "1111", 2);
+    raft_log_focus(&raft_log);
+    assert_int_equal(raft_log.focus, 0);
+    raft_log_finish(&raft_log);
+}
+
 /* The picture once took a step for each index between them. */
 TEST(a_queen_that_was_lost_long_ago_does_not_stop_the_screen)
 {

@@ -1,4 +1,5 @@
 /* Events of queens and of the launcher: one list in the order of time, whose causes can be shown. */
+#include "base/reason.h"
 #include "hivetop/recording/history.h"
 #include "unit/hivetop/fixture.h"
 
@@ -109,7 +110,31 @@ TEST(an_outage_begins_with_the_pause_of_a_leader_that_steps_down_when_it_is_resu
     happen(scene, 998, HIVE_EVENT_FOLLOWER, "q1", 3);
     happen(scene, 751, HIVE_EVENT_NOBODY_WON, "", 4);
     happen(scene, 750, HIVE_EVENT_LEADER, "q3", 5);
-    assert_shows(scene, "q3 became leader of term 5, 5s after q1 was lost");
+    assert_shows(scene, "q3 became leader of term 5, 5s after q1 was paused");
+}
+
+TEST(a_leader_that_is_stopped_is_not_lost)
+{
+    happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
+    happen(scene, 1000, HIVE_EVENT_TERMINATED, "q1", 0);
+    happen(scene, 990, HIVE_EVENT_LEADER, "q3", 4);
+    assert_shows(scene, "q3 became leader of term 4, 10 ms after q1 was stopped");
+}
+
+TEST(a_leader_that_hands_over_is_not_lost_without_a_launcher_either)
+{
+    struct model *model = &scene->model;
+    const struct hive_event candidacy = {.time_us = (model->unix_ms - 995) * 1000,
+                                         .kind = HIVE_EVENT_CANDIDATE,
+                                         .node = "q3",
+                                         .term = 4,
+                                         .reason_code = HIVE_REASON_TRANSFER};
+    happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
+    happen(scene, 990, HIVE_EVENT_LEADER, "q3", 4);
+    events_add(&model->events, model->unix_ms - 980, EVENT_BAD, EVENT_LOST, "q1", "q1 went down");
+    assert_shows(scene, "right after q1 was lost");
+    model_take_story(model, model_node_named(model, "q3"), &candidacy, 1);
+    assert_shows(scene, "right after q1 handed over");
 }
 
 TEST(an_outage_begins_with_the_first_of_several_losses)
@@ -118,7 +143,7 @@ TEST(an_outage_begins_with_the_first_of_several_losses)
     happen(scene, 8000, HIVE_EVENT_FOLLOWER, "q1", 3);
     happen(scene, 1000, HIVE_EVENT_KILLED, "q1", 0);
     happen(scene, 750, HIVE_EVENT_LEADER, "q3", 4);
-    assert_shows(scene, "q3 became leader of term 4, 7s after q1 was lost");
+    assert_shows(scene, "q3 became leader of term 4, 7s after q1 stepped down");
 }
 
 TEST(a_loss_after_which_the_leader_went_on_explains_no_election)

@@ -1033,3 +1033,24 @@ TEST(tasks_look_as_approved_in_every_size)
     assert_shows(scene, "Only the present tasks can be shown");
     tasks_finish(&tasks);
 }
+
+/* The client never runs, so requests stay unanswered, as those to a paused leader do. */
+TEST(a_new_leader_is_asked_without_waiting_for_the_former_one)
+{
+    const struct source source = {0};
+    struct model *model = &scene->model;
+    struct hive_http_client *client = hive_http_client_create();
+    tasks_init(&tasks, client, &source, model);
+    scene->ui.screen = UI_SCREEN_TASKS;
+    tasks_turn(&tasks, &scene->ui);
+    assert_true(tasks.is_under_way);
+
+    model = troubled_model(scene);
+    model_set_time(model, tasks.begun_ms + 1, model->unix_ms);
+    tasks_turn(&tasks, &scene->ui);
+    assert_string_equal(tasks.address, fixture_node(model, "q3")->address);
+    assert_int_equal(tasks.begun_ms, model->now_ms);
+    assert_int_equal(hive_http_client_pending(client), 1);
+    hive_http_client_destroy(client);
+    tasks_finish(&tasks);
+}
