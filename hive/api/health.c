@@ -241,6 +241,35 @@ static void reply_with_drones(struct hive_request *request, struct node *node, s
         give_up(TAILQ_LAST(&node->listings, drones_list));
 }
 
+/* A drone that was stopped for good cannot be told from one that has failed, so neither is listed for ever. */
+#define LOST_LISTED_MS (INT64_C(24) * 3600 * 1000)
+
+struct lost_drones {
+    struct hive_buffer *json;
+    struct answer_clock clock;
+    int count;
+};
+
+static void append_lost_drone(const struct fsm_drone *drone, void *context)
+{
+    struct lost_drones *lost = context;
+    int64_t lost_at_ms = answer_time(&lost->clock, drone->lost_at_ms);
+    if (lost->clock.now_ms - lost_at_ms > LOST_LISTED_MS)
+        return;
+    hive_buffer_format(lost->json, "%s{\"lost_at_ms\":%" PRId64, lost->count++ ? "," : "", lost_at_ms);
+    append_text(lost->json, "address", drone->address);
+    append_text(lost->json, "name", drone->name);
+    hive_buffer_append_text(lost->json, "}");
+}
+
+static void append_lost_drones(struct hive_buffer *json, const struct node *node)
+{
+    struct lost_drones lost = {.json = json, .clock = answer_clock(node)};
+    hive_buffer_append_text(json, ",\"lost_drones\":[");
+    fsm_drone_each_lost(queen_state(node->queen), append_lost_drone, &lost);
+    hive_buffer_format(json, "],\"lost_drone_count\":%d", lost.count);
+}
+
 /* Returns the time in the answer. */
 static int64_t append_queen(struct hive_buffer *json, const struct node *node, bool has_token)
 {
@@ -290,6 +319,7 @@ void handle_healthz(struct hive_request *request, void *context)
     if (node->queen && faults_slowness(node->faults) > 1)
         hive_buffer_format(&json, ",\"slow\":%d", faults_slowness(node->faults));
     if (node->queen && with_drones) {
+        append_lost_drones(&json, node);
         reply_with_drones(request, node, &json, now_ms);
         return;
     }

@@ -2,11 +2,11 @@
  * which start at 0 with the process, end with _total. */
 #include <inttypes.h>
 
+#include "api/answer.h"
 #include "api/node.h"
 #include "api/routes.h"
 #include "api/usage.h"
 #include "drone/drone.h"
-#include "state/services.h"
 #include "hive/clock.h"
 #include "hive/version.h"
 #include "io/disk_thread.h"
@@ -15,6 +15,7 @@
 #include "raft/configuration.h"
 #include "scheduler/controller.h"
 #include "state/projects.h"
+#include "state/services.h"
 
 /* The lines before the values of a metric. */
 static void begin(struct hive_buffer *text, const char *name, const char *type, const char *help)
@@ -138,37 +139,75 @@ static void add_state(struct hive_buffer *text, const struct node *node, const s
     add_labelled(text, "hive_tasks_finished_total", "state", "lost", (double)tasks->lost);
 }
 
-struct service_metric {
-    struct hive_buffer *text;
-    const struct fsm *fsm;
-    const char *name;
-    bool counts_ready;
+/* A gauge with a value for each service, or for each schedule. */
+struct task_metric {
+    const char *name, *help;
+    bool is_of_schedules;
+    double (*value)(const struct node *node, const struct fsm_task *task);
 };
 
-/* Names need no escapes, but several services can have the same. */
-static bool add_service(const struct fsm_task *task, void *context)
+static double wanted_instances(const struct node *node, const struct fsm_task *task)
 {
-    const struct service_metric *metric = context;
-    char id[HIVE_ID_BYTES];
-    if (task->state != FSM_TASK_SERVICE)
+    (void)node;
+    return task->replicas;
+}
+
+static double ready_instances(const struct node *node, const struct fsm_task *task)
+{
+    return fsm_ready_instances(queen_state(node->queen), task->number);
+}
+
+static double failed_runs(const struct node *node, const struct fsm_task *task)
+{
+    (void)node;
+    return task->schedule->failed_runs;
+}
+
+static double last_success_s(const struct node *node, const struct fsm_task *task)
+{
+    struct answer_clock clock = answer_clock(node);
+    return (double)answer_time(&clock, task->schedule->succeeded_at_ms) / 1000;
+}
+
+static const struct task_metric task_metrics[] = {
+    {"hive_service_wanted_instances", "Instances that a service should have.", false, wanted_instances},
+    {"hive_service_ready_instances", "Instances of a service that clients can use.", false, ready_instances},
+    {"hive_schedule_failed_runs", "Runs that have failed since the last success.", true, failed_runs},
+    {"hive_schedule_last_success_timestamp_seconds", "End of the last good run; 0: none.", true,
+     last_success_s},
+};
+
+struct task_values {
+    struct hive_buffer *text;
+    const struct node *node;
+    const struct task_metric *metric;
+};
+
+/* Names need no escapes, but several tasks can have the same. */
+static bool add_task_value(const struct fsm_task *task, void *context)
+{
+    const struct task_values *values = context;
+    const struct task_metric *metric = values->metric;
+    const struct fsm *fsm = queen_state(values->node->queen);
+    bool has_results = task->schedule && fsm_format(fsm) >= 5;
+    if (metric->is_of_schedules ? !has_results : task->state != FSM_TASK_SERVICE)
         return true;
-    char label[FSM_FULL_NAME_BYTES];
-    fsm_task_label(metric->fsm, task, label);
+    char id[HIVE_ID_BYTES], label[FSM_FULL_NAME_BYTES];
+    fsm_task_label(fsm, task, label);
     fsm_task_id(task->number, id);
-    hive_buffer_format(
-        metric->text, "%s{service=\"%s\",task=\"%s\"} %" PRIu32 "\n", metric->name, *label ? label : id, id,
-        metric->counts_ready ? fsm_ready_instances(metric->fsm, task->number) : task->replicas);
+    hive_buffer_format(values->text, "%s{%s=\"%s\",task=\"%s\"} %.15g\n", metric->name,
+                       metric->is_of_schedules ? "schedule" : "service", *label ? label : id, id,
+                       metric->value(values->node, task));
     return true;
 }
 
-static void add_services(struct hive_buffer *text, const struct fsm *fsm)
+static void add_task_metrics(struct hive_buffer *text, const struct node *node)
 {
-    struct service_metric wanted = {text, fsm, "hive_service_wanted_instances", false};
-    struct service_metric ready = {text, fsm, "hive_service_ready_instances", true};
-    begin(text, wanted.name, "gauge", "Instances that a service should have.");
-    fsm_task_each_unfinished(fsm, add_service, &wanted);
-    begin(text, ready.name, "gauge", "Instances of a service that clients can use.");
-    fsm_task_each_unfinished(fsm, add_service, &ready);
+    for (size_t i = 0; i < sizeof task_metrics / sizeof *task_metrics; i++) {
+        struct task_values values = {text, node, &task_metrics[i]};
+        begin(text, values.metric->name, "gauge", values.metric->help);
+        fsm_task_each_unfinished(queen_state(node->queen), add_task_value, &values);
+    }
 }
 
 static void add_drone_warnings(struct hive_buffer *text, const struct node *node)
@@ -208,7 +247,7 @@ void handle_metrics(struct hive_request *request, void *context)
         controller_add_warnings(node->controller, &status);
         add_warnings(&text, &status);
         add_state(&text, node, &status);
-        add_services(&text, queen_state(node->queen));
+        add_task_metrics(&text, node);
     } else {
         add(&text, "hive_drone_is_ready", "gauge", "1 if a queen knows this drone.",
             drone_is_ready(node->drone));

@@ -44,7 +44,8 @@ const struct api_document api_documents[] = {
               "reason_code text|null, leader text|null, "
               "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
               "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
-              "drones? {DroneSummary}"},
+              "lost_drones? [LostDrone], lost_drone_count? int, drones? {DroneSummary}"},
+    {"LostDrone", .fields = "address text, name text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, done int, failed int, "
                                    "tasks [RunningTask]"},
@@ -372,6 +373,9 @@ const struct api_meaning api_meanings[] = {
     {"log", "The Raft log of this queen"},
     {"loss_percent", "How many packets are lost; they are sent again later"},
     {"lost", "Tasks whose drone was lost"},
+    {"lost_at_ms", "When the leader has removed the drone"},
+    {"lost_drone_count", "The length of lost_drones"},
+    {"lost_drones", "Drones that were lost within the last day and have not returned; at most 100"},
     {"lost_ms", "A drone that is silent for longer is removed"},
     {"match", "The last entry that it is known to have"},
     {"match_index", "The last entry that it is known to have"},
@@ -523,7 +527,7 @@ const struct api_parameter api_parameters[] = {
     {"limit", "query", "int",
      "The most entries of one page: 1 to 1000 (default). Large ones make it shorter"},
     {"after", "query", "text",
-     "The \"next\" of the page before. For events and watches: a number, after which to begin"},
+     "The \"next\" of the page before. For events, watches and the log: a number, after which to begin"},
     {"preview", "query", "int", "1: with the size and the beginning of each value"},
     {"changes", "query", "int", "0: without `changes` and `version`"},
     {"values", "query", "int", "0: without values"},
@@ -735,7 +739,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(trace_entry), .answer = "Trace"},
     {OPERATION(list_events), .parameters = "after", .answer = "Events"},
     {OPERATION(get_motion), .answer = "Motion"},
-    {OPERATION(get_log), .answer = "Log"},
+    {OPERATION(get_log), .parameters = "after", .answer = "Log"},
 
     {OPERATION(watch), .parameters = "prefix after list Last-Event-ID", .answer = "text/event-stream",
      .problems = "503"},

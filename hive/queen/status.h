@@ -85,6 +85,10 @@ struct task_problems {
     /* Programs on lost drones, and the name or id of the first one. */
     size_t unreachable;
     char unreachable_label[HIVE_NAME_BYTES];
+    /* Schedules whose last run has failed; the name or id of the first one, and its failures in a row. */
+    size_t failed_schedules;
+    char schedule_label[HIVE_NAME_BYTES];
+    uint32_t failed_runs;
 };
 
 /* What the status needs from the past, which the replica does not keep. Its members are private. */

@@ -82,6 +82,10 @@ static bool check_task(const struct fsm_task *task, void *context)
     }
     if (task->is_unreachable && problems->unreachable++ == 0)
         write_label(task, problems->unreachable_label);
+    if (task->schedule && task->schedule->failed_runs && problems->failed_schedules++ == 0) {
+        write_label(task, problems->schedule_label);
+        problems->failed_runs = task->schedule->failed_runs;
+    }
     if (!is_unstable(task, problems->time_ms))
         return true;
     if (problems->unstable++ == 0) {
@@ -128,6 +132,18 @@ static const char *find_remote_member(const struct raft_configuration *members, 
     return NULL;
 }
 
+static void warn_of_schedules(const struct task_problems *tasks, struct queen_status *status)
+{
+    if (tasks->failed_schedules > 1)
+        warn(status, "tasks-run-failed", "the last runs of %zu schedules have failed, such as %s",
+             tasks->failed_schedules, tasks->schedule_label);
+    else if (tasks->failed_runs > 1)
+        warn(status, "tasks-run-failed", "the last %u runs of %s have failed", (unsigned)tasks->failed_runs,
+             tasks->schedule_label);
+    else if (tasks->failed_runs)
+        warn(status, "tasks-run-failed", "the last run of %s has failed", tasks->schedule_label);
+}
+
 void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
                          int64_t clock_offset_ms, struct queen_status *status)
 {
@@ -165,6 +181,7 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
     else if (tasks->unstable)
         warn(status, "tasks-failing", "%zu programs do not stay up, such as %s", tasks->unstable,
              tasks->label);
+    warn_of_schedules(tasks, status);
     if (tasks->unreachable == 1)
         warn(status, "tasks-unreachable", "%s is on a lost drone", tasks->unreachable_label);
     else if (tasks->unreachable)

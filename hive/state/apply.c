@@ -179,6 +179,7 @@ void fsm_set_format(struct fsm *fsm, unsigned format)
     if (fsm->format < 5 && format >= 5) {
         names_upgrade(fsm);
         data_upgrade(fsm);
+        tasks_upgrade_schedules(fsm);
     }
     fsm->format = format;
 }

@@ -1,12 +1,17 @@
 /* The table of drones: address, capacity and number of tasks of each registered drone. Heartbeats are
- * not in the log; the leader removes drones that stop responding. */
+ * not in the log; the leader removes drones that stop responding. The rows of the last ones stay as lost, only
+ * to be reported. */
 #include <assert.h>
 
 #include "hive/memory.h"
 #include "state/tables.h"
 
+/* In a dump, in place of enum fsm_drain. */
+#define LOST_MARK 255
+
 struct drone_row {
     RB_ENTRY(drone_row) link;
+    bool is_lost;
     /* See struct dump. */
     uint64_t dump;
     /* The bytes of drone.address. */
@@ -20,6 +25,9 @@ RB_HEAD(drone_tree, drone_row);
 struct drones {
     struct drone_tree rows;
     size_t count;
+    /* Those of the rows that are lost, by time and address. */
+    struct drone_row *lost[FSM_LOST_DRONES];
+    size_t lost_count;
     /* The next row of the dump. */
     struct drone_row *dump_next;
 };
@@ -42,6 +50,11 @@ static void row_remove(struct drones *drones, struct drone_row *row)
         drones->dump_next = RB_NEXT(drone_tree, , row);
     RB_REMOVE(drone_tree, &drones->rows, row);
     drones->count--;
+    size_t kept = 0;
+    for (size_t i = 0; i < drones->lost_count; i++)
+        if (drones->lost[i] != row)
+            drones->lost[kept++] = drones->lost[i];
+    drones->lost_count = kept;
     free((void *)row->drone.address);
     free((void *)row->drone.name);
     free((void *)row->drone.version);
@@ -57,9 +70,34 @@ void drones_destroy(struct drones *drones)
     free(drones);
 }
 
-static struct drone_row *row_find(struct drones *drones, struct fsm_bytes address)
+static struct drone_row *row_find_any(struct drones *drones, struct fsm_bytes address)
 {
     return RB_FIND(drone_tree, &drones->rows, &(struct drone_row){.address = address});
+}
+
+static struct drone_row *row_find(struct drones *drones, struct fsm_bytes address)
+{
+    struct drone_row *row = row_find_any(drones, address);
+    return row && !row->is_lost ? row : NULL;
+}
+
+static bool was_lost_before(const struct drone_row *a, const struct drone_row *b)
+{
+    if (a->drone.lost_at_ms != b->drone.lost_at_ms)
+        return a->drone.lost_at_ms < b->drone.lost_at_ms;
+    return row_compare(a, b) < 0;
+}
+
+static void row_set_lost(struct drones *drones, struct drone_row *row, int64_t time_ms)
+{
+    assert(drones->lost_count < FSM_LOST_DRONES);
+    row->is_lost = true;
+    row->drone.lost_at_ms = time_ms;
+    row->drone.task_count = 0;
+    size_t at = drones->lost_count++;
+    for (; at > 0 && was_lost_before(row, drones->lost[at - 1]); at--)
+        drones->lost[at] = drones->lost[at - 1];
+    drones->lost[at] = row;
 }
 
 static struct drone_row *row_add(struct drones *drones, struct fsm_bytes address)
@@ -83,8 +121,13 @@ static void row_encode(const struct drone_row *row, unsigned format, struct hive
     bytes_put_string(out, fsm_bytes_of(row->drone.name));
     bytes_put_string(out, fsm_bytes_of(row->drone.version));
     bytes_put_string(out, (struct fsm_bytes){0}); /* unused */
-    if (format >= 2)
+    if (row->is_lost) {
+        assert(format >= 5);
+        bytes_put_number(out, LOST_MARK, 1);
+        bytes_put_number(out, (uint64_t)row->drone.lost_at_ms, 8);
+    } else if (format >= 2) {
         bytes_put_number(out, row->drone.is_forced ? FSM_DRAIN_FORCE : row->drone.is_draining, 1);
+    }
     dump_row_end(out, at);
 }
 
@@ -93,6 +136,23 @@ static void row_save(struct fsm *fsm, struct drone_row *row)
 {
     if (dump_lacks(&fsm->dump, &drones_table, &row->dump))
         row_encode(row, fsm->dump.format, dump_saved(&fsm->dump));
+}
+
+static void row_forget(struct fsm *fsm, struct drone_row *row)
+{
+    row_save(fsm, row);
+    row_remove(fsm->drones, row);
+}
+
+/* A drone can return with another address, or another name. */
+static void forget_loss(struct fsm *fsm, const struct fsm_command *registration)
+{
+    for (size_t i = fsm->drones->lost_count; i-- > 0;) {
+        struct drone_row *row = fsm->drones->lost[i];
+        if (fsm_bytes_compare(row->address, registration->drone) == 0 ||
+            fsm_bytes_compare(fsm_bytes_of(row->drone.name), registration->name) == 0)
+            row_forget(fsm, row);
+    }
 }
 
 /* Older versions refuse more, so a cluster that they may be part of must do the same. */
@@ -107,10 +167,11 @@ void drones_register(struct fsm *fsm, uint64_t index, const struct fsm_command *
     struct drones *drones = fsm->drones;
     struct drone_row *row = row_find(drones, command->drone);
 
-    if (!row && drones->count >= limit_of(fsm)) {
+    if (!row && fsm_drone_count(fsm) >= limit_of(fsm)) {
         result->status = FSM_FULL;
         return;
     }
+    forget_loss(fsm, command);
     if (!row) {
         result->created = true;
         row = row_add(drones, command->drone);
@@ -137,7 +198,13 @@ void drones_remove(struct fsm *fsm, uint64_t index, const struct fsm_command *co
     }
     row_save(fsm, row);
     tasks_on_drone_removed(fsm, row->drone.address, command->time_ms);
-    row_remove(fsm->drones, row);
+    if (fsm->format < 5 || row->drone.is_draining) {
+        row_remove(fsm->drones, row);
+        return;
+    }
+    if (fsm->drones->lost_count == FSM_LOST_DRONES)
+        row_forget(fsm, fsm->drones->lost[0]);
+    row_set_lost(fsm->drones, row, command->time_ms);
 }
 
 void drones_drain(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
@@ -162,10 +229,8 @@ void drones_clear(struct fsm *fsm)
 {
     struct drone_row *row, *next;
 
-    RB_FOREACH_SAFE(row, drone_tree, &fsm->drones->rows, next) {
-        row_save(fsm, row);
-        row_remove(fsm->drones, row);
-    }
+    RB_FOREACH_SAFE(row, drone_tree, &fsm->drones->rows, next)
+        row_forget(fsm, row);
 }
 
 enum fsm_status drones_add_task(struct drones *drones, struct fsm_bytes address)
@@ -210,11 +275,23 @@ void fsm_drone_each(const struct fsm *fsm, const char *after,
 
     if (row && fsm_bytes_compare(row->address, address) == 0)
         row = RB_NEXT(drone_tree, , row);
-    while (row && visit(&row->drone, context))
+    while (row && (row->is_lost || visit(&row->drone, context)))
         row = RB_NEXT(drone_tree, , row);
 }
 
+void fsm_drone_each_lost(const struct fsm *fsm, void (*visit)(const struct fsm_drone *drone, void *context),
+                         void *context)
+{
+    for (size_t i = 0; i < fsm->drones->lost_count; i++)
+        visit(&fsm->drones->lost[i]->drone, context);
+}
+
 size_t fsm_drone_count(const struct fsm *fsm)
+{
+    return fsm->drones->count - fsm->drones->lost_count;
+}
+
+static size_t count_rows(const struct fsm *fsm)
 {
     return fsm->drones->count;
 }
@@ -245,13 +322,19 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
         !bytes_get_text(reader, 0, HIVE_TOKEN_BYTES - 1, &unused))
         return "one of its texts is too long, too short or not valid text";
     uint64_t is_draining = fsm->format >= 2 ? bytes_get_number(reader, 1) : 0;
+    bool is_lost = fsm->format >= 5 && is_draining == LOST_MARK;
+    int64_t lost_at_ms = 0;
+    if (is_lost) {
+        lost_at_ms = (int64_t)bytes_get_number(reader, 8);
+        is_draining = FSM_DRAIN_END;
+    }
     if (reader->is_short || is_draining > (fsm->format >= 4 ? FSM_DRAIN_FORCE : FSM_DRAIN_BEGIN))
         return "it is neither drained nor not";
     if (registered_index < 1 || registered_index > fsm->applied_index)
         return "its index is out of range";
-    if (fsm->drones->count >= HIVE_DRONES)
+    if (is_lost ? fsm->drones->lost_count == FSM_LOST_DRONES : fsm_drone_count(fsm) >= HIVE_DRONES)
         return "there are too many";
-    if (row_find(fsm->drones, address))
+    if (row_find_any(fsm->drones, address))
         return "it appears twice";
 
     struct drone_row *row = row_add(fsm->drones, address);
@@ -262,6 +345,8 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     row->drone.registered_index = registered_index;
     row->drone.is_draining = is_draining;
     row->drone.is_forced = is_draining == FSM_DRAIN_FORCE;
+    if (is_lost)
+        row_set_lost(fsm->drones, row, lost_at_ms);
     return NULL;
 }
 
@@ -285,5 +370,5 @@ static uint64_t digest(const struct fsm *fsm, uint64_t hash, struct hive_buffer 
 }
 
 const struct fsm_table drones_table = {
-    "drone", fsm_drone_count, dump_begin, dump_next, load, load_end, digest,
+    "drone", count_rows, dump_begin, dump_next, load, load_end, digest,
 };

@@ -34,7 +34,7 @@
  *               lease 8
  *     drones    registered_index 8, registered_at_ms 8 signed, capacity 4, address, name, version,
  *               unused (empty; a secret up to version 0.3); and from the cluster's format 2 on: is_draining 1
- *               (enum fsm_drain)
+ *               (enum fsm_drain; from version 5 on, 255: it is lost, and lost_at_ms 8 follows)
  *     tasks     number 8, state 1 (enum fsm_task_state), attempt 4, submitted_at_ms 8, assigned_at_ms 8,
  *               finished_at_ms 8 (all signed), end 8 (its position among all tasks that finished, from 1;
  *               0: unfinished), name, text, drone, detail; and from the cluster's format 2 on: kind, spec,
@@ -44,7 +44,7 @@
  *               flags 1 (task_dump.c), failures 4, local_restarts 4, slot 4, replaces 8, revision 4,
  *               good_revision 4, rolled_back_from 4, drained_from, revisions (revisions.c); for a run:
  *               scheduled_by 8; for a schedule: cron, zone, changed_at_ms 8, served_ms 8, last_run 8; and for
- *               programs from version 5 on: application
+ *               programs from version 5 on: application, and for a schedule: succeeded_at_ms 8, failed_runs 4
  *     sessions  index 8 (of the log entry), time_ms 8 signed, fingerprint 8, and the result: status 1 (enum
  *               fsm_status), type 1 (enum fsm_command_type), created 1, index 8, task 8, attempt 4; then the
  *               idempotency key; and from the cluster's format 3 on: details, as bytes (txn.c)

@@ -413,6 +413,8 @@ struct fsm_drone {
     uint32_t task_count;
     /* It gets no more tasks; with FSM_DRAIN_FORCE. */
     bool is_draining, is_forced;
+    /* When it was removed; only for fsm_drone_each_lost. */
+    int64_t lost_at_ms;
 };
 
 #define FSM_CRON_BYTES 256
@@ -426,6 +428,9 @@ struct fsm_schedule {
     int64_t served_ms;
     /* The only run that can be unfinished; 0: none. */
     uint64_t last_run;
+    /* From format 5 on: the end of the last run that has succeeded, or 0; and the failed or lost runs since. */
+    int64_t succeeded_at_ms;
+    uint32_t failed_runs;
 };
 
 struct fsm_task {
@@ -556,6 +561,10 @@ bool fsm_drone_get(const struct fsm *fsm, const char *address, struct fsm_drone 
 void fsm_drone_each(const struct fsm *fsm, const char *after,
                     bool (*visit)(const struct fsm_drone *drone, void *context), void *context);
 size_t fsm_drone_count(const struct fsm *fsm);
+/* From format 5 on: the last drones that were removed without a drain and have not returned, oldest first. */
+#define FSM_LOST_DRONES 100
+void fsm_drone_each_lost(const struct fsm *fsm, void (*visit)(const struct fsm_drone *drone, void *context),
+                         void *context);
 
 bool fsm_task_get(const struct fsm *fsm, uint64_t number, struct fsm_task *task);
 /* Tasks with numbers greater than `after`, rising. */

@@ -75,6 +75,10 @@ static void row_encode(const struct task_row *row, unsigned format, struct hive_
         encode_format_4(task, out);
     if (format >= 5 && task->spec.size)
         bytes_put_string(out, fsm_bytes_of(task->application));
+    if (format >= 5 && task->schedule) {
+        bytes_put_number(out, (uint64_t)task->schedule->succeeded_at_ms, 8);
+        bytes_put_number(out, task->schedule->failed_runs, 4);
+    }
     dump_row_end(out, at);
 }
 
@@ -240,6 +244,11 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     if (!fault && fsm->format >= 5 && task.spec.size &&
         !bytes_get_text(reader, 0, HIVE_NAME_BYTES - 1, &application))
         fault = "its application is too long or not valid text";
+    if (!fault && fsm->format >= 5 && task.schedule) {
+        schedule.succeeded_at_ms = (int64_t)bytes_get_number(reader, 8);
+        schedule.failed_runs = (uint32_t)bytes_get_number(reader, 4);
+        fault = reader->is_short ? "its schedule is not valid" : NULL;
+    }
     if (!fault)
         fault = check(fsm, &task, end);
     if (fault)

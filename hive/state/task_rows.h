@@ -101,6 +101,8 @@ struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const char 
                                           const struct fsm_command *command);
 /* The unfinished run of a schedule, or NULL. */
 struct task_row *task_schedule_find_run(const struct fsm *fsm, const struct fsm_task *task);
+/* Records the result of a task in its schedule, if it has both. */
+void task_schedule_take_result(struct fsm *fsm, const struct fsm_task *run);
 void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *schedule, int64_t time_ms,
                            struct fsm_result *result);
 

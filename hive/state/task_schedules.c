@@ -56,6 +56,32 @@ void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *sch
     task_row_find(fsm->tasks, index)->task.scheduled_by = task->number;
 }
 
+void task_schedule_take_result(struct fsm *fsm, const struct fsm_task *run)
+{
+    struct task_row *row = run->scheduled_by ? task_row_find(fsm->tasks, run->scheduled_by) : NULL;
+
+    if (!row || !row->task.schedule)
+        return;
+    task_row_save(fsm, row);
+    if (run->state == FSM_TASK_SUCCEEDED) {
+        row->task.schedule->succeeded_at_ms = run->finished_at_ms;
+        row->task.schedule->failed_runs = 0;
+    } else if (run->state == FSM_TASK_FAILED || run->state == FSM_TASK_LOST) {
+        row->task.schedule->failed_runs++;
+    }
+}
+
+static bool take_earlier_result(const struct fsm_task *task, void *fsm)
+{
+    task_schedule_take_result(fsm, task);
+    return true;
+}
+
+void tasks_upgrade_schedules(struct fsm *fsm)
+{
+    fsm_task_each(fsm, 0, take_earlier_result, fsm);
+}
+
 void tasks_step_schedule(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                          struct fsm_result *result)
 {

@@ -238,6 +238,8 @@ static void finish(struct fsm *fsm, struct task_row *row, enum fsm_task_state st
     fsm_text_replace(&row->task.detail, detail);
     row->task.finished_at_ms = time_ms;
     row->end = ++tasks->finished_ever;
+    if (fsm->format >= 5)
+        task_schedule_take_result(fsm, &row->task);
     if (row->task.service)
         RB_REMOVE(instance_tree, &tasks->instances, row);
     if (row->task.is_service || row->task.schedule)

@@ -692,6 +692,8 @@ static void judge_working(const struct model *model, const struct summary *summa
     const char *plural = summary->spare == 1 ? "" : "s";
     bool is_complete = summary->queens_up == summary->queens;
     const char *others = summary->drones > 0 ? " and drones" : "";
+    /* Those of a launcher keep their rows, unless they were removed on purpose. */
+    int lost_drones = model->cluster[0] ? 0 : summary->leader->report.lost_drone_count;
     /* Lost drones are soon no longer listed, and a key-value store needs none. */
     bool lacks_drones =
         summary->drones_up + summary->drones_unseen == 0 && (summary->drones > 0 || waiting > 0);
@@ -713,6 +715,9 @@ static void judge_working(const struct model *model, const struct summary *summa
             summary->drones, summary->drones_unseen ? "answer" : "are up");
     else if (has_cause)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
+    else if (lost_drones)
+        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss are up, but %d drone%s lost: see 'hive status'",
+            member, lost_drones, lost_drones == 1 ? " is" : "s are");
     else if (summary->spare > 0)
         set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up; the cluster survives %d more failure%s",
             member, others, summary->spare, plural);

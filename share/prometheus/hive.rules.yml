@@ -58,8 +58,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A task has been waiting for a drone for more than 10 minutes.
+      - alert: HiveScheduleFailing
+        expr: max by (job, schedule) (hive_schedule_failed_runs) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The last run of {{ $labels.schedule }} has failed.
       - alert: HiveWarning
-        expr: hive_warning{type!~"slow-disk|quota|tasks-waiting"} == 1
+        expr: hive_warning{type!~"slow-disk|quota|tasks-waiting|tasks-run-failed"} == 1
         for: 2m
         labels: {severity: warning}
         annotations:

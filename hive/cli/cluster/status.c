@@ -146,6 +146,24 @@ static const cJSON *first_drone(const cJSON *health)
     return drones ? drones->child : NULL;
 }
 
+static void add_lost_drones(struct cli_table *table, const struct survey_node *leader, const cJSON *health)
+{
+    const cJSON *entry;
+    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(health, "lost_drones")) {
+        const char *address = "", *name = "";
+        int64_t lost_at_ms = 0;
+        hive_json_string(entry, "address", &address, NULL);
+        hive_json_string(entry, "name", &name, NULL);
+        hive_json_int(entry, "lost_at_ms", 0, INT64_MAX, &lost_at_ms, NULL);
+        cli_table_add(table, "%s", address);
+        cli_table_add(table, "%s", hive_drone_state_names[HIVE_DRONE_LOST]);
+        cli_table_add_age(table, hive_health_age_ms(&leader->health, lost_at_ms));
+        cli_table_add(table, "-");
+        cli_table_add(table, "%s", hive_drone_label(name, address));
+        cli_table_add(table, "it has stopped, or the leader cannot reach it");
+    }
+}
+
 static void print_drones(const struct survey_node *leader)
 {
     struct cli_table table = CLI_TABLE_WITH_REASONS(drone_columns);
@@ -161,6 +179,7 @@ static void print_drones(const struct survey_node *leader)
         cli_table_add(&table, "%s", hive_drone_label(drone->name, drone->address));
         cli_add_drone_note(&table, entry);
     }
+    add_lost_drones(&table, leader, json);
     cJSON_Delete(json);
     putchar('\n');
     cli_table_print(&table, stdout);
@@ -208,6 +227,8 @@ static void print_json(const struct survey *status, const struct survey_node *le
                               warnings ? cJSON_Duplicate(warnings, true) : cJSON_CreateArray());
         cJSON_AddItemToArray(drones, entry);
     }
+    cJSON *lost = cJSON_DetachItemFromObjectCaseSensitive(health, "lost_drones");
+    cJSON_AddItemToObject(json, "lost_drones", lost ? lost : cJSON_CreateNull());
     cJSON_Delete(health);
     cli_print_json(json);
 }
@@ -323,9 +344,9 @@ int cli_status(const struct hive_command *command, int argc, char **argv)
         print_json(&status, leader); /* says the same: one document is enough */
     } else {
         print_queens(&status, leader, has_names);
-        if (leader && leader->health.drone_count)
+        if (leader && (leader->health.drone_count || leader->report.lost_drone_count))
             print_drones(leader);
-        else if (leader && leader->health.tasks.pending)
+        if (leader && !leader->health.drone_count && leader->health.tasks.pending)
             printf("\nThere is no drone. Tasks that wait for one: %lld. Start the drones.\n",
                    (long long)leader->health.tasks.pending);
         if (leader && leader->health.tasks.held)

@@ -188,6 +188,7 @@ static const struct hive_json_field *const mode_fields[] = {
         {"parts",          HIVE_JSON_OBJECT, WHOLE, .fields = part_fields,
                                              .present = offsetof(struct health_report, has_parts)},
         {"last_event",     HIVE_JSON_NUMBER, HEALTH(last_event)},
+        {"lost_drone_count", HIVE_JSON_INT, REPORT(lost_drone_count)},
         {"peers",          HIVE_JSON_LIST,   LIST(peers, peer_count), .fields = peer_fields},
         {"drones",         HIVE_JSON_MAP,    LIST(drones, drone_count), .fields = drone_fields},
         {0},

@@ -22,6 +22,8 @@ struct health_parts {
 struct health_report {
     struct hive_health health;
     struct drone_features features;
+    /* Of a queen: drones that it no longer lists, as they were lost lately. */
+    int lost_drone_count;
     bool has_parts;
     struct health_parts parts;
 };

@@ -404,7 +404,7 @@ def drones(api, cluster, queen):
     await_(lambda: queen.health()["drones"].get(unwell.address, {}).get("warnings"), "a drone warns")
     api.call(queen, "GET", "/healthz")
     api.call(queen, "DELETE", f"/drones/{address}/drain")
-    by_hand = {"address": "127.0.0.1:1", "name": "by-hand", "capacity": 1, "version": "1"}
+    by_hand = {"address": f"127.0.0.1:{free_port()}", "name": "by-hand", "capacity": 1, "version": "1"}
     api.call(queen, "POST", "/register", by_hand)
 
 
@@ -441,7 +441,7 @@ def members(api, cluster, leader):
 
 
 def faults(api, queen):
-    rule = {"to": "127.0.0.1:1", "cut": False, "delay_ms": 1, "jitter_ms": 1, "loss_percent": 0.5}
+    rule = {"to": f"127.0.0.1:{free_port()}", "cut": False, "delay_ms": 1, "jitter_ms": 1, "loss_percent": 0.5}
     api.call(queen, "PUT", "/faults", {"rules": [rule], "slow": 2, "tie": False})
     api.call(queen, "GET", "/faults")
     api.call(queen, "GET", "/healthz?drones=0")
@@ -507,6 +507,7 @@ def test_every_answer_is_as_described(start_cluster):
     unready = cluster.add_queen("--standby")
     await_(unready.is_up, "the queen answers")
     api.call(unready, "GET", "/readyz", status=503)
+    await_(lambda: api.call(leader, "GET", "/healthz").json()["lost_drones"], "the drone that never ran is lost")
     warnings(api, cluster.queens[0])
     check_coverage(api)
 

@@ -57,6 +57,7 @@ def dashboard_queries():
 def test_alerts_and_the_dashboard_use_metrics_that_exist(start_cluster):
     cluster = start_cluster(queens=1)
     names = {name for name, _ in metrics(cluster.await_leader())} | {"hive_raft_peer_lag_entries", "hive_warning"}
+    names.add("hive_schedule_failed_runs")  # see test_true_reports.py
     with open(RULES, encoding="utf-8") as file:
         text = re.sub("summary: .*", "", file.read()) + "".join(dashboard_queries())
     assert set(re.findall(r"hive_[a-z_]+", text)) <= names
@@ -82,6 +83,7 @@ HEALTHY = {
     'hive_keys_bytes{job="hive",instance="a"}': "500x120",
     'hive_keys_limit_bytes{job="hive",instance="a"}': "1000x120",
     'hive_tasks_waiting_seconds{job="hive",instance="a"}': "5x120",
+    'hive_schedule_failed_runs{job="hive",instance="a",schedule="backup"}': "0x120",
 }
 TROUBLE = {
     "HiveNoLeader": {'hive_raft_has_leader{job="hive",instance="a"}': "1x60 0x60"},
@@ -93,6 +95,7 @@ TROUBLE = {
     "HiveSlowDisk": {'hive_disk_sync_seconds_bucket{job="hive",instance="a",le="0.01"}': "0x120"},
     "HiveStoreAlmostFull": {'hive_keys_bytes{job="hive",instance="a"}': "900x120"},
     "HiveTasksWaiting": {'hive_tasks_waiting_seconds{job="hive",instance="a"}': "0+15x120"},
+    "HiveScheduleFailing": {'hive_schedule_failed_runs{job="hive",instance="a",schedule="backup"}': "0x60 1x60"},
     "HiveWarning": {'hive_warning{job="hive",instance="a",type="low-space"}': "1x120"},
 }
 

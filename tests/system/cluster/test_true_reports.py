@@ -1,0 +1,135 @@
+"""Failed schedules, lost drones, missing leaders and memory are reported as they are."""
+
+import json
+import re
+import sys
+import time
+
+from cluster import await_
+from programs import run, start_drone, verb
+from terminal import run_hivetop
+
+MIB = 1024 * 1024
+
+
+def warnings(node):
+    return {warning["type"]: warning["detail"] for warning in node.health()["warnings"]}
+
+
+def await_frame(queen, pattern):
+    def shows():
+        frame = run_hivetop("--once", "--connect", queen.address).stdout.decode()
+        return re.search(pattern, " ".join(frame.split()))
+
+    await_(shows, f"hivetop shows {pattern}")
+
+
+def restart_from_snapshot(cluster):
+    queen = cluster.await_leader()
+    assert queen.call("GET", "/snapshot").status == 200
+    queen.restart()
+    cluster.get("anything")
+
+
+def test_a_schedule_reports_its_failures_and_its_last_success(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    queen, disk = cluster.await_leader(), tmp_path / "disk"
+    start_drone(cluster)
+    cluster.await_drones()
+    verb(cluster, "run", "--name=backup", "--schedule=0 0 29 2 *", "--", "test", "-e", str(disk)).check_returncode()
+
+    def back_up(state):
+        cluster.await_task(verb(cluster, "restart", "backup").stdout.decode().strip(), state)
+
+    def figures():
+        text = queen.call("GET", "/metrics").body.decode()
+        names = "failed_runs", "last_success_timestamp_seconds"
+        return [float(re.search(rf'hive_schedule_{name}{{schedule="backup",.*}} (.*)', text)[1]) for name in names]
+
+    for _ in range(4):
+        back_up("failed")
+    assert figures() == [4, 0]
+    await_frame(queen, "DEGRADED.*the last 4 runs of backup have failed")
+
+    disk.touch()
+    before = time.time()
+    back_up("succeeded")
+    after = time.time()
+    await_(lambda: "tasks-run-failed" not in warnings(queen), "the warning has ended")
+
+    disk.unlink()
+    back_up("failed")
+    restart_from_snapshot(cluster)
+    failed_runs, last_success = figures()
+    assert failed_runs == 1 and before - 1 < last_success < after + 1
+    await_(lambda: warnings(queen).get("tasks-run-failed") == "the last run of backup has failed", "it warns again")
+
+
+def test_a_lost_drone_is_listed_until_it_returns(start_cluster):
+    timers = ["--drone-heartbeat=50ms", "--drone-suspect=300ms", "--drone-lost=1s"]
+    cluster = start_cluster(queens=1, drones=1, queen_options=timers)
+    (queen,), (drone,) = cluster.queens, cluster.drones
+    cluster.await_drones()
+    drone.kill()
+    await_(lambda: not queen.health()["drones"], "the drone is removed")
+    restart_from_snapshot(cluster)
+    assert re.search(rf"{drone.address} +lost ", verb(cluster, "status").stdout.decode())
+    status = json.loads(verb(cluster, "status", "--json").stdout)
+    assert not status["drones"] and [lost["address"] for lost in status["lost_drones"]] == [drone.address]
+    await_frame(queen, "1 drone is lost")
+    drone.start()
+    await_(lambda: not queen.health()["lost_drones"], "it has returned")
+
+
+def test_a_drone_tells_a_missing_leader_from_missing_queens(start_cluster):
+    cluster = start_cluster(queens=2, drones=1)
+    cluster.await_drones()
+    for queen, warning in zip(cluster.queens, ("no-leader", "no-queen"), strict=True):
+        queen.kill()
+        await_(lambda wanted=warning: list(warnings(cluster.drones[0])) == [wanted], f"the drone warns of {warning}")
+
+
+FORKS = """
+import os, pathlib, sys, time
+folder = pathlib.Path(sys.argv[1])
+data = bytearray(b"x") * (100 << 20)
+for _ in range(8):
+    if not os.fork():
+        time.sleep(600)
+        os._exit(0)
+own = b"y" * (30 << 20)
+while not (folder / "write").exists():
+    time.sleep(0.1)
+data[::4096] = bytes(len(data) // 4096)
+time.sleep(600)
+"""
+
+
+def test_memory_that_forks_share_counts_once_until_it_is_written(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    start_drone(cluster)
+    cluster.await_drones()
+    task, _ = run(cluster, "--", sys.executable, "-Sc", FORKS, str(tmp_path))
+
+    def await_memory(mib):
+        def fits():
+            return mib <= cluster.task(task).get("usage", {}).get("memory_bytes", 0) / MIB < mib + 40
+
+        await_(fits, f"it has {mib} MiB and the interpreter", seconds=60)
+
+    await_memory(130)
+    (tmp_path / "write").touch()
+    await_memory(230)
+
+
+def test_a_nul_in_a_transaction_is_refused_with_a_remedy_that_works(start_cluster, tmp_path):
+    cluster, path = start_cluster(queens=1), tmp_path / "txn.json"
+
+    def put(**value):
+        path.write_text(json.dumps({"success": [{"op": "put", "key": "k", **value}]}))
+        return verb(cluster, "txn", "--file", str(path))
+
+    refused = put(value="a\0b")
+    assert refused.returncode == 2 and b'"value_encoding" to "base64"' in refused.stderr
+    assert put(value="YQBi", value_encoding="base64").returncode == 0
+    assert cluster.get("k") == b"a\0b"
