@@ -32,6 +32,7 @@
 #include "hive/random.h"
 #include "httpd/request.h"
 #include "httpd/request_head.h"
+#include "security/tls.h"
 
 /* Maximum number of connections accepted in one turn, so that existing ones are served in between. */
 #define ACCEPTED_AT_ONCE 32
@@ -196,6 +197,9 @@ void hive_server_take(struct hive_server *server, int socket)
         setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     getpeername(socket, (struct sockaddr *)&address, &bytes);
     if (server->uses_tls) {
+        /* A closed connection keeps its descriptors for the rest of its answer only while there is room. */
+        if (server->tls_count >= (unsigned)(server->connections.limit + server->connections.exempt))
+            tls_end_oldest_flush(&server->tls_count);
         struct secured *secured = hive_calloc(1, sizeof *secured);
         secured->tls = hive_tls_start(server->loop, socket, NULL, &server->tls_count, &secured->plain);
         if (!secured->tls) {

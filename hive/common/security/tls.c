@@ -100,6 +100,9 @@ struct hive_tls {
     uv_idle_t next_turn;
     /* Ends a flush. */
     uv_timer_t timer;
+    /* In `flushing`. */
+    bool is_flushing;
+    LIST_ENTRY(hive_tls) flush_link;
     /* What must end before the connection can be freed. */
     unsigned users, *count;
     /* Whether the first byte has arrived, which distinguishes TLS from plain HTTP. */
@@ -245,6 +248,9 @@ void hive_tls_exempt(struct hive_tls *tls)
 
 /* ---- the end ---- */
 
+/* Released connections that still have data to send, the newest first. */
+static _Thread_local LIST_HEAD(, hive_tls) flushing;
+
 static void end_use(struct hive_tls *tls)
 {
     if (--tls->users > 0)
@@ -269,6 +275,8 @@ static void close_all(struct hive_tls *tls)
     if (tls->is_closing)
         return;
     tls->is_closing = true;
+    if (tls->is_flushing)
+        LIST_REMOVE(tls, flush_link);
     if (tls->handshake_state == WAITING)
         LIST_REMOVE(tls, link);
     if (tls->is_queued)
@@ -686,8 +694,21 @@ void hive_tls_release(struct hive_tls *tls, bool flush)
         run(tls);
     if (!flush || is_unused)
         close_all(tls);
-    else if (!tls->is_closing)
-        uv_timer_start(&tls->timer, on_timer, FLUSH_MS, 0);
+    if (tls->is_closing)
+        return;
+    tls->is_flushing = true;
+    LIST_INSERT_HEAD(&flushing, tls, flush_link);
+    uv_timer_start(&tls->timer, on_timer, FLUSH_MS, 0);
+}
+
+void tls_end_oldest_flush(const unsigned *count)
+{
+    struct hive_tls *each, *oldest = NULL;
+    LIST_FOREACH(each, &flushing, flush_link)
+        if (each->count == count)
+            oldest = each;
+    if (oldest)
+        close_all(oldest);
 }
 
 /* ---- questions ---- */

@@ -335,6 +335,7 @@ def test_answers_that_nobody_reads_do_not_use_up_the_descriptors(authority, star
     queen = cluster.await_leader()
     host, port = queen.address.split(":")
     context, most = ssl.create_default_context(cafile=authority.path), 0
+    own = len(os.listdir(f"/proc/{queen.process.pid}/fd"))
     with contextlib.ExitStack() as stack:
         for _ in range(300):
             plain = stack.enter_context(socket.socket())
@@ -345,8 +346,10 @@ def test_answers_that_nobody_reads_do_not_use_up_the_descriptors(authority, star
             client = stack.enter_context(context.wrap_socket(plain, server_hostname=host))
             client.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n" * 80)
             most = max(most, len(os.listdir(f"/proc/{queen.process.pid}/fd")))
-    # Half of the limit is for connections. Those that are closing come on top, and a slow queen has more of them.
-    assert 200 < most < 300
+    # Half of the limit is for connections, which take three each. The one that makes room is closed after the new one was
+    # accepted, and /metrics reads a directory and a file.
+    connections = 400 // 2 // 3
+    assert 2 * connections < most <= own + 3 * (connections + 1) + 2
 
 
 @pytest.mark.parametrize("make", [make_costly, make_long])
