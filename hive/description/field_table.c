@@ -134,9 +134,10 @@ const struct field field_table[] = {
      .help = "How long to wait for a lost drone before its program is given up (default: 5m, or until it "
              "can be restarted elsewhere)"},
     {ROW("restart", "restart", "restart", CHOICE, 1_0), .choices = restarts,
-     .traits = FIELD_OF_REQUEST | FIELD_OF_RUN,
+     .traits = FIELD_OF_REQUEST,
      .help = "When to run the program again, after a pause that grows from 1s to 5m; after the loss of its "
-             "drone, at once on another one (never)"},
+             "drone, at once on another one (never)",
+     .update_help = "Of a schedule: with 'on-failure', a run is repeated until it succeeds"},
     {ROW("replicas", "replicas", "replicas", COUNT, 1_0), .max = HIVE_REPLICAS,
      .traits = FIELD_OF_REQUEST | FIELD_OF_SERVICES | FIELD_OF_RUN | FIELD_FIXED, .argument = "N",
      .help = "Run a service: N instances of the program, each of which is replaced when it ends. 'hive "
@@ -149,8 +150,9 @@ const struct field field_table[] = {
      .help = "Whether the replacement of an instance starts before that is stopped (default: start-first "
              "for a service with a --port and without --data or --volume)"},
     {ROW("timeout_s", "timeout", "timeout", TIME, 1_0), AT(timeout_ms), .min = 1, .max = YEAR_MS,
-     .traits = FIELD_OF_JOBS | FIELD_OF_RUN,
-     .help = "Stop the program if it runs longer (default: no limit); not for services"},
+     .traits = FIELD_OF_JOBS, .update_option = "run-timeout", /* --timeout limits the wait there */
+     .help = "Stop the program if it runs longer (default: no limit); not for services",
+     .update_help = "Of a schedule: stop a run that takes longer, as with 'hive run --timeout'"},
     {ROW("schedule", "schedule", "schedule", TEXT, 1_1),
      .traits = FIELD_OF_REQUEST | FIELD_OF_JOBS | FIELD_FIXED, .group = "Schedule", .argument = "CRON",
      .help = "Run the program at these times: minute, hour, day, month and weekday, as in '0 3 * * *'"},

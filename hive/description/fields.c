@@ -16,6 +16,13 @@ const struct field *field_find(const char *name)
     return NULL;
 }
 
+const char *field_update_option(const struct field *field)
+{
+    if (field->traits & FIELD_OF_RUN)
+        return NULL;
+    return field->update_option ? field->update_option : field->option;
+}
+
 bool field_is_of_program(const struct field *field)
 {
     return !(field->traits & (FIELD_OF_REQUEST | FIELD_OF_CLIENT));
@@ -195,6 +202,8 @@ static cJSON *describe(const struct field *field)
         cJSON_AddItemToArray(choices, cJSON_CreateString(*choice));
     cJSON_AddStringToObject(row, "name", field->name);
     cJSON_AddStringToObject(row, "option", field->option ? field->option : "");
+    const char *update_option = field_update_option(field);
+    cJSON_AddStringToObject(row, "update_option", update_option ? update_option : "");
     cJSON_AddStringToObject(row, "key", field->key ? field->key : "");
     cJSON_AddStringToObject(row, "type", types[field->type]);
     cJSON_AddStringToObject(row, "help", field->help);
@@ -206,7 +215,6 @@ static cJSON *describe(const struct field *field)
     cJSON_AddBoolToObject(row, "of_containers", field->traits & FIELD_OF_CONTAINERS);
     cJSON_AddBoolToObject(row, "of_services", field->traits & FIELD_OF_SERVICES);
     cJSON_AddBoolToObject(row, "of_jobs", field->traits & FIELD_OF_JOBS);
-    cJSON_AddBoolToObject(row, "of_run", field->traits & FIELD_OF_RUN);
     cJSON_AddBoolToObject(row, "is_fixed", field->traits & FIELD_FIXED);
     cJSON_AddBoolToObject(row, "needs_check", field->traits & FIELD_NEEDS_CHECK);
     return row;

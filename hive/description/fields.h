@@ -56,9 +56,11 @@ struct field {
     /* In the unit of the member. `preset` is its value without the field. */
     int64_t min, max, preset;
     const char *const *choices;
-    /* As in struct hive_option. `update_help` replaces `help` for hive update, or is NULL. */
+    /* As in struct hive_option. */
     char letter;
-    const char *argument, *group, *completion, *help, *update_help;
+    const char *argument, *group, *completion, *help;
+    /* These replace `option` and `help` for hive update, or are NULL. */
+    const char *update_option, *update_help;
 };
 
 /* Ends with a row without a name. A field comes after those that it needs. */
@@ -66,6 +68,9 @@ extern const struct field field_table[];
 
 /* By its name in JSON; or NULL. */
 const struct field *field_find(const char *name);
+
+/* Its option in hive update; or NULL. */
+const char *field_update_option(const struct field *field);
 
 /* True if it is a part of "exec" or "container". */
 bool field_is_of_program(const struct field *field);

@@ -52,6 +52,12 @@ static int set_given(const struct run *run, struct draft *draft, struct hive_err
 
 /* ---- what an update drops ---- */
 
+/* True if the text is NAME or NAME=VALUE. `name` may be NULL. */
+static bool is_about(const char *text, const char *name)
+{
+    return name && strcspn(text, "=") == strlen(name) && strncmp(text, name, strlen(name)) == 0;
+}
+
 /* `text` is OPTION or OPTION=ITEM. The program has no option, and goes by its key. */
 static int unset(const struct run *run, struct draft *draft, const char *text, struct hive_error *error)
 {
@@ -59,7 +65,7 @@ static int unset(const struct run *run, struct draft *draft, const char *text, s
     size_t bytes = strcspn(text, "=");
     for (const struct field *field = field_table; field->name; field++) {
         const char *name = field->option ? field->option : field->key;
-        if (!name || strlen(name) != bytes || strncmp(name, text, bytes) != 0)
+        if (!is_about(text, name) && !is_about(text, field->update_option))
             continue;
         if (field->traits & (FIELD_FIXED | FIELD_OF_CLIENT))
             return REFUSE("--unset: an update cannot remove --%s", name);
@@ -98,7 +104,7 @@ static void drop_replaced(const struct run *run, struct draft *draft)
 static bool mentions(const struct hive_strings *texts, const char *name)
 {
     for (size_t i = 0; i < texts->count; i++)
-        if (strcspn(texts->items[i], "=") == strlen(name) && !strncmp(texts->items[i], name, strlen(name)))
+        if (is_about(texts->items[i], name))
             return true;
     return false;
 }
@@ -236,6 +242,8 @@ static int build(const struct run *run, const cJSON *service, struct draft *draf
         return -EINVAL;
     if (hive_json_has(service, "schedule"))
         keep_schedule(draft, service);
+    else if (service && (given(run, "restart")->count || given(run, "timeout_s")->count))
+        return REFUSE("--restart and --run-timeout change only schedules, and this task has none");
     for (size_t i = 0; i < run->unset.count; i++)
         if (unset(run, draft, run->unset.items[i], error))
             return -EINVAL;

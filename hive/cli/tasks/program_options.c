@@ -88,7 +88,7 @@ static struct hive_option option_of(const struct field *field, bool is_update)
 {
     size_t value = offsetof(struct run, values) + (size_t)(field - field_table) * sizeof(struct run_value);
     struct hive_option option = {
-        .name = field->option,
+        .name = is_update ? field_update_option(field) : field->option,
         .letter = field->letter,
         .type = type_of(field),
         .offset = value + (is_list(field) ? offsetof(struct run_value, texts) : 0),
@@ -112,7 +112,7 @@ static void fill(struct hive_option *options, const struct hive_option *own, boo
     while (own->offset >= sizeof(struct cli))
         *options++ = *own++;
     for (const struct field *field = field_table; field->name; field++)
-        if (field->option && !(is_update && (field->traits & FIELD_OF_RUN)))
+        if (is_update ? field_update_option(field) : field->option)
             *options++ = option_of(field, is_update);
     while (own->name)
         *options++ = *own++;

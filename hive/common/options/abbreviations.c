@@ -21,6 +21,7 @@ static const struct {
     {"hive run", "timeout", "t ti tim time"},
     {"hive update", "connect", "co"},
     {"hive update", "label", "l"},
+    {"hive update", "rootfs", "r"},
     {"hive update", "start-timeout", "st"},
     {"hive update", "timeout", "t ti tim time"},
     {"hive update", "user", "u"},

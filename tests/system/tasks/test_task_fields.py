@@ -45,16 +45,16 @@ class Subject:
 
 
 class ByOption(Subject):
-    def words(self, is_set):
+    def words(self, is_set, column="update_option"):
         words = [f"--{name}={value}" for name, value in self.root(is_set).items()]
         if not is_set:
             return words
-        return words + ([f"--{self.field['option']}={self.text}"] if self.field["option"] else [])
+        return words + ([f"--{self.field[column]}={self.text}"] if self.field[column] else [])
 
     def create(self):
         check = ["--check-tcp", "--check-port=1"] if self.field["needs_check"] else []
         kind = "--schedule=0 3 29 2 *" if self.is_job else "--replicas=1"
-        self.hive("run", "--name", self.name, kind, "--env=HIVE_APPLICATION=shop", "--port=a", *check, *self.words(True), "serve")
+        self.hive("run", "--name", self.name, kind, "--env=HIVE_APPLICATION=shop", "--port=a", *check, *self.words(True, "option"), "serve")
 
     def change(self, is_set):
         if is_set:
@@ -131,9 +131,8 @@ def test_every_field_is_set_kept_and_cleared(queen, way):
         if not field["is_fixed"]:
             subject.change(False)
             assert subject.stored() == defaults.get(name), name
-        if not (field["of_run"] and way is ByOption):
-            subject.change(True)
-            assert subject.stored() == subject.value, name
+        subject.change(True)
+        assert subject.stored() == subject.value, name
         if field["type"] == "flag" and way is ByOption:
             subject.hive("update", subject.name, f"--{field['option']}=no", "--env=A=1")
             assert subject.stored() is None, name
@@ -147,6 +146,23 @@ def test_an_update_removes_items_and_what_depends_on_a_check(queen):
         assert result.returncode == 2 and b"--unset" in result.stderr, wrong
     verb(queen, "update", "a", *"--unset port=a --unset copy=page --unset --check --unset env=A".split())
     assert json.loads(verb(queen, "tasks", "a", "--json").stdout)["exec"] == {"argv": ["a"], "env": {"B": "2"}, "ports": ["b"]}
+
+
+def test_an_update_limits_and_repeats_only_the_runs_of_a_schedule(queen):
+    def stored():
+        task = json.loads(verb(queen, "tasks", "nightly", "--json").stdout)
+        return task["restart"], task["exec"].get("timeout_s")
+
+    verb(queen, "run", "--name=web", "--replicas=1", "serve")
+    verb(queen, "run", "--name=nightly", "--schedule=0 3 29 2 *", "work")
+    for option in ("--restart=on-failure", "--run-timeout=1h"):
+        result = verb(queen, "update", "web", option)
+        assert result.returncode == 2 and b"only schedules" in result.stderr, result
+        verb(queen, "update", "nightly", option, "--timeout=1m")
+    assert b"must end" in verb(queen, "update", "nightly", "--restart=always").stderr
+    assert stored() == ("on-failure", 3600)
+    verb(queen, "update", "nightly", "--restart=never", "--unset=run-timeout")
+    assert stored() == ("never", None)
 
 
 def test_the_schemas_and_the_guide_follow_the_table():
