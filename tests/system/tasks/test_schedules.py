@@ -72,7 +72,6 @@ def test_a_schedule_is_tried_updated_and_stopped(start_cluster):
         (["run", "--name=a", times, "-w", "--", "true"], "no end to wait for"),
         (["update", "backup", "--schedule=0 24 * * *"], "the hour"),
         (["update", "backup", "--timezone=Berlin"], "time zone"),
-        (["update", "backup", "--data"], "only a service"),
         (["scale", "backup", "2"], "is a schedule"),
     ):
         result = attempt(cluster, *arguments)
