@@ -1,6 +1,7 @@
 """tests/run itself: its verdict, and that nothing is left of tests that fail, hang or start daemons."""
 
 import os
+import shutil
 import subprocess
 import sys
 
@@ -8,17 +9,27 @@ import quick
 from processes import processes_with
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+PASSING = "echo 1..1; echo ok 1 - a\n"
+
+
+def run(folder, *options):
+    """The exit status and the lines of the copy of tests/run in this folder."""
+    result = subprocess.run([sys.executable, folder / "tests/run", "--build", folder / "build", *options],
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
+                            env={**os.environ, "PYTHONPATH": os.path.join(ROOT, "tests/lib")})
+    return result.returncode, result.stdout.splitlines()
 
 
 def run_unit_programs(folder, **scripts):
-    """The exit status and the lines that tests/run prints for unit programs that are these shell scripts."""
-    (folder / "unit").mkdir()
+    """Makes a project whose unit programs are these shell scripts, and runs them."""
+    (folder / "build/unit").mkdir(parents=True)
+    (folder / "tests/unit").mkdir(parents=True)
+    shutil.copy(os.path.join(ROOT, "tests/run"), folder / "tests")
     for name, text in scripts.items():
-        (folder / "unit" / name).write_text("#!/bin/sh\n" + text)
-        (folder / "unit" / name).chmod(0o755)
-    run = subprocess.run([sys.executable, os.path.join(ROOT, "tests/run"), "--build", folder, "--only", "*_probe"],
-                         capture_output=True, text=True, check=False)
-    return run.returncode, run.stdout.splitlines()
+        (folder / f"tests/unit/{name}.c").touch()
+        (folder / "build/unit" / name).write_text("#!/bin/sh\n" + text)
+        (folder / "build/unit" / name).chmod(0o755)
+    return run(folder)
 
 
 def test_results_are_counted_and_daemons_of_a_test_are_killed(tmp_path):
@@ -42,8 +53,48 @@ def test_it_ends_with_a_line_for_each_reason_for_skipping(tmp_path):
     assert (status, lines[-3:]) == (0, ["   2 skipped: needs root", "   1 skipped: no IPv6", "3 passed, 0 failed, 3 skipped"])
 
 
+def test_the_sources_decide_which_unit_programs_run(tmp_path):
+    run_unit_programs(tmp_path, kept=PASSING, old=PASSING)
+    (tmp_path / "tests/unit/old.c").rename(tmp_path / "tests/unit/new.c")
+    status, lines = run(tmp_path)
+    assert (status, lines[-1]) == (1, "1 passed, 1 failed")
+
+
+def test_each_pattern_must_match(tmp_path):
+    run_unit_programs(tmp_path, raft=PASSING, keys=PASSING)
+    status, lines = run(tmp_path, "--only=raft", "--only=kyes")
+    assert status == 2 and "'kyes'" in lines[-1]
+
+
+def test_unit_programs_do_not_hide_that_no_system_test_ran(tmp_path):
+    run_unit_programs(tmp_path, a=PASSING)
+    (tmp_path / "tests/test_empty.py").touch()
+    status, lines = run(tmp_path, "--jobs=1")
+    assert (status, lines[-1]) == (1, "1 passed, 1 failed")
+
+
+def test_only_what_passed_in_the_last_run_of_the_same_sources_is_left_out(tmp_path):
+    def remaining():
+        _, lines = run(tmp_path, "--list", "--except-passed", tmp_path / "build/timings.txt")
+        return [os.path.basename(line) for line in lines if "build/unit/" in line]
+
+    run_unit_programs(tmp_path, a=PASSING, b=PASSING, failing="exit 1", skipping=PASSING + "echo 'ok 2 # SKIP b'")
+    assert remaining() == ["failing", "skipping"]
+    with open(tmp_path / "build/timings.txt", "a", encoding="utf-8") as file:
+        file.write("damaged\n")
+    assert run(tmp_path, "--only=b")[0] == 0
+    assert remaining() == ["a", "failing", "skipping"]
+    (tmp_path / "tests/unit/b.c").write_text("changed")
+    assert remaining() == ["a", "b", "failing", "skipping"]
+
+
+def test_the_names_of_files_are_unique():
+    """Results are recorded without the folder."""
+    assert len({path.name for path in quick.chosen()}) == len(quick.chosen())
+
+
 def test_every_file_has_a_line_in_the_list_of_quick_tests():
-    assert set(quick.chosen()) == set(quick.SYSTEM.glob("*/test_*.py")), "see tests/system/quick.txt"
+    assert set(quick.chosen()) == set(quick.SYSTEM.parent.rglob("test_*.py")), "see tests/system/quick.txt"
 
 
 def test_the_quick_tests_exist():
