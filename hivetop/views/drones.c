@@ -109,6 +109,8 @@ static const struct column columns[] = {
 };
 /* clang-format on */
 
+_Static_assert(sizeof columns / sizeof *columns - 1 <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
+
 #define NAME 1 /* the index of that column */
 
 void view_drones(const struct view *view, struct cells *cells, struct area area)

@@ -65,6 +65,8 @@ static const struct column columns[] = {
 };
 /* clang-format on */
 
+_Static_assert(sizeof columns / sizeof *columns - 1 <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
+
 /* The indexes of these columns. */
 enum { NAME = 1, LAST = 4, APPLIED = 6, DATA = 10, SYNC = 11, NOTE = 13, TIMELINE = 14 };
 
