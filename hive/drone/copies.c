@@ -111,8 +111,8 @@ static int search_folder(const char *path, struct folders *folders)
     return result;
 }
 
-/* 0 if the program's folder has a file, or a part that cannot be read; else -ENOENT or a shortage. It stops at
- * the first file, whereas fts(3) would read whole folders. */
+/* 0 if the program's folder has a file, or a part that cannot be read; else -ENOENT or a shortage. It stops
+ * at the first file, whereas fts(3) would read whole folders. */
 static int find_content(const struct copies *copies, const char *name)
 {
     struct folders folders = {.paths = {path_of(copies, name, "files")}, .count = 1};

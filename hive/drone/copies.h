@@ -37,7 +37,8 @@ int copies_check(struct copies *copies, const char *name, uint64_t generation);
 /* Before each start of a program. Without a generation, as in orders of format 4, it checks nothing. */
 int copies_enter(struct copies *copies, const char *name, uint64_t generation);
 
-/* After the program has ended for good. A job that `is_done` may have removed its files. In this function and the last two, `copies` may be NULL. */
+/* After the program has ended for good. A job that `is_done` may have removed its files. In this function
+ * and the last two, `copies` may be NULL. */
 void copies_leave(struct copies *copies, const char *name, bool is_done);
 
 #endif

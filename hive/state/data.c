@@ -5,8 +5,8 @@
 #include "hive/memory.h"
 #include "state/data_rows.h"
 
-/* The log of a restored cluster begins above this (store/restore.c), and no other log gets that long. Unlike a
- * flag, that also holds for backups of older formats. */
+/* The log of a restored cluster begins above this (store/restore.c), and no other log gets that long. Unlike
+ * a flag, that also holds for backups of older formats. */
 #define RESTORED_INDEX UINT64_C(1000000000000)
 
 struct data_row {
