@@ -74,6 +74,8 @@ struct exchange {
     /* It changes nothing on the server, so it may be sent twice. */
     bool is_safe;
     bool was_sent;
+    /* curl opens a connection for it, maybe after it was sent on another one. */
+    bool is_connecting;
     /* Its connection ended without an answer after it was sent. */
     bool was_cut;
     /* curl has chosen a kept connection that had ended. Nothing was sent on it. */
@@ -304,7 +306,11 @@ static size_t receive(char *data, size_t size, size_t count, void *context)
 /* Programs that this process starts do not inherit the sockets. */
 static curl_socket_t open_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
-    (void)context, (void)purpose;
+    struct exchange *exchange = context;
+    (void)purpose;
+    if (exchange->withdrawal)
+        return CURL_SOCKET_BAD;
+    exchange->is_connecting = true;
     return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
@@ -323,6 +329,7 @@ static int before_sending(void *context, char *to, char *from, int to_port, int 
 {
     struct exchange *exchange = context;
     (void)to, (void)from, (void)to_port, (void)from_port;
+    exchange->is_connecting = false;
     if (exchange->was_sent && !exchange->is_safe) {
         exchange->was_cut = true;
         return CURL_PREREQFUNC_ABORT;
@@ -503,6 +510,7 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, receive);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, exchange);
     curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
+    curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, exchange);
     curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, before_sending);
     curl_easy_setopt(easy, CURLOPT_PREREQDATA, exchange);
     set_body(easy, request);
@@ -1026,7 +1034,7 @@ void http_client_withdraw(struct hive_http_client *client, const char *successor
         exchange->withdrawal = failure;
         exchange->last_piece_ms = hive_clock_monotonic_ms();
         exchange->idle_timeout_ms = idle_ms;
-        if (!exchange->was_sent)
+        if (!exchange->was_sent || exchange->is_connecting)
             finish_exchange(client, exchange, CURLE_OPERATION_TIMEDOUT);
     }
     client->due_ms = next_due_ms(client);

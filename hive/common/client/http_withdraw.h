@@ -4,7 +4,7 @@
 
 #include "hive/http_client.h"
 
-/* Applies to the present requests to all servers but `successor` (HOST:PORT). Those that are not sent yet fail
+/* Applies to the present requests to all servers but `successor` (HOST:PORT). Those without a connection fail
  * at once, and the others once they receive nothing for `idle_ms`, with the static text `failure`. Only for a
  * client on an event loop, and not from its callbacks. */
 void http_client_withdraw(struct hive_http_client *client, const char *successor, int64_t idle_ms,
