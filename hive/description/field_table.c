@@ -8,7 +8,11 @@
 #define ROW(json_name, option_name, yaml_key, kind, release)                                                 \
     .name = json_name, .option = option_name, .key = yaml_key, .type = FIELD_##kind,                         \
     .since = RELEASE_##release
-#define AT(name) .member = offsetof(struct exec_spec, name)
+
+/* A member of another type, such as int, would be overrun, so it does not compile. */
+#define CHECKED(member, offset)                                                                              \
+    _Generic(member, bool : (offset), int64_t : (offset), const char * : (offset), const cJSON * : (offset))
+#define AT(name) .member = CHECKED((struct exec_spec){0}.name, offsetof(struct exec_spec, name))
 
 static const char *const restarts[] = {"never", "on-failure", "always", NULL};
 static const char *const placements[] = {[EXEC_SPREAD] = "spread", [EXEC_BINPACK] = "binpack", NULL};
