@@ -155,6 +155,7 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
     const struct sender *sender = &trial->traffic.senders[candidate];
     int64_t appends = sender->appends;
     campaign->term = sender->kept[FIRST_OF(campaign->voters)].clue.term;
+    campaign->rivals = trial->traffic.broadcasters & campaign->voters;
     campaign->voter_term = highest_term(trial, campaign->voters);
     trial_draw(trial, STEP_CANDIDATE, ONLY(candidate), campaign->voters, "r%d asks %s for votes",
                candidate + 1, trial_names(campaign->voters).text);
@@ -166,7 +167,8 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
     int64_t refusals = trial->traffic.tally.refused_votes;
     bool have_run = ask_voters(trial, campaign);
     bool is_fair = campaign->term ? were_free(trial, campaign) : round > 0;
-    bool is_refused = COUNT_OF(campaign->voters) - (trial->traffic.tally.refused_votes - refusals) < MAJORITY - 1;
+    bool is_refused =
+        COUNT_OF(campaign->voters) - (trial->traffic.tally.refused_votes - refusals) < MAJORITY - 1;
     if (commits(trial, campaign, appends, is_refused ? SETTLE_MS : CHANCE_MS))
         return ROUND_WON;
     return have_run && is_fair && sender->appends == appends ? ROUND_REFUSED : ROUND_UNCLEAR;

@@ -22,6 +22,8 @@ struct campaign {
     bool is_single;
     /* The result: the term of its last request, and the highest one of a voter before that; 0: unknown. */
     uint64_t term, voter_term;
+    /* The voters that had broadcast since the last commit, when the request arrived. */
+    unsigned rivals;
 };
 
 /* True if the candidate has won. If neither that nor a refusal was seen, the situation has not arisen. */

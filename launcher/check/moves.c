@@ -91,7 +91,8 @@ bool move_challenge(struct trial *trial, int candidate, unsigned voters)
     bool has_won = campaign_run(trial, &(struct campaign){candidate, voters, .may_lose = true});
     for (unsigned key = 1; key <= KEYS; key++) {
         if (has_won || trial->missed)
-            clients_try(trial, GET, key, ONLY(candidate), trial_patience_ms(CHANCE_MS));
+            trial_expect(trial, clients_try(trial, GET, key, ONLY(candidate), trial_patience_ms(CHANCE_MS)),
+                         "the candidate was elected, but answered no get");
         else
             clients_send(trial, GET, key, candidate, 0);
     }

@@ -47,6 +47,8 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     int64_t began_ms = trial->clock_ms;
     clients_require_all(trial, PUT, ALL); /* so it does not matter what an earlier run has stored */
     trial->election_ms = SETTLE_MS + trial->clock_ms - began_ms;
+    if (trial->election_ms > trial->settings->timeout_ms / 2) /* a slow start must not multiply all waits */
+        trial->election_ms = trial->settings->timeout_ms / 2;
     if (!trial_is_over(trial))
         scenario->run(trial);
     if (trial->is_miss_final || (trial->missed && scenario->needs_cas))

@@ -3,7 +3,7 @@
 #include "check/rules.h"
 #include "check/scripts.h"
 
-#define BACKLOG 1000
+#define BACKLOG     1000
 #define BACKLOG_MIN 20
 
 void script_isolated_write(struct trial *trial)
@@ -121,7 +121,8 @@ void script_late_replies(struct trial *trial)
         return;
     trial_expect(trial, trial->acknowledged - before < STRANDED_PUTS, "the log outgrew the old reply");
     move_cut_off(trial, ONLY(old) | move_followers(trial, trial->links[old], 1));
-    uint64_t put = move_strand(trial, old, 0, STRANDED_PUTS);
+    uint64_t put = move_strand(trial, old, 0, 1); /* alone, so that it gets a reply of its own */
+    move_strand(trial, old, 0, STRANDED_PUTS - 1);
     for (uint64_t number = put; number < put + STRANDED_PUTS; number++)
         trial->requests[number].rule = &rule_of_old_replies;
     move_deliver_late(trial, ONLY(follower), ONLY(old), "a reply");

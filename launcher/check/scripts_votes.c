@@ -9,6 +9,14 @@ static uint64_t term_of(const struct trial *trial, int replica)
     return network_replica(trial->network, replica).term;
 }
 
+/* Roles are guesses and convict nobody, but this one is reason enough for another attempt. */
+static void expect_single_leaders(struct trial *trial)
+{
+    int leaders[2];
+    trial_expect(trial, !trial->traffic.has_names || !network_two_leaders(trial->network, leaders),
+                 "two replicas seemed to lead in one term");
+}
+
 void script_leader_killed(struct trial *trial)
 {
     for (int i = 0; i < REPLICAS - MAJORITY; i++) {
@@ -58,7 +66,11 @@ void script_duplicate_votes(struct trial *trial)
     trial_wait(trial, SETTLE_MS);
     trial_expect(trial, trial->traffic.senders[voter].copies > 0, "the voter did not reply");
     move_duplicate(trial, 0);
+    trial_expect(trial, network_replica(trial->network, candidate).role != HIVE_RAFT_LEADER,
+                 "the candidate seemed to lead without a majority");
     trial_kill(trial, ONLY(trial->leader));
+    campaign_introduce(trial, candidate, trial->alive & ~ONLY(candidate));
+    clients_send(trial, GET, 1, candidate, CHANCE_MS);
 }
 
 /* Two followers with complete logs request votes for the same term, and never reach each other. */
@@ -73,12 +85,19 @@ void script_two_candidates(struct trial *trial)
                                             : senders[one].broadcasts - senders[other].broadcasts == lead;
     trial_kill(trial, ONLY(old));
     trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
+    trial_expect(trial, trial->traffic.has_pre_votes || !(trial->traffic.broadcasters & voters),
+                 "a voter began an election of its own");
+    uint64_t term = term_of(trial, one);
+    traffic_mark(trial);
     move_deliver_late(trial, ONLY(one), voters, "a vote request");
     move_deliver_late(trial, ONLY(other), voters, "a vote request");
+    campaign_await_replies(trial, voters, one, CHANCE_MS);
+    is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
     trial_expect(trial, is_same_term, "the candidates were in different terms");
     bool has_winner = clients_try(trial, PUT, 1, pair, trial_patience_ms(2 * CHANCE_MS + trial->election_ms));
     if (trial_expect(trial, has_winner, "neither candidate was elected"))
         clients_try(trial, GET, 1, pair & ~ONLY(trial->leader), trial_patience_ms(CHANCE_MS));
+    expect_single_leaders(trial);
 }
 
 /* The votes were right when they were given. When they arrive, the candidate lacks a committed put. */
@@ -136,6 +155,8 @@ void script_restarted_voters(struct trial *trial)
         campaign_introduce(trial, one, voters);
         clients_try(trial, GET, 1, ONLY(one), trial_patience_ms(CHANCE_MS));
     }
-    trial_expect(trial, !first.term || second.voter_term <= first.term, "a voter began an election of its own");
+    expect_single_leaders(trial);
+    trial_expect(trial, trial->traffic.has_pre_votes || !second.rivals,
+                 "a voter began an election of its own");
     trial_expect(trial, first.term == second.term, "the candidates were in different terms");
 }

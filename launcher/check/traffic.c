@@ -46,7 +46,8 @@ static void repeat(struct trial *trial, const struct transit *transit, uint64_t 
         const struct hive_history_op *op = &trial->history.ops[number];
         trial->requests[number].trace.may_be_repeated |= op->invoked <= order && op->returned >= order;
     }
-    values_find(transit->data, transit->bytes, on_repeated_value, &(struct sighting){trial, transit, .is_append = is_append});
+    values_find(transit->data, transit->bytes, on_repeated_value,
+                &(struct sighting){trial, transit, .is_append = is_append});
     trial->traffic.has_duplicated = true;
     trial->traffic.senders[transit->from].copies++;
     network_inject(trial->network, transit->from, transit->to, transit->data, transit->bytes);
@@ -218,7 +219,8 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
         return; /* neither protocol requires that a repeated request is recognized */
     is_lost |= !(trial->alive & ONLY(transit->to));
     count_sent(traffic, transit);
-    values_find(transit->data, transit->bytes, on_value, &(struct sighting){trial, transit, .is_lost = is_lost});
+    values_find(transit->data, transit->bytes, on_value,
+                &(struct sighting){trial, transit, .is_lost = is_lost});
     copy(trial, transit, is_lost);
     if (is_lost)
         return;
