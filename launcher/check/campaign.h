@@ -1,5 +1,5 @@
-/* Chooses who may win an election. The voters are connected to the candidate alone, so no other replica can get
- * a majority. Like all faults, this is something that a network or a slow machine can do. */
+/* Chooses who may win an election. The voters are connected to the candidate alone, so no other replica can
+ * get a majority. Like all faults, this is something that a network or a slow machine can do. */
 #ifndef CHECK_CAMPAIGN_H
 #define CHECK_CAMPAIGN_H
 

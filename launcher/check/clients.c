@@ -13,6 +13,7 @@
 #define PAUSE_MS       40  /* between the requests of a client */
 #define REPLY_MS       500 /* before it tries another replica */
 #define NUDGE_MS       200
+#define NUDGE_EXTRA_MS 2000
 #define MIX_CLIENTS    4
 #define FLOOD_CLIENTS  8
 #define FLOOD_MS       15000
@@ -176,12 +177,35 @@ uint64_t clients_cas(struct trial *trial, unsigned key, uint64_t expected, int r
     return invoke(trial, PUT, key, expected, replica);
 }
 
-/* Some programs check their timers only when a message arrives, or send a put only with later ones. */
-static void nudge(struct trial *trial, enum hive_history_type type, unsigned side, int64_t *last_ms)
+struct nudges {
+    int64_t last_ms, extra_ms;
+    /* At the last one. */
+    int64_t appends;
+};
+
+static int64_t count_appends(const struct trial *trial, unsigned side)
 {
-    if (trial->clock_ms < *last_ms + NUDGE_MS)
+    int64_t count = 0;
+    for (; side; side &= side - 1) {
+        const struct sender *sender = &trial->traffic.senders[FIRST_OF(side)];
+        count += trial->traffic.has_names ? sender->appends : sender->broadcasts;
+    }
+    return count;
+}
+
+/* Some programs check their timers only when a message arrives, or send a put only with later ones. While a
+ * leader is at work, nudges become rare: each one adds to a log that it may have to repair entry by entry. */
+static void nudge(struct trial *trial, enum hive_history_type type, unsigned side, struct nudges *nudges)
+{
+    if (trial->clock_ms < nudges->last_ms + NUDGE_MS + nudges->extra_ms)
         return;
-    *last_ms = trial->clock_ms;
+    int64_t appends = count_appends(trial, side);
+    if (appends == nudges->appends)
+        nudges->extra_ms /= 2;
+    else if (nudges->extra_ms < NUDGE_EXTRA_MS)
+        nudges->extra_ms += NUDGE_MS;
+    nudges->appends = appends;
+    nudges->last_ms = trial->clock_ms;
     for (int i = 0; i < REPLICAS; i++)
         if (side & trial->alive & ONLY(i))
             send_request(trial, type, 0, i);
@@ -235,7 +259,8 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
 {
     struct client client = {0};
     const uint64_t first = trial->history.count + 1;
-    int64_t began_ms = trial->clock_ms, nudged_ms = began_ms;
+    int64_t began_ms = trial->clock_ms;
+    struct nudges nudges = {began_ms, .appends = count_appends(trial, side)};
     do {
         for (uint64_t number = first; number <= trial->history.count; number++)
             if (trial->history.ops[number].key == key && clients_is_done(trial, number))
@@ -244,7 +269,7 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
             client = send_request(trial, type, key, next_target(trial, client, side));
         /* A put would hide the stale state of a new leader, but a correct one may be waiting for it. */
         bool is_late = trial->clock_ms - began_ms > trial->settings->timeout_ms / 2;
-        nudge(trial, is_late ? PUT : type, side, &nudged_ms);
+        nudge(trial, is_late ? PUT : type, side, &nudges);
     } while (trial_turn(trial, began_ms + ms));
     return false;
 }
@@ -298,12 +323,11 @@ void clients_flood(struct trial *trial, unsigned side, int count)
 bool clients_await_broadcast(struct trial *trial, unsigned replicas, enum capture capture)
 {
     /* A candidate may put a request into its log once it leads, so it first gets the time to do without. */
-    int64_t nudged_ms = trial->clock_ms + 2 * trial->election_ms;
+    struct nudges nudges = {.last_ms = trial->clock_ms + 2 * trial->election_ms};
     traffic_capture(trial, replicas, capture);
-    TRIAL_AWAIT(trial, traffic_has_captured(trial, replicas, ALL), trial_timer_ms(trial) + trial->election_ms)
-    {
-        nudge(trial, GET, replicas, &nudged_ms);
-    }
+    int64_t until_ms = trial->clock_ms + trial_patience_ms(trial_timer_ms(trial) + trial->election_ms);
+    while (!traffic_has_captured(trial, replicas, ALL) && trial_turn(trial, until_ms))
+        nudge(trial, GET, replicas, &nudges);
     bool is_complete = traffic_has_captured(trial, replicas, ALL);
     traffic_keep(trial, replicas);
     return is_complete;

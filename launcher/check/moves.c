@@ -79,7 +79,8 @@ void move_put_and_kill_leader(struct trial *trial, unsigned side)
 
 void move_require_repair(struct trial *trial, unsigned key, unsigned side)
 {
-    if (trial_is_over(trial))
+    /* A leader that goes back one entry at a time is slow, but correct. */
+    if (clients_try(trial, PUT, key, side, 2 * trial->settings->timeout_ms) || trial_is_over(trial))
         return;
     clients_require(trial, PUT, key, side);
     if (trial_is_over(trial))
@@ -118,6 +119,8 @@ void move_read_through(struct trial *trial, int replica)
                      clients_try(trial, GET, key, ONLY(replica), trial_patience_ms(trial_timer_ms(trial))),
                      "the chosen leader answered no get");
     trial_kill(trial, ONLY(replica));
+    trial_connect(trial, ALL);
+    move_require_repair(trial, 0, ALL);
 }
 
 void move_heal(struct trial *trial)

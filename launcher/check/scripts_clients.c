@@ -87,8 +87,8 @@ void script_killed_after_ok(struct trial *trial)
     move_put_and_kill_leader(trial, ALL);
     int64_t acknowledged = trial->acknowledged;
     trial_degrade(trial, (struct network_link){.delay_ms = 10});
-    TRIAL_AWAIT(trial, trial->acknowledged > acknowledged, CHANCE_MS + 2 * trial->election_ms)
-    {
+    int64_t until_ms = trial->clock_ms + trial_patience_ms(CHANCE_MS + 2 * trial->election_ms);
+    while (trial->acknowledged == acknowledged && trial_turn(trial, until_ms)) {
         for (unsigned *rest = &trial->traffic.broadcasters; *rest; *rest &= *rest - 1)
             clients_send(trial, GET, 1, FIRST_OF(*rest), 0);
     }

@@ -162,9 +162,7 @@ void script_backlog(struct trial *trial)
         spare &= spare - 1;
     trial_kill(trial, spare); /* the next commit needs the one that is behind */
     trial_connect(trial, ALL);
-    /* A leader that goes back one entry at a time is slow, but correct. */
-    if (!clients_try(trial, PUT, 2, ALL, 2 * trial->settings->timeout_ms))
-        move_require_repair(trial, 2, ALL);
+    move_require_repair(trial, 2, ALL);
 }
 
 void script_restart(struct trial *trial)

@@ -1,5 +1,5 @@
-/* What the relay sees of the messages in a trial, and the copies that it makes. This directs the scenarios and
- * shows whether their situations arose. It can excuse a program, but never convicts one. */
+/* What the relay sees of the messages in a trial, and the copies that it makes. This directs the scenarios
+ * and shows whether their situations arose. It can excuse a program, but never convicts one. */
 #ifndef CHECK_TRAFFIC_H
 #define CHECK_TRAFFIC_H
 

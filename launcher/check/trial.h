@@ -148,7 +148,8 @@ void trial_wait(struct trial *trial, int64_t ms);
 /* Runs the loop until the condition holds, or `ms` have passed, with patience. */
 #define TRIAL_AWAIT(trial, condition, ms)                                                                    \
     for (int64_t end_ms = (trial)->clock_ms + trial_patience_ms(ms);                                         \
-         !(condition) && trial_turn(trial, end_ms);)
+         !(condition) && trial_turn(trial, end_ms);)                                                         \
+    continue
 /* How long a scenario waits for a message that one of the program's timers causes. */
 int64_t trial_timer_ms(const struct trial *trial);
 

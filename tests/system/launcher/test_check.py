@@ -41,7 +41,8 @@ def check(state, program, scenario, *options):
     result = run(state, "launcher", "check", program, "--only", scenario, "--json", "--seed", SEED, *options)
     report = json.loads(result.stdout)
     found, = report["scenarios"]
-    assert result.returncode == {"passed": 0, "not_tested": 0, "skipped": 0, "broken": 7}.get(found["result"], 1) and report["ok"] == (result.returncode == 0), result
+    assert result.returncode == {"passed": 0, "not_tested": 0, "skipped": 0, "broken": 7}.get(found["result"], 1), result
+    assert report["ok"] == (result.returncode == 0), result
     return found
 
 
@@ -98,7 +99,8 @@ def test_a_correct_replica_passes_and_leaves_nothing(state, program, protocol):
 def test_a_failure_is_explained_with_commands_that_work(state):
     result = run(state, "launcher", "check", "--only", "deposed-read", "--artifacts", os.path.abspath("my runs"), "--junit=junit.xml",
                  replica("local-reads"))
-    story = r"put key 1 = (\d+) .*splits into \[(r\d)\].*put key 1 = .*get key 1 at \2\n.*\2 answers \1: WRONG.*section 8 .*launcher lesson stale-leader"
+    story = (r"put key 1 = (\d+) .*splits into \[(r\d)\].*put key 1 = .*"
+             r"get key 1 at \2\n.*\2 answers \1: WRONG.*section 8 .*launcher lesson stale-leader")
     assert result.returncode == 7 and re.search(story, result.stdout, re.DOTALL), result
     assert xml.etree.ElementTree.parse("junit.xml").find(".//testcase/failure").text in result.stdout
     parts = dict(re.findall(r"^  (repeat|watch|logs) +(.*)", result.stdout, re.MULTILINE))
