@@ -100,12 +100,21 @@ bool move_challenge(struct trial *trial, int candidate, unsigned voters)
     return has_won;
 }
 
+/* For a repair that only prepares the situation. Other scenarios judge its speed. */
+static bool await_repair(struct trial *trial, unsigned side)
+{
+    bool is_repaired = clients_try(trial, PUT, 0, side, trial_patience_ms(trial->settings->timeout_ms));
+    trial->is_miss_final |= !is_repaired;
+    return trial_expect(trial, is_repaired, "a log was not repaired in time");
+}
+
 bool move_elect(struct trial *trial, int replica, unsigned others)
 {
     unsigned side = ONLY(replica) | (ONLY(trial->leader) & others & trial->alive);
     side |= move_followers(trial, others & ~side, MAJORITY - COUNT_OF(side));
     move_cut_off(trial, side);
-    move_require_repair(trial, 0, side);
+    if (!await_repair(trial, side))
+        return false;
     return move_settle(trial, side) == replica ||
            campaign_run(trial, &(struct campaign){.candidate = replica, .voters = side & ~ONLY(replica)});
 }
@@ -120,7 +129,7 @@ void move_read_through(struct trial *trial, int replica)
                      "the chosen leader answered no get");
     trial_kill(trial, ONLY(replica));
     trial_connect(trial, ALL);
-    move_require_repair(trial, 0, ALL);
+    await_repair(trial, ALL);
 }
 
 void move_heal(struct trial *trial)

@@ -52,7 +52,7 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     if (!trial_is_over(trial))
         scenario->run(trial);
     if (trial->is_miss_final || (trial->missed && scenario->needs_cas))
-        return; /* a request that the program does not know may have stopped it */
+        return; /* an unknown request or a long repair may keep it from answering */
     move_heal(trial);
     clients_require_all(trial, GET, ALL);
 }
