@@ -19,12 +19,11 @@
 #include "state/bytes.h"
 #include "supervisor/terms.h"
 
-#define IDENTITY_FILE  "identity"
-#define IN_USE_FILE    "in-use"
-#define FILLED_FILE    "filled"
-#define MAY_EMPTY_FILE "may-empty"
-#define FILE_BYTES     1024
-#define LOOK_MS        1000
+#define IDENTITY_FILE "identity"
+#define IN_USE_FILE   "in-use"
+#define FILLED_FILE   "filled"
+#define FILE_BYTES    1024
+#define LOOK_MS       1000
 /* Large trees are measured less often, so that this takes about 1/MEASURE_SHARE of a core. */
 #define MEASURE_SHARE 500
 /* A tree with more folders than this is not empty, even without a file. */
@@ -128,7 +127,10 @@ static int find_content(const struct copies *copies, const char *name)
 /* After a failure, the next call tries again. */
 static void record_content(const struct copies *copies, const char *name)
 {
-    if (!has_file(copies, name, FILLED_FILE) && find_content(copies, name) == 0)
+    int result = find_content(copies, name);
+    if (result == -ENOENT)
+        remove_file(copies, name, FILLED_FILE);
+    else if (!result && !has_file(copies, name, FILLED_FILE))
         write_file(copies, name, FILLED_FILE, "", NULL);
 }
 
@@ -177,7 +179,7 @@ static int read_copy(const struct copies *copies, const char *name, struct data_
         copy->flaw = DATA_FLAW_TORN;
     if (!describe_folder(copies, name, "files", folder))
         copy->flaw = DATA_FLAW_NO_FILES;
-    if (!copy->flaw && has_file(copies, name, FILLED_FILE) && !has_file(copies, name, MAY_EMPTY_FILE)) {
+    if (!copy->flaw && has_file(copies, name, FILLED_FILE) && !in_use.size) {
         result = find_content(copies, name);
         if (result == -ENOENT)
             copy->flaw = DATA_FLAW_EMPTIED;
@@ -213,8 +215,6 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
     const char *name = mark->copy.directory;
     struct hive_buffer json = {0};
     int result = mark->is_new ? create(copies, mark, error) : 0;
-    if (!result && mark->seen.flaw == DATA_FLAW_EMPTIED)
-        result = write_file(copies, name, MAY_EMPTY_FILE, "", error);
     record_content(copies, name);
     if (!result && mark->is_starting)
         result = set_in_use(copies, name, error);
@@ -269,15 +269,13 @@ int copies_enter(struct copies *copies, const char *name, uint64_t generation)
     return result;
 }
 
-void copies_leave(struct copies *copies, const char *name, bool is_done)
+void copies_leave(struct copies *copies, const char *name)
 {
     struct data_copy found;
     if (!copies || !*name)
         return;
     pthread_mutex_lock(&copies->disk_lock);
-    if (read_copy(copies, name, &found) == 0 && (!found.flaw || found.flaw == DATA_FLAW_EMPTIED)) {
-        if (found.flaw && is_done)
-            remove_file(copies, name, FILLED_FILE);
+    if (read_copy(copies, name, &found) == 0 && !found.flaw) {
         if (found.generation)
             record_content(copies, name);
         remove_file(copies, name, IN_USE_FILE);
@@ -391,17 +389,6 @@ static void measure_list(struct copies *copies, struct data_copies *list, bool i
     pthread_mutex_unlock(&copies->lock);
 }
 
-static void record_contents(struct copies *copies, const struct data_copies *list)
-{
-    for (size_t i = 0; i < list->count; i++) {
-        const struct data_copy *copy = &list->items[i];
-        pthread_mutex_lock(&copies->disk_lock);
-        if (!copy->flaw && has_file(copies, copy->directory, IN_USE_FILE))
-            record_content(copies, copy->directory);
-        pthread_mutex_unlock(&copies->disk_lock);
-    }
-}
-
 static void *watch(void *argument)
 {
     struct copies *copies = argument;
@@ -410,12 +397,10 @@ static void *watch(void *argument)
         struct data_copies list;
         bool is_due = hive_clock_monotonic_ms() >= due_ms;
         int64_t before_us = hive_clock_thread_us();
-        if (read_list(copies, &list) == 0) {
-            record_contents(copies, &list);
+        if (read_list(copies, &list) == 0)
             measure_list(copies, &list, is_due);
-        } else {
+        else
             free(list.items);
-        }
         if (is_due)
             due_ms = hive_clock_monotonic_ms() + (hive_clock_thread_us() - before_us) * MEASURE_SHARE / 1000;
     } while (!is_stopped(copies, LOOK_MS));

@@ -3,8 +3,8 @@
  *     identity   owner and generation as JSON; written durably on the leader's request, before each start
  *     in-use     exists while a program may write. It has the inode and the birth time of NAME/, so it does
  *                not match a copy that was made meanwhile
- *     filled     a program has had files in NAME/files, so it must not start without any
- *     may-empty  a user has adopted it without files, so `filled` does not count
+ *     filled     NAME/files had files when it was last marked or left. It does not count beside `in-use`,
+ *                as a program may remove its own files
  *
  * Thread-safe. */
 #ifndef DRONE_COPIES_H
@@ -37,8 +37,7 @@ int copies_check(struct copies *copies, const char *name, uint64_t generation);
 /* Before each start of a program. Without a generation, as in orders of format 4, it checks nothing. */
 int copies_enter(struct copies *copies, const char *name, uint64_t generation);
 
-/* After the program has ended for good. A job that `is_done` may have removed its files. In this function
- * and the last two, `copies` may be NULL. */
-void copies_leave(struct copies *copies, const char *name, bool is_done);
+/* After the program has ended for good. In this function and the last two, `copies` may be NULL. */
+void copies_leave(struct copies *copies, const char *name);
 
 #endif

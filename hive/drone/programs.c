@@ -263,8 +263,7 @@ static void take_end(struct programs *programs, struct program *program)
         int64_t now_ms = hive_clock_monotonic_ms();
         if (!restarts_add(programs->restarts, program->task, program->directory, &status,
                           now_ms - program->began_ms, now_ms))
-            copies_leave(programs->copies, program->terms.data,
-                         status.state == FSM_TASK_SUCCEEDED && program->terms.restart != FSM_RESTART_ALWAYS);
+            copies_leave(programs->copies, program->terms.data);
         task_report_status(program->task, &status);
     }
     inotify_rm_watch(programs->changes, program->watch);

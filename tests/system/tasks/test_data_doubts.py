@@ -49,31 +49,36 @@ def test_a_restored_cluster_creates_no_folder_until_its_drones_are_confirmed(clu
     assert await_starts(cluster, ["shop"] * 2, "shop/db.1") == folder
 
 
-@pytest.mark.parametrize("is_running", [False, True])
-def test_an_emptied_folder_is_not_used_until_its_files_are_back(cluster, tmp_path, is_running):
+def test_an_emptied_folder_is_not_used_until_its_files_are_back(cluster, tmp_path):
     folder = start_shop(cluster)
-    if not is_running:
-        do(cluster, "stop", "--wait", "db")
+    do(cluster, "stop", "--wait", "db")
     await_((folder / "filled").exists, "the drone has seen the files")
     (folder / "files/tables/empty").mkdir(parents=True)
     shutil.move(folder / "files/starts", tmp_path / "starts")
     await_(lambda: "db.1 on old is emptied" in do(cluster, "status"), "it warns")
-    do(cluster, *(["restart", "db"] if is_running else ["apply", application(cluster, "shop")]))
+    do(cluster, "apply", application(cluster, "shop"))
     await_waiting(cluster, "its data on old is emptied")
     assert not starts(folder)
     shutil.move(tmp_path / "starts", folder / "files/starts")
     await_starts(cluster, ["shop"] * 2)
 
 
-def test_a_folder_that_was_adopted_empty_may_be_empty_again(cluster):
+def test_an_emptied_folder_can_be_adopted(cluster):
     folder = start_shop(cluster)
-    for is_first in (True, False):
-        do(cluster, "stop", "--wait", "db")
-        (folder / "files/starts").unlink()
-        do(cluster, "apply", application(cluster, "shop"))
-        if is_first:
-            do(cluster, *advice(await_waiting(cluster, "emptied"), "adopt"))
-        assert await_starts(cluster, ["shop"]) == folder
+    do(cluster, "stop", "--wait", "db")
+    (folder / "files/starts").unlink()
+    do(cluster, "apply", application(cluster, "shop"))
+    do(cluster, *advice(await_waiting(cluster, "emptied"), "adopt"))
+    assert await_starts(cluster, ["shop"]) == folder
+
+
+def test_a_service_may_remove_all_its_files_while_it_runs(cluster):
+    folder = start_shop(cluster)
+    do(cluster, "restart", "db")
+    await_starts(cluster, ["shop"] * 2)
+    (folder / "files/starts").unlink()  # as a queue does with its last message
+    do(cluster, "restart", "db")
+    assert await_starts(cluster, ["shop"]) == folder
 
 
 def test_single_jobs_share_their_data_and_may_remove_it(cluster):
