@@ -154,7 +154,7 @@ static void make_wide(struct area below, const struct panels_content *content, i
         return;
     }
     if (content->has_tasks)
-        panels->tasks = take_right(&below, left);
+        panels->tasks = take_right(&below, below.columns / 2);
     else if (content->has_messages && !content->has_details)
         panels->messages = take_right(&below, left);
     panels->events = below;

@@ -62,7 +62,7 @@ static const char *const refusals[HIVE_REASONS] = {
     [HIVE_REASON_ALREADY_VOTED] = "already voted",
     [HIVE_REASON_OLDER_LOG]     = "outdated log",
     [HIVE_REASON_OLD_TERM]      = "outdated term",
-    [HIVE_REASON_HAS_LEADER]    = "leader is alive",
+    [HIVE_REASON_HAS_LEADER]    = "leader seems up",
 };
 /* clang-format on */
 
