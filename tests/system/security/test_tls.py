@@ -347,7 +347,7 @@ def test_answers_that_nobody_reads_do_not_use_up_the_descriptors(authority, star
             client.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n" * 80)
             most = max(most, len(os.listdir(f"/proc/{queen.process.pid}/fd")))
     # Half of the limit is for connections, which take three each. The one that makes room is closed after the new one was
-    # accepted, and /metrics reads a directory and a file.
+    # accepted, and the queen opens a file or two for a moment, as for /metrics.
     connections = 400 // 2 // 3
     assert 2 * connections < most <= own + 3 * (connections + 1) + 2
 
