@@ -61,7 +61,7 @@ show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
 
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ and hive/common/.
 COMMON_SOURCES   := $(filter-out hive/common/systems/%,$(wildcard hive/common/*/*.c))
-EMBED_SOURCES    := hive/node/embedded.c
+EMBED_SOURCES    := hive/node/embedded.c hive/node/embedded_zstd.c
 SYSTEMS_SOURCES  := $(wildcard hive/common/systems/*.c hive/common/systems/*/*.c)
 CORE_SOURCES     := $(filter-out hive/common/% $(EMBED_SOURCES),$(wildcard hive/*/*.c hive/*/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
@@ -167,15 +167,14 @@ $(EMBED).a: $(EMBED).o
 	$(call show,AR,$@)$(AR) rcs $@ $^
 
 $(EMBED).so.$(EMBED_ABI): $(EMBED).o
-	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml,$(LIBS))
+	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml -lzstd,$(LIBS))
 
 # With -rpath, programs find the library wherever it was installed, also without ldconfig.
-# libzstd is not private, as programs that link libhive.a name only the packages that version 1.1.0 needed.
 $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	@mkdir -p $(@D)
 	@printf '%s\n' 'prefix=' 'Name: hive' 'Description: A queen of a Hive cluster inside another program' \
 	  'Version: $(VERSION)' 'Cflags: -I$${prefix}/include' \
-	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv libzstd' \
+	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv' \
 	  'Requires.private: $(filter-out libuv libzstd yaml-0.1,$(PACKAGES))' > $@
 
 $(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(SYSTEMS) $(COMMON)

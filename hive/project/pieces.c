@@ -141,9 +141,9 @@ void pieces_drop_repeats(struct fsm_bytes index, bool *is_wanted)
 void pieces_pack(const void *data, size_t bytes, struct hive_buffer *packed)
 {
     assert(bytes <= PROJECT_PIECE_BYTES);
-    size_t room = ZSTD_compressBound(bytes);
+    size_t room = PROJECT_PACKED_BYTES;
     size_t used = ZSTD_compress(hive_buffer_reserve(packed, room), room, data, bytes, ZSTD_CLEVEL_DEFAULT);
-    if (ZSTD_isError(used))
+    if (used > room)
         abort(); /* out of memory */
     packed->size += used;
 }

@@ -7,8 +7,9 @@ import resource
 import subprocess
 
 import pytest
-from cluster import BUILD, PATIENCE_S, ROOT, Node, await_, free_ports
+from cluster import BUILD, PATIENCE_S, ROOT, Node, await_, call, free_ports
 from hosts import Network
+from projects import Project, packed
 from security.test_joining import Machine, commands, needs_hosts
 
 # The static library needs the same libraries as the programs.
@@ -30,9 +31,16 @@ def compile_program(prefix, link, source, program):
                            text=True).stdout.split()  # fmt: skip
     if link == "static":
         flags = ["-l:libhive.a" if flag == "-lhive" else flag for flag in flags]
+        assert "-lzstd" not in flags, "the link line of 1.1.0 is enough"
     sanitizers = {"asan": ["-fsanitize=address,undefined"], "tsan": ["-fsanitize=thread"]}.get(os.path.basename(BUILD), [])
     subprocess.run(["cc", "-Wall", "-Wextra", "-Werror", *sanitizers, os.path.join(ROOT, source), "-o", program, *flags],
                    check=True)  # fmt: skip
+
+
+def takes_a_piece(address):
+    project = Project()
+    call(address, "PUT", project.path, project.index, token=None)
+    return call(address, "PUT", f"{project.path}/pieces/1", packed(b"text"), token=None).status == 200
 
 
 @pytest.mark.parametrize("link", LINKS)
@@ -53,6 +61,7 @@ def test_three_programs_count_together(prefix, tmp_path, link):
                 process.stdin.write(b"\n")
             process.stdin.flush()
         await_(lambda: all(output.read_text().endswith("counter: 15\n") for output in outputs), "all have counted to 15")
+        await_(lambda: any(takes_a_piece(f"127.0.0.1:{port}") for port in ports), "the leader has verified a piece")
         processes[0].kill()
         processes[1].stdin.write(b"\n")
         processes[1].stdin.flush()
