@@ -45,7 +45,7 @@ const struct field field_table[] = {
     {ROW("ports", "port", "ports", SET, 1_0), AT(ports), .traits = FIELD_GROWS | FIELD_HAS_WORDS,
      .group = "Drone", .argument = "NAME",
      .help = "Choose a free port on the drone, and pass it in $PORT_NAME, which is also replaced in "
-             "arguments and variables; can be repeated. Not needed if one of these has $PORT_NAME",
+             "arguments and variables; can be repeated. Not needed if an argument has $PORT_NAME",
      .update_help = "Add a free port of the drone, and pass it in $PORT_NAME; can be repeated"},
     {ROW("publish", "publish", "publish", MAP, 1_1), AT(publish),
      .traits = FIELD_OF_SERVICES | FIELD_HAS_WORDS, .group = "Availability", .argument = "NAME=[IP:]PORT",

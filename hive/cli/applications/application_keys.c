@@ -299,10 +299,10 @@ static int read_keys(struct reader *reader)
 {
     const cJSON *mapping = reader->entry->node, *program = reader->draft.program;
     for (const struct field *field = field_table; field->name; field++) {
-        if (strcmp(field->name, "ports") == 0) { /* the variables are known by now */
+        if (strcmp(field->name, "ports") == 0) /* the variables are known by now */
             add_used_ports(&reader->draft, hive_json_find(program, "argv"));
-            add_used_ports(&reader->draft, reader->draft.env);
-        }
+        if (strcmp(field->name, "check") == 0) /* and so are the ports */
+            draft_add_ports_of_variables(&reader->draft, NULL);
         const cJSON *outer = field->key ? hive_json_find(mapping, key_of(field, false)) : NULL;
         const cJSON *node = is_of_check(field) ? hive_json_find(outer, key_of(field, true)) : outer;
         if (node && read_key(reader, field, node))

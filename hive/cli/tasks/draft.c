@@ -99,15 +99,44 @@ static int add_port(struct draft *draft, const char *name, struct hive_error *er
     return add_to_set(draft, field_find("ports"), name);
 }
 
-void draft_add_used_ports(struct draft *draft, const char *text)
+static bool has_port(const struct draft *draft, const char *name)
+{
+    const cJSON *port, *ports = hive_json_find(draft->program, "ports");
+    cJSON_ArrayForEach(port, ports) {
+        if (strcmp(port->valuestring, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void use_ports(struct draft *draft, const char *text, bool may_add)
 {
     for (const char *at = text; (at = strstr(at, "$PORT_")); at++) {
         char *variable = hive_memdup(at + 1, strspn(at + 1, NAME_CHARACTERS));
         const char *name = variable + strlen("PORT_");
-        if (*name && !hive_json_has(draft->env, variable))
+        bool is_new = *name && !hive_json_has(draft->env, variable) && !has_port(draft, name);
+        if (is_new && may_add)
             add_to_set(draft, field_find("ports"), name);
+        else if (is_new)
+            cli_fail(HIVE_EXIT_OK,
+                     "warning: $%s in a variable stays as it is, since the program has no such port: "
+                     "to get one, add '%s' to 'ports', or use --port",
+                     variable, name);
         free(variable);
     }
+}
+
+void draft_add_used_ports(struct draft *draft, const char *text)
+{
+    use_ports(draft, text, true);
+}
+
+void draft_add_ports_of_variables(struct draft *draft, const cJSON *old)
+{
+    bool has_none = cJSON_GetArraySize(hive_json_find(draft->program, "ports")) == 0;
+    for (const cJSON *variable = draft->env->child; variable; variable = variable->next)
+        if (cJSON_IsString(variable) && !cJSON_Compare(variable, hive_json_find(old, variable->string), true))
+            use_ports(draft, variable->valuestring, has_none);
 }
 
 int draft_set_item(struct draft *draft, const struct field *field, const char *name, const char *text,

@@ -33,4 +33,9 @@ bool draft_clear_item(struct draft *draft, const struct field *field, const char
 /* Adds a port for each $PORT_NAME in the text that is no variable of the draft. */
 void draft_add_used_ports(struct draft *draft, const char *text);
 
+/* The same for the values of its variables, except those that `old` (may be NULL) has, too. Call it when all
+ * other ports are known: if there are any, it only warns. Another port would change programs of version
+ * 1.1.0, and the port of their check. */
+void draft_add_ports_of_variables(struct draft *draft, const cJSON *old);
+
 #endif

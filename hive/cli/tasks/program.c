@@ -134,9 +134,7 @@ static int settle_ports(const struct run *run, struct draft *draft, const cJSON 
     const struct hive_strings *words = given(run, "argv");
     for (size_t i = 0; i < words->count; i++)
         draft_add_used_ports(draft, words->items[i]);
-    for (const cJSON *variable = draft->env->child; variable; variable = variable->next)
-        if (!is_kept(run, old, variable))
-            draft_add_used_ports(draft, variable->valuestring);
+    draft_add_ports_of_variables(draft, hive_json_find(old, "env"));
     return 0;
 }
 
