@@ -114,7 +114,7 @@ const struct api_document api_documents[] = {
                "revisions? [Revision]"},
     {"TaskEvent", .task_fields = hive_task_event_fields},
     {"TaskChanged", .fields = "result text, id? text, revision? int"},
-    {"Upload", .fields = "missing [int], free_bytes int|null"},
+    {"Upload", .fields = "missing [int], free_bytes int|null, has_old_drones flag"},
     {"Released", .fields = "result text, released int"},
     {"NewProgram",
      .fields =
@@ -503,6 +503,7 @@ const struct api_meaning api_meanings[] = {
     {"Transfer.total_bytes", "The size of the files without blocks of zeros; 0 while it is unknown"},
     {"Transfer.has_checksum", "The archive has a checksum, with which received files are verified"},
     {"Upload.missing", "The numbers of the pieces that are not stored yet"},
+    {"Upload.has_old_drones", "A drone has a release that cannot run tasks with a project"},
     {"Upload.free_bytes", "The room below --max-store-bytes; null: there is no limit"},
     {"path.project", "The SHA-256 of the project's index, in hexadecimal"},
     {"path.piece", "The position in the project's index, from 0"},

@@ -9,6 +9,7 @@
 #include "hive/memory.h"
 #include "project/pieces.h"
 #include "queen/sweeper.h"
+#include "scheduler/controller.h"
 #include "security/seal.h"
 
 #define BYTES_TYPE "application/octet-stream"
@@ -76,25 +77,39 @@ static bool read_body(struct hive_request *request, struct hive_buffer *content)
 }
 
 /* The client repeats its request once unused projects are freed. */
-static bool answer_if_making_room(struct hive_request *request)
+static bool answer_if_making_room(struct hive_request *request, int64_t bytes)
 {
     const struct node *node = hive_request_context(request);
-    return sweeper_make_room(node->sweeper) &&
+    return sweeper_make_room(node->sweeper, (uint64_t)bytes) &&
            answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_BUSY});
+}
+
+static bool look_for_old_drone(const struct drone_status *drone, void *is_found)
+{
+    *(bool *)is_found = drone->lacks_projects;
+    return !drone->lacks_projects;
+}
+
+static bool has_old_drones(const struct node *node)
+{
+    bool is_found = false;
+    controller_each_drone(node->controller, "", look_for_old_drone, &is_found);
+    return is_found;
 }
 
 static void on_opened(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
     const struct node *node = hive_request_context(request);
-    if ((answer->outcome == QUEEN_FULL && answer_if_making_room(request)) ||
+    if ((answer->outcome == QUEEN_FULL && answer_if_making_room(request, PROJECT_INDEX_BYTES)) ||
         answer_unless_done(request, answer))
         return;
     const struct fsm *fsm = queen_state(node->queen);
     struct fsm_bytes index = fsm_project_index(fsm, id_of(request));
     struct hive_buffer json = {0};
     int64_t limit = node->config->max_store_bytes, room = limit - (int64_t)fsm_store_bytes(fsm), missing = 0;
-    hive_buffer_append_text(&json, "{\"missing\":[");
+    hive_buffer_format(&json, "{\"has_old_drones\":%s,\"missing\":[",
+                       has_old_drones(node) ? "true" : "false");
     for (size_t i = 0; i < fsm_index_count(index); i++)
         if (!fsm_project_piece(fsm, fsm_index_hash(index, i)).size) {
             hive_buffer_format(&json, "%s%zu", missing ? "," : "", i);
@@ -104,7 +119,7 @@ static void on_opened(const struct queen_answer *answer, void *context)
         hive_buffer_format(&json, "],\"free_bytes\":%" PRId64 "}", room > 0 ? room : 0);
     else
         hive_buffer_append_text(&json, "],\"free_bytes\":null}");
-    if (limit && missing > room && answer_if_making_room(request))
+    if (limit && missing > room && answer_if_making_room(request, missing))
         hive_buffer_finish(&json);
     else
         hive_request_reply_json(request, 200, &json);

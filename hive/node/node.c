@@ -158,7 +158,8 @@ static void start_controller(struct node *node)
     };
     node->controller = controller_start(&controller);
     forward_start(node);
-    node->sweeper = sweeper_start(node->loop, node->queen, (uint32_t)config->keep_files_ms);
+    node->sweeper = sweeper_start(node->loop, node->queen, (uint32_t)config->keep_files_ms,
+                                  (uint64_t)config->max_store_bytes);
     node->fetches = hive_calloc(1, sizeof *node->fetches);
 }
 

@@ -707,7 +707,7 @@ const struct hive_option cli_node_options[] = {
          "which is 1 GiB; 0: no limit)",
      .max = INT64_C(1) << 50},
     {OPTION("keep-files", MS, keep_files_ms, "TIME"), .group = QUEENS,
-     .help = "How long the project of an ended task or of an interrupted upload is kept (5m)", .min = 1000,
+     .help = "How long the project of an ended task is kept, if there is room (30d)", .min = 1000,
      .max = 30 * (int64_t)DAY_MS},
     {OPTION("state-machine", STRING, state_machine, "COMMAND"), .group = QUEENS,
      .help = "Run COMMAND beside this queen, and pass it the entries of 'hive append' (see "

@@ -51,7 +51,7 @@ struct cli_node {
                        .snapshot_bytes = 64 * 1024 * 1024,                                                   \
                        .snapshot_interval_ms = 10 * 60 * 1000,                                               \
                        .max_store_bytes = HIVE_STORE_BYTES,                                                  \
-                       .keep_files_ms = 5 * 60 * 1000,                                                       \
+                       .keep_files_ms = (int64_t)30 * 24 * 3600 * 1000,                                      \
                        .clock_drift_percent = 10,                                                            \
                        .certificate_lifetime_ms = (int64_t)90 * 24 * 3600 * 1000,                            \
                        .log_level = HIVE_LOG_INFO})

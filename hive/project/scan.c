@@ -117,7 +117,6 @@ static int visit(struct scan *scan, FTS *tree, FTSENT *found)
     found->fts_number = (long)scan->ignore.count;
     if (found->fts_level &&
         (strcmp(found->fts_name, ".git") == 0 || ignore_matches(&scan->ignore, found->fts_path, is_folder))) {
-        scan->is_marked = true;
         fts_set(tree, found, FTS_SKIP);
         return 0;
     }

@@ -16,7 +16,7 @@ struct scan_source {
 /* Frees both texts. */
 void scan_source_finish(struct scan_source *source);
 
-/* Appends the source and all that is below it. Sets `*is_marked` if it has a .hiveignore or .git. Returns 0
+/* Appends the source and all that is below it. Sets `*is_marked` if it has a .hiveignore. Returns 0
  * or a negative errno. */
 int scan_tree(const struct scan_source *source, struct listing *listing, bool *is_marked,
               struct hive_error *error);

@@ -15,7 +15,8 @@ struct sweeper {
     uv_timer_t timer;
     struct queen *queen;
     uint32_t keep_ms;
-    bool is_proposing, needs_room, is_stopping;
+    uint64_t max_store_bytes, wanted_bytes;
+    bool is_proposing, is_stopping;
 };
 
 static bool sweep(struct sweeper *sweeper);
@@ -28,17 +29,24 @@ static void on_swept(const struct queen_answer *answer, void *context)
         sweep(sweeper);
 }
 
+/* What is only kept for restarts must not take the room of keys or of an upload. */
+static bool needs_room(const struct sweeper *sweeper)
+{
+    uint64_t room = MAX(sweeper->wanted_bytes, sweeper->max_store_bytes / 2);
+    return fsm_store_bytes(queen_state(sweeper->queen)) + room > sweeper->max_store_bytes;
+}
+
 /* True if a sweep is under way. */
 static bool sweep(struct sweeper *sweeper)
 {
     raft_term term;
     if (sweeper->is_proposing)
         return true;
-    uint32_t keep_ms = sweeper->needs_room ? MIN(sweeper->keep_ms, SHORT_KEEP_MS) : sweeper->keep_ms;
+    uint32_t keep_ms = needs_room(sweeper) ? MIN(sweeper->keep_ms, SHORT_KEEP_MS) : sweeper->keep_ms;
     int64_t stamp_ms = hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
     if (sweeper->is_stopping || !queen_is_leader(sweeper->queen, &term) ||
         !fsm_projects_have_garbage(queen_state(sweeper->queen), stamp_ms, keep_ms)) {
-        sweeper->needs_room = false;
+        sweeper->wanted_bytes = 0;
         return false;
     }
     sweeper->is_proposing = true;
@@ -52,21 +60,23 @@ static void on_timer(uv_timer_t *timer)
     sweep(timer->data);
 }
 
-struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms)
+struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms,
+                              uint64_t max_store_bytes)
 {
     struct sweeper *sweeper = hive_calloc(1, sizeof *sweeper);
     uint64_t look_ms = MIN(keep_ms / 4, LOOK_MS);
     sweeper->queen = queen;
     sweeper->keep_ms = keep_ms;
+    sweeper->max_store_bytes = max_store_bytes ? max_store_bytes : HIVE_STORE_BYTES;
     uv_timer_init(loop, &sweeper->timer);
     sweeper->timer.data = sweeper;
     uv_timer_start(&sweeper->timer, on_timer, look_ms, look_ms);
     return sweeper;
 }
 
-bool sweeper_make_room(struct sweeper *sweeper)
+bool sweeper_make_room(struct sweeper *sweeper, uint64_t bytes)
 {
-    sweeper->needs_room = true;
+    sweeper->wanted_bytes = MAX(sweeper->wanted_bytes, bytes);
     return sweep(sweeper);
 }
 

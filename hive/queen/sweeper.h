@@ -6,11 +6,13 @@
 
 struct sweeper;
 
-/* A project is kept for `keep_ms` after the last step of its upload, and after the end of its last task. */
-struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms);
+/* A project is kept for `keep_ms` after the end of its last task, but only while the store has at most half of
+ * `max_store_bytes` (0: of the default). */
+struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms,
+                              uint64_t max_store_bytes);
 
-/* The store is short of room, so unused projects are freed early. False: there are none. */
-bool sweeper_make_room(struct sweeper *sweeper);
+/* Frees unused projects early, until the store has room for so many more bytes. False: there are none. */
+bool sweeper_make_room(struct sweeper *sweeper, uint64_t bytes);
 
 /* Call the first before queen_stop, and the second after it. NULL is allowed. */
 void sweeper_stop(struct sweeper *sweeper);

@@ -497,6 +497,8 @@ static struct drone_status describe(const struct controller *controller, const s
                                                   : (int)(live->task_count - live->reservation_count),
         .cpus_used_milli = controller->is_leading ? live->cpus_used_milli : 0,
         .memory_used_mb = controller->is_leading ? live->memory_used_mb : 0,
+        .lacks_projects = is_known && (live->offer.exec || live->offer.container) &&
+                          live->offer.protocol < DRONE_PROTOCOL_1_2,
         .warnings = controller->is_leading ? live->warnings : NULL,
     };
 }

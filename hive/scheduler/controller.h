@@ -49,6 +49,8 @@ struct drone_status {
     int running;
     /* Reserved by its programs; only the leader knows. */
     int64_t cpus_used_milli, memory_used_mb;
+    /* It runs programs, but its release has no projects; only the leader knows. */
+    bool lacks_projects;
     /* What the drone warns of, as a JSON array, until the loop runs again; NULL: nothing, or not known. */
     const char *warnings;
 };

@@ -4,6 +4,7 @@
 #include "state/projects.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #include "hive/memory.h"
 #include "state/tables.h"
@@ -24,8 +25,10 @@ struct row {
     struct fsm_bytes name, content;
     /* Of a project: the last step of an upload. */
     int64_t uploaded_at_ms;
-    /* Of a project: the result of the last find_unneeded. No part of the state. */
+    /* Of a project: the results of the last find_unneeded, which are no part of the state. `ended_at_ms` is of
+     * its last task that can be restarted; 0: there is none. */
     bool is_needed;
+    int64_t ended_at_ms;
     /* Of a piece: how often indexes name it. */
     size_t users;
 };
@@ -250,26 +253,42 @@ struct census {
 };
 
 /* In both directions, or a clock that was set back would keep garbage for as long. */
-static bool is_recent(const struct census *census, int64_t time_ms)
+static bool is_recent(int64_t now_ms, int64_t time_ms, uint32_t ttl_ms)
 {
-    uint64_t age_ms = (uint64_t)census->now_ms - (uint64_t)time_ms;
-    return age_ms < census->ttl_ms || -age_ms < census->ttl_ms;
+    uint64_t age_ms = (uint64_t)now_ms - (uint64_t)time_ms;
+    return age_ms < ttl_ms || -age_ms < ttl_ms;
+}
+
+static struct row *project_of(const struct fsm *fsm, struct fsm_bytes spec)
+{
+    struct fsm_bytes id = fsm_project_of(spec);
+    return id.size ? row_find(fsm, id) : NULL;
 }
 
 static void mark_spec(const struct fsm *fsm, struct fsm_bytes spec)
 {
-    struct fsm_bytes id = fsm_project_of(spec);
-    struct row *project = id.size ? row_find(fsm, id) : NULL;
+    struct row *project = project_of(fsm, spec);
     if (project)
         project->is_needed = true;
 }
 
-/* A task that has ended can be restarted for a while. */
+/* A task that has ended can be restarted, unless it belongs to a service or schedule. */
+static void mark_ended(const struct census *census, const struct fsm_task *task)
+{
+    struct row *project = project_of(census->fsm, task->spec);
+    if (!project || task->service || task->scheduled_by)
+        return;
+    project->is_needed |= is_recent(census->now_ms, task->finished_at_ms, census->ttl_ms);
+    project->ended_at_ms = MAX(project->ended_at_ms, task->finished_at_ms);
+}
+
 static bool mark_task(const struct fsm_task *task, void *context)
 {
     const struct census *census = context;
     bool is_finished = fsm_task_is_finished(task->state);
-    if (!is_finished || is_recent(census, task->finished_at_ms))
+    if (is_finished)
+        mark_ended(census, task);
+    else
         mark_spec(census->fsm, task->spec);
     if (task->is_service && !is_finished) {
         struct fsm_revisions revisions;
@@ -280,19 +299,22 @@ static bool mark_task(const struct fsm_task *task, void *context)
     return true;
 }
 
-/* Sets `is_needed` of all projects. Returns the first one that is not needed, or NULL. */
+/* Of the projects that are not needed, returns the one whose tasks ended first; or NULL. */
 static struct row *find_unneeded(const struct fsm *fsm, int64_t now_ms, uint32_t ttl_ms)
 {
     struct census census = {fsm, now_ms, ttl_ms};
     if (!fsm->projects->count)
         return NULL;
-    for (struct row *project = NULL; (project = next_project(fsm, project));)
-        project->is_needed = is_recent(&census, project->uploaded_at_ms);
+    for (struct row *project = NULL; (project = next_project(fsm, project));) {
+        project->is_needed = is_recent(now_ms, project->uploaded_at_ms, MIN(ttl_ms, PROJECT_UPLOAD_MS));
+        project->ended_at_ms = 0;
+    }
     fsm_task_each(fsm, 0, mark_task, &census);
+    struct row *oldest = NULL;
     for (struct row *project = NULL; (project = next_project(fsm, project));)
-        if (!project->is_needed)
-            return project;
-    return NULL;
+        if (!project->is_needed && (!oldest || project->ended_at_ms < oldest->ended_at_ms))
+            oldest = project;
+    return oldest;
 }
 
 bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t ttl_ms)

@@ -26,6 +26,9 @@ enum {
     PROJECT_PACKED_BYTES = PROJECT_PIECE_BYTES + 2048,
 };
 
+/* The longest that a project is kept without a task that has it or can be restarted. */
+#define PROJECT_UPLOAD_MS (5U * 60 * 1000)
+
 /* A specification with a project begins with this text and the id, so the state need not parse it. */
 #define FSM_PROJECT_PREFIX "{\"project\":\""
 

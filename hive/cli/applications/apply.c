@@ -162,6 +162,7 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     snprintf(step->id, sizeof step->id, "%s", task.id);
     step->revision = task.revision;
     step->differences = cJSON_CreateArray();
+    cli_copies_keep_form(&apply->cli, application_program(step->task), entry->request);
     application_compare(step->task, entry->request, step->differences);
     cli_copies_compare(&apply->cli, application_program(step->task), application_program(entry->request),
                        step->differences);
@@ -343,10 +344,7 @@ static enum hive_exit send_files(const struct apply *apply, const struct applica
 {
     if (apply->is_dry || step->action == KEEP || step->action == STOP)
         return HIVE_EXIT_OK;
-    char *request = cJSON_PrintUnformatted(entry->request);
-    enum hive_exit result = cli_projects_send(&apply->cli, request);
-    cJSON_free(request);
-    return result;
+    return cli_projects_send(&apply->cli, entry->request);
 }
 
 static enum hive_exit change(struct apply *apply, const struct application_entry *entry, struct step *step)

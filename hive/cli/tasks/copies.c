@@ -6,12 +6,14 @@
 #include "base/task_files.h"
 #include "cli/tasks/files.h"
 #include "cli/tasks/projects.h"
+#include "cli/tasks/small_files.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "project/ignore.h"
 #include "project/scan.h"
 
 #define SHOWN_DIFFERENCES 10
+#define REMEDY            ": with a file " IGNORE_FILE ", even an empty one, a folder is sent as it is"
 
 static const char *project_of(const cJSON *program)
 {
@@ -61,9 +63,9 @@ static void set_project(cJSON *program, const struct project *project)
     cJSON_AddStringToObject(program, "project", project->id);
 }
 
-/* Gives the program a project with the listing of `loaded`, which the caller has changed. */
+/* Gives the program a project with the listing of `loaded`, which the caller has changed. `small` is as for cli_projects_keep. */
 static int rebuild(const struct cli *cli, cJSON *program, struct project *loaded, const char *recipe,
-                   struct hive_error *error)
+                   const cJSON *small, struct hive_error *error)
 {
     const struct project *kept = *project_of(program) ? cli_projects_find(project_of(program)) : NULL;
     struct project project = {.listing = loaded->listing};
@@ -76,7 +78,7 @@ static int rebuild(const struct cli *cli, cJSON *program, struct project *loaded
     if (!result)
         result = project_build(&project, kept ? kept->stream : loaded->stream, error);
     if (!result)
-        set_project(program, cli_projects_keep(&project, recipe));
+        set_project(program, cli_projects_keep(&project, recipe, small));
     project_finish(&project);
     return result;
 }
@@ -89,7 +91,7 @@ int cli_copies_remove(const struct cli *cli, cJSON *program, const char *path, s
     if (!result && !listing_remove(&loaded.listing, clean))
         result = hive_error_set(error, -ENOENT, "the task has no file or folder '%s'", path);
     if (!result)
-        result = rebuild(cli, program, &loaded, "", error);
+        result = rebuild(cli, program, &loaded, "", NULL, error);
     project_finish(&loaded);
     free(clean);
     return result;
@@ -108,8 +110,8 @@ static int scan_entry(const char *base, const char *entry, struct listing *listi
     return result;
 }
 
-/* False, and nothing is changed, if they do not fit into the description. */
-static bool add_small_files(cJSON *program, const char *base, const struct hive_strings *entries)
+/* The array "files" that the program would have, or NULL if they do not fit into the description. */
+static cJSON *read_small_files(const cJSON *program, const char *base, const struct hive_strings *entries)
 {
     cJSON *trial = cJSON_Duplicate(program, true);
     bool fits = true;
@@ -117,30 +119,10 @@ static bool add_small_files(cJSON *program, const char *base, const struct hive_
         fits = cli_files_add(trial, base, entries->items[i], NULL) == 0;
     char *text = cJSON_PrintUnformatted(trial);
     fits = fits && strlen(text) <= HIVE_TASK_TEXT_BYTES;
-    if (fits) {
-        cJSON_DeleteItemFromObjectCaseSensitive(program, "files");
-        cJSON_AddItemToObject(program, "files", cJSON_DetachItemFromObjectCaseSensitive(trial, "files"));
-    }
+    cJSON *files = fits ? cJSON_DetachItemFromObjectCaseSensitive(trial, "files") : NULL;
     cJSON_free(text);
     cJSON_Delete(trial);
-    return fits;
-}
-
-/* For a sorted listing of files that stay in the description. */
-static void warn_of_flattening(const struct listing *listing)
-{
-    for (size_t i = 0; i < listing->count; i++) {
-        const struct project_entry *entry = &listing->entries[i];
-        bool has_more =
-            i + 1 < listing->count && listing_is_below(entry[1].path, entry->path, strlen(entry->path));
-        if (entry->type == ENTRY_FILE || has_more)
-            continue;
-        cli_fail(HIVE_EXIT_OK,
-                 "%s %s: with a file " IGNORE_FILE ", even an empty one, a small folder is sent as it is",
-                 entry->path,
-                 entry->type == ENTRY_LINK ? "is sent as a copy, not as a link" : "is empty, and not sent");
-        return;
-    }
+    return files;
 }
 
 /* An absolute target, such as the interpreter of a virtual environment, may exist on the drone. */
@@ -175,16 +157,20 @@ static int add_entries(const struct cli *cli, cJSON *program, const char *base,
         result = scan_entry(base, entries->items[i], &loaded.listing, &is_project, error);
         *culprit = result ? i : entries->count;
     }
-    if (!is_project && add_small_files(program, base, entries)) {
+    cJSON *small = is_project ? NULL : read_small_files(program, base, entries);
+    if (small && listing_settle(&loaded.listing, NULL))
+        result = -EINVAL;
+    if (small && (result || !small_files_need_project(&loaded.listing))) {
         result = 0;
-        listing_settle(&loaded.listing, NULL);
+        small_files_set(program, small);
         if (may_warn)
-            warn_of_flattening(&loaded.listing);
+            small_files_warn(&loaded.listing, "as a link leads to files that are not sent" REMEDY);
     } else if (!result) {
         if (may_warn)
             warn_of_broken_link(&loaded.listing);
-        result = rebuild(cli, program, &loaded, recipe, error);
+        result = rebuild(cli, program, &loaded, recipe, small, error);
     }
+    cJSON_Delete(small);
     project_finish(&loaded);
     return result;
 }
@@ -212,6 +198,18 @@ int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
 }
 
 /* ---- differences ---- */
+
+void cli_copies_keep_form(const struct cli *cli, const cJSON *old, cJSON *request)
+{
+    cJSON *program = cli_projects_program_of(request);
+    const char *id = project_of(program);
+    const cJSON *files = hive_json_find(old, "files");
+    if (!small_files_are_equal(files, *id ? cli_projects_small_files(id) : hive_json_find(program, "files")))
+        return;
+    if (*id && !cli->quiet)
+        small_files_warn(&cli_projects_find(id)->listing, "until a file changes" REMEDY);
+    small_files_set(program, files);
+}
 
 static bool are_equal(const struct project_entry *a, const struct project_entry *b)
 {

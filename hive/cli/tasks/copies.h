@@ -1,5 +1,5 @@
-/* What --copy and the key "files" do. Small files stay in the description (files.h), exactly as version 1.1.0
- * has put them there. All others, and folders with a .hiveignore or .git, become a project (projects.h).
+/* What --copy and the key "files" do. Small files stay in the description unless they would lose something there
+ * (small_files.h). All others, and folders with a .hiveignore, become a project (projects.h).
  * Thread: main. */
 #ifndef CLI_COPIES_H
 #define CLI_COPIES_H
@@ -16,6 +16,10 @@ int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
 
 /* Removes a file or folder from its project. */
 int cli_copies_remove(const struct cli *cli, cJSON *program, const char *path, struct hive_error *error);
+
+/* If `old`, which may be NULL, has the small files of the request in its description, gives the request that
+ * form. So what version 1.1.0 has started is not replaced before a file changes. */
+void cli_copies_keep_form(const struct cli *cli, const cJSON *old, cJSON *request);
 
 /* If two programs have different projects, or only one has any, appends lines such as "~ file app.js" to the
  * array: at least one. `old` may be NULL. */

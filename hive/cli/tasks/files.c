@@ -91,7 +91,11 @@ static int add_tree(cJSON *files, char *root, const char *path, struct hive_erro
     int result = 0;
     if (!tree)
         return hive_error_set(error, -errno, "cannot read %s: %s", root, strerror(errno));
-    for (const FTSENT *source; !result && (source = fts_read(tree));) {
+    for (FTSENT *source; !result && (source = fts_read(tree));) {
+        if (source->fts_level && strcmp(source->fts_name, ".git") == 0) {
+            fts_set(tree, source, FTS_SKIP);
+            continue;
+        }
         if (source->fts_info == FTS_D || source->fts_info == FTS_DP)
             continue;
         char *target = hive_format("%s/%s", *path ? path : ".",

@@ -5,7 +5,7 @@
 #include "hive/json.h"
 #include "project/scan.h"
 
-/* Adds a file, or all files below a directory, to "files" of `spec`, which stay sorted by path. A file with
+/* Adds a file, or all files below a directory but .git, to "files" of `spec`, which stay sorted by path. A file with
  * the same path is replaced. `entry` is SOURCE[:PATH]. SOURCE is relative to `base` (NULL: the current
  * directory). PATH defaults to SOURCE, or to its last part if it is outside `base`. Returns 0 or a negative
  * errno. */

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "cli/progress.h"
+#include "cli/tasks/small_files.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "project/transfer.h"
@@ -19,12 +20,13 @@ static struct kept {
     struct kept *next;
     struct project project;
     char *recipe;
+    cJSON *small;
 } * all_kept;
 
-const struct project *cli_projects_keep(struct project *project, const char *recipe)
+const struct project *cli_projects_keep(struct project *project, const char *recipe, const cJSON *small)
 {
     struct kept *kept = hive_malloc(sizeof *kept);
-    *kept = (struct kept){all_kept, *project, hive_strdup(recipe)};
+    *kept = (struct kept){all_kept, *project, hive_strdup(recipe), cJSON_Duplicate(small, true)};
     *project = (struct project){0};
     all_kept = kept;
     return &kept->project;
@@ -36,6 +38,19 @@ const struct project *cli_projects_find(const char *name)
         if (strcmp(kept->project.id, name) == 0 || strcmp(kept->recipe, name) == 0)
             return &kept->project;
     return NULL;
+}
+
+const cJSON *cli_projects_small_files(const char *id)
+{
+    for (const struct kept *kept = all_kept; kept; kept = kept->next)
+        if (strcmp(kept->project.id, id) == 0)
+            return kept->small;
+    return NULL;
+}
+
+cJSON *cli_projects_program_of(cJSON *request)
+{
+    return cJSON_GetObjectItemCaseSensitive(request, hive_json_has(request, "exec") ? "exec" : "container");
 }
 
 /* ---- both directions ---- */
@@ -171,7 +186,8 @@ static int check_room(struct exchange *exchange, int64_t free_bytes, struct hive
         (double)needed / MIB, (double)free_bytes / MIB);
 }
 
-static int read_missing(struct exchange *exchange, const struct hive_buffer *body, struct hive_error *error)
+static int read_missing(struct exchange *exchange, const struct hive_buffer *body, bool *has_old_nodes,
+                        struct hive_error *error)
 {
     cJSON *json = hive_json_parse_object(body->data, body->size, error);
     const cJSON *missing = NULL, *number;
@@ -182,12 +198,14 @@ static int read_missing(struct exchange *exchange, const struct hive_buffer *bod
             exchange->is_wanted[number->valueint] = true;
     }
     hive_json_int(json, "free_bytes", 0, INT64_MAX, &free_bytes, NULL);
+    hive_json_bool(json, "has_old_drones", has_old_nodes, NULL);
     cJSON_Delete(json);
     pieces_drop_repeats(pieces_view(&exchange->project->index), exchange->is_wanted);
     return result ? result : check_room(exchange, free_bytes, error);
 }
 
-static enum hive_exit upload(const struct cli *cli, const struct project *project, struct hive_error *error)
+static enum hive_exit upload(const struct cli *cli, const struct project *project, bool *has_old_nodes,
+                             struct hive_error *error)
 {
     struct exchange exchange = {cli, project, true,
                                 .is_wanted = hive_calloc(project->count + 1, sizeof(bool))};
@@ -195,9 +213,10 @@ static enum hive_exit upload(const struct cli *cli, const struct project *projec
     enum hive_exit result = call_project(cli, project->id, &project->index, &answer, error);
     if (result == HIVE_EXIT_NOT_FOUND || strcmp(answer.problem.type, "too-old") == 0) {
         hive_error_set(error, 0, "a queen runs a version without projects: upgrade all queens first");
+        *has_old_nodes = true;
         result = HIVE_EXIT_FAILED;
     }
-    if (!result && read_missing(&exchange, &answer.body, error))
+    if (!result && read_missing(&exchange, &answer.body, has_old_nodes, error))
         result = HIVE_EXIT_FAILED;
     if (!result)
         result = run_exchange(&exchange, answer.from, error);
@@ -206,20 +225,38 @@ static enum hive_exit upload(const struct cli *cli, const struct project *projec
     return result;
 }
 
-enum hive_exit cli_projects_send(const struct cli *cli, const char *request)
+enum hive_exit cli_projects_send(const struct cli *cli, cJSON *request)
 {
     struct hive_error error;
-    cJSON *json = hive_json_parse_object(request, strlen(request), NULL);
-    const cJSON *program = hive_json_find(json, hive_json_has(json, "exec") ? "exec" : "container");
+    cJSON *program = cli_projects_program_of(request);
     const char *id = cJSON_GetStringValue(hive_json_find(program, "project"));
     const struct project *project = id ? cli_projects_find(id) : NULL;
-    cJSON_Delete(json);
+    bool has_old_nodes = false;
     if (!project)
         return HIVE_EXIT_OK;
     enum hive_exit result = HIVE_EXIT_NOT_FOUND;
     for (int i = 0; i < UPLOADS && result == HIVE_EXIT_NOT_FOUND; i++)
-        result = upload(cli, project, &error);
+        result = upload(cli, project, &has_old_nodes, &error);
+    const cJSON *small = cli_projects_small_files(id);
+    if (has_old_nodes && small) {
+        if (!cli->quiet)
+            small_files_warn(&project->listing, "as not all nodes are upgraded");
+        small_files_set(program, small);
+        return HIVE_EXIT_OK;
+    }
     return result ? cli_fail(result, "cannot send the files: %s", error.message) : HIVE_EXIT_OK;
+}
+
+enum hive_exit cli_projects_send_text(const struct cli *cli, char **request)
+{
+    if (!all_kept)
+        return HIVE_EXIT_OK;
+    cJSON *json = cJSON_Parse(*request);
+    assert(json); /* this process has printed it */
+    enum hive_exit result = cli_projects_send(cli, json);
+    free(*request);
+    *request = hive_json_print_and_delete(json);
+    return result;
 }
 
 /* ---- downloads ---- */

@@ -158,7 +158,7 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
         result = cli_look_up(&run.cli, &error);
     if (body && result != HIVE_EXIT_OK) {
         cli_fail(result, "%s", error.message);
-    } else if (body && (result = cli_projects_send(&run.cli, body)) == HIVE_EXIT_OK) {
+    } else if (body && (result = cli_projects_send_text(&run.cli, &body)) == HIVE_EXIT_OK) {
         body = cli_program_seal(&run.cli, body);
         struct hive_call call = {.method = "POST",
                                  .path = "/submit_task",

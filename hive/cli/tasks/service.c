@@ -72,7 +72,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
     if (hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, &error) == -EINVAL)
         result = cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
     if (body && result == HIVE_EXIT_OK)
-        result = cli_projects_send(&run.cli, body);
+        result = cli_projects_send_text(&run.cli, &body);
     if (body && result == HIVE_EXIT_OK) {
         body = cli_program_seal(&run.cli, body);
         int http_status = change_service(&run.cli, id, "/update", body, !run.wait, &wait.revision, &result);

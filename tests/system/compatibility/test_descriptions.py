@@ -35,6 +35,10 @@ def application_with_every_key(release):
         application["jobs" if is_job else "services"][field["name"]] = entry
     application["services"]["bare"] = {"image": "box", "tty": False, "ports": [], "publish": {}, "files": []}
     application["jobs"]["once"] = {"image": "box", "command": []}
+    application["services"]["undeclared"] = {"command": "serve", "publish": {"a": 8765}, "check": {"tcp": True},
+                                             "environment": {"OTHER": "$PORT_b"}}
+    for name in ("plain", "linked"):
+        application["services"][name] = {"command": "serve", "files": [name]}
     return application
 
 
@@ -43,6 +47,10 @@ def test_a_project_waits_for_new_queens_and_drones(start_cluster, tmp_path):
     queen, drone = cluster.await_leader(), start_drone(cluster)
     (tmp_path / "large").write_bytes(bytes(100000))
     command = ["run", "--connect", queen.address, "--copy", tmp_path / "large", "--", "test", "-s", "large"]
+    (tmp_path / "small").touch(0o600)
+
+    def mode_of_small():
+        return verb(cluster, "run", "-w", "--copy", tmp_path / "small", "--", "stat", "-c%a", "small").stdout
 
     def upgrade(node):
         node.terminate()
@@ -52,11 +60,14 @@ def test_a_project_waits_for_new_queens_and_drones(start_cluster, tmp_path):
 
     cluster.await_drones()
     assert b"upgrade all queens" in hive(*command, environment=cluster.environment).stderr
+    assert mode_of_small() == b"644\n"
     upgrade(queen)
     task = hive(*command, environment=cluster.environment).stdout.decode().strip()
     await_(lambda: "upgrade" in (cluster.task(task)["waiting_for"] or ""), "the old drone is named as the cause")
+    assert mode_of_small() == b"644\n"
     upgrade(drone)
     cluster.await_task(task)
+    assert mode_of_small() == b"600\n"
 
 
 @each_release(since=V1_1)
@@ -64,6 +75,11 @@ def test_an_application_of_a_release_is_unchanged(start_cluster, tmp_path, relea
     cluster = start_cluster(queens=1, program=release.program())
     queen = cluster.await_leader()
     (tmp_path / "page").write_text("text")
+    for name in ("plain", "linked"):
+        (tmp_path / name / ".git").mkdir(parents=True)
+        (tmp_path / name / ".git/HEAD").touch()
+        (tmp_path / name / "file").touch()
+    (tmp_path / "linked/link").symlink_to("file")
     (tmp_path / "a.env").write_text('U=me\nURL=pg://${U}@db # comment\nQUOTED="a\\tb\\a$$"\n')
     (tmp_path / "hive.yaml").write_text(json.dumps(application_with_every_key(release)))
 
@@ -77,6 +93,9 @@ def test_an_application_of_a_release_is_unchanged(start_cluster, tmp_path, relea
     assert actions(HIVE) == dict.fromkeys(created, "keep")
     upgrade(queen)
     assert actions(HIVE) == dict.fromkeys(created, "keep")
+    for name in ("plain", "linked"):
+        (tmp_path / name / "file").write_text("new")
+    assert actions(HIVE) == {**dict.fromkeys(created, "keep"), "plain": "update", "linked": "update"}
 
 
 def test_a_new_field_waits_for_new_queens_and_a_new_drone(start_cluster):

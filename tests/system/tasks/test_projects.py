@@ -8,11 +8,12 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import signature
-from cluster import SLOWNESS, TOKEN, Cluster, await_
+from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_
 from containers import ENGINE_ARGS, import_image, needs_podman, open_engine
 from programs import start_drone, verb
 from projects import Project, entry, packed, stored_bytes
@@ -151,15 +152,27 @@ def test_an_update_keeps_the_files_that_it_does_not_name(start):
     assert "project" not in json.loads(succeed(cluster, "tasks", "web", "--json"))["exec"]
 
 
-def test_small_files_stay_in_the_description(start):
+def test_a_small_folder_arrives_as_it_is(start):
     cluster = start()
-    write("a", "text", 0o600)
-    os.symlink("a", "b")
+    for name in ("mode", "link", "empty"):
+        write(f"{name}/a/file")
+    os.chmod("mode/a/file", 0o600)
+    os.symlink("../a/./file", "link/a/other")
+    os.mkdir("empty/logs")
+    for name in ("mode", "link", "empty"):
+        assert shell(cluster, DESCRIBE, f"--copy={name}:.") == subprocess.check_output(["sh", "-c", DESCRIBE], cwd=name)
+
+
+def test_small_files_stay_in_the_description_with_copies_of_outer_links(start):
+    cluster = start()
+    for name in ("a", "../outer", ".git/HEAD"):
+        write(name, "text")
+    os.symlink("../outer", "b")
     result = verb(cluster, "run", "--copy=.", "true")
     assert b"b is sent as a copy" in result.stderr
     assert cluster.task(result.stdout.decode().strip())["exec"]["files"] == [{"path": name, "content": "text"} for name in "ab"]
     write(".hiveignore")
-    assert shell(cluster, "readlink b", "--copy=.") == b"a\n"
+    assert shell(cluster, "readlink b", "--copy=.") == b"../outer\n"
 
 
 def test_too_much_is_refused_before_it_is_sent(start):
@@ -191,6 +204,28 @@ def test_what_nothing_needs_is_freed(start):
     succeed(cluster, "stop", "web", "--wait")
     await_(lambda: stored_bytes(queen) == 0, "the service's project is freed")
     assert b"does not have the files" in verb(cluster, "restart", "web").stderr
+
+
+@pytest.mark.slow
+def test_the_oldest_ended_task_makes_room_for_an_upload_and_for_keys(start):
+    cluster = start("--max-store-bytes", str(10 * MB))
+    for seed, (name, size) in enumerate({"older": 3, "newer": 1, "large": 7}.items()):
+        write(name, noise(size * MB, seed))
+    for name in ("older", "newer"):
+        shell(cluster, "true", f"--name={name}", f"--copy={name}")
+    succeed(cluster, "run", "--name=live", "--copy=newer", "sleep", "600")
+
+    def fits():
+        result = verb(cluster, "run", "-w", "--copy=large", "true")
+        assert result.returncode == 0 or b"--max-store-bytes" in result.stderr, result
+        time.sleep(1)  # each attempt compresses the file
+        return result.returncode == 0
+
+    await_(fits, "the upload displaces a project", 30 + PATIENCE_S)
+    assert b"does not have the files" in verb(cluster, "restart", "older").stderr
+    succeed(cluster, "stop", "live", "--wait")
+    await_(lambda: stored_bytes(cluster.queens[0]) < 2 * MB, "half of the store is free", 40 + PATIENCE_S)
+    succeed(cluster, "restart", "-w", "newer")
 
 
 def test_only_the_token_and_the_drone_of_the_task_read_a_project(start):

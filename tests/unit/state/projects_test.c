@@ -128,6 +128,25 @@ TEST(a_task_keeps_its_pieces_until_a_while_after_its_end)
                      FSM_NO_PROJECT);
 }
 
+TEST(an_ended_task_outlasts_an_upload_and_the_oldest_is_freed_first)
+{
+    struct fsm_command sweep = {.type = FSM_PROJECTS_SWEEP, .ttl_ms = 10 * PROJECT_UPLOAD_MS};
+    begin_with_projects();
+    for (char name[] = "b"; *name >= 'a'; --*name, now_ms++) {
+        upload(*name, name);
+        uint64_t task = use(*name, (struct fsm_command){.type = FSM_TASK_CREATE}).task;
+        apply_now((struct fsm_command){.type = FSM_TASK_STOP, .task = task});
+    }
+    upload('c', "c");
+    now_ms += PROJECT_UPLOAD_MS;
+    assert_int_equal(apply_now(sweep).status, FSM_OK);
+    assert_int_equal(apply_now(sweep).status, FSM_NOT_FOUND);
+    assert_true(has_piece('a') && has_piece('b') && !has_piece('c'));
+    sweep.ttl_ms = KEEP_MS;
+    apply_now(sweep);
+    assert_true(has_piece('a') && !has_piece('b'));
+}
+
 TEST(exactly_the_kept_revisions_keep_their_pieces)
 {
     struct fsm_revisions revisions;
