@@ -49,12 +49,14 @@ static enum hive_exit check_well(const struct model *model, const struct app_opt
     return HIVE_EXIT_CONFLICT;
 }
 
-/* Further polls may supply what is missing: a login is under way, or the leader may still receive from nodes
- * that do not answer us. */
+/* Further polls may supply what is missing: a login is under way, a member is catching up, or the leader may
+ * still receive from nodes that do not answer us. */
 static bool expects_evidence(const struct model *model, const struct summary *summary)
 {
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *node = model->nodes[i];
+        if (node->pace.state == PACE_UNPROVEN)
+            return true;
         if (!node->is_supervised && node->failing_ms &&
             summary->leader->answered_ms < node->failing_ms + EVIDENCE_MS)
             return true;

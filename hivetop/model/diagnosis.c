@@ -150,6 +150,8 @@ static void explain_queen(const struct model *model, const struct summary *summa
     else if (!text[0] && !hive_system_has(model_system(model), SYSTEM_EVENTS) && summary->leader &&
              node != summary->leader && summary_is_elsewhere(model, summary->leader, node))
         format_append(text, bytes, "does not follow %s", summary->leader->name);
+    else if (!text[0] && node->pace.state == PACE_LAGS)
+        format_append(text, bytes, "does not keep up (check its network and disk)");
     if (is_of_another_cluster(summary, health))
         format_append(text, bytes, "%sbelongs to another cluster than %s", text[0] ? "; " : "",
                       summary->leader->name);
@@ -482,6 +484,27 @@ static void append_addressless(const struct model *model, const struct summary *
                   model_system(model)->member, count == 1 ? " advertises" : "s advertise");
 }
 
+/* Drones that take no tasks, although no row shows a failure. */
+static void append_missing_drones(const struct model *model, const struct node *leader,
+                                  struct diagnosis *diagnosis)
+{
+    /* Those of a launcher keep their rows, unless they were removed on purpose. */
+    int lost = model->cluster[0] ? 0 : leader->report.lost_drone_count;
+    if (lost) {
+        separate_causes(diagnosis);
+        format_append(diagnosis->text, sizeof diagnosis->text, "%d drone%s lost (see 'hive status')", lost,
+                      lost == 1 ? " is" : "s are");
+    }
+    size_t drained = 0;
+    while (drained < leader->health.drone_count && leader->health.drones[drained].is_draining)
+        drained++;
+    if (drained && drained == leader->health.drone_count) {
+        separate_causes(diagnosis);
+        format_append(diagnosis->text, sizeof diagnosis->text,
+                      "every drone is drained (see 'hive drain --undo')");
+    }
+}
+
 static void append_causes(const struct model *model, const struct summary *summary,
                           struct diagnosis *diagnosis)
 {
@@ -500,6 +523,8 @@ static void append_causes(const struct model *model, const struct summary *summa
     if (!are_drones_first)
         append_states(model, HIVE_ROLE_DRONE, diagnosis);
     append_unwell(model, summary, HIVE_ROLE_DRONE, has_links, diagnosis);
+    if (summary->leader)
+        append_missing_drones(model, summary->leader, diagnosis);
     append_tasks(summary, diagnosis);
 }
 
@@ -666,11 +691,13 @@ static bool judge_ignorance(const struct model *model, const struct summary *sum
     return true;
 }
 
-/* A node whose first answer is still to come; or NULL. */
+/* A node whose first answer, or first progress, is still to come; or NULL. */
 static const struct node *find_awaited(const struct model *model, const struct summary *summary)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
+        if (node->condition == CONDITION_UP && node->pace.state == PACE_UNPROVEN)
+            return node;
         if (node->condition >= CONDITION_UP)
             continue;
         bool is_former = node->role == HIVE_ROLE_QUEEN && !node->is_supervised &&
@@ -692,8 +719,6 @@ static void judge_working(const struct model *model, const struct summary *summa
     const char *plural = summary->spare == 1 ? "" : "s";
     bool is_complete = summary->queens_up == summary->queens;
     const char *others = summary->drones > 0 ? " and drones" : "";
-    /* Those of a launcher keep their rows, unless they were removed on purpose. */
-    int lost_drones = model->cluster[0] ? 0 : summary->leader->report.lost_drone_count;
     /* Lost drones are soon no longer listed, and a key-value store needs none. */
     bool lacks_drones =
         summary->drones_up + summary->drones_unseen == 0 && (summary->drones > 0 || waiting > 0);
@@ -703,7 +728,9 @@ static void judge_working(const struct model *model, const struct summary *summa
     else if (lacks_drones)
         set(diagnosis, SEVERITY_BAD, "NO DRONES", "%lld tasks wait, and none can run", waiting);
     else if (awaited && !has_cause && (is_complete || summary->queens_unseen))
-        set(diagnosis, SEVERITY_UNKNOWN, "", "contacting %s", awaited->name);
+        set(diagnosis, SEVERITY_UNKNOWN, "",
+            awaited->condition == CONDITION_UP ? "waiting for %s to catch up" : "contacting %s",
+            awaited->name);
     else if (summary->spare == 0 && !is_complete)
         set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure %s all writes",
             summary->queens_unseen ? "may stop" : "stops");
@@ -715,9 +742,6 @@ static void judge_working(const struct model *model, const struct summary *summa
             summary->drones, summary->drones_unseen ? "answer" : "are up");
     else if (has_cause)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
-    else if (lost_drones)
-        set(diagnosis, SEVERITY_WELL, "WELL", "all %ss are up, but %d drone%s lost: see 'hive status'",
-            member, lost_drones, lost_drones == 1 ? " is" : "s are");
     else if (summary->spare > 0)
         set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up; the cluster survives %d more failure%s",
             member, others, summary->spare, plural);

@@ -609,6 +609,8 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
     if (node->role == HIVE_ROLE_QUEEN && !model->cluster[0])
         take_slow_motion(model);
     model_update_condition(model, node);
+    if (node->report.has_parts)
+        pace_measure(model);
     check(model, node);
     check_links(model, node, is_first);
     model_settle_story(model);

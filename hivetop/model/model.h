@@ -16,6 +16,7 @@
 #include "hive/events.h"
 #include "model/action.h"
 #include "model/events.h"
+#include "model/pace.h"
 #include "model/timeline.h"
 #include "model/usage.h"
 #include "systems/system.h"
@@ -77,6 +78,7 @@ struct node {
     int64_t elected_ms;
     /* The first of the answers in a row that name no leader, and of the failed polls (monotonic); or 0. */
     int64_t leaderless_ms, failing_ms;
+    struct pace pace;
 
     struct usage usage;
 

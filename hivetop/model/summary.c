@@ -314,6 +314,15 @@ static int count_reachable(const struct model *model, const struct summary *summ
     return most;
 }
 
+/* It follows the leader, but may not help to commit. */
+static bool owes_replies(const struct summary *summary, const struct node *node)
+{
+    const struct hive_peer_health *peer = summary_peer(summary, node->address);
+    if (!peer || !is_up(node) || node->pace.state != PACE_LAGS)
+        return false;
+    return (peer->has_progress ? peer->match : node->health.log_commit) < node->pace.goal;
+}
+
 static void count_voters(const struct model *model, struct summary *summary)
 {
     int rows = 0, hidden = 0;
@@ -325,7 +334,9 @@ static void count_voters(const struct model *model, struct summary *summary)
         hidden += is_unseen(node) || follows_unseen(model, node);
         if (!is_in_contact(model, summary, node))
             continue;
-        if (is_up(node) || is_led_elsewhere(model, summary, node))
+        if (owes_replies(summary, node))
+            summary->queens_unseen++;
+        else if (is_up(node) || is_led_elsewhere(model, summary, node))
             summary->queens_up++;
         else
             summary->queens_unseen += is_unseen(node);

@@ -151,6 +151,21 @@ static void add_consensus(cJSON *json, const struct checks *checks)
     }
 }
 
+/* A system without a quota has no alarms that could be unknown. */
+static void add_alarms(const struct model *model, const struct summary *summary, cJSON *json)
+{
+    if (summary->alarms.state != FACT_OBSERVED && hive_system_has(model_system(model), SYSTEM_QUOTA)) {
+        cJSON_AddNullToObject(json, "alarms");
+        return;
+    }
+    cJSON *alarms = cJSON_AddArrayToObject(json, "alarms");
+    for (size_t i = 0; summary->alarmer && i < summary->alarmer->health.warning_count; i++) {
+        const struct hive_warning *warning = &summary->alarmer->health.warnings[i];
+        if (summary_is_alarm(warning))
+            cJSON_AddItemToArray(alarms, cJSON_CreateString(warning->detail));
+    }
+}
+
 void summary_json(const struct model *model, struct hive_buffer *out)
 {
     struct summary summary;
@@ -160,22 +175,17 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     add_number(json, "time_ms", (double)model->unix_ms);
     add_health(model, &summary, json);
     cJSON *quorum = cJSON_AddObjectToObject(json, "quorum");
-    add_number(quorum, "queens", summary.queens);
+    add_if_observed(quorum, "queens", &summary.members, summary.queens);
     add_number(quorum, "up", summary.queens_up);
     add_number(quorum, "unseen", summary.queens_unseen);
-    add_number(quorum, "needed", summary.needed);
-    add_number(quorum, "spare", summary.spare);
+    add_if_observed(quorum, "needed", &summary.members, summary.needed);
+    add_if_observed(quorum, "spare", &summary.members, summary.spare);
     add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
     add_text_or_null(json, "leader_name", summary.leader ? summary.leader->name : NULL);
     add_figure(model, json, "term", summary.term);
     add_figure(model, json, "commit", summary.commit);
     cJSON_AddStringToObject(json, "system", model_system(model)->name);
-    cJSON *alarms = cJSON_AddArrayToObject(json, "alarms");
-    for (size_t i = 0; summary.alarmer && i < summary.alarmer->health.warning_count; i++) {
-        const struct hive_warning *warning = &summary.alarmer->health.warnings[i];
-        if (summary_is_alarm(warning))
-            cJSON_AddItemToArray(alarms, cJSON_CreateString(warning->detail));
-    }
+    add_alarms(model, &summary, json);
     cJSON_AddItemToObject(json, "load", load_json(&model->load));
     add_consensus(json, &model->checks);
     cJSON *queens = cJSON_AddArrayToObject(json, "queens");

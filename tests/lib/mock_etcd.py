@@ -31,6 +31,7 @@ class MockEtcd(contextlib.ExitStack):
         self.leader, self.learners, self.frozen = 1, set(), set()
         self.has_users, self.has_vars, self.fails_logins = False, True, False
         self.alarms, self.size, self.keys, self.logins = [], 32768, {}, 0
+        self.matches = {1: 9, 2: 9, 3: 9}
         self.ended = threading.Event()
         self.addresses = {number: self.enter_context(serve(self.handler(number))) for number in (1, 2, 3)}
         self.advertised = dict(self.addresses)
@@ -63,7 +64,7 @@ class MockEtcd(contextlib.ExitStack):
             return 200, METRICS % (self.size, number in self.learners)
         if path != "/debug/vars" or not self.has_vars:
             return 404, ""
-        progress = {other: {"match": 9, "state": "StateReplicate"} for other in self.addresses if number == self.leader}
+        progress = {other: {"match": at, "state": "StateReplicate"} for other, at in self.matches.items() if number == self.leader}
         raft = {"id": str(number), "lead": str(self.leader), "term": 2, "commit": 9, "progress": progress}
         return 200, json.dumps({"raft.status": raft})
 

@@ -28,6 +28,7 @@ CASES = {
     "wrong password": (USERS, ["--user=root:no"], "UNKNOWN.*the login has failed"),
     "login times out": (USERS | {"fails_logins": True, "has_vars": False}, [ROOT], "UNKNOWN.*the login has failed.*DENIED"),
     "frozen": ({"frozen": {3}}, [], "members 2/3.*AT RISK.*m3 does not answer"),
+    "replies are lost": ({"matches": {1: 9, 2: 9, 3: 7}}, [], "members 2/3.*AT RISK.*m3: does not keep up"),
     "tunnel": ({"leader": 2, "frozen": {1, 3}}, [], "members 1/3.*UNKNOWN"),
     "learner": ({"learners": {2}}, [], "UNKNOWN +cannot list the members: a learner.*--connect"),
     "quota": ({"size": 900000}, [], "DEGRADED.*nearly full.*defrag"),
@@ -64,6 +65,7 @@ def test_scripts_get_the_databases_and_can_require_health(etcd):
 
     refused = run_hivetop("--json", both)
     assert refused.returncode == 0 and json.loads(refused.stdout)["health"]["members"]["state"] == "refused"
+    assert json.loads(refused.stdout)["alarms"] is None and json.loads(refused.stdout)["quorum"]["spare"] is None
     await_(lambda: run_hivetop("--require-well", "--timeout=0.5", both).returncode == 6, "it fails")
 
 

@@ -1,14 +1,15 @@
-/* A random cluster is in a steady state, and any of its answers are withheld or refused. The report may
- * become unknown, but never false. etcd's answers pass through the real translation. */
+/* A random cluster has failures, from the start or after a time in which all was well, and any of its answers
+ * are withheld or refused. The report may become unknown, but never false. etcd's answers pass through the real translation. */
 #include "hive/splitmix.h"
 #include "hivetop/model/diagnosis.h"
 #include "systems/etcd/state.h"
 #include "unit/hivetop/fixture.h"
 
-#define SEEDS   1500
+#define SEEDS   3000
 #define MOST    6
 #define ROUNDS  5
 #define STEP_MS 1500
+#define DRONES  2
 
 enum life { WORKS, DEAD, FROZEN, ISOLATED };
 
@@ -21,7 +22,18 @@ struct member {
     bool hides_status, hides_members, hides_raft, is_named, is_late;
 };
 
+enum drone_life { DRONE_WORKS, DRONE_WARNS, DRONE_SUSPECT, DRONE_LOST };
+
+struct drone {
+    char address[HIVE_ADDRESS_BYTES];
+    enum drone_life life;
+    bool is_hidden;
+};
+
 struct world {
+    struct drone drones[DRONES];
+    int drone_count, term;
+    bool has_failing_service, was_well;
     uint64_t seed, random;
     bool is_etcd, has_alarm, hides_nothing;
     /* Those after the voters are learners. */
@@ -44,12 +56,33 @@ static void hide(struct world *world, struct member *member)
     member->hides_status = !pick(world, 2);
     member->hides_members = !pick(world, 2);
     member->hides_raft = !pick(world, 4);
-    member->is_late = !pick(world, 12);
+    member->is_late = !world->was_well && !pick(world, 12);
+}
+
+static void make_drones(struct world *world)
+{
+    world->drone_count = pick(world, DRONES + 1);
+    world->has_failing_service = world->drone_count && !pick(world, 8);
+    for (int i = 0; i < world->drone_count; i++) {
+        struct drone *drone = &world->drones[i];
+        fixture_address('d', i + 1, drone->address);
+        drone->life = pick(world, 4) ? DRONE_WORKS : (enum drone_life)(1 + pick(world, DRONE_LOST));
+        drone->is_hidden = !world->hides_nothing && !pick(world, 4);
+    }
+}
+
+static int count_drones(const struct world *world, enum drone_life life)
+{
+    int count = 0;
+    for (int i = 0; i < world->drone_count; i++)
+        count += world->drones[i].life == life;
+    return count;
 }
 
 static void make_world(struct world *world, uint64_t seed, bool is_etcd)
 {
-    *world = (struct world){.seed = seed, .random = seed, .is_etcd = is_etcd, .leader = -1};
+    *world = (struct world){.seed = seed, .random = seed, .is_etcd = is_etcd, .leader = -1, .term = 3};
+    world->was_well = seed % 2;
     world->voters = 1 + pick(world, MOST - 1);
     world->count = world->voters + !pick(world, 3);
     world->has_alarm = is_etcd && !pick(world, 5);
@@ -68,6 +101,8 @@ static void make_world(struct world *world, uint64_t seed, bool is_etcd)
     world->members[pick(world, world->count)].is_named = true;
     if (world->working <= world->voters / 2)
         world->leader = -1;
+    if (!is_etcd)
+        make_drones(world);
 }
 
 static int leader_of(const struct world *world, int at)
@@ -77,6 +112,29 @@ static int leader_of(const struct world *world, int at)
     return world->members[at].life == WORKS ? world->leader : -1;
 }
 
+static void append_drones(const struct world *world, struct hive_buffer *json)
+{
+    const char *comma = "";
+    hive_buffer_format(json, ",\"lost_drone_count\":%d,\"drones\":{", count_drones(world, DRONE_LOST));
+    for (int i = 0; i < world->drone_count; i++) {
+        const struct drone *drone = &world->drones[i];
+        if (drone->life == DRONE_LOST)
+            continue;
+        hive_buffer_format(json, "%s\"%s\":{\"state\":\"%s\"}", comma, drone->address,
+                           drone->life == DRONE_SUSPECT ? "suspect" : "healthy");
+        comma = ",";
+    }
+    hive_buffer_append_text(json, "}");
+}
+
+/* Only the leader knows of failing checks. */
+static const char *warning_of(const struct world *world, int at)
+{
+    if (at == world->leader && world->has_failing_service)
+        return "{\"type\":\"tasks-unhealthy\",\"detail\":\"web fails\"}";
+    return world->members[at].has_warning ? "{\"type\":\"slow-disk\"}" : "";
+}
+
 static char *answer_as_hive(const struct world *world, int at, int64_t now_ms)
 {
     struct hive_buffer json = {0};
@@ -84,11 +142,11 @@ static char *answer_as_hive(const struct world *world, int at, int64_t now_ms)
     const char *role = at < world->voters ? "FOLLOWER" : "LEARNER", *comma = "";
     hive_buffer_format(
         &json,
-        "{\"mode\":\"QUEEN\",\"term\":2,\"address\":\"%s\",\"status\":\"%s\",\"raft_state\":\"%s\","
+        "{\"mode\":\"QUEEN\",\"term\":%d,\"address\":\"%s\",\"status\":\"%s\",\"raft_state\":\"%s\","
         "\"standing\":\"%s\",\"leader\":\"%s\",\"warnings\":[%s],\"peers\":[",
-        world->members[at].address, leader < 0 ? "NOT_READY" : "READY", at == leader ? "LEADER" : role,
-        at < world->voters ? "voter" : "learner", leader < 0 ? "" : world->members[leader].address,
-        world->members[at].has_warning ? "{\"type\":\"slow-disk\"}" : "");
+        world->term, world->members[at].address, leader < 0 ? "NOT_READY" : "READY",
+        at == leader ? "LEADER" : role, at < world->voters ? "voter" : "learner",
+        leader < 0 ? "" : world->members[leader].address, warning_of(world, at));
     for (int i = 0; i < world->count; i++) {
         if (i == at)
             continue;
@@ -100,7 +158,10 @@ static char *answer_as_hive(const struct world *world, int at, int64_t now_ms)
         hive_buffer_append_text(&json, "}");
         comma = ",";
     }
-    hive_buffer_append_text(&json, "]}");
+    hive_buffer_append_text(&json, "]");
+    if (at == leader)
+        append_drones(world, &json);
+    hive_buffer_append_text(&json, "}");
     return hive_buffer_take(&json);
 }
 
@@ -127,7 +188,8 @@ static char *etcd_members(const struct world *world)
 static char *etcd_raft(const struct world *world, int at)
 {
     struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"term\":2,\"lead\":\"%d\",\"progress\":{", leader_of(world, at) + 1);
+    hive_buffer_format(&json, "{\"term\":%d,\"lead\":\"%d\",\"progress\":{", world->term,
+                       leader_of(world, at) + 1);
     for (int i = 0; at == world->leader && i < world->count; i++)
         hive_buffer_format(&json, "%s\"%d\":{\"match\":9,\"state\":\"StateReplicate\"}", i ? "," : "", i + 1);
     hive_buffer_append_text(&json, "}}");
@@ -156,12 +218,21 @@ static char *answer_as_etcd(struct world *world, int at, bool is_hiding)
     endpoint->members_fact = facts[hides_members];
     replace(&endpoint->status,
             hides_status ? NULL
-                         : hive_format("{\"raftTerm\":2,\"leader\":%d,\"isLearner\":%d,\"errors\":[\"%s\"]}",
-                                       leader_of(world, at) + 1, at >= world->voters, alarm));
+                         : hive_format("{\"raftTerm\":%d,\"leader\":%d,\"isLearner\":%d,\"errors\":[\"%s\"]}",
+                                       world->term, leader_of(world, at) + 1, at >= world->voters, alarm));
     replace(&endpoint->raft, hides_raft ? NULL : etcd_raft(world, at));
     if (!hides_members)
         replace(&endpoint->members, etcd_members(world));
     return etcd_report(&(struct hive_session){.state = &world->state}, endpoint);
+}
+
+/* Takes the text. */
+static void take_answer(struct model *model, struct node *node, char *json)
+{
+    struct health_report report;
+    assert_int_equal(health_report_parse(json, strlen(json), &report, NULL), 0);
+    model_take_health(model, node, &report, 100);
+    free(json);
 }
 
 static void poll_member(struct world *world, struct model *model, int at, int round)
@@ -181,10 +252,57 @@ static void poll_member(struct world *world, struct model *model, int at, int ro
         model_take_failure(model, node, error_number ? error_number : -EPERM, "no");
         return;
     }
-    struct health_report report;
-    assert_int_equal(health_report_parse(json, strlen(json), &report, NULL), 0);
-    model_take_health(model, node, &report, 100);
-    free(json);
+    take_answer(model, node, json);
+}
+
+/* Any drone may answer here, whatever the leader thinks of it. */
+static void poll_drone(const struct drone *drone, struct model *model)
+{
+    struct node *node = model_node(model, drone->address);
+    const char *warning = drone->life == DRONE_WARNS ? "{\"type\":\"low-space\"}" : "";
+    if (node && drone->is_hidden)
+        model_take_failure(model, node, -ETIMEDOUT, "no");
+    else if (node)
+        take_answer(model, node,
+                    hive_format("{\"mode\":\"DRONE\",\"status\":\"READY\",\"warnings\":[%s]}", warning));
+}
+
+static void begin_round(struct model *model)
+{
+    model_set_time(model, model->now_ms + STEP_MS, model->unix_ms + STEP_MS);
+}
+
+static void poll_unchecked(struct world *world, struct model *model)
+{
+    for (int round = 0; round < MODEL_SILENT_AFTER; round++) {
+        begin_round(model);
+        for (int i = 0; i < world->count; i++)
+            poll_member(world, model, i, 0);
+        for (int i = 0; i < world->drone_count; i++)
+            poll_drone(&world->drones[i], model);
+    }
+}
+
+/* Fills the model with good news of an earlier term, and gives it the polls that it needs to notice a change. */
+static void watch_it_fail(struct world *world, struct model *model)
+{
+    struct world later = *world;
+    world->term--;
+    world->leader = 0;
+    world->has_alarm = world->has_failing_service = false;
+    for (int i = 0; i < world->count; i++) {
+        world->members[i] = (struct member){.life = WORKS};
+        fixture_address('q', i + 1, world->members[i].address);
+    }
+    for (int i = 0; i < world->drone_count; i++) {
+        world->drones[i].life = DRONE_WORKS;
+        world->drones[i].is_hidden = false;
+    }
+    poll_unchecked(world, model);
+    later.state = world->state;
+    memcpy(later.endpoints, world->endpoints, sizeof later.endpoints);
+    *world = later;
+    poll_unchecked(world, model);
 }
 
 static bool is_well(const struct world *world)
@@ -192,7 +310,8 @@ static bool is_well(const struct world *world)
     for (int i = 0; i < world->count; i++)
         if (world->members[i].life != WORKS || world->members[i].has_warning)
             return false;
-    return !world->has_alarm;
+    return !world->has_alarm && !world->has_failing_service &&
+           count_drones(world, DRONE_WORKS) == world->drone_count;
 }
 
 #define IMPLIES(claim, truth)                                                                                \
@@ -216,14 +335,15 @@ static enum severity check_report(const struct world *world, const struct model 
     IMPLIES(IS("NO WRITES"), !takes_writes);
     IMPLIES(IS("NO LEADER"), world->leader < 0);
     IMPLIES(IS("LEADER UNSEEN"), world->leader >= 0);
-    IMPLIES(IS("SAFETY VIOLATION") || IS("NO DRONES"), false);
+    IMPLIES(IS("SAFETY VIOLATION"), false);
+    IMPLIES(IS("NO DRONES"), count_drones(world, DRONE_WORKS) == 0);
+    IMPLIES(SAYS("web fails"), world->has_failing_service);
     IMPLIES(SAYS("NOSPACE"), world->has_alarm);
     IMPLIES(summary.members.state == FACT_OBSERVED, summary.queens == world->voters);
     IMPLIES(summary.leader, summary.queens_up <= world->working);
     IMPLIES(!summary.leader && !summary.may_work_unseen, world->leader < 0);
-    IMPLIES(count_events(model, "has ended") || count_events(model, "the cluster") ||
-                count_events(model, "has no leader"),
-            false);
+    IMPLIES(count_events(model, "has ended") || count_events(model, "the cluster"), false);
+    IMPLIES(count_events(model, "has no leader"), world->was_well);
     for (int i = 0; i < world->count; i++)
         IMPLIES(IS("NO MAJORITY") && SAYS(model_name(model, world->members[i].address)),
                 leader_of(world, i) < 0);
@@ -242,9 +362,12 @@ static void check_seeds(struct scene *scene, bool is_etcd)
         for (int i = 0; i < world.count; i++)
             if (world.members[i].is_named)
                 model_add(model, HIVE_ROLE_QUEEN, world.members[i].address);
+        if (world.was_well)
+            watch_it_fail(&world, model);
         for (int round = 0; round < ROUNDS; round++) {
-            int64_t passed_ms = (int64_t)round * STEP_MS;
-            model_set_time(model, FIXTURE_NOW_MS + passed_ms, FIXTURE_UNIX_MS + passed_ms);
+            begin_round(model);
+            for (int i = 0; i < world.drone_count; i++)
+                poll_drone(&world.drones[i], model);
             for (int i = 0, first = pick(&world, world.count); i < world.count; i++) {
                 poll_member(&world, model, (first + i) % world.count, round);
                 last = check_report(&world, model);
@@ -278,6 +401,38 @@ TEST(a_silent_drone_that_the_leader_reaches_may_run_tasks)
 {
     fixture_fail(calm_model(scene, 3, 1), "d1", -ETIMEDOUT);
     assert_shows(scene, "DEGRADED  0 of 1 drones answer");
+}
+
+/* Two members; the second has applied everything up to `applied`. */
+static enum severity judge_pace(struct model *model, int commit, int applied)
+{
+    struct summary summary;
+    struct diagnosis diagnosis;
+    begin_round(model);
+    for (int i = 0; i < 2; i++)
+        take_answer(
+            model, model->nodes[i],
+            hive_format(
+                "{\"mode\":\"QUEEN\",\"status\":\"READY\",\"term\":2,\"raft_state\":\"%s\",\"parts\":{},"
+                "\"log\":{\"commit\":%d,\"applied\":%d},\"peers\":[{\"address\":\"a:%d\"}]}",
+                i ? "FOLLOWER" : "LEADER", commit, i ? applied : commit, 2 - i));
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    return diagnosis.severity;
+}
+
+TEST(a_busy_member_is_well_as_long_as_it_keeps_up)
+{
+    struct model *model = empty_model(scene);
+    model_take_system(model, hive_system_find("etcd"));
+    model_add(model, HIVE_ROLE_QUEEN, "a:1");
+    assert_int_equal(judge_pace(model, 100, 90), SEVERITY_UNKNOWN);
+    for (int commit = 200; commit <= 600; commit += 100)
+        assert_int_equal(judge_pace(model, commit, commit - 10), SEVERITY_WELL);
+    judge_pace(model, 700, 590);
+    for (int commit = 800; commit <= 1400; commit += 100)
+        assert_int_equal(judge_pace(model, commit, commit - 210), SEVERITY_WARNING);
+    assert_int_equal(judge_pace(model, 1400, 1400), SEVERITY_WELL);
 }
 
 TEST(names_differ_at_any_width)
