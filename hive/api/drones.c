@@ -342,8 +342,9 @@ static void on_drained(const struct queen_answer *answer, void *context)
     if (answer_unless_applied(request, answer))
         return;
     if (answer->result->status != FSM_OK) {
-        hive_request_reply_problem(request, 404, "not-found",
-                                   "no such drone: GET /drones has their addresses");
+        hive_request_reply_problem(
+            request, 404, "not-found",
+            "no such drone: GET /drones has their addresses, and GET /healthz the lost ones");
         return;
     }
     hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
@@ -358,6 +359,8 @@ static void drain(struct hive_request *request, const struct node *node, enum fs
     struct fsm_command command = {.type = FSM_DRONE_DRAIN, .drone = bytes_of(address), .drain = how};
     if (!*address || strlen(address) >= HIVE_ADDRESS_BYTES)
         hive_request_reply_problem(request, 404, "not-found", "this is not the address of a drone");
+    else if (how == FSM_DRAIN_FORGET && fsm_format(queen_state(node->queen)) < 5)
+        hive_request_reply_problem(request, 404, "not-found", "this queen knows no lost drones");
     else if (answer_idempotency_key(request, &command.idempotency_key))
         queen_propose(node->queen, &command, on_drained, request);
 }
@@ -372,6 +375,11 @@ void handle_drain_drone(struct hive_request *request, void *context)
 void handle_undrain_drone(struct hive_request *request, void *context)
 {
     drain(request, context, FSM_DRAIN_END);
+}
+
+void handle_forget_drone(struct hive_request *request, void *context)
+{
+    drain(request, context, FSM_DRAIN_FORGET);
 }
 
 static void on_drain_read(const struct queen_answer *answer, void *context)

@@ -650,6 +650,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(drain_drone), .parameters = "force " WRITE, .answer = "Done",
      .problems = "404 " WRITE_PROBLEMS},
     {OPERATION(get_drain), .parameters = "forward", .answer = "Drain", .problems = READ_PROBLEMS},
+    {OPERATION(forget_drone), .parameters = WRITE, .answer = "Done", .problems = "404 " WRITE_PROBLEMS},
     {OPERATION(undrain_drone), .parameters = WRITE, .answer = "Done", .problems = "404 " WRITE_PROBLEMS},
 
     {OPERATION(submit_task), .parameters = WRITE, .body = "NewTask", .answer = "Submitted",

@@ -55,6 +55,7 @@ const struct hive_route node_routes[] = {
     {"GET", "/drones/ADDRESS/drain", handle_get_drain, HIVE_ACCESS_TOKEN, 0, "How far that has come"},
     {"DELETE", "/drones/ADDRESS/drain", handle_undrain_drone, HIVE_ACCESS_TOKEN, 0,
      "Lets it get tasks again"},
+    {"DELETE", "/drones/ADDRESS/loss", handle_forget_drone, HIVE_ACCESS_TOKEN, 0, "Forgets a lost drone"},
 
     {"POST", "/submit_task", handle_submit_task, HIVE_ACCESS_PUBLIC, HIVE_BODY_BYTES, "Submits a task"},
     {"GET", "/tasks", handle_list_tasks, HIVE_ACCESS_PUBLIC, 0, "Lists the tasks, in pages"},

@@ -31,6 +31,7 @@ void handle_register(struct hive_request *request, void *context);
 void handle_list_drones(struct hive_request *request, void *context);
 void handle_drain_drone(struct hive_request *request, void *context);
 void handle_get_drain(struct hive_request *request, void *context);
+void handle_forget_drone(struct hive_request *request, void *context);
 void handle_undrain_drone(struct hive_request *request, void *context);
 
 void handle_get_faults(struct hive_request *request, void *context);

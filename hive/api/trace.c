@@ -186,6 +186,8 @@ static void describe_entry(const struct raft_entry *entry, char *text, size_t by
         snprintf(text, bytes, "%s", word);
     else if (command.type == FSM_PROJECT_PIECE)
         snprintf(text, bytes, "%s%" PRIu32, word, command.slot);
+    else if (command.type == FSM_DRONE_DRAIN && command.drain == FSM_DRAIN_FORGET)
+        snprintf(text, bytes, "forget %.*s", (int)command.drone.size, command.drone.data);
     else if (command.type == FSM_DRONE_DRAIN)
         snprintf(text, bytes, "%s%s%.*s", command.drain ? "" : "end ", word, (int)command.drone.size,
                  command.drone.data);

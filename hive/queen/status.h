@@ -31,7 +31,7 @@ struct queen_warning {
     const char *type;
     char detail[HIVE_ADDRESS_BYTES + 128];
 };
-#define QUEEN_WARNINGS 12
+#define QUEEN_WARNINGS 16
 
 struct queen_status {
     /* Unix time of this status; ages are relative to it. */
@@ -82,6 +82,9 @@ struct task_problems {
     char label[HIVE_NAME_BYTES];
     /* The service with that name, if all of them are its instances; else 0. */
     uint64_t service;
+    /* Other instances that should run but do not, and the name or id of the first one. */
+    size_t down;
+    char down_label[HIVE_NAME_BYTES];
     /* Programs on lost drones, and the name or id of the first one. */
     size_t unreachable;
     char unreachable_label[HIVE_NAME_BYTES];

@@ -12,6 +12,7 @@
 #define SLOW_WRITE_MS  250 /* an election timeout is of the same size */
 #define SPARE_BYTES    (INT64_C(256) * 1024 * 1024)
 #define LONG_START_MS  10000 /* after a failed start of this length, two more would take too long */
+#define PLACING_MS     3000  /* an instance that has room has a drone by then */
 #define CHECK_TASKS_MS 1000  /* there may be many */
 
 struct start {
@@ -70,6 +71,16 @@ static void write_label(const struct fsm_task *task, char label[HIVE_NAME_BYTES]
         snprintf(label, HIVE_NAME_BYTES, "%s", task->name);
 }
 
+/* A job may wait for its turn, but an instance should run now, unless another one still does its work. */
+static bool is_down(const struct fsm_task *task, int64_t time_ms)
+{
+    if (!task->service || task->replaces || task->is_stopping)
+        return false;
+    if (task->state == FSM_TASK_PENDING)
+        return task->failures > 0 || time_ms - waiting_since_ms(task) >= PLACING_MS;
+    return task->state == FSM_TASK_ASSIGNED && task->failures > 0;
+}
+
 static bool check_task(const struct fsm_task *task, void *context)
 {
     struct task_problems *problems = context;
@@ -86,8 +97,11 @@ static bool check_task(const struct fsm_task *task, void *context)
         write_label(task, problems->schedule_label);
         problems->failed_runs = task->schedule->failed_runs;
     }
-    if (!is_unstable(task, problems->time_ms))
+    if (!is_unstable(task, problems->time_ms)) {
+        if (is_down(task, problems->time_ms) && problems->down++ == 0)
+            write_label(task, problems->down_label);
         return true;
+    }
     if (problems->unstable++ == 0) {
         write_label(task, problems->label);
         problems->service = *task->name ? task->service : 0;
@@ -187,6 +201,11 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
     else if (tasks->unreachable)
         warn(status, "tasks-unreachable", "%zu programs are on lost drones, such as %s", tasks->unreachable,
              tasks->unreachable_label);
+    if (tasks->down == 1)
+        warn(status, "tasks-down", "an instance of %s does not run", tasks->down_label);
+    else if (tasks->down)
+        warn(status, "tasks-down", "%zu instances do not run, such as one of %s", tasks->down,
+             tasks->down_label);
     /* After the failing programs, which are more urgent: a narrow screen shows only the first warning. */
     if (status->waiting_ms >= HIVE_TASK_LONG_WAITING_MS)
         warn(status, "tasks-waiting", "%s has been waiting for a drone for %lld s", tasks->waiting_label,

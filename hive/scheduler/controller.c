@@ -621,9 +621,26 @@ static void warn_of_crowding(const struct controller *controller, struct queen_s
              item->policy.needs.data ? "see 'hive data'" : "'hive restart' spreads them");
 }
 
+static void warn_of_checks(const struct controller *controller, struct queen_status *status)
+{
+    const struct scheduler_item *item = LIST_FIRST(&controller->scheduler.unhealthy);
+    struct fsm_task task = {0};
+    char id[HIVE_ID_BYTES];
+    while (item && !(fsm_task_get(controller->scheduler.fsm, item->task, &task) && fsm_task_is_ready(&task)))
+        item = LIST_NEXT(item, among_unhealthy);
+    if (!item || status->warning_count == QUEEN_WARNINGS)
+        return;
+    struct queen_warning *warning = &status->warnings[status->warning_count++];
+    fsm_task_id(item->task, id);
+    warning->type = "tasks-unhealthy";
+    snprintf(warning->detail, sizeof warning->detail, "%s fails its health check",
+             *task.name ? task.name : id);
+}
+
 void controller_add_warnings(const struct controller *controller, struct queen_status *status)
 {
     struct queen_warning loss = {.type = "tasks-data-missing"}, stray = {.type = "tasks-data-copy"};
+    warn_of_checks(controller, status);
     warn_of_crowding(controller, status);
     if (controller->is_leading && status->warning_count < QUEEN_WARNINGS &&
         data_place_describe_loss(&controller->scheduler, loss.detail, sizeof loss.detail))

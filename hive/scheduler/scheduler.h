@@ -70,7 +70,7 @@ struct scheduler_item {
 
     /* ---- for scheduler.c ---- */
 
-    LIST_ENTRY(scheduler_item) on_drone, on_reserved, among_crowded;
+    LIST_ENTRY(scheduler_item) on_drone, on_reserved, among_crowded, among_unhealthy;
     bool is_crowded;
     RB_ENTRY(scheduler_item) by_task;
     /* In the tree `instances`, if it is one. */
@@ -95,6 +95,8 @@ struct scheduler {
     int64_t lost_after_ms;
     /* Services whose instances could be spread, but not without stopping one first. */
     LIST_HEAD(, scheduler_item) crowded;
+    /* Programs with `is_unhealthy`. */
+    LIST_HEAD(, scheduler_item) unhealthy;
     struct scheduler_tasks tasks;
     struct scheduler_instances instances;
     /* By not_before_ms. */

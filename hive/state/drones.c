@@ -207,12 +207,25 @@ void drones_remove(struct fsm *fsm, uint64_t index, const struct fsm_command *co
     row_set_lost(fsm->drones, row, command->time_ms);
 }
 
+static enum fsm_status forget_lost(struct fsm *fsm, struct fsm_bytes address)
+{
+    struct drone_row *row = row_find_any(fsm->drones, address);
+    if (!row || !row->is_lost)
+        return FSM_NOT_FOUND;
+    row_forget(fsm, row);
+    return FSM_OK;
+}
+
 void drones_drain(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
     struct drone_row *row = row_find(fsm->drones, command->drone);
 
     (void)index;
+    if (fsm->format >= 5 && command->drain == FSM_DRAIN_FORGET) {
+        result->status = forget_lost(fsm, command->drone);
+        return;
+    }
     if (!row) {
         result->status = FSM_NOT_FOUND;
         return;

@@ -108,7 +108,8 @@ enum fsm_step {
 enum fsm_drain {
     FSM_DRAIN_END = 0,
     FSM_DRAIN_BEGIN = 1,
-    FSM_DRAIN_FORCE = 2, /* programs are also stopped if they cannot run elsewhere */
+    FSM_DRAIN_FORCE = 2,  /* programs are also stopped if they cannot run elsewhere */
+    FSM_DRAIN_FORGET = 3, /* from format 5 on, only for a lost drone: it is no longer reported */
 };
 
 /* The condition of a KV_PUT, KV_DELETE or KV_COMPARE. */

@@ -160,7 +160,8 @@ static void add_lost_drones(struct cli_table *table, const struct survey_node *l
         cli_table_add_age(table, hive_health_age_ms(&leader->health, lost_at_ms));
         cli_table_add(table, "-");
         cli_table_add(table, "%s", hive_drone_label(name, address));
-        cli_table_add(table, "it has stopped, or the leader cannot reach it");
+        cli_table_add(table, "stopped or unreachable; if for good: hive drones --forget %s",
+                      hive_drone_label(name, address));
     }
 }
 

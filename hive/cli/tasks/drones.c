@@ -5,6 +5,7 @@
 
 #include "cli/tasks/drones.h"
 #include "cli/tasks/task.h"
+#include "client/survey.h"
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -14,11 +15,19 @@
 struct drones {
     struct cli cli;
     bool undo, wait, force;
+    const char *forget;
     /* Without --timeout, only the time counts in which nothing moves. */
     bool has_timeout;
 };
 
-const struct hive_option cli_drones_options[] = {CLI_OPTIONS};
+const struct hive_option cli_drones_options[] = {
+    {.name = "forget",
+     .type = HIVE_OPTION_STRING,
+     .offset = offsetof(struct drones, forget),
+     .argument = "NAME",
+     .help = "No longer report the lost drone with this name or address, as it will not return"},
+    CLI_OPTIONS,
+};
 const struct hive_option cli_drain_options[] = {
     {.name = "wait",
      .letter = 'w',
@@ -105,18 +114,64 @@ static cJSON *get_drones(const struct cli *cli, enum hive_exit *exit_status)
     return cli_get_pages(cli, path, "drones", exit_status);
 }
 
+/* Only the health of a queen lists the lost drones. */
+static enum hive_exit find_lost(const struct cli *cli, const char *word, char found[HIVE_ADDRESS_BYTES])
+{
+    struct survey survey;
+    char normal[HIVE_ADDRESS_BYTES];
+    survey_discover(&cli->target, cli->timeout_ms, &survey);
+    const struct survey_node *leader = survey_leader(&survey);
+    cJSON *health = leader ? cJSON_Parse(leader->json) : NULL;
+    survey_finish(&survey);
+    found[0] = '\0';
+    if (!health)
+        return cli_fail(HIVE_EXIT_UNAVAILABLE, "no leader answers: see 'hive status'");
+    const cJSON *entry;
+    cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(health, "lost_drones")) {
+        const char *address = "", *name = "";
+        hive_json_string(entry, "address", &address, NULL);
+        hive_json_string(entry, "name", &name, NULL);
+        if (strcmp(name, word) == 0 || strcmp(address, hive_address_normalize(word, normal)) == 0)
+            snprintf(found, HIVE_ADDRESS_BYTES, "%s", address);
+    }
+    cJSON_Delete(health);
+    if (!found[0])
+        return cli_fail(HIVE_EXIT_NOT_FOUND, "no lost drone is called '%s': 'hive status' lists them", word);
+    return HIVE_EXIT_OK;
+}
+
+static enum hive_exit forget(struct cli *cli, const char *word)
+{
+    char address[HIVE_ADDRESS_BYTES];
+    enum hive_exit exit_status = find_lost(cli, word, address);
+    if (exit_status != HIVE_EXIT_OK)
+        return exit_status;
+    char *path = cli_path("/drones/", address, "/loss");
+    struct hive_call call = {.method = "DELETE", .path = path, .is_keyed = true};
+    cli->check_with = "hive status";
+    cJSON_Delete(cli_call_json(cli, call, NULL, &exit_status));
+    free(path);
+    if (exit_status == HIVE_EXIT_OK && cli->json)
+        printf("{\"result\":\"OK\"}\n");
+    return exit_status;
+}
+
+static enum hive_exit list(struct cli *cli)
+{
+    enum hive_exit exit_status;
+    cJSON *json = get_drones(cli, &exit_status);
+    return json ? cli_print(cli, json, print_drone_list) : exit_status;
+}
+
 int cli_drones(const struct hive_command *command, int argc, char **argv)
 {
-    struct cli cli = {.timeout_ms = CLI_TIMEOUT_MS};
+    struct drones drones = {.cli.timeout_ms = CLI_TIMEOUT_MS};
     int status;
-    if (!cli_begin(&cli, command, argc, argv, &status))
+    if (!cli_begin(&drones.cli, command, argc, argv, &status))
         return status;
-    enum hive_exit exit_status;
-    cJSON *json = get_drones(&cli, &exit_status);
-    if (json)
-        exit_status = cli_print(&cli, json, print_drone_list);
-    cli_end(&cli);
-    return (int)exit_status;
+    status = (int)(drones.forget ? forget(&drones.cli, drones.forget) : list(&drones.cli));
+    cli_end(&drones.cli);
+    return status;
 }
 
 /* ---- drain ---- */

@@ -507,7 +507,8 @@ def test_every_answer_is_as_described(start_cluster):
     unready = cluster.add_queen("--standby")
     await_(unready.is_up, "the queen answers")
     api.call(unready, "GET", "/readyz", status=503)
-    await_(lambda: api.call(leader, "GET", "/healthz").json()["lost_drones"], "the drone that never ran is lost")
+    lost = await_(lambda: api.call(leader, "GET", "/healthz").json()["lost_drones"], "the drone that never ran is lost")
+    api.call(leader, "DELETE", f"/drones/{lost[0]['address']}/loss")
     warnings(api, cluster.queens[0])
     check_coverage(api)
 

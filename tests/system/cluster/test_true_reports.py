@@ -76,9 +76,44 @@ def test_a_lost_drone_is_listed_until_it_returns(start_cluster):
     assert re.search(rf"{drone.address} +lost ", verb(cluster, "status").stdout.decode())
     status = json.loads(verb(cluster, "status", "--json").stdout)
     assert not status["drones"] and [lost["address"] for lost in status["lost_drones"]] == [drone.address]
-    await_frame(queen, "1 drone is lost")
+    await_frame(queen, "DEGRADED.*1 drone is lost")
     drone.start()
     await_(lambda: not queen.health()["lost_drones"], "it has returned")
+
+
+def test_only_a_drone_that_is_lost_can_be_forgotten(start_cluster):
+    cluster = start_cluster(queens=1, drones=1)
+    (queen,), (drone,) = cluster.queens, cluster.drones
+    cluster.await_drones()
+    assert verb(cluster, "drones", "--forget", drone.address).returncode == 5
+    assert cluster.request("DELETE", f"/drones/{drone.address}/loss").status == 404
+    drone.kill()
+    (lost,) = await_(lambda: queen.health()["lost_drones"], "it is lost")
+    verb(cluster, "drones", "--forget", lost["name"]).check_returncode()
+    restart_from_snapshot(cluster)
+    assert not queen.health()["lost_drones"]
+
+
+def test_services_that_do_not_serve_are_not_well(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    queen, sick = cluster.await_leader(), tmp_path / "sick"
+    start_drone(cluster)
+    cluster.await_drones()
+    run(cluster, "--name=big", "--replicas=1", "--cpus=1000", "--", "sleep", "600")
+    await_frame(queen, "DEGRADED.*an instance of big does not run")
+    verb(cluster, "stop", "big").check_returncode()
+
+    check = f"while test -e {sick}; do sleep 0.1; done"
+    web, _ = run(cluster, "--name=web", "--replicas=1", "--check", check, "--check-timeout=1h", "--", "sleep", "600")
+    await_(lambda: cluster.task(web)["running"], "it is ready")
+    sick.touch()
+    await_frame(queen, "DEGRADED.*web fails its health check")
+    assert b"tasks-unhealthy" in verb(cluster, "status").stdout
+    sick.unlink()
+    await_(lambda: not {"tasks-down", "tasks-unhealthy"} & set(warnings(queen)), "the warnings have ended")
+
+    verb(cluster, "drain", cluster.drones[0].address).check_returncode()
+    await_frame(queen, "DEGRADED.*every drone is drained")
 
 
 def test_a_drone_tells_a_missing_leader_from_missing_queens(start_cluster):
