@@ -6,8 +6,8 @@
 
 struct sweeper;
 
-/* A project is kept for `keep_ms` after the end of its last task, but only while the store has at most half of
- * `max_store_bytes` (0: of the default). */
+/* A project is kept for `keep_ms` after the end of its last task, but only while the store has at most half
+ * of `max_store_bytes` (0: of the default). */
 struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms,
                               uint64_t max_store_bytes);
 

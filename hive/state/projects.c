@@ -4,7 +4,6 @@
 #include "state/projects.h"
 
 #include <assert.h>
-#include <sys/param.h>
 
 #include "hive/memory.h"
 #include "state/tables.h"
@@ -25,8 +24,8 @@ struct row {
     struct fsm_bytes name, content;
     /* Of a project: the last step of an upload. */
     int64_t uploaded_at_ms;
-    /* Of a project: the results of the last find_unneeded, which are no part of the state. `ended_at_ms` is of
-     * its last task that can be restarted; 0: there is none. */
+    /* Of a project: the results of the last find_unneeded, which are no part of the state. `ended_at_ms` is
+     * of its last task that can be restarted; 0: there is none. */
     bool is_needed;
     int64_t ended_at_ms;
     /* Of a piece: how often indexes name it. */
@@ -279,7 +278,8 @@ static void mark_ended(const struct census *census, const struct fsm_task *task)
     if (!project || task->service || task->scheduled_by)
         return;
     project->is_needed |= is_recent(census->now_ms, task->finished_at_ms, census->ttl_ms);
-    project->ended_at_ms = MAX(project->ended_at_ms, task->finished_at_ms);
+    if (task->finished_at_ms > project->ended_at_ms)
+        project->ended_at_ms = task->finished_at_ms;
 }
 
 static bool mark_task(const struct fsm_task *task, void *context)
@@ -303,10 +303,11 @@ static bool mark_task(const struct fsm_task *task, void *context)
 static struct row *find_unneeded(const struct fsm *fsm, int64_t now_ms, uint32_t ttl_ms)
 {
     struct census census = {fsm, now_ms, ttl_ms};
+    uint32_t upload_ms = ttl_ms < PROJECT_UPLOAD_MS ? ttl_ms : PROJECT_UPLOAD_MS;
     if (!fsm->projects->count)
         return NULL;
     for (struct row *project = NULL; (project = next_project(fsm, project));) {
-        project->is_needed = is_recent(now_ms, project->uploaded_at_ms, MIN(ttl_ms, PROJECT_UPLOAD_MS));
+        project->is_needed = is_recent(now_ms, project->uploaded_at_ms, upload_ms);
         project->ended_at_ms = 0;
     }
     fsm_task_each(fsm, 0, mark_task, &census);

@@ -63,7 +63,8 @@ static void set_project(cJSON *program, const struct project *project)
     cJSON_AddStringToObject(program, "project", project->id);
 }
 
-/* Gives the program a project with the listing of `loaded`, which the caller has changed. `small` is as for cli_projects_keep. */
+/* Gives the program a project with the listing of `loaded`, which the caller has changed. `small` is as for
+ * cli_projects_keep. */
 static int rebuild(const struct cli *cli, cJSON *program, struct project *loaded, const char *recipe,
                    const cJSON *small, struct hive_error *error)
 {

@@ -1,6 +1,6 @@
-/* What --copy and the key "files" do. Small files stay in the description unless they would lose something there
- * (small_files.h). All others, and folders with a .hiveignore, become a project (projects.h).
- * Thread: main. */
+/* What --copy and the key "files" do. Small files stay in the description unless they would lose something
+ * there (small_files.h). All others, and folders with a .hiveignore, become a project (projects.h). Thread:
+ * main. */
 #ifndef CLI_COPIES_H
 #define CLI_COPIES_H
 

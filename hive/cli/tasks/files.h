@@ -5,10 +5,10 @@
 #include "hive/json.h"
 #include "project/scan.h"
 
-/* Adds a file, or all files below a directory but .git, to "files" of `spec`, which stay sorted by path. A file with
- * the same path is replaced. `entry` is SOURCE[:PATH]. SOURCE is relative to `base` (NULL: the current
- * directory). PATH defaults to SOURCE, or to its last part if it is outside `base`. Returns 0 or a negative
- * errno. */
+/* Adds a file, or all files below a directory but .git, to "files" of `spec`, which stay sorted by path. A
+ * file with the same path is replaced. `entry` is SOURCE[:PATH]. SOURCE is relative to `base` (NULL: the
+ * current directory). PATH defaults to SOURCE, or to its last part if it is outside `base`. Returns 0 or a
+ * negative errno. */
 int cli_files_add(cJSON *spec, const char *base, const char *entry, struct hive_error *error);
 
 /* Reads such an entry. Returns 0 or -EINVAL. The caller finishes `source` in both cases. */
