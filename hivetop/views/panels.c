@@ -14,6 +14,7 @@
 #define EVENTS_ROWS_MIN    3
 #define LISTS_ROWS         6 /* of the events, and the tasks beside them */
 #define ELECTION_ROWS_MIN  4
+#define OLD_ELECTION_ROWS  8  /* enough for one that is no longer new */
 #define ROOMY_ROWS         12 /* for a usual election and some events */
 #define STAGE_ROWS         17 /* of the election beside the picture of the cluster */
 #define STAGE_ROWS_MIN     14
@@ -101,6 +102,8 @@ static struct area take_right(struct area *area, int columns)
 static int election_rows(const struct panels_content *content, int rows, int kept)
 {
     int least = content->election_rows_min;
+    if (!content->is_election_new)
+        least = MIN(least, OLD_ELECTION_ROWS);
     if (rows >= least + (content->is_election_new ? 0 : kept))
         return MAX(least, MIN(content->election_rows, rows - kept));
     return content->is_election_new && rows >= ELECTION_ROWS_MIN ? rows : 0;

@@ -179,7 +179,7 @@ static void apply_step(struct ring *ring, const struct election_step *step, bool
             ring->nodes[step->candidate].followers |= LANES_BIT(i);
         }
     }
-    if (has_arrived && step->kind == ELECTION_VOTE)
+    if (has_arrived && step->kind == ELECTION_VOTE && step->term == ring->nodes[step->candidate].term)
         ring->nodes[step->candidate].votes = step->votes;
 }
 

@@ -316,6 +316,19 @@ static void sort_steps(struct election *election)
     }
 }
 
+static lanes_set out_of_reach(const struct election_scene *scene, int from)
+{
+    return scene->down | scene->paused | scene->cuts[from];
+}
+
+/* Faults after the win are no steps, but a vote that follows them shows their effect. */
+static void set_late_scene(const struct search *search, struct election_step *vote)
+{
+    vote->is_after_return = (vote->actors & out_of_reach(&vote->scene, vote->candidate)) != 0;
+    for (const struct hive_event *event = search->end; event < vote->event; event++)
+        apply_fault(search->election, event, &vote->scene);
+}
+
 static void set_scenes(const struct search *search)
 {
     struct election *election = search->election;
@@ -329,7 +342,7 @@ static void set_scenes(const struct search *search)
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
         if (step->kind == ELECTION_LEADER) /* these have followed it only later */
-            step->reached &= ~(scene.down | scene.paused | scene.cuts[step->candidate]);
+            step->reached &= ~out_of_reach(&scene, step->candidate);
         if (step->kind == ELECTION_FAULT)
             apply_fault(election, step->event, &scene);
         else if (step->kind == ELECTION_LEADER)
@@ -338,6 +351,8 @@ static void set_scenes(const struct search *search)
                  step->kind != ELECTION_REFUSAL)
             scene.leaders &= ~step->actors;
         step->scene = scene;
+        if (step->kind == ELECTION_VOTE && step->event >= search->end)
+            set_late_scene(search, step);
     }
 }
 
@@ -345,12 +360,11 @@ static void set_scenes(const struct search *search)
  * to the request that is drawn. */
 static int count_answers(const struct election *election, struct election_step *request)
 {
-    const struct election_scene *scene = &request->scene;
-    lanes_set out_of_reach = scene->down | scene->paused | scene->cuts[request->candidate], excluded = 0;
+    lanes_set excluded = 0;
     int votes = request->votes = !election->lacks_votes;
     for (struct election_step *step = request; step < election->steps + election->count; step++) {
-        if (step->kind == ELECTION_FAULT)
-            excluded |= out_of_reach | step->actors;
+        if (step->kind == ELECTION_FAULT || step->is_after_return)
+            excluded |= out_of_reach(&request->scene, request->candidate) | step->actors;
         if (!election_is_answer(step) || request_for(step->kind) != request->kind ||
             step->term != request->term || step->candidate != request->candidate)
             continue;
@@ -428,6 +442,9 @@ void election_find(struct election *election, const struct hive_story *story,
     for (const struct hive_event *event = story->items; event < search.end; event++)
         if (event->kind >= HIVE_EVENT_WOULD_VOTE && event->kind <= HIVE_EVENT_GOT_VOTE &&
             has_own_term(election, event))
+            add_answer(&search, event);
+    for (const struct hive_event *event = search.end; election->is_won && event < story_end(story); event++)
+        if (event->kind == HIVE_EVENT_VOTED && event->term == election->term)
             add_answer(&search, event);
     if (election->is_won)
         add_win(&search);

@@ -43,6 +43,8 @@ struct election_step {
     int votes;
     /* Of ELECTION_NOBODY_WON: a majority has voted, but their candidate gave up before it knew. */
     bool is_too_late;
+    /* Of ELECTION_VOTE: its queen was out of reach until after the win. */
+    bool is_after_return;
     /* In the story. */
     const struct hive_event *event;
     /* After the step. */

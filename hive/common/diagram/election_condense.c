@@ -66,13 +66,18 @@ static bool is_middle_fault(const struct election *election, const struct electi
 
 static bool is_harmless_refusal(const struct election *election, const struct election_step *step)
 {
-    return election->is_won && step->kind == ELECTION_REFUSAL;
+    return election->is_won && step->kind == ELECTION_REFUSAL && step->term == election->term;
+}
+
+static bool is_after_return(const struct election *election, const struct election_step *step)
+{
+    (void)election;
+    return step->is_after_return;
 }
 
 static bool is_refusal_of_winner(const struct election *election, const struct election_step *step)
 {
-    return is_harmless_refusal(election, step) && step->term == election->term &&
-           step->candidate == election->favourite;
+    return is_harmless_refusal(election, step) && step->candidate == election->favourite;
 }
 
 static bool is_of_loser(const struct election *election, const struct election_step *step)
@@ -108,18 +113,27 @@ static bool is_vote(const struct election *election, const struct election_step 
 
 static bool is_failed_candidate(const struct election *election, const struct election_step *step)
 {
-    return step->kind == ELECTION_CANDIDATE && step->term < election->term;
+    return step->kind == ELECTION_CANDIDATE && (step->term < election->term || election->has_failed);
 }
 
-static bool is_like(const struct election_step *one, const struct election_step *other)
+static bool is_decisive_refusal(const struct election *election, const struct election_step *step)
 {
-    if (one->kind != other->kind || one->term != other->term)
-        return false;
-    return !election_is_answer(one) ||
-           (one->candidate == other->candidate && hive_reason_of(one->event) == hive_reason_of(other->event));
+    return step->kind == ELECTION_REFUSAL && (step->term < election->term || election->has_failed);
 }
 
-enum method { LEAVE_OUT, MERGE };
+enum method { LEAVE_OUT, MERGE, MERGE_ALL /* also answers to different candidates */ };
+
+static bool is_like(const struct election_step *one, const struct election_step *other, enum method method)
+{
+    if (one->kind != other->kind || one->term != other->term ||
+        one->is_after_return != other->is_after_return)
+        return false;
+    if (!election_is_answer(one))
+        return true;
+    return (method == MERGE_ALL || one->candidate == other->candidate) &&
+           hive_reason_of(one->event) == hive_reason_of(other->event);
+}
+
 enum loss { LOSES_NOTHING, LOSES_DETAILS, LOSES_ESSENTIALS };
 
 /* clang-format off */
@@ -138,7 +152,9 @@ static const struct reduction {
     {LOSES_DETAILS,    LEAVE_OUT, is_won_pre_vote},
     {LOSES_DETAILS,    LEAVE_OUT, is_refusal_of_winner},
     {LOSES_DETAILS,    MERGE,     is_failed_candidate},
+    {LOSES_DETAILS,    MERGE_ALL, is_decisive_refusal},
     {LOSES_DETAILS,    LEAVE_OUT, is_harmless_refusal},
+    {LOSES_DETAILS,    LEAVE_OUT, is_after_return},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_loser},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_answer_in_failed_round},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_failed_round},
@@ -150,12 +166,16 @@ static bool merge(const struct election *election, const struct reduction *reduc
                   const struct election_step *step, struct election_step *kept, int count)
 {
     for (int i = count - 1; i >= 0 && kept[i].kind != ELECTION_FAULT; i--) {
-        if (!is_like(&kept[i], step) || !reduction->applies(election, &kept[i]))
+        if (!is_like(&kept[i], step, reduction->method) || !reduction->applies(election, &kept[i]))
             continue;
         kept[i].actors |= step->actors;
         if (step->kind == ELECTION_REFUSAL) { /* in the later place, after the votes that are its reason */
             struct election_step both = *step;
             both.actors = kept[i].actors;
+            if (both.reached != kept[i].reached) { /* one row cannot show who has refused whom */
+                both.reached = 0;
+                both.votes = 0;
+            }
             memmove(&kept[i], &kept[i + 1], (size_t)(count - 1 - i) * sizeof *kept);
             kept[count - 1] = both;
         }
@@ -163,6 +183,9 @@ static bool merge(const struct election *election, const struct reduction *reduc
             kept[i].reached = 0; /* one row cannot show whose request has reached whom */
         if (step->kind != ELECTION_VOTE && step->kind != ELECTION_WOULD_VOTE)
             return true;
+        for (int later = i; later < count; later++) /* a leader that votes has stepped down */
+            if (step->kind == ELECTION_VOTE)
+                kept[later].scene.leaders &= ~step->actors;
         for (int later = i; later < count; later++) /* the count never goes back */
             if (kept[later].candidate == step->candidate && kept[later].term == step->term &&
                 election_is_answer(&kept[later]) && is_of_pre_vote(&kept[later]) == is_of_pre_vote(step))

@@ -57,6 +57,12 @@ static const struct wording too_late =
     {LANES_SIGN_NONE, LANES_BAD, "no winner in term #: votes came too late", "votes came too late"};
 static const struct wording late_vote =
     {LANES_SIGN_YES, LANES_GOOD, "@ vote[s|] for &, which has won", "@ vote[s|] for &"};
+static const struct wording vote_after_return =
+    {LANES_SIGN_YES, LANES_GOOD, "@ [is|are] back and vote[s|] for &", "@ vote[s|] late"};
+static const struct wording outdated_vote =
+    {LANES_SIGN_YES, LANES_PLAIN, "@ vote[s|] for &, still in term #", "@ vote[s|] in term #"};
+static const struct wording refusal_of_several =
+    {LANES_SIGN_NO, LANES_BAD, "@ refuse[s|]: !", "no: !"};
 
 static const char *const refusals[HIVE_REASONS] = {
     [HIVE_REASON_ALREADY_VOTED] = "already voted",
@@ -66,8 +72,23 @@ static const char *const refusals[HIVE_REASONS] = {
 };
 /* clang-format on */
 
+/* Below the start of a later round, a vote would seem to be a second one in that round. */
+static bool is_outdated(const struct election *election, const struct election_step *vote)
+{
+    for (const struct election_step *step = election->steps; step < vote; step++)
+        if (step->kind == ELECTION_CANDIDATE && step->term > vote->term)
+            return true;
+    return false;
+}
+
 static const struct wording *wording_of(const struct election *election, const struct election_step *step)
 {
+    if (step->is_after_return)
+        return &vote_after_return;
+    if (step->kind == ELECTION_VOTE && is_outdated(election, step))
+        return &outdated_vote;
+    if (step->kind == ELECTION_REFUSAL && !step->reached)
+        return &refusal_of_several;
     if (step->kind == ELECTION_VOTE && election->is_won && step->time_us > election->won_us &&
         step->candidate == election->favourite)
         return &late_vote;

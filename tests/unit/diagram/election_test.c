@@ -98,6 +98,66 @@ TEST(a_split_vote_keeps_its_reason_in_few_rows)
               " 5.0 ms  :   |<--C  *o q3 runs in term 3, votes for itself\n"
               " 6.0 ms  :   Y-->|  ** q2 votes for q3\n"
               " 7.0 ms  :   |<--#     q3 wins and leads term 3\n");
+    expect(7, "of term 3: q3 won in 7.0 ms, after 2 rounds\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  z   |   |     q1, the leader, is paused\n"
+              " 1.0 ms  :   C   C  *o q2, q3 vote for themselves\n"
+              " 2.0 ms  :   N   N     q2, q3 refuse: already voted\n"
+              " 3.0 ms  :   |   |     split vote in term 2: nobody got 2 votes\n"
+              " 5.0 ms  :   |<--C  *o q3 runs in term 3, votes for itself\n"
+              " 6.0 ms  :   Y-->|  ** q2 votes for q3\n"
+              " 7.0 ms  :   |<--#     q3 wins and leads term 3\n");
+}
+
+TEST(the_vote_of_a_resumed_queen_follows_the_win)
+{
+    begin();
+    ADD(0, 1, PAUSED, 0, 0);
+    ADD(1, 2, CANDIDATE, 1, 2);
+    ADD(2, 3, VOTED, 2, 2);
+    ADD(3, 2, LEADER, 0, 2);
+    ADD(8, 1, RESUMED, 0, 0);
+    ADD(9, 1, VOTED, 2, 2);
+#define UNTIL_THE_WIN                                                                                        \
+    "of term 2: q2 won in 3.0 ms\n"                                                                          \
+    "         q1  q2  q3\n"                                                                                  \
+    " 0.0 ms  z   |   |     q1, the leader, is paused\n"                                                     \
+    " 1.0 ms  :   C-->|  *o q2 runs in term 2, votes for itself\n"                                           \
+    " 2.0 ms  :   |<--Y  ** q3 votes for q2\n"                                                               \
+    " 3.0 ms  :   #   |     q2 wins and leads term 2\n"
+    expect(5, UNTIL_THE_WIN " 9.0 ms  Y-->|   |  ** q1 is back and votes for q2\n");
+    expect(4, UNTIL_THE_WIN);
+}
+
+TEST(nobody_seems_to_vote_twice_in_a_term)
+{
+    struct election election = {0};
+    begin();
+    ADD(0, 2, CANDIDATE, 1, 2);
+    ADD(1, 3, CANDIDATE, 1, 3);
+    ADD(2, 1, VOTED, 2, 2);
+    ADD(3, 1, VOTED, 3, 3);
+    ADD(4, 3, LEADER, 0, 3);
+    draw(&election, 3, 9);
+    int named = 0;
+    for (int i = 0; i < election.count; i++)
+        named += strcmp(election.lanes.rows[i].text, "q1 votes for q2, still in term 2") == 0;
+    assert_int_equal(named, 1);
+    election_finish(&election);
+}
+
+TEST(a_leader_that_votes_in_a_shared_row_leads_no_more)
+{
+    struct election election = {0};
+    begin();
+    add_for(HIVE_REASON_TRANSFER, 0, 2, HIVE_EVENT_CANDIDATE, 1, 2);
+    ADD(1, 3, VOTED, 2, 2);
+    ADD(2, 1, VOTED, 2, 2);
+    ADD(3, 2, LEADER, 0, 2);
+    draw(&election, 3, 4);
+    assert_string_equal(election.lanes.rows[2].text, "q1, q3 vote for q2");
+    assert_int_equal(election.lanes.rows[2].lines[0], LANES_LINE_UP);
+    election_finish(&election);
 }
 
 TEST(a_minority_gets_no_arrowheads_and_is_forgotten_in_the_next_election)
