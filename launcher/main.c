@@ -225,7 +225,6 @@ static const struct hive_command verbs[] = {
      .options = ps_options,
      .run = ps_run},
     {.name = "remove",
-     .known_as = "delete",
      .summary = "Permanently remove a node from a running cluster",
      .synopsis = "NODE",
      .description =

@@ -50,7 +50,7 @@ const struct hive_command cli_verbs[] = {
      .examples = "hive data move redis.1 d2\n    Move an instance with its data\n"
                  "hive data save redis.1 redis.tar\n    Back it up\n"
                  "hive stop --wait redis && hive data delete redis.1\n    Remove a service and its data\n"},
-    {VERB(del), .known_as = "delete rm unset", .completion = "key", .summary = "Remove keys from the store",
+    {VERB(del), .completion = "key", .summary = "Remove keys from the store",
      .synopsis = "KEY | --prefix PREFIX | --all",
      .description = "If the answer is lost, the removal is sent again, but applied only once: see 'hive put "
                     "--help'. With --prefix, up to 2048 keys are removed in one step. If it cannot be "
@@ -66,8 +66,8 @@ const struct hive_command cli_verbs[] = {
          "Stops all that 'hive apply' has started for the application in FILE (default: hive.yaml), in "
          "reverse order, and waits for its end. The data of services is kept: see 'hive data'.",
      .arguments_max = 1},
-    {VERB(drain), .known_as = "cordon uncordon", .completion = "drone",
-     .summary = "Move the tasks of drones to others", .synopsis = "NAME|ADDRESS...",
+    {VERB(drain), .completion = "drone", .summary = "Move the tasks of drones to others",
+     .synopsis = "NAME|ADDRESS...",
      .description =
          "A drone that is drained gets no more tasks. Instances of services and programs with --restart go "
          "to other drones, and keep running until one has room. Instances with --data stay, and all other "
@@ -278,8 +278,7 @@ const struct hive_command cli_verbs[] = {
      .completion = "save|verify file -"},
     {VERB(status), .known_as = "health info nodes top", .summary = "Show queens and drones", .synopsis = "",
      .description = "Queries all known queens at once. The exit status is 3 if there is no leader."},
-    {VERB(stop), .known_as = "kill", .completion = "unfinished", .summary = "Stop tasks",
-     .synopsis = "ID|NAME...",
+    {VERB(stop), .completion = "unfinished", .summary = "Stop tasks", .synopsis = "ID|NAME...",
      .description =
          "By default, a program gets SIGTERM, with all processes that it has started, and SIGKILL if it "
          "still "

@@ -1,8 +1,9 @@
 """What a new user types first, and what the launcher prints then."""
 
 import re
+import subprocess
 
-from cluster import await_
+from cluster import HIVE, await_
 from launched import LAUNCHER
 
 
@@ -22,8 +23,12 @@ def test_top_starts_a_cluster_only_if_none_was_named(state):
 
 
 def test_no_other_word_leads_to_a_destructive_verb(state):
-    for word in "step", "shop", "show", "setup", "pipe", "wide", "fill", "remote", "prone":
-        assert not re.search("mean '(stop|wipe|kill|remove|prune)'", state.order(word, status=2))
+    harmful = r"mean '(\w+ )?(del|down|drain|kill|prune|remove|stop|wipe)'"
+    for word in "step", "shop", "show", "setup", "pipe", "wide", "fill", "remote", "prone", "delete", "down":
+        assert not re.search(harmful, state.order(word, status=2))
+    for word in "delete", "rm", "unset", "kill", "uncordon", "remove", "wipe":
+        said = subprocess.run([HIVE, word], env=state.environment, capture_output=True, text=True, check=False).stderr
+        assert "unknown verb" in said and not re.search(harmful, said)
     assert "did you mean 'stop'" in state.order("sotp", status=2)
 
 
