@@ -51,6 +51,8 @@ def test_a_shipped_lesson_passes(state, lesson, name):
                   *(f"--queen-args={option.strip(chr(34))}" for option in options))  # fmt: skip
     said = lesson(name, "--auto", "--cluster", "hive-a")
     assert "checks passed" in said and ("is not undone" in said) == (name == "membership")
+    if name in ("first-election", "leader-crash", "minority-partition", "split-vote", "vote-refused"):
+        assert "wins and leads term" in said, "the election is drawn"
     assert "$" not in re.sub(r"  \$ (launcher|hive) ", "", said) and "{" not in said, "no variables or JSON for students"
 
 
