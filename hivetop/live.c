@@ -285,6 +285,7 @@ static void take_key(struct live *live, int key)
     if (reactions & (REACTION_ACT | REACTION_SUBMIT))
         app->ui.has_tip = false;
     if (reactions & REACTION_ACT) {
+        app->ui.player.state = PLAYER_OFF; /* a replay would hide the effect */
         size_t count;
         const struct action *actions = dialog_actions(&app->ui, &count);
         action_client_act(&app->action_client, actions, count);

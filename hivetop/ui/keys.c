@@ -650,10 +650,22 @@ bool keys_is_valid(const struct ui *ui, const struct key *key)
     return key->act && keys_is_offered(ui->sys, key) && (key->is_everywhere || ui->screen == screen_of(key));
 }
 
+/* K and R in the logs mean the node whose log is shown. The main screen shows their effect. */
+static void leave_log_for_action(struct ui *ui, const struct model *model)
+{
+    const struct node *node =
+        ui->messages && ui->messages->is_open ? model_node(model, ui->messages->node) : NULL;
+    ui_open_screen(ui, UI_SCREEN_MAIN);
+    if (node)
+        ui_select(ui, node);
+}
+
 unsigned keys_press(struct ui *ui, const struct model *model, int code)
 {
     const struct key *key = keys_find(ui->screen, code);
     bool is_output = ui->screen == UI_SCREEN_MESSAGES && ui->messages && messages_is_output(ui->messages);
+    if (ui->screen == UI_SCREEN_MESSAGES && !is_output && !ui->is_readonly && (code == 'K' || code == 'R'))
+        leave_log_for_action(ui, model);
     if (key && is_output && !keys_is_valid(ui, key))
         key = keys_find(UI_SCREEN_TASKS, code); /* for the hint: the user means this task */
     if (!key)

@@ -521,6 +521,23 @@ size_t ui_selected_event(const struct ui *ui, const struct event *const *list, s
     return 0;
 }
 
+void ui_scroll_events(struct ui *ui, const struct model *model)
+{
+    const struct event *list[EVENT_CAPACITY];
+    struct scroll *scroll = &ui->scrolls[UI_PANEL_EVENTS];
+    size_t count = ui_events(ui, model, list);
+    bool has_cursor = ui->panel == UI_PANEL_EVENTS;
+    if (has_cursor && count > 0)
+        ui->event_serial = list[ui_selected_event(ui, list, count)]->serial;
+    else if (ui->had_event_cursor)
+        ui->event_serial = 0;
+    ui->had_event_cursor = has_cursor;
+    if (scroll->first == 0) /* it stays at the top, where new events appear */
+        scroll->selected = 0;
+    ui_scroll(scroll, ui->event_serial, (int)ui_selected_event(ui, list, count), (int)count,
+              ui->room[UI_PANEL_EVENTS]);
+}
+
 static void move_events(struct ui *ui, const struct model *model, int distance)
 {
     const struct event *list[EVENT_CAPACITY];

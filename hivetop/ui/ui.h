@@ -192,6 +192,8 @@ struct ui {
     char covered_drone[HIVE_ADDRESS_BYTES];
     /* The selected event; 0: the newest. */
     uint64_t event_serial;
+    /* The events had the focus in the last frame. */
+    bool had_event_cursor;
     /* Only nodes that are not well are shown, and the selected one. */
     bool is_filtered;
 
@@ -355,6 +357,9 @@ size_t ui_events(const struct ui *ui, const struct model *model, const struct ev
 
 /* The index of the selected one. */
 size_t ui_selected_event(const struct ui *ui, const struct event *const *list, size_t count);
+
+/* Before each frame. A cursor stays on its event; when it leaves the list, that follows the newest again. */
+void ui_scroll_events(struct ui *ui, const struct model *model);
 
 /* Closes what was opened last, then returns to now, then clears the search, the filter, and the marks.
  * Returns reactions. */

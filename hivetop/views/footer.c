@@ -2,6 +2,7 @@
 #include <ctype.h>
 
 #include "ui/keys.h"
+#include "ui/messages.h"
 #include "views/view.h"
 
 #define GAP 3 /* between the two groups of keys */
@@ -14,14 +15,14 @@ struct shown_key {
 };
 
 /* clang-format off */
+static const struct shown_key kill_and_restart[] = {{'K', NULL, NULL}, {'R', NULL, NULL}, {0}};
 static const struct shown_key on_the_main_screen[] = {
-    {'K', NULL, NULL}, {'R', NULL, NULL}, {'P', NULL, NULL}, {'v', NULL, NULL}, {'M', NULL, NULL}, {'l', NULL, NULL},
+    {'P', NULL, NULL}, {'v', NULL, NULL}, {'M', NULL, NULL}, {'l', NULL, NULL},
     {'t', NULL, NULL}, {'b', NULL, NULL}, {KEYS_ENTER, NULL, NULL}, {' ', NULL, NULL}, {'X', NULL, NULL},
     {'O', NULL, NULL}, {'L', NULL, NULL}, {'A', NULL, NULL}, {'S', NULL, NULL}, {'e', NULL, NULL}, {'/', NULL, NULL},
     {'[', "[ ]", NULL}, {':', NULL, NULL}, {0}};
 static const struct shown_key in_a_picture[] = {
-    {'K', NULL, NULL}, {'R', NULL, NULL}, {'P', NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL},
-    {0}};
+    {'P', NULL, NULL}, {'W', NULL, NULL}, {'v', NULL, NULL}, {'r', NULL, NULL}, {0}};
 static const struct shown_key in_the_past[] = {
     {'0', NULL, "now"}, {'[', "[ ]", "step"}, {'{', "{ }", "election"}, {'z', NULL, "go on"},
     {KEYS_ENTER, NULL, NULL}, {'l', NULL, NULL}, {0}};
@@ -93,6 +94,18 @@ static struct area draw_ways_out(const struct ui *ui, struct cells *cells, struc
     return area;
 }
 
+/* These are at the left end of every screen about nodes; faint in the past, which cannot be changed. Returns
+ * the room that is left. */
+static struct area draw_kill_and_restart(const struct ui *ui, struct cells *cells, struct area area)
+{
+    int used = draw_keys(ui, kill_and_restart, cells, area);
+    if (!used)
+        return area;
+    for (int i = 0; i < used && (ui->shown_ms || ui->is_frozen); i++)
+        cells_at(cells, area.column + i, area.row)->style = STYLE_DIM;
+    return (struct area){area.column + used + 2, area.row, area.columns - used - 2, 1};
+}
+
 static const struct shown_key *main_keys(const struct ui *ui)
 {
     if (ui->has_all_events)
@@ -109,6 +122,8 @@ void view_screen_keys(const struct view *view, enum key_group group, const char 
 {
     int used = 0;
     area = draw_ways_out(view->ui, cells, area);
+    if (group == KEYS_MESSAGES && !messages_is_output(view->ui->messages))
+        area = draw_kill_and_restart(view->ui, cells, area);
     for (const struct key *key = keys_table; key->name; key++) {
         char first[16];
         snprintf(first, sizeof first, "%.*s", (int)strcspn(key->name, " "), key->name);
@@ -156,5 +171,5 @@ void view_footer(const struct view *view, struct cells *cells, struct area area)
     else if (ui->mode == UI_FIND)
         draw_find(ui, cells, area);
     else
-        draw_keys(ui, main_keys(ui), cells, draw_ways_out(ui, cells, area));
+        draw_keys(ui, main_keys(ui), cells, draw_kill_and_restart(ui, cells, draw_ways_out(ui, cells, area)));
 }

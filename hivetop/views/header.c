@@ -348,6 +348,8 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
             write_sentence(view, diagnosis, causes_at, text, sizeof text);
     }
     int room = right - used - 1;
+    size_t bytes = strlen(text);
+    bool lacks_causes = bytes > strlen(MORE) && strcmp(text + bytes - strlen(MORE), MORE) == 0;
     bool is_cut = cells_width(text) > room;
     if (is_cut && room > (int)strlen(MORE)) {
         text[cells_fitting(text, room - (int)strlen(MORE))] = '\0';
@@ -355,7 +357,8 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
     }
     if (room > 0)
         cells_put(cells, area.column + used + 1, area.row, room, STYLE_NORMAL, text);
-    return is_cut && diagnosis->severity != SEVERITY_WELL ? diagnosis->text + causes_at : NULL;
+    return (is_cut || lacks_causes) && diagnosis->severity != SEVERITY_WELL ? diagnosis->text + causes_at
+                                                                            : NULL;
 }
 
 void view_alert(const struct view *view, struct cells *cells, struct area area)

@@ -46,10 +46,7 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
                   rows->count, rows->shown);
         rows->first = ui->scrolls[panel].first;
     }
-    const struct event *events[EVENT_CAPACITY];
-    size_t count = ui_events(ui, view->model, events);
-    ui_scroll(&ui->scrolls[UI_PANEL_EVENTS], ui->event_serial, (int)ui_selected_event(ui, events, count),
-              (int)count, ui->room[UI_PANEL_EVENTS]);
+    ui_scroll_events(ui, view->model);
     if (ui->store)
         store_resize(ui->store, screen.columns, messages_area(screen.columns, screen.rows).rows);
     if (ui->tasks && ui->screen == UI_SCREEN_TASKS)

@@ -1,4 +1,4 @@
-/* One notice is shown at a time: the most urgent. */
+/* One notice is shown at a time: the most urgent. Marks are also named behind advice. */
 #include "views/notice.h"
 
 #include "ui/messages.h"
@@ -43,7 +43,11 @@ static bool write_marks(const struct view *view, struct notice *notice)
     size_t count = ui_marked(view->ui, view->model, marked);
     if (count == 0)
         return false;
-    set(notice, STYLE_NORMAL, "Actions apply to the marked nodes:");
+    if (notice->text[0])
+        format_append(notice->text, sizeof notice->text, ". ");
+    else
+        set(notice, STYLE_NORMAL, "");
+    format_append(notice->text, sizeof notice->text, "Actions apply to the marked nodes:");
     for (size_t i = 0; i < count; i++)
         format_append(notice->text, sizeof notice->text, " %s", marked[i]->name);
     format_append(notice->text, sizeof notice->text, ". Esc unmarks them.");
@@ -69,7 +73,8 @@ void notice_make(const struct view *view, int columns, int rows, struct notice *
 {
     *notice = (struct notice){0};
     if (!write_status(view, notice) && rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
-        if (!write_advice(view, columns, notice) && can_act(view) && !write_marks(view, notice))
+        bool has_advice = write_advice(view, columns, notice);
+        if (can_act(view) && !write_marks(view, notice) && !has_advice)
             write_tip(view, notice);
     }
     if (!notice->text[0] || rows < 2)

@@ -102,6 +102,38 @@ def test_the_leader_is_killed_in_the_picture(state, open_terminal):
     terminal.press("y")
     terminal.await_leader_after(term)
     terminal.await_text(rf"(?s)REPLAY step.*{old} DOWN.*{old}, the leader, is killed")
+    terminal.press("R")
+    terminal.await_text("queens 5/5")
+    terminal.await_text(f"{old} follower")
+
+
+def test_the_leader_is_paused_and_resumed_in_the_picture(state, open_terminal):
+    terminal = watch(state, open_terminal)
+    old, term = terminal.leader()
+    terminal.select(old)
+    terminal.press("v", "P")
+    terminal.await_text(f"Pause {old}")
+    terminal.press("y")
+    terminal.await_leader_after(term)
+    terminal.await_text(rf"(?s)REPLAY step.*{old} PAUSED.*{old}, the leader, is paused")
+    terminal.press("P")
+    terminal.await_text("queens 5/5")
+    terminal.await_text(f"{old} follower")
+
+
+def test_a_queen_is_killed_and_restarted_from_its_log(state, open_terminal):
+    terminal = watch(state, open_terminal)
+    terminal.select("q1")
+    terminal.press("l")
+    terminal.await_text("K kill  R restart  f filter")
+    terminal.press("Tab")
+    terminal.await_text("(?i)logs? (of )?q2")
+    terminal.press("K")
+    terminal.await_text("Kill q2")
+    terminal.press("y")
+    terminal.await_text("q2 DOWN")
+    terminal.press("l", "R")
+    terminal.await_queens(5)
 
 
 @pytest.mark.needs("etcd")

@@ -848,6 +848,10 @@ TEST(causes_that_do_not_fit_without_the_effect_either_are_left_out)
     health->warnings[1] = (struct hive_warning){"tasks-failing", "crashing-web does not stay up"};
     health->warning_count = 2;
     assert_shows(scene, "! DEGRADED  a task has been waiting for a drone for 75 s ...");
+    assert_shows(scene, "75 s, crashing-web does not stay up\n");
+    press(scene, " ");
+    assert_shows(scene, "crashing-web does not stay up.");
+    assert_shows(scene, "the marked nodes: q1");
 }
 
 TEST(steps_of_an_election_are_no_problems)

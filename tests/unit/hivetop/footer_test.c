@@ -14,6 +14,10 @@ TEST(kill_restart_help_and_quit_are_there_at_every_width)
     }
     press(scene, "e");
     assert_shows(scene, " ? help  q back\n");
+    assert_shows(scene, "\nK kill  R restart  Enter why");
+    press(scene, "e");
+    scene->ui.is_frozen = true;
+    assert_shows(scene, "\nK kill  R restart  0 now  [ ] step  { } election  z go on");
 }
 
 TEST(a_notice_is_whole_and_leaves_the_keys)

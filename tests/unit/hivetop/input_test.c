@@ -662,6 +662,19 @@ static void expect_event(struct scene *scene, const char *keys, const char *text
     assert_string_equal(list[ui_selected_event(&scene->ui, list, count)]->text, text);
 }
 
+TEST(a_new_event_does_not_take_the_cursor)
+{
+    events_finish(&scene->model.events);
+    add_events(scene, 3);
+    press(scene, "e");
+    assert_shows(scene, "happening 3 of many");
+    add_events(scene, 40);
+    assert_shows(scene, " newer");
+    expect_event(scene, "", "happening 3 of many");
+    press(scene, "e");
+    assert_null(strstr(screen_text(scene, 80, 24, false), " newer"));
+}
+
 TEST(events_scroll_and_are_searched_from_the_newest_on)
 {
     events_finish(&scene->model.events);
