@@ -1,6 +1,6 @@
 /* The table of drones: address, capacity and number of tasks of each registered drone. Heartbeats are
- * not in the log; the leader removes drones that stop responding. The rows of the last ones stay as lost, only
- * to be reported. */
+ * not in the log; the leader removes drones that stop responding. The rows of the last ones stay as lost,
+ * only to be reported. */
 #include <assert.h>
 
 #include "hive/memory.h"

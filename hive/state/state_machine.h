@@ -429,7 +429,7 @@ struct fsm_schedule {
     int64_t served_ms;
     /* The only run that can be unfinished; 0: none. */
     uint64_t last_run;
-    /* From format 5 on: the end of the last run that has succeeded, or 0; and the failed or lost runs since. */
+    /* From format 5 on: the end of the last successful run, or 0; and the failed or lost runs since. */
     int64_t succeeded_at_ms;
     uint32_t failed_runs;
 };

@@ -261,7 +261,7 @@ static void add_drone(struct summary *summary, const struct node *node)
 static int count_votes(const struct summary *summary)
 {
     const struct hive_health *lister = &summary->lister->health;
-    int votes = has_vote(summary, summary->lister);
+    int votes = summary->lister == summary->leader || claims_vote(summary->lister);
     for (size_t i = 0; i < lister->peer_count; i++) {
         const struct hive_peer_health *peer = &lister->peers[i];
         votes += strcmp(peer->address, lister->address) != 0 &&

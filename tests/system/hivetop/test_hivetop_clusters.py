@@ -33,7 +33,7 @@ def test_kill_the_leader_and_watch_the_election(start_local, open_terminal):
     terminal.await_text(rf"x {leader} DOWN", 5 * SLOWNESS)
     new_leader, new_term = terminal.await_leader_after(term)
     assert new_leader != leader and new_term > term
-    terminal.await_text(rf"{leader} was killed by you")
+    terminal.await_text(rf"{leader} was killed")  # split votes can push the event itself off the screen
     terminal.press("e")  # every step
     terminal.await_text(rf"q\d is a candidate in term {new_term}")
     terminal.await_text(rf"{new_leader} became leader of term {new_term}")

@@ -1,5 +1,6 @@
 /* A random cluster has failures, from the start or after a time in which all was well, and any of its answers
- * are withheld or refused. The report may become unknown, but never false. etcd's answers pass through the real translation. */
+ * are withheld or refused. The report may become unknown, but never false. etcd's answers pass through
+ * the real translation. */
 #include "hive/splitmix.h"
 #include "hivetop/model/diagnosis.h"
 #include "systems/etcd/state.h"
@@ -283,7 +284,7 @@ static void poll_unchecked(struct world *world, struct model *model)
     }
 }
 
-/* Fills the model with good news of an earlier term, and gives it the polls that it needs to notice a change. */
+/* Fills the model with good news of an earlier term, and polls until a change can be noticed. */
 static void watch_it_fail(struct world *world, struct model *model)
 {
     struct world later = *world;
