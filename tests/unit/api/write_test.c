@@ -79,6 +79,12 @@ void queen_status(struct queen *queen, struct queen_status *status)
     *status = (struct queen_status){0};
 }
 
+uint64_t queen_leader_changes(const struct queen *queen)
+{
+    (void)queen;
+    return 0;
+}
+
 bool queen_was_removed(const struct queen *queen)
 {
     (void)queen;
@@ -155,6 +161,12 @@ bool controller_find_drone(struct controller *controller, const char *address, s
     (void)address;
     (void)drone;
     return false;
+}
+
+void controller_each_drone(struct controller *controller, const char *after,
+                           bool (*visit)(const struct drone_status *drone, void *context), void *context)
+{
+    (void)controller, (void)after, (void)visit, (void)context;
 }
 
 /* Answers with whatever `says` is. */
