@@ -59,6 +59,12 @@ const struct rule rule_of_old_votes = {"votes of earlier terms do not count", "5
 const struct rule rule_of_old_replies = {
     "replies of earlier terms do not count", "5.3", "log-repair",
     "A leader ignores replies of earlier terms, and resets matchIndex after each election."};
+const struct rule rule_of_slow_replies = {"a reply confirms only its own append", "5.3", "log-repair",
+                                          "A leader sets matchIndex to the last entry of the append that was "
+                                          "answered. Its log may have grown since."};
+const struct rule rule_of_loading = {
+    "a restart commits nothing", "5, figure 2", "rolling-restart",
+    "A stored entry may not be committed. After a restart, it is applied only once commitIndex reaches it."};
 const struct rule rule_of_own_term = {"only entries of the own term are counted", "5.4.2", "figure-8",
                                       "A leader commits an entry by counting its copies only if it is of the "
                                       "current term. Earlier entries are committed together with it."};
@@ -69,14 +75,10 @@ const struct rule rule_of_cas = {"cas compares when it is applied", "8", "retry"
                                  "A cas is one entry of the log. It compares when it is applied, and writes "
                                  "only if the key has the expected value."};
 
-const struct rule *const rules[] = {&rule_of_storage,     &rule_of_stored_votes,
-                                    &rule_of_terms,       &rule_of_elections,
-                                    &rule_of_votes,       &rule_of_old_votes,
-                                    &rule_of_commits,     &rule_of_matching,
-                                    &rule_of_tails,       &rule_of_conflicts,
-                                    &rule_of_copies,      &rule_of_old_replies,
-                                    &rule_of_repair,      &rule_of_safety,
-                                    &rule_of_logs,        &rule_of_last_terms,
-                                    &rule_of_own_term,    &rule_of_reads,
-                                    &rule_of_new_leaders, &rule_of_outcomes,
-                                    &rule_of_cas,         NULL};
+const struct rule *const rules[] = {
+    &rule_of_storage,      &rule_of_stored_votes, &rule_of_loading,   &rule_of_terms,
+    &rule_of_elections,    &rule_of_votes,        &rule_of_old_votes, &rule_of_commits,
+    &rule_of_matching,     &rule_of_tails,        &rule_of_conflicts, &rule_of_copies,
+    &rule_of_slow_replies, &rule_of_old_replies,  &rule_of_repair,    &rule_of_safety,
+    &rule_of_logs,         &rule_of_last_terms,   &rule_of_own_term,  &rule_of_reads,
+    &rule_of_new_leaders,  &rule_of_outcomes,     &rule_of_cas,       NULL};

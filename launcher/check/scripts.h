@@ -21,19 +21,23 @@ void script_stale_follower(struct trial *trial);
 void script_longer_log(struct trial *trial);
 void script_duplicate_votes(struct trial *trial);
 void script_two_candidates(struct trial *trial);
+void script_own_vote(struct trial *trial);
 void script_late_votes(struct trial *trial);
 void script_restarted_voters(struct trial *trial);
 
 /* scripts_logs.c */
 void script_isolated_write(struct trial *trial);
 void script_divergent_log(struct trial *trial);
+void script_misled_follower(struct trial *trial);
 void script_repaired_voter(struct trial *trial);
 void script_deposed_append(struct trial *trial);
 void script_duplicates(struct trial *trial);
 void script_late_message(struct trial *trial);
+void script_slow_replies(struct trial *trial);
 void script_late_replies(struct trial *trial);
 void script_figure_8(struct trial *trial);
 void script_backlog(struct trial *trial);
 void script_restart(struct trial *trial);
+void script_restarted_log(struct trial *trial);
 
 #endif

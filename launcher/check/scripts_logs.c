@@ -32,6 +32,17 @@ void script_divergent_log(struct trial *trial)
     move_read_through(trial, old);
 }
 
+void script_misled_follower(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), follower = move_follower(trial, 1);
+    unsigned majority = move_cut_off(trial, ONLY(old) | ONLY(follower));
+    uint64_t put = move_strand(trial, old, 1, 1);
+    clients_require(trial, PUT, 2, majority);
+    trial_expect(trial, !trial->traffic.has_values || trial->requests[put].trace.got[old] & ONLY(follower),
+                 "the follower got no entry");
+    move_read_through(trial, follower);
+}
+
 /* If old entries stay at the end of its log, the first leader takes a stale candidate for up to date. */
 void script_repaired_voter(struct trial *trial)
 {
@@ -103,6 +114,29 @@ void script_late_message(struct trial *trial)
     deliver_after_put(trial, old, "an append");
 }
 
+/* The replies are of the leader's term, but older than the put and the get that they seem to confirm. */
+void script_slow_replies(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned followers = ALL & ~ONLY(old);
+    trial_step(trial, "replies to r%d are held back", old + 1);
+    trial_set_links(trial, followers, followers);
+    traffic_capture(trial, followers, CAPTURE_LAST);
+    clients_send(trial, PUT, 0, old, 0); /* heartbeats may get no replies */
+    TRIAL_AWAIT(trial, traffic_has_captured(trial, followers, ONLY(old)), trial_timer_ms(trial));
+    trial_expect(trial, traffic_has_captured(trial, followers, ONLY(old)), "a follower did not reply");
+    trial_expect(trial, !(trial->traffic.broadcasters & followers), "there was an unplanned election");
+    traffic_keep(trial, followers);
+    move_cut_off(trial, ONLY(old));
+    uint64_t put = move_strand(trial, old, 0, 1);
+    trial->requests[put].rule = &rule_of_slow_replies;
+    move_deliver_late(trial, followers, ONLY(old), "a reply");
+    clients_require(trial, PUT, 1, followers);
+    uint64_t get = clients_send(trial, GET, 1, old, SETTLE_MS);
+    move_deliver_late(trial, followers, ONLY(old), "a reply");
+    clients_await_answer(trial, get);
+}
+
 /* A follower confirms indexes at which the same leader has other entries two terms later. */
 void script_late_replies(struct trial *trial)
 {
@@ -165,9 +199,33 @@ void script_backlog(struct trial *trial)
     move_require_repair(trial, 2, ALL);
 }
 
+/* Of the three replicas that start first, only the witness has got the put. */
+static void restart_with_witness(struct trial *trial, bool is_leader)
+{
+    move_settle(trial, ALL);
+    unsigned stale = move_followers(trial, ALL, REPLICAS - MAJORITY), majority = move_cut_off(trial, stale);
+    move_put_and_kill_leader(trial, majority);
+    unsigned witness = is_leader ? ONLY(trial->leader) : move_followers(trial, majority, 1);
+    trial_kill(trial, ALL);
+    trial_start(trial, stale | witness);
+    move_heal(trial);
+    clients_require_all(trial, GET, ALL);
+    trial_start(trial, ALL);
+}
+
 void script_restart(struct trial *trial)
 {
-    move_put_and_kill_leader(trial, ALL);
-    trial_kill(trial, ALL);
-    trial_start(trial, ALL);
+    restart_with_witness(trial, false);
+    restart_with_witness(trial, true);
+}
+
+void script_restarted_log(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    unsigned majority = move_cut_off(trial, ONLY(old));
+    move_strand(trial, old, 1, 1);
+    clients_require(trial, PUT, 2, majority);
+    trial_kill(trial, ONLY(old));
+    trial_start(trial, ONLY(old));
+    move_read_through(trial, old);
 }

@@ -73,39 +73,76 @@ void script_duplicate_votes(struct trial *trial)
     clients_send(trial, GET, 1, candidate, CHANCE_MS);
 }
 
-/* Two followers with complete logs request votes for the same term, and never reach each other. */
-void script_two_candidates(struct trial *trial)
+/* True if the requests seem to be for the same term. */
+static bool keep_rival_requests(struct trial *trial, int one, int other, unsigned voters)
 {
-    int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
-    unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair & ~ONLY(old);
     const struct sender *senders = trial->traffic.senders;
     int64_t lead = senders[one].broadcasts - senders[other].broadcasts;
-    campaign_keep_requests(trial, pair, voters);
-    bool is_same_term = term_of(trial, one) ? term_of(trial, one) == term_of(trial, other)
-                                            : senders[one].broadcasts - senders[other].broadcasts == lead;
-    trial_kill(trial, ONLY(old));
-    trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
-    trial_expect(trial, trial->traffic.has_pre_votes || !(trial->traffic.broadcasters & voters),
-                 "a voter began an election of its own");
-    uint64_t term = term_of(trial, one);
-    traffic_mark(trial);
-    move_deliver_late(trial, ONLY(one), voters, "a vote request");
-    move_deliver_late(trial, ONLY(other), voters, "a vote request");
-    campaign_await_replies(trial, voters, one, CHANCE_MS);
-    is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
-    trial_expect(trial, is_same_term, "the candidates were in different terms");
+    campaign_keep_requests(trial, ONLY(one) | ONLY(other), voters);
+    return term_of(trial, one) ? term_of(trial, one) == term_of(trial, other)
+                               : senders[one].broadcasts - senders[other].broadcasts == lead;
+}
+
+static void write_and_read_at_rivals(struct trial *trial, unsigned pair)
+{
     bool has_winner = clients_try(trial, PUT, 1, pair, trial_patience_ms(2 * CHANCE_MS + trial->election_ms));
     if (trial_expect(trial, has_winner, "neither candidate was elected"))
         clients_try(trial, GET, 1, pair & ~ONLY(trial->leader), trial_patience_ms(CHANCE_MS));
     expect_single_leaders(trial);
 }
 
-/* The votes were right when they were given. When they arrive, the candidate lacks a committed put. */
+/* Two followers with complete logs request votes for the same term, and never reach each other. */
+void script_two_candidates(struct trial *trial)
+{
+    int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
+    unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair & ~ONLY(old);
+    const struct sender *senders = trial->traffic.senders;
+    bool is_same_term = keep_rival_requests(trial, one, other, voters);
+    trial_kill(trial, ONLY(old));
+    trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
+    trial_expect(trial, trial->traffic.has_pre_votes || !(trial->traffic.broadcasters & voters),
+                 "a voter began an election of its own");
+    uint64_t term = term_of(trial, one);
+    int64_t broadcasts = senders[one].broadcasts;
+    traffic_mark(trial);
+    move_deliver_late(trial, ONLY(one), voters, "a vote request");
+    move_deliver_late(trial, ONLY(other), voters, "a vote request");
+    campaign_await_replies(trial, voters, one, CHANCE_MS);
+    is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
+    trial_expect(trial, is_same_term, "the candidates were in different terms");
+    TRIAL_AWAIT(trial, senders[one].broadcasts > broadcasts, SETTLE_MS);
+    move_deliver_late(trial, ONLY(other), voters, "a vote request"); /* a heartbeat must not free the vote */
+    write_and_read_at_rivals(trial, pair);
+}
+
+/* One candidate gets a single vote, and asks its rival, which the other two replicas then elect. */
+void script_own_vote(struct trial *trial)
+{
+    move_settle(trial, ALL);
+    int one = move_follower(trial, 1), other = move_follower(trial, 2);
+    unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair, asked = ONLY(trial->leader) | ONLY(other);
+    bool is_same_term = keep_rival_requests(trial, one, other, voters & ~asked);
+    uint64_t term = term_of(trial, one);
+    trial_set_links(trial, asked, ONLY(one));
+    traffic_mark(trial);
+    move_deliver_late(trial, ONLY(one), asked, "a vote request");
+    campaign_await_replies(trial, asked, one, SETTLE_MS / 4); /* a refusal may be silent */
+    move_deliver_late(trial, ONLY(other), voters & ~asked, "a vote request");
+    trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
+    campaign_await_replies(trial, voters & ~asked, other, CHANCE_MS);
+    is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
+    trial_expect(trial, is_same_term, "the candidates were in different terms");
+    write_and_read_at_rivals(trial, pair);
+}
+
+/* The votes were right when they were given. When they arrive, the candidate lacks a committed put. One of
+ * them also arrives in time, and must not be added to the vote that a stale replica gives in a later term. */
 void script_late_votes(struct trial *trial)
 {
     move_settle(trial, ALL);
     int candidate = move_follower(trial, 1);
     unsigned others = ALL & ~ONLY(candidate), voters = move_followers(trial, others, MAJORITY - 1);
+    unsigned stale = move_followers(trial, others & ~voters, 1);
     if (!campaign_keep_requests(trial, ONLY(candidate), voters))
         return;
     trial_set_links(trial, ALL, 0);
@@ -122,7 +159,10 @@ void script_late_votes(struct trial *trial)
     }
     if (!trial_expect(trial, has_votes, "the candidate got no votes"))
         return;
-    clients_require(trial, PUT, 1, move_cut_off(trial, ONLY(candidate)));
+    traffic_deliver(trial, ONLY(FIRST_OF(voters)), ONLY(candidate));
+    trial_pause(trial, stale);
+    trial_connect(trial, ONLY(candidate), stale, others & ~stale);
+    clients_require(trial, PUT, 1, others & ~stale);
     bool is_ahead = false;
     for (int i = 0; i < CATCH_UP_TERMS && !is_ahead; i++) {
         if (!clients_await_broadcast(trial, ONLY(candidate), CAPTURE_ELECTION))
@@ -133,7 +173,9 @@ void script_late_votes(struct trial *trial)
     }
     trial_expect(trial, is_ahead, "the candidate did not reach a later term");
     move_deliver_late(trial, voters, ONLY(candidate), "a vote");
-    trial_star(trial, ONLY(candidate), voters);
+    trial_star(trial, ONLY(candidate), voters | stale);
+    move_deliver_late(trial, ONLY(candidate), stale, "a vote request");
+    trial_pause(trial, 0);
     clients_try(trial, GET, 1, ONLY(candidate), trial_patience_ms(CHANCE_MS));
 }
 

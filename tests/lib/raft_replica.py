@@ -32,6 +32,14 @@ BUGS = {
     "vote-twice": "a replica votes for several candidates in one term",
     "no-retry": "a leader does not send earlier entries after a rejection",
     "forget-log": "the log is not stored",
+    "leader-forgets": "a leader does not store the entries that it appends",
+    "follower-forgets": "a follower does not store the entries that it gets",
+    "apply-at-start": "all stored entries are applied at a restart",
+    "match-own-log": "a reply sets matchIndex to the end of the leader's log",
+    "apply-on-append": "a follower applies entries as soon as it gets them",
+    "no-own-vote": "a candidate counts its own vote, but does not note it",
+    "keep-votes": "a candidate keeps the votes of its last election",
+    "append-frees-vote": "an append of the same term clears the vote",
     "forget-vote": "the vote is not stored",
     "forget-term": "neither the term nor the vote is stored",
     "length-alone": "a vote depends only on the length of the logs",
@@ -83,6 +91,9 @@ class Raft:
         self.commit, self.store, self.serials, self.match = 0, {}, {}, {}
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
+        self.votes = []
+        if "apply-at-start" in bugs:
+            self.apply(self.last)
         self.reset_timer()
 
     @property
@@ -104,7 +115,8 @@ class Raft:
 
     def save(self, first=None):
         """Stores the term, the vote, and the entries from `first` on."""
-        first = first or len(self.log)
+        if not first or f"{self.role}-forgets" in self.bugs:
+            first = len(self.log)
         if self.journal:
             self.journal.write(json.dumps([self.term, self.voted_for, first, self.log[first:]]).encode() + b"\n")
 
@@ -140,12 +152,12 @@ class Raft:
             self.stand()
 
     def stand(self):
-        self.role, self.term, self.voted_for = "candidate", self.term + 1, self.me
+        self.role, self.term, self.voted_for = "candidate", self.term + 1, None if "no-own-vote" in self.bugs else self.me
         self.save()
         self.ask("request_vote")
 
     def ask(self, kind):
-        self.leader, self.votes = None, [self.me]
+        self.leader, self.votes = None, [self.me, *(self.votes if "keep-votes" in self.bugs else [])]
         self.reset_timer()
         for other in self.others:
             self.send(other, kind, last_term=self.log[-1]["term"], last_index=self.last)
@@ -210,6 +222,8 @@ class Raft:
         is_current = self.is_current(message, "old-appends")
         if is_current:
             self.role, self.leader = "follower", message["src"]
+            if "append-frees-vote" in self.bugs:
+                self.voted_for = None
             self.reset_timer()
         if not is_current or index > self.last or (self.log[index]["term"] != message["prev_term"] and "no-prev-term" not in self.bugs):
             return self.send(message["src"], "append_reply", success=False, index=min(self.commit, index - 1))
@@ -222,6 +236,8 @@ class Raft:
                 self.save(index)
             elif "append-again" in self.bugs:
                 self.log.append(entry)
+        if "apply-on-append" in self.bugs:
+            self.apply(index)
         self.apply(min(message["commit"], self.last if "commit-beyond" in self.bugs else index))
         self.send(message["src"], "append_reply", success=True, index=index)
 
@@ -233,6 +249,8 @@ class Raft:
             if "no-retry" not in self.bugs:
                 self.next[follower] = min(self.next[follower], max(index, 0) + 1)  # sent with the next heartbeat
             return
+        if "match-own-log" in self.bugs:
+            index = self.last
         self.match[follower] = max(self.match[follower], index)
         self.replies = self.replies[-9:] + [index]
         copies = 1 + sum(stored >= index for stored in (self.replies if "count-replies" in self.bugs else self.match.values()))
