@@ -278,7 +278,8 @@ const struct hive_command cli_verbs[] = {
      .completion = "save|verify file -"},
     {VERB(status), .known_as = "health info nodes top", .summary = "Show queens and drones", .synopsis = "",
      .description = "Queries all known queens at once. The exit status is 3 if there is no leader."},
-    {VERB(stop), .completion = "unfinished", .summary = "Stop tasks", .synopsis = "ID|NAME...",
+    {VERB(stop), .known_as = "kill", .completion = "unfinished", .summary = "Stop tasks",
+     .synopsis = "ID|NAME...",
      .description =
          "By default, a program gets SIGTERM, with all processes that it has started, and SIGKILL if it "
          "still "

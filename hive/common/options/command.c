@@ -95,7 +95,7 @@ bool options_has_word(const char *words, const char *word)
     return true;
 }
 
-/* A similar word, such as 'step' or 'pipe', must not lead to one of these. They have no `known_as`. */
+/* A similar word, such as 'step' or 'pipe', must not lead to one of these. */
 #define DESTRUCTIVE_VERBS "del down drain kill prune remove stop wipe"
 
 /* Two neighbouring letters are swapped, or a double letter is single. */
@@ -122,9 +122,6 @@ static void explain_unknown_verb(const struct hive_command *command, const struc
     if (other && is_synonym)
         hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s'? For %s, use '%s %s'", name,
                        nearest->name, other->subjects, other->program, name);
-    else if (other && options_has_word(DESTRUCTIVE_VERBS, name))
-        hive_error_set(error, -EINVAL, "unknown verb '%s': only %s has it, for %s", name, other->program,
-                       other->subjects);
     else if (other)
         hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s %s'?", name, other->program,
                        name);

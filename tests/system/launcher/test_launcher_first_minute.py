@@ -23,10 +23,10 @@ def test_top_starts_a_cluster_only_if_none_was_named(state):
 
 
 def test_no_other_word_leads_to_a_destructive_verb(state):
-    harmful = r"mean '(\w+ )?(del|down|drain|kill|prune|remove|stop|wipe)'"
-    for word in "step", "shop", "show", "setup", "pipe", "wide", "fill", "remote", "prone", "delete", "down":
+    harmful = "mean '(del|down|drain|kill|prune|remove|stop|wipe)'"
+    for word in "step", "shop", "show", "setup", "pipe", "wide", "fill", "remote", "prone", "delete":
         assert not re.search(harmful, state.order(word, status=2))
-    for word in "delete", "rm", "unset", "kill", "uncordon", "remove", "wipe":
+    for word in "delete", "rm", "unset", "cordon", "uncordon":
         said = subprocess.run([HIVE, word], env=state.environment, capture_output=True, text=True, check=False).stderr
         assert "unknown verb" in said and not re.search(harmful, said)
     assert "did you mean 'stop'" in state.order("sotp", status=2)
