@@ -49,7 +49,7 @@ static bool has_cas(struct trial *trial)
         *trial->trouble = '\0';
         return false;
     }
-    return trial_expect(trial, has_compared, "a cas got no answer");
+    return trial_expect(trial, has_compared, "a cas got no answer; without cas, send error 10");
 }
 
 void script_cas(struct trial *trial)
