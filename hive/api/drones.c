@@ -29,6 +29,7 @@ struct registration {
     char name[HIVE_NAME_BYTES];
     int64_t capacity;
     /* Of the request. */
+    bool is_leaving, has_ended;
     struct fsm_bytes idempotency_key;
     /* Identifies the group; see fsm_log_hash. */
     uint64_t cluster;
@@ -171,6 +172,54 @@ static struct fsm_bytes bytes_of(const char *text)
     return (struct fsm_bytes){.data = text, .size = strlen(text)};
 }
 
+static void ignore_answer(const struct queen_answer *answer, void *context)
+{
+    (void)answer;
+    (void)context;
+}
+
+static void on_dismissed(const struct queen_answer *answer, void *context)
+{
+    struct hive_request *request = context;
+    struct hive_buffer json = {0};
+    if (answer_unless_applied(request, answer))
+        return;
+    hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
+    hive_request_reply_json(request, 200, &json);
+}
+
+/* Removes a drone without reporting it as lost. The commands are applied in order, so one answer does. */
+static void dismiss(struct queen *queen, const char *address, queen_done *done, void *context)
+{
+    const struct fsm_command removal = {.type = FSM_DRONE_REMOVE, .drone = bytes_of(address)};
+    const struct fsm_command forgetting = {
+        .type = FSM_DRONE_DRAIN, .drone = removal.drone, .drain = FSM_DRAIN_FORGET};
+    queen_propose(queen, &removal, ignore_answer, NULL);
+    queen_propose(queen, &forgetting, done, context);
+}
+
+static void on_left(const struct queen_answer *answer, void *context)
+{
+    struct registration *registration = context;
+    if (!answer_unless_applied(registration->request, answer))
+        reply_registered(registration);
+    finish(registration);
+}
+
+/* A drone that restarts must find its drain again, and the programs that it has kept. */
+static void take_leave(struct registration *registration, const struct fsm *fsm)
+{
+    struct fsm_drone drone;
+    if (fsm_format(fsm) >= 5 && fsm_drone_get(fsm, registration->address, &drone) &&
+        strcmp(drone.name, registration->name) == 0 && !drone.is_draining &&
+        (registration->has_ended || drone.task_count == 0)) {
+        dismiss(registration->node->queen, registration->address, on_left, registration);
+        return;
+    }
+    reply_registered(registration);
+    finish(registration);
+}
+
 /* Drones renew their registration regularly. If nothing has changed, nothing is written, and no
  * idempotency key is used up. */
 static void on_machine(const struct queen_answer *answer, void *context)
@@ -183,6 +232,10 @@ static void on_machine(const struct queen_answer *answer, void *context)
     }
     registration->cluster = fsm_log_hash(answer->fsm).group;
     registration->drones = fsm_drone_count(answer->fsm);
+    if (registration->is_leaving) {
+        take_leave(registration, answer->fsm);
+        return;
+    }
     if (is_registered(registration, answer->fsm)) {
         controller_drone_renewed(registration->node->controller, registration->address);
         reply_registered(registration);
@@ -252,7 +305,9 @@ void handle_register(struct hive_request *request, void *context)
         finish(registration);
         return;
     }
-    if (!answer_idempotency_key(request, &registration->idempotency_key)) {
+    if (!answer_idempotency_key(request, &registration->idempotency_key) ||
+        !answer_flag(request, "leaving", &registration->is_leaving) ||
+        !answer_flag(request, "ended", &registration->has_ended)) {
         finish(registration);
         return;
     }
@@ -353,7 +408,9 @@ static void on_drained(const struct queen_answer *answer, void *context)
 
 static void drain(struct hive_request *request, const struct node *node, enum fsm_drain how)
 {
-    if (answer_if_drone(request, node))
+    bool has_ended = false;
+    if (answer_if_drone(request, node) ||
+        (how == FSM_DRAIN_FORGET && !answer_flag(request, "ended", &has_ended)))
         return;
     const char *address = hive_request_segment(request, 0, NULL);
     struct fsm_command command = {.type = FSM_DRONE_DRAIN, .drone = bytes_of(address), .drain = how};
@@ -361,6 +418,8 @@ static void drain(struct hive_request *request, const struct node *node, enum fs
         hive_request_reply_problem(request, 404, "not-found", "this is not the address of a drone");
     else if (how == FSM_DRAIN_FORGET && fsm_format(queen_state(node->queen)) < 5)
         hive_request_reply_problem(request, 404, "not-found", "this queen knows no lost drones");
+    else if (has_ended)
+        dismiss(node->queen, address, on_dismissed, request);
     else if (answer_idempotency_key(request, &command.idempotency_key))
         queen_propose(node->queen, &command, on_drained, request);
 }

@@ -158,6 +158,11 @@ bool drone_end_programs(struct drone *drone)
     return exec_end_programs(drone->exec) || (can_report && task_runner_has_news(drone->task_runner));
 }
 
+void drone_leave(struct drone *drone)
+{
+    registration_leave(drone->registration, !drone->keep_programs && !drone_end_programs(drone));
+}
+
 void drone_stop(struct drone *drone)
 {
     published_destroy(drone->published);

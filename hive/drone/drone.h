@@ -64,6 +64,9 @@ int drones_start_hollow(struct drone *const *drones, size_t count, struct hive_e
  * left, and the leader has the results, unless it does not request them in time. */
 bool drone_end_programs(struct drone *drone);
 
+/* After drone_end_programs: tells the leader that the drone stops on purpose. */
+void drone_leave(struct drone *drone);
+
 /* Stops all threads. When it returns, every call of drone_do_task was answered; later ones are refused.
  * Allowed without a start, and more than once. */
 void drone_stop(struct drone *drone);

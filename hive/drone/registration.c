@@ -37,6 +37,9 @@
  * leader for this time. */
 #define OTHER_CLUSTER_MS 5000
 
+/* How long a drone that stops waits for each queen. It tries them once, as they may be stopping, too. */
+#define LEAVE_MS 500
+
 /* Of the ids of changed tasks in one request. */
 #define CHANGED_BYTES 512
 
@@ -316,6 +319,16 @@ static void take_refusal(struct registration *registration, bool is_refused)
     }
 }
 
+/* The last leader, if there is one, and the queens of the command line. Borrows the addresses. */
+static struct hive_target known_queens(const struct registration *registration)
+{
+    struct hive_target queens = registration->queens;
+    bool has_leader = queens.addresses[0][0];
+    queens.addresses += !has_leader;
+    queens.count -= !has_leader;
+    return queens;
+}
+
 /* One round over the queens. HIVE_EXIT_OK: registered, and to be renewed after `renew_ms`; FAILED: refused;
  * else no leader was reached. */
 static enum hive_exit register_once(struct registration *registration, int64_t *renew_ms,
@@ -337,10 +350,7 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
                              .attempt_ms = attempt_ms,
                              .is_keyed = true,
                              .key = registration->key};
-    struct hive_target queens = registration->queens;
-    bool has_leader = queens.addresses[0][0];
-    queens.addresses += !has_leader;
-    queens.count -= !has_leader;
+    struct hive_target queens = known_queens(registration);
     struct hive_answer answer;
     enum hive_exit exit_status =
         hive_call_on(registrar->client, &registrar->is_stopping, &queens, &call, &answer, error);
@@ -511,4 +521,29 @@ void registration_stop(struct registration *registration)
     registration->registrar = NULL;
     release_registrar(registrar);
     set_queen(registration, "", "");
+}
+
+void registration_leave(struct registration *registration, bool has_ended)
+{
+    char queen[HIVE_ADDRESS_BYTES];
+    bool is_registered = registration_queen(registration, queen);
+    registration_stop(registration);
+    if (!is_registered)
+        return;
+    const struct hive_call call = {.method = "POST",
+                                   .path = has_ended ? "/register?leaving=1&ended=1" : "/register?leaving=1",
+                                   .content_type = "application/json",
+                                   .body = registration->body,
+                                   .body_bytes = strlen(registration->body),
+                                   .attempt_ms = LEAVE_MS};
+    struct hive_target queens = known_queens(registration);
+    struct hive_answer answer;
+    struct hive_error error;
+    atomic_bool is_cancelled = false;
+    struct hive_http_client *client = hive_http_client_create();
+    faults_attach(registration->faults, client);
+    if (hive_call_on(client, &is_cancelled, &queens, &call, &answer, &error) != HIVE_EXIT_OK)
+        hive_log_info("no leader has confirmed that this drone leaves", LOG_S("reason", error.message));
+    hive_answer_finish(&answer);
+    hive_http_client_destroy(client);
 }

@@ -43,6 +43,9 @@ int registration_start(struct registration *registration, struct hive_error *err
 int registrations_start(struct registration *const *registrations, size_t count, struct hive_error *error);
 /* Returns within milliseconds, also while a queen does not answer. */
 void registration_stop(struct registration *registration);
+/* Stops it, and tells the leader, if one answers soon, that the drone is not lost. `has_ended`: none of its
+ * programs is left. */
+void registration_leave(struct registration *registration, bool has_ended);
 /* Stops it if necessary. NULL is allowed. */
 void registration_destroy(struct registration *registration);
 

@@ -529,11 +529,14 @@ static void look_again(uv_timer_t *timer)
  * them on another drone. Another signal ends that. */
 static void end_programs(struct watcher *watcher, uv_loop_t *loop, struct node *node)
 {
+    bool is_on_purpose = watcher->end > 0;
     watcher->end = 0;
     uv_timer_start(&watcher->check, look_again, PROGRAMS_MS, PROGRAMS_MS);
     while (node->drone && !watcher->end && drone_end_programs(node->drone))
         uv_run(loop, UV_RUN_ONCE);
     uv_timer_stop(&watcher->check);
+    if (node->drone && is_on_purpose)
+        drone_leave(node->drone);
 }
 
 static void close_loop(struct watcher *watcher, uv_loop_t *loop)

@@ -484,12 +484,26 @@ static void append_addressless(const struct model *model, const struct summary *
                   model_system(model)->member, count == 1 ? " advertises" : "s advertise");
 }
 
+/* Those of a launcher keep their rows, which say what has happened. One that it has stopped is not lost. */
+static int count_lost_without_row(const struct model *model, const struct summary *summary)
+{
+    int lost = summary->leader->report.lost_drone_count;
+    for (size_t i = 0; i < model->node_count && lost > 0; i++) {
+        const struct node *node = model->nodes[i];
+        bool has_left = node->state == HIVE_NODE_STOPPED && node->exit_status == 0;
+        if (node->role == HIVE_ROLE_DRONE && node->is_supervised && !has_left &&
+            !summary_drone(summary, node->address))
+            lost--;
+    }
+    return lost;
+}
+
 /* Drones that take no tasks, although no row shows a failure. */
-static void append_missing_drones(const struct model *model, const struct node *leader,
+static void append_missing_drones(const struct model *model, const struct summary *summary,
                                   struct diagnosis *diagnosis)
 {
-    /* Those of a launcher keep their rows, unless they were removed on purpose. */
-    int lost = model->cluster[0] ? 0 : leader->report.lost_drone_count;
+    const struct node *leader = summary->leader;
+    int lost = count_lost_without_row(model, summary);
     if (lost) {
         separate_causes(diagnosis);
         format_append(diagnosis->text, sizeof diagnosis->text, "%d drone%s lost (see 'hive status')", lost,
@@ -524,7 +538,7 @@ static void append_causes(const struct model *model, const struct summary *summa
         append_states(model, HIVE_ROLE_DRONE, diagnosis);
     append_unwell(model, summary, HIVE_ROLE_DRONE, has_links, diagnosis);
     if (summary->leader)
-        append_missing_drones(model, summary->leader, diagnosis);
+        append_missing_drones(model, summary, diagnosis);
     append_tasks(summary, diagnosis);
 }
 

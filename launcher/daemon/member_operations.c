@@ -20,6 +20,7 @@
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
 #define TURN_TIMEOUT_MS   7000 /* for other wipes and removals; leaves NODES_GRACE_MS before the deadline */
 #define REMOVE_TIMEOUT_MS 6000 /* more than the queens take to answer without a majority */
+#define DISMISS_MS        2000 /* to tell the queens of a removed drone; enough for an election */
 
 /* ---- add ---- */
 
@@ -127,23 +128,6 @@ static void end_process(struct operation *operation, size_t i)
     operation->due_ms = 0; /* it may be down already */
 }
 
-static void await_process(struct operation *operation, size_t i)
-{
-    const struct plan *plan = &operation->nodes->items[i]->plan;
-    if (plan->wanted != RUN_DOWN || plan->is_restart) {
-        answer_replaced(operation, operation->names[0]);
-    } else if (plan->actual == RUN_DOWN) {
-        operation->removed_json = hive_cluster_file_node_json(&operation->nodes->cluster_file->nodes[i]);
-        if (operation->nodes->cluster_file->nodes[i].host && !operation->note)
-            operation->note = operation->nodes->cluster_file->keep
-                                  ? "its data remains on its host, below "
-                                    "${XDG_STATE_HOME:-~/.local/state}/hive-hosts: delete it there"
-                                  : "its data remains on its host until the cluster ends";
-        nodes_remove(operation->nodes, i);
-        operation->phase = PHASE_DONE;
-    }
-}
-
 static void take_removal(enum hive_exit exit_status, struct hive_answer *answer,
                          const struct hive_error *error, void *context)
 {
@@ -159,12 +143,13 @@ static void take_removal(enum hive_exit exit_status, struct hive_answer *answer,
              is_refused ? answer->problem.detail : error->message);
 }
 
-/* Sends the request to `leader` first, then to the other queens. */
-static void send_removal(struct operation *operation, const char *leader, const char *address, int64_t now_ms)
+/* Sends the request to `leader` first, unless that is empty, then to the other queens. */
+static void send_removal(struct operation *operation, const char *leader,
+                         const struct hive_cluster_file_node *node, int64_t now_ms)
 {
     const struct nodes *nodes = operation->nodes;
     const struct hive_cluster_file *cluster_file = nodes->cluster_file;
-    struct hive_target target = {.count = 1};
+    struct hive_target target = {.count = *leader ? 1 : 0};
     target.addresses = hive_calloc(cluster_file->node_count + 1, sizeof *target.addresses);
     snprintf(target.addresses[0], sizeof target.addresses[0], "%s", leader);
     for (size_t i = 0; i < cluster_file->node_count; i++)
@@ -174,14 +159,19 @@ static void send_removal(struct operation *operation, const char *leader, const 
     memcpy(target.token, nodes->token, sizeof target.token);
 
     struct hive_buffer path = {0};
-    hive_buffer_append_text(&path, "/members/");
-    hive_path_append(&path, address);
+    bool is_drone = node->role == HIVE_ROLE_DRONE;
+    hive_buffer_append_text(&path, is_drone ? "/drones/" : "/members/");
+    hive_path_append(&path, node->address);
     int64_t until_ms =
         operation->request->is_forced ? operation->begun_ms + FORCE_AFTER_MS : operation->deadline_ms;
+    if (is_drone) {
+        hive_buffer_append_text(&path, "/loss?ended=1");
+        until_ms = now_ms + DISMISS_MS;
+    }
     const struct hive_call call = {.method = "DELETE",
                                    .path = path.data,
                                    .timeout_ms = until_ms > now_ms ? until_ms - now_ms : 1,
-                                   .attempt_ms = REMOVE_TIMEOUT_MS,
+                                   .attempt_ms = is_drone ? DISMISS_MS / 4 : REMOVE_TIMEOUT_MS,
                                    .is_keyed = true}; /* repeated, and an attempt in doubt is reported */
     hive_call_finish(operation->removal);
     operation->removal = hive_call_start(nodes->client, &target, &call, take_removal, operation);
@@ -189,6 +179,26 @@ static void send_removal(struct operation *operation, const char *leader, const 
     operation->phase = PHASE_REMOVING;
     hive_buffer_finish(&path);
     hive_target_finish(&target);
+}
+
+static void await_process(struct operation *operation, size_t i, int64_t now_ms)
+{
+    const struct plan *plan = &operation->nodes->items[i]->plan;
+    const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
+    if (plan->wanted != RUN_DOWN || plan->is_restart) {
+        answer_replaced(operation, operation->names[0]);
+    } else if (plan->actual == RUN_DOWN && node->role == HIVE_ROLE_DRONE && !operation->removal) {
+        send_removal(operation, "", node, now_ms); /* one that was killed or cut off has not left by itself */
+    } else if (plan->actual == RUN_DOWN) {
+        operation->removed_json = hive_cluster_file_node_json(node);
+        if (node->host && !operation->note)
+            operation->note = operation->nodes->cluster_file->keep
+                                  ? "its data remains on its host, below "
+                                    "${XDG_STATE_HOME:-~/.local/state}/hive-hosts: delete it there"
+                                  : "its data remains on its host until the cluster ends";
+        nodes_remove(operation->nodes, i);
+        operation->phase = PHASE_DONE;
+    }
 }
 
 static void take_change(void *context, enum hive_exit status, const char *text)
@@ -246,7 +256,7 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
         if (operation->nodes->sys->change)
             send_change(operation, leader->address, i);
         else
-            send_removal(operation, leader->address, node->address, now_ms);
+            send_removal(operation, leader->address, node, now_ms);
     } else if (!is_late) {
         retry_removal(operation, now_ms);
     } else if (is_forced) {
@@ -266,7 +276,12 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
 
 static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
 {
-    if (operation->removal_state == REMOVAL_DONE)
+    bool is_untold = operation->removal_state == REMOVAL_FAILED &&
+                     operation->nodes->cluster_file->nodes[i].role == HIVE_ROLE_DRONE;
+    if (is_untold)
+        operation->note =
+            "no leader has confirmed it: if 'hive status' lists it as lost, use 'hive drones --forget'";
+    if (operation->removal_state == REMOVAL_DONE || is_untold)
         end_process(operation, i);
     else if (operation->removal_state == REMOVAL_FAILED && operation->request->is_forced)
         retry_removal(operation, now_ms);
@@ -315,7 +330,7 @@ void advance_remove(struct operation *operation, int64_t now_ms)
     if (operation->phase == PHASE_REMOVING)
         await_removal(operation, i, now_ms);
     else if (operation->phase == PHASE_ENDING)
-        await_process(operation, i);
+        await_process(operation, i, now_ms);
     else if (cluster_file->nodes[i].role == HIVE_ROLE_DRONE)
         remove_drone(operation, i);
     else if (layout_count(cluster_file, HIVE_ROLE_QUEEN) == 1)

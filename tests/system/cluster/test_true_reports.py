@@ -94,6 +94,42 @@ def test_only_a_drone_that_is_lost_can_be_forgotten(start_cluster):
     assert not queen.health()["lost_drones"]
 
 
+def test_a_drone_that_is_stopped_is_not_lost(start_cluster):
+    cluster = start_cluster(queens=1, drones=1, queen_options=["--drone-suspect=10m", "--drone-lost=20m"])
+    queen = cluster.await_leader()
+    start_drone(cluster)
+    cluster.await_drones()
+    task, _ = run(cluster, "--", "sleep", "600")
+    cluster.await_task(task, "running")
+    assert cluster.drones[1].terminate() == 0
+    await_(lambda: len(queen.health()["drones"]) == 1, "it has left")
+    await_frame(queen, "WELL")
+    assert not queen.health()["lost_drones"]
+    cluster.drones[1].start()
+    await_(lambda: len(queen.health()["drones"]) == 2, "it has returned")
+
+
+def test_a_mistyped_program_is_down_before_it_counts_as_failing(start_cluster):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    start_drone(cluster)
+    cluster.await_drones()
+
+    def problems():
+        return {kind: text for kind, text in warnings(queen).items() if kind.startswith("tasks-")}
+
+    def first_warnings():
+        service, _ = run(cluster, "--name=web", "--replicas=1", "--", "slep", "600")
+        first = await_(problems, "it warns")
+        verb(cluster, "stop", service).check_returncode()
+        cluster.await_task(service, "stopped")
+        await_(lambda: not problems(), "the warning has ended")
+        return first
+
+    # A busy machine can miss the seconds before the third failure.
+    await_(lambda: first_warnings() == {"tasks-down": "an instance of web does not run"}, "it is down")
+
+
 def test_services_that_do_not_serve_are_not_well(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     queen, sick = cluster.await_leader(), tmp_path / "sick"

@@ -15,6 +15,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_, call, hive
 from launched import ELECTION, STUBBORN, control
 from processes import free_ports, is_alive
+from terminal import HIVETOP
 
 CALM = ("--election-timeout", ELECTION)
 ROOM = 6  # ports for nodes that are added
@@ -171,6 +172,34 @@ def test_a_removed_leader_leaves_the_members_and_the_disk(state):
     assert launcher.end() == 0 and state.clusters() == []
 
 
+def drone_names(state, key):
+    return sorted(drone["name"] for drone in json.loads(run(state, "status", "--json"))[key])
+
+
+def health_text(state):
+    return json.loads(state.run("--json", program=HIVETOP).stdout)["health"]["text"]
+
+
+def test_removed_drones_are_not_lost_but_one_of_another_owner_is(state):
+    start(state, queens=1, drones=4)
+    queen = state.node("q1")["address"]
+    options = ["--listen", f"127.0.0.1:{free_ports(1)}", "--name=other", "--token-file", state.path("hive-a", "token")]
+    other = state.start("--queen-host", queen, *options, program=HIVE)
+    await_(lambda: "other" in drone_names(state, "drones"), "it has registered")
+    other.signal(signal.SIGKILL)
+    state.order("kill", "d2")
+    await_(lambda: drone_names(state, "lost_drones") == ["d2", "other"], "both are lost")
+    await_(lambda: "1 drone is lost" in health_text(state), "hivetop counts the one without a row")
+
+    state.order("kill", "d3")
+    for name in ("d3", "d2", "d4"):  # dead, lost and running
+        state.order("remove", name)
+    assert drone_names(state, "drones") == ["d1"] and drone_names(state, "lost_drones") == ["other"]
+    run(state, "drones", "--forget", "other")
+    for arguments in ([], [queen]):
+        assert state.run("--once", "--require-well", *arguments, program=HIVETOP).returncode == 0
+
+
 def test_two_are_removed_at_once_and_one_that_is_down(state):
     """The queens accept one change at a time, so the second request waits."""
     start(state, queens=5)
@@ -254,7 +283,7 @@ def test_force_removes_a_queen_without_a_majority(state):
     await_(lambda: not leader_of(state, "q3"), "there is no leader")
     assert "no majority" in state.order("remove", "q2", status=6)
     said = state.order("remove", "q2", "--force")
-    assert "q2 is removed" in said and "whether this queen is still a member" in said
+    assert "q2 is removed" in said and "whether it is still a member" in said
     assert names(state) == ["q1", "q3"]
     state.order("restart", "q1")
     assert len(members(state)) == 3
