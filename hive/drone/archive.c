@@ -166,7 +166,11 @@ bool archive_forget_other_cluster(struct archive *archive, const char *directory
     free(other);
     if (!is_other || !archive_take(archive, directory))
         return false;
-    hive_file_remove_tree(directory, NULL);
+    /* The client of the new task would take a half-removed directory for its own, and add files to it. */
+    char *aside = hive_format("%s/.old-%s", archive->directory, strrchr(directory, '/') + 1);
+    hive_file_remove_tree(aside, NULL);
+    hive_file_remove_tree(rename(directory, aside) == 0 ? aside : directory, NULL);
+    free(aside);
     return true;
 }
 
