@@ -123,9 +123,10 @@ void handle_hold_data(struct hive_request *request, void *context)
 
 /* ---- adoption ---- */
 
-/* By name or address. Answers and returns NULL if its copies are not known. */
+/* By name or address. Answers and returns NULL if its copies are not known. If the copy `is_vouched` for,
+ * a drone that lists none was upgraded after its last heartbeat. */
 static const struct live_drone *find_drone(struct hive_request *request, const struct drone_health *health,
-                                           const char *word)
+                                           const char *word, bool is_vouched)
 {
     const struct live_drone *drone = NULL;
     size_t count = 0;
@@ -141,7 +142,7 @@ static const struct live_drone *find_drone(struct hive_request *request, const s
     else if (count > 1)
         hive_request_reply_problem(request, 409, "conflict",
                                    "several drones have this name: give the address");
-    else if (drone->was_seen && !drone->copies.is_supported)
+    else if (drone->was_seen && !drone->copies.is_supported && !is_vouched)
         hive_request_reply_problem(request, 409, "conflict", "%s keeps no data, or must be upgraded first",
                                    drone->name);
     else if (!drone->copies.is_known)
@@ -200,11 +201,11 @@ static void adopt(struct hive_request *request, const struct node *node, const s
         data_answer_unresolved(request, owners);
         return;
     }
-    const struct live_drone *drone = find_drone(request, scheduler->health, change.drone);
-    if (!drone)
-        return;
     /* A client that has just made the directory knows more than the drone's last list. */
     bool is_vouched = change.has_generation && *change.directory;
+    const struct live_drone *drone = find_drone(request, scheduler->health, change.drone, is_vouched);
+    if (!drone)
+        return;
     fsm_data_key(scheduler->fsm, &owner, key);
     const struct data_copy *copy =
         is_vouched ? NULL : find_copy(request, drone, change.directory, owners ? key : command.key.data);
