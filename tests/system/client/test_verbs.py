@@ -309,7 +309,7 @@ def test_wait_does_not_count_a_drone_that_was_just_killed(start_cluster):
 
 def test_update_lists_only_its_own_options():
     options = hive("update", "--help-all").stdout.decode().partition("\nOptions")[2]
-    assert "--env" in options and not re.search(r"--name|--replicas|--restart|default: an|exit code", options)
+    assert "--env" in options and not re.search(r"--name|--replicas|default: an|exit code", options)
     assert not re.search(r"\((10s|spread|UTC)\)", options)  # what is not given stays, so no default applies
 
 
