@@ -41,8 +41,8 @@ struct spawn {
 int spawn_start(const struct spawn *spawn, struct hive_process *process, struct hive_error *error);
 
 /* Starts a user's command as a shell would: it is searched in $PATH, and inherits open files and ignored
- * signals other than SIGPIPE. Does not wait for exec. If that fails, the child prints `prefix` and the reason,
- * and exits with SPAWN_CANNOT_RUN or SPAWN_NOT_FOUND. */
+ * signals other than SIGPIPE. Does not wait for exec. If that fails, the child prints `prefix` and the
+ * reason, and exits with SPAWN_CANNOT_RUN or SPAWN_NOT_FOUND. */
 int spawn_start_command(const struct spawn *spawn, const char *prefix, struct hive_process *process,
                         struct hive_error *error);
 
