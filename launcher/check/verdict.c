@@ -157,6 +157,8 @@ static void describe_exchange(struct hive_buffer *text, int64_t requests, const 
 {
     if (requests && !yes && !no)
         hive_buffer_format(text, "%" PRId64 " %s, no reply\n", requests, what);
+    else if (requests && !no) /* a refusal in a field with an unusual name counts as a yes */
+        hive_buffer_format(text, "%" PRId64 " %s, %" PRId64 " replies\n", requests, what, yes);
     else if (requests)
         hive_buffer_format(text, "%" PRId64 " %s, %" PRId64 " replies, %" PRId64 " of them negative\n",
                            requests, what, yes + no, no);

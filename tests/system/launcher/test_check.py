@@ -196,6 +196,15 @@ def test_no_progress_comes_with_what_was_seen(state):
     assert re.match(r"\d+ requests for votes, no reply\n", seen)
 
 
+@pytest.mark.parametrize("field, ending", [("granted", r", \1 of them negative"), ("unusual", "")], ids=["known", "unknown"])
+def test_refusals_are_counted_only_if_they_are_recognized(state, field, ending):
+    ask = '"key" in message and self.network.send("FFFF", {"type": "vote"})'
+    refuse = f'message["type"] == "vote" and self.network.send(message["src"], dict(type="vote_reply", {field}=False))'
+    program = changed_skeleton("self.on_message(message)", f"{ask}; {refuse}")
+    seen = check(state, program, "no-faults", "--timeout=2s")["seen"] or check(state, program, "no-faults")["seen"]
+    assert re.match(rf"\d+ requests for votes, (\d+) replies{ending}\n", seen)
+
+
 def test_a_crash_shows_the_end_of_the_output(state):
     result = run(state, "launcher", "check", "--junit", "junit.xml", "--", "sh", "-c", r"seq 100; printf '<&\033[2J\377 last words\n'; exit 3")
     assert result.returncode == 1 and "exited with status 3" in result.stdout, result
