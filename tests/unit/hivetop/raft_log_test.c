@@ -13,6 +13,7 @@ static void answer(struct scene *scene, int number, const char *terms, uint64_t 
         log.entries[log.count] = (struct hive_log_entry){
             .index = log.count + 1, .term = (uint64_t)(terms[log.count] - '0'), .text = "x=1"};
     raft_log_take(&raft_log.queens[number - 1], &log, scene->model.now_ms);
+    hive_json_finish(hive_log_fields, &log);
 }
 
 static void open_log(struct scene *scene)
