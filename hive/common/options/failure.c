@@ -22,9 +22,16 @@ static const char *const problem_types[] = {
     [HIVE_EXIT_PENDING] = "pending",
 };
 
+/* Verbs that pass on the status of a program have further statuses, such as 125. */
+static const char *problem_type(int exit_status)
+{
+    bool is_listed = (size_t)exit_status < sizeof problem_types / sizeof *problem_types;
+    return problem_types[is_listed ? exit_status : HIVE_EXIT_FAILED];
+}
+
 cJSON *hive_options_problem(int exit_status, const char *type, const char *detail)
 {
-    char *uri = hive_format(HIVE_PROBLEM_URI "%s", type ? type : problem_types[exit_status]);
+    char *uri = hive_format(HIVE_PROBLEM_URI "%s", type ? type : problem_type(exit_status));
     cJSON *problem = cJSON_CreateObject();
     cJSON_AddStringToObject(problem, "type", uri);
     cJSON_AddStringToObject(problem, "detail", detail);
