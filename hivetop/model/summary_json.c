@@ -24,19 +24,14 @@ static void add_figure(const struct model *model, cJSON *object, const char *nam
         add_number(object, name, (double)figure);
 }
 
-static void add_if_observed(cJSON *object, const char *name, const struct fact *fact, double number)
-{
-    if (fact->state == FACT_OBSERVED)
-        add_number(object, name, number);
-    else
-        cJSON_AddNullToObject(object, name);
-}
-
 static void add_fact(cJSON *object, const char *name, const struct fact *fact)
 {
     cJSON *json = cJSON_AddObjectToObject(object, name);
     cJSON_AddStringToObject(json, "state", fact_state_names[fact->state]);
-    add_if_observed(json, "age_ms", fact, (double)fact->age_ms);
+    if (fact->state == FACT_OBSERVED)
+        add_number(json, "age_ms", (double)fact->age_ms);
+    else
+        cJSON_AddNullToObject(json, "age_ms");
     add_text_or_null(json, "reason", fact->reason);
 }
 
@@ -151,13 +146,8 @@ static void add_consensus(cJSON *json, const struct checks *checks)
     }
 }
 
-/* A system without a quota has no alarms that could be unknown. */
-static void add_alarms(const struct model *model, const struct summary *summary, cJSON *json)
+static void add_alarms(const struct summary *summary, cJSON *json)
 {
-    if (summary->alarms.state != FACT_OBSERVED && hive_system_has(model_system(model), SYSTEM_QUOTA)) {
-        cJSON_AddNullToObject(json, "alarms");
-        return;
-    }
     cJSON *alarms = cJSON_AddArrayToObject(json, "alarms");
     for (size_t i = 0; summary->alarmer && i < summary->alarmer->health.warning_count; i++) {
         const struct hive_warning *warning = &summary->alarmer->health.warnings[i];
@@ -174,18 +164,19 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     add_text_or_null(json, "cluster", model->cluster);
     add_number(json, "time_ms", (double)model->unix_ms);
     add_health(model, &summary, json);
+    /* Scripts rely on the types of "quorum" and "alarms". "health" shows whether they were observed. */
     cJSON *quorum = cJSON_AddObjectToObject(json, "quorum");
-    add_if_observed(quorum, "queens", &summary.members, summary.queens);
+    add_number(quorum, "queens", summary.queens);
     add_number(quorum, "up", summary.queens_up);
     add_number(quorum, "unseen", summary.queens_unseen);
-    add_if_observed(quorum, "needed", &summary.members, summary.needed);
-    add_if_observed(quorum, "spare", &summary.members, summary.spare);
+    add_number(quorum, "needed", summary.needed);
+    add_number(quorum, "spare", summary.spare);
     add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
     add_text_or_null(json, "leader_name", summary.leader ? summary.leader->name : NULL);
     add_figure(model, json, "term", summary.term);
     add_figure(model, json, "commit", summary.commit);
     cJSON_AddStringToObject(json, "system", model_system(model)->name);
-    add_alarms(model, &summary, json);
+    add_alarms(&summary, json);
     cJSON_AddItemToObject(json, "load", load_json(&model->load));
     add_consensus(json, &model->checks);
     cJSON *queens = cJSON_AddArrayToObject(json, "queens");

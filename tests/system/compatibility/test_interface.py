@@ -1,5 +1,6 @@
 """The first promise: what was written against a release works with this version."""
 
+import json
 import os
 import subprocess
 
@@ -8,6 +9,7 @@ import pytest
 from cluster import BUILD, PATIENCE_S, ROOT, await_, free_ports
 from launched import LAUNCHER
 from releases import RELEASES, V1_0, each_release
+from terminal import run_hivetop
 from tour import behaviour
 
 # 1.0.0 closed a security hole: short values can be computed from these hashes, so a request for them needs the token.
@@ -47,6 +49,13 @@ def test_statuses_fields_and_metrics_of_a_running_cluster():
             break
     for record in reversed(records):
         assert_kept(record, seen)
+
+
+def test_the_quorum_has_numbers_also_in_an_outage(dead_address):
+    result = run_hivetop("--json", "--timeout=0.2", dead_address)
+    frame = json.loads(result.stdout)
+    assert result.returncode == 3 and frame["health"]["members"]["state"] == "unknown"
+    assert frame["quorum"].items() >= {"queens": 1, "up": 0, "needed": 1, "spare": -1}.items()
 
 
 def test_timers_without_a_unit_are_milliseconds(start_cluster):

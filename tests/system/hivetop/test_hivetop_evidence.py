@@ -65,7 +65,9 @@ def test_scripts_get_the_databases_and_can_require_health(etcd):
 
     refused = run_hivetop("--json", both)
     assert refused.returncode == 0 and json.loads(refused.stdout)["health"]["members"]["state"] == "refused"
-    assert json.loads(refused.stdout)["alarms"] is None and json.loads(refused.stdout)["quorum"]["spare"] is None
+    frame = json.loads(refused.stdout)
+    assert frame["alarms"] == [] and frame["health"]["alarms"]["state"] == "refused"
+    assert (frame["quorum"]["queens"], frame["quorum"]["needed"]) == (2, 2)
     await_(lambda: run_hivetop("--require-well", "--timeout=0.5", both).returncode == 6, "it fails")
 
 
