@@ -292,4 +292,9 @@ void data_upgrade(struct fsm *fsm)
         issue(&data, fsm->applied_index, 0);
         data_put(fsm, &data);
     }
+    /* A cluster that an earlier version restored has been creating data since, so it needs no confirmation.
+     * If an old backup is being restored now, data_on_restored removes this row again. */
+    const struct fsm_data_owner unrecorded = fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
+    if (!fsm_data_is_complete(fsm) && data_has_room(fsm, &unrecorded))
+        data_put(fsm, &(struct fsm_data){.owner = unrecorded, .phase = FSM_DATA_IS_GIVEN_UP});
 }

@@ -81,3 +81,21 @@ def test_stopped_data_keeps_its_application_and_its_drone(start_cluster):
     assert await_starts(cluster, ["shop"] * 2) == folder
     do(cluster, "apply", application(cluster, "blog"))
     await_starts(cluster, ["blog"], "blog/db.1")
+
+
+def test_only_a_restore_by_this_version_needs_a_confirmation(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1, program=V1_1.program())
+    first, second = str(tmp_path / "first"), str(tmp_path / "second")
+    do(cluster, "snapshot", "save", first)
+    cluster = start_cluster(queens=1, queen_options=["--restore", first], program=V1_1.program())
+    do(cluster, "snapshot", "save", second)
+    upgrade(cluster.queens[0])
+    upgrade(start_drone(cluster))
+    do(cluster, "run", "--stop-signal=INT", *WAIT, "true")  # needs the new format
+    do(cluster, "apply", application(cluster, "shop"))
+    await_starts(cluster, ["shop"])
+
+    cluster = start_cluster(queens=1, queen_options=["--restore", second])
+    cluster.await_drones(start_drone(cluster))
+    do(cluster, "apply", application(cluster, "shop"))
+    await_waiting(cluster, "hive data confirm")
