@@ -92,6 +92,7 @@ ASSUMED = {
     "docs/api.md": {
         "curl -X PUT": "$ launcher --detach",
         "curl -H": "$ cp ~/.local/state/hive/hive-a/token .",
+        "curl http://127.0.0.1:8080/data": "$ until hive data | grep current; do sleep 0.1; done",
     },
     "docs/launcher.md": {
         "launcher --detach": "$ launcher stop",  # the one in tmux
