@@ -1050,6 +1050,7 @@ static void run_turn(uv_prepare_t *prepare)
     }
     if (queen->seen_changes != replica_changes(replica))
         follow_replica(queen);
+    status_check_followers(&queen->status, now_ms, queen->slowness);
     int64_t lease_ms = lease_deadline_ms(queen, now_ms);
     if (lease_ms <= now_ms) {
         expire_leases(queen, now_ms);

@@ -8,6 +8,7 @@
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "io/disk_thread.h"
+#include "queen/lag.h"
 #include "raft/raft.h"
 #include "replica/replica.h"
 #include "state/state_machine.h"
@@ -31,7 +32,7 @@ struct queen_warning {
     const char *type;
     char detail[HIVE_ADDRESS_BYTES + 128];
 };
-#define QUEEN_WARNINGS 16
+#define QUEEN_WARNINGS 20
 
 struct queen_status {
     /* Unix time of this status; ages are relative to it. */
@@ -92,6 +93,9 @@ struct task_problems {
     size_t failed_schedules;
     char schedule_label[HIVE_NAME_BYTES];
     uint32_t failed_runs;
+    /* Schedules whose run does not end in time for the next ones, and the name or id of the first one. */
+    size_t overdue;
+    char overdue_label[HIVE_NAME_BYTES];
 };
 
 /* What the status needs from the past, which the replica does not keep. Its members are private. */
@@ -114,6 +118,10 @@ struct status_tracker {
     /* What was found when the tasks were last checked, and when to check again (monotonic). */
     struct task_problems task_problems;
     int64_t check_tasks_ms;
+
+    /* The same for the followers. */
+    struct lag lag;
+    int64_t check_followers_ms;
 };
 
 /* `replica` must outlive the tracker, which owns no memory. */
@@ -124,6 +132,9 @@ void status_add_transition(struct status_tracker *tracker, const struct raft_tra
 
 /* Call this whenever replica_changes has changed. Logs once why the queen cannot take part. */
 void status_follow_replica(struct status_tracker *tracker);
+
+/* Call this in each turn of the loop. `now_ms` is monotonic, and `slowness` the factor of slow motion. */
+void status_check_followers(struct status_tracker *tracker, int64_t now_ms, int64_t slowness);
 
 /* What the status needs from the other parts of the queen. */
 struct status_input {

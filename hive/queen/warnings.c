@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/cron.h"
 #include "client/task.h"
 #include "hive/address.h"
 #include "hive/clock.h"
@@ -14,6 +15,11 @@
 #define LONG_START_MS  10000 /* after a failed start of this length, two more would take too long */
 #define PLACING_MS     3000  /* an instance that has room has a drone by then */
 #define CHECK_TASKS_MS 1000  /* there may be many */
+
+#define LATE_RUN_MS (INT64_C(3600) * 1000)
+
+#define BEHIND_MS          5000
+#define CHECK_FOLLOWERS_MS 250
 
 struct start {
     int64_t begun_ms;
@@ -81,9 +87,26 @@ static bool is_down(const struct fsm_task *task, int64_t time_ms)
     return task->state == FSM_TASK_ASSIGNED && task->failures > 0;
 }
 
+/* A run that lasts beyond a due time only delays the next one. Beyond two, one is skipped. Only the leader's
+ * wall clock counts for schedules. */
+static bool is_overdue(const struct replica *replica, const struct fsm_schedule *schedule)
+{
+    struct fsm_task run;
+    if (raft_role(replica_raft(replica)) != RAFT_LEADER || !schedule->served_ms ||
+        !fsm_task_get(replica_machine(replica), schedule->last_run, &run) || fsm_task_is_finished(run.state))
+        return false;
+    int64_t now_ms = hive_clock_monotonic_ms() + hive_clock_offset_ms();
+    int64_t due_ms = hive_cron_next_ms(schedule->cron, schedule->zone, schedule->served_ms, NULL);
+    if (!due_ms || due_ms > now_ms)
+        return false;
+    return now_ms - due_ms >= LATE_RUN_MS ||
+           hive_cron_next_ms(schedule->cron, schedule->zone, due_ms, NULL) <= now_ms;
+}
+
 static bool check_task(const struct fsm_task *task, void *context)
 {
-    struct task_problems *problems = context;
+    struct status_tracker *tracker = context;
+    struct task_problems *problems = &tracker->task_problems;
     if (task->state == FSM_TASK_PENDING) {
         int64_t since_ms = waiting_since_ms(task);
         if (since_ms < problems->waiting_since_ms) {
@@ -97,6 +120,8 @@ static bool check_task(const struct fsm_task *task, void *context)
         write_label(task, problems->schedule_label);
         problems->failed_runs = task->schedule->failed_runs;
     }
+    if (task->schedule && is_overdue(tracker->replica, task->schedule) && problems->overdue++ == 0)
+        write_label(task, problems->overdue_label);
     if (!is_unstable(task, problems->time_ms)) {
         if (is_down(task, problems->time_ms) && problems->down++ == 0)
             write_label(task, problems->down_label);
@@ -118,7 +143,7 @@ static const struct task_problems *check_tasks(struct status_tracker *tracker, i
     if (now_ms >= tracker->check_tasks_ms) {
         tracker->check_tasks_ms = now_ms + CHECK_TASKS_MS;
         *problems = (struct task_problems){.time_ms = time_ms, .waiting_since_ms = INT64_MAX};
-        fsm_task_each_unfinished(replica_machine(tracker->replica), check_task, problems);
+        fsm_task_each_unfinished(replica_machine(tracker->replica), check_task, tracker);
     }
     return problems;
 }
@@ -156,6 +181,40 @@ static void warn_of_schedules(const struct task_problems *tasks, struct queen_st
              tasks->schedule_label);
     else if (tasks->failed_runs)
         warn(status, "tasks-run-failed", "the last run of %s has failed", tasks->schedule_label);
+    if (tasks->overdue > 1)
+        warn(status, "tasks-run-overdue",
+             "%zu schedules are overdue because their last runs have not ended, such as %s", tasks->overdue,
+             tasks->overdue_label);
+    else if (tasks->overdue)
+        warn(status, "tasks-run-overdue", "%s is overdue because its last run has not ended",
+             tasks->overdue_label);
+}
+
+void status_check_followers(struct status_tracker *tracker, int64_t now_ms, int64_t slowness)
+{
+    if (now_ms < tracker->check_followers_ms)
+        return;
+    const struct raft *raft = replica_raft(tracker->replica);
+    struct lag_sample sample = {
+        .now_ms = now_ms, .limit_ms = BEHIND_MS * slowness, .commit = raft_commit_index(raft)};
+    if (raft_role(raft) == RAFT_LEADER)
+        sample.peer_count = raft_peers(raft, sample.peers, HIVE_QUEENS);
+    lag_update(&tracker->lag, &sample);
+    tracker->check_followers_ms = now_ms + CHECK_FOLLOWERS_MS;
+}
+
+static void warn_of_followers(const struct lag *lag, struct queen_status *status)
+{
+    const char *address = NULL;
+    size_t count = 0;
+    for (size_t i = 0; status->role == RAFT_LEADER && i < status->peer_count; i++) {
+        if (lag_is_behind(lag, status->peers[i].id) && count++ == 0)
+            address = status->peers[i].address;
+    }
+    if (count > 1)
+        warn(status, "slow-follower", "%zu queens do not keep up, such as %s", count, address);
+    else if (count)
+        warn(status, "slow-follower", "%s does not keep up", address);
 }
 
 void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
@@ -181,6 +240,7 @@ void status_add_warnings(struct status_tracker *tracker, struct disk_state disk,
         warn(status, "state-machine",
              "%zu MB of entries wait for the state machine program, or until it saves its state",
              entries_bytes >> 20);
+    warn_of_followers(&tracker->lag, status);
     if (with_other_token)
         warn(status, "wrong-token", "%s has another token than this queen", with_other_token);
     const char *remote = find_remote_member(raft_configuration(replica_raft(tracker->replica)), status->id);

@@ -8,6 +8,7 @@ import time
 
 import pytest
 from cluster import SLOWNESS, TOKEN, await_, hive
+from terminal import run_hivetop
 from wrong_clock import wrong_clock
 
 
@@ -56,6 +57,35 @@ def test_one_run_is_made_up_and_the_next_leader_does_not_repeat_it(start_cluster
     shown = verb(cluster, "tasks", "backup")
     assert "next run   2035-07-06T01:00:00Z (in 1" in shown
     assert re.findall(r"(?m)^task-\d+ +\S+ +(\w+)", shown) == ["succeeded"], shown
+
+
+@pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer wants to be the first library")
+@pytest.mark.parametrize(("times", "delayed_minutes", "overdue_minutes"), [("*/10 * * * *", 11, 21), ("0 13 * * *", 110, 121)])
+def test_a_run_that_hangs_is_reported(start_cluster, times, delayed_minutes, overdue_minutes):
+    cluster = with_drone(start_cluster(queens=1, clocks=(july(1, 12) - int(time.time()),)))
+    queen = cluster.await_leader()
+    verb(cluster, "run", "--name=backup", f"--schedule={times}", "--", "sleep", "600")
+    hung = verb(cluster, "restart", "backup").strip()
+    cluster.await_task(hung, "running")
+
+    def set_clock(minutes):
+        queen.environment.update(wrong_clock(cluster.directory, july(1, 12) + 60 * minutes - int(time.time())))
+        queen.restart()
+        cluster.await_drones()
+
+    def hivetop():
+        return " ".join(run_hivetop("--once", "--connect", queen.address).stdout.decode().split())
+
+    set_clock(delayed_minutes)
+    waiting = verb(cluster, "run", "--cpus=1000", "--", "true").strip()
+    await_(lambda: queen.health()["tasks"]["waiting_ms"], "the queen has checked its tasks")
+    assert "overdue" not in verb(cluster, "status")
+    verb(cluster, "stop", waiting)
+    set_clock(overdue_minutes)
+    await_(lambda: re.search("DEGRADED.*backup is overdue", hivetop()), "hivetop reports it")
+    assert "tasks-run-overdue" in verb(cluster, "status")
+    verb(cluster, "stop", hung)
+    await_(lambda: backup(cluster)["last_run"] != hung and "overdue" not in verb(cluster, "status"), "the next run has begun")
 
 
 def test_a_schedule_is_tried_updated_and_stopped(start_cluster):
