@@ -33,6 +33,7 @@
 /* How often to check programs whose end or health nothing reports. */
 #define LOOK_MS     200
 #define OLD_LOOK_MS 1000 /* for those that have stayed up */
+#define CONTINUE_MS 2000 /* for a supervisor that is stopped */
 
 /* For what is left of a task whose supervisor was killed: a container engine can hang. */
 #define CLEAN_UP_MS 10000
@@ -64,6 +65,8 @@ struct program {
     /* Monotonic. Its status is read to see whether it is ending, more often during the first
      * HIVE_UPDATE_UP_MS: until when, and when next. 0: not now. */
     int64_t young_until_ms, look_ms;
+    /* Monotonic: when to check next whether the supervisor is stopped. */
+    int64_t continue_ms;
     /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
     int64_t clean_up_ms;
     /* The supervisor has ended, but there was no descriptor or memory to read its result. */
@@ -208,6 +211,21 @@ static void look_at_status(struct program *program)
         is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
 
+/* A supervisor that is stopped, perhaps by its program, enforces no timeout and runs no health check. */
+static void continue_supervisor(const struct program *program)
+{
+    if (hive_process_is_stopped(program->supervisor))
+        hive_process_signal(program->supervisor, SIGCONT);
+}
+
+static void continue_if_due(struct program *program, int64_t now_ms)
+{
+    if (now_ms < program->continue_ms)
+        return;
+    program->continue_ms = now_ms + CONTINUE_MS;
+    continue_supervisor(program);
+}
+
 /* `count` programs share the time for this. Those that end at once cost none. */
 static void measure_if_due(struct programs *programs, struct program *program, size_t count)
 {
@@ -331,6 +349,7 @@ static bool watch_once(struct programs *programs)
             if (has_begun || program->is_starting)
                 take_begin(program, has_begun && read_begin(program));
             look_at_status(program);
+            continue_if_due(program, now_ms);
             if (has_ended || program->clean_up_ms || program->is_unread)
                 take_end(programs, program);
             else
@@ -451,8 +470,7 @@ void programs_adopt(struct programs *programs, struct task *task, const char *di
 static void signal_supervisor(const struct program *program, int number)
 {
     hive_process_signal(program->supervisor, number);
-    if (hive_process_is_stopped(program->supervisor)) /* perhaps by its program */
-        hive_process_signal(program->supervisor, SIGCONT);
+    continue_supervisor(program);
 }
 
 void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number)

@@ -56,6 +56,12 @@ def test_a_program_can_be_stopped_although_its_supervisor_is_frozen(cluster, sto
     assert not alive(mark)
 
 
+def test_a_timeout_ends_a_program_that_has_frozen_its_supervisor(cluster):
+    identity, mark = run(cluster, "--timeout=1s", "--", "sh", "-c", "kill -STOP $PPID; exec sleep 600")
+    assert "timeout" in cluster.await_task(identity, "failed")["detail"]
+    assert not alive(mark)
+
+
 def test_programs_do_not_notice_signals_for_their_drone(cluster):
     """For log rotation and debug messages, as with 'pkill -HUP -f hive'."""
     identity, mark = run(cluster, "sleep", "600")
