@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,6 +77,24 @@ static void pass(struct keyboard *keyboard, int key)
         add_key(keyboard, key);
 }
 
+/* Reads "<BUTTON;COLUMN;ROWM", a press in the SGR encoding. ncurses does so only if terminfo announces that
+ * encoding, which it does not for tmux and screen. */
+static void end_mouse_report(struct keyboard *keyboard)
+{
+    enum { LEFT = 0, MODIFIERS = 4 | 8 | 16, WHEEL_UP = 64, WHEEL_DOWN = 65 };
+    int button, column, row;
+    char final;
+    if (sscanf(keyboard->string, "<%3d;%5d;%5d%c", &button, &column, &row, &final) != 4 || final != 'M' ||
+        column < 1 || row < 1)
+        return;
+    button &= ~MODIFIERS;
+    int wheel = (button == WHEEL_DOWN) - (button == WHEEL_UP);
+    if (button != LEFT && !wheel)
+        return;
+    keyboard->mouse = (struct keyboard_mouse){true, column - 1, row - 1, wheel};
+    pass(keyboard, KEYS_MOUSE);
+}
+
 static void end_sequence(struct keyboard *keyboard, int final)
 {
     keyboard->state = KEYBOARD_KEYS;
@@ -83,6 +102,8 @@ static void end_sequence(struct keyboard *keyboard, int final)
         begin_paste(keyboard);
     } else if (final == '~' && keyboard->parameter == 201 && keyboard->is_pasting) {
         end_paste(keyboard);
+    } else if (keyboard->string[0] == '<') {
+        end_mouse_report(keyboard);
     } else if (keyboard->length == 1 && (final == 'M' || final == '[')) {
         /* Skips a click as old terminals report it (button, column, row), or a function key of the Linux
          * console. */
@@ -156,6 +177,12 @@ static void take_key(struct keyboard *keyboard, int code, bool is_late)
         pass(keyboard, code);
 }
 
+static void keep_character(struct keyboard *keyboard, int code)
+{
+    if (keyboard->length < (int)sizeof keyboard->string)
+        keyboard->string[keyboard->length - 1] = (char)code;
+}
+
 static void take_character(struct keyboard *keyboard, int code, bool is_late)
 {
     keyboard->length++;
@@ -167,6 +194,7 @@ static void take_character(struct keyboard *keyboard, int code, bool is_late)
         take_escape(keyboard, code);
         break;
     case KEYBOARD_SEQUENCE:
+        keep_character(keyboard, code);
         if (code >= '0' && code <= '9' && keyboard->parameter < 1000)
             keyboard->parameter = 10 * keyboard->parameter + code - '0';
         else if (code == ';' || code == ':') /* there are further numbers: no mark of pasted text */
@@ -187,8 +215,8 @@ static void take_character(struct keyboard *keyboard, int code, bool is_late)
             end_string(keyboard);
         else if (code == ESC)
             keyboard->state = KEYBOARD_STRING_ESCAPE;
-        else if (keyboard->length < (int)sizeof keyboard->string)
-            keyboard->string[keyboard->length - 1] = (char)code;
+        else
+            keep_character(keyboard, code);
         break;
     case KEYBOARD_STRING_ESCAPE:
         if (code == '\\')
@@ -238,5 +266,6 @@ void keyboard_take(struct keyboard *keyboard, int code, int64_t now_ms)
         return;
     }
     keyboard->at_ms = now_ms;
+    keyboard->mouse.is_reported = false;
     take_character(keyboard, code, pause_ms > REST_MS);
 }

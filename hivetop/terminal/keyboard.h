@@ -51,6 +51,8 @@ enum key_code {
 
 #define KEYBOARD_PASTE_ON  "\033[?2004h"
 #define KEYBOARD_PASTE_OFF "\033[?2004l"
+/* Mouse reports in the SGR encoding, which has no last column. */
+#define KEYBOARD_SGR_MOUSE_ON "\033[?1006h"
 /* Asks the terminal for its background (OSC 11). */
 #define KEYBOARD_BACKGROUND  "\033]11;?\033\\"
 #define KEYBOARD_PASTE_BYTES 4096 /* the rest of a longer text is dropped */
@@ -77,10 +79,15 @@ struct keyboard {
     bool is_after_escape;
     /* ... and this may be that rest, or the key [ or O. */
     bool is_guess;
-    /* The beginning of a string. */
+    /* The beginning of a string or sequence. */
     char string[32];
     /* With KEYS_BACKGROUND: the terminal's background is light. */
     bool is_light;
+    /* With KEYS_MOUSE, unless ncurses has read the report: the place, from 0, and -1 or 1 for the wheel. */
+    struct keyboard_mouse {
+        bool is_reported;
+        int column, row, wheel;
+    } mouse;
     bool is_pasting;
     /* After KEYS_PASTE: one line without control characters. */
     char paste[KEYBOARD_PASTE_BYTES];

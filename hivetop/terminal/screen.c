@@ -298,6 +298,8 @@ static void take_terminal(void)
     tcsetattr(STDOUT_FILENO, TCSANOW, &own_modes);
     saved.is_taken = 1;
     write_text(KEYBOARD_PASTE_ON); /* terminals that do not mark pasted text ignore this */
+    if (is_mouse_on)
+        write_text(KEYBOARD_SGR_MOUSE_ON);
 }
 
 /* ncurses needed the terminal for its modes and size. From now on, the same descriptor is the file in
@@ -380,6 +382,8 @@ void screen_use_mouse(void)
         BUTTON1_RELEASED | BUTTON2_RELEASED | BUTTON3_RELEASED | BUTTON4_RELEASED | BUTTON5_RELEASED;
     mouseinterval(0); /* otherwise, each click would wait for a second one */
     is_mouse_on = mousemask(presses | releases | BUTTON1_CLICKED, NULL) != 0;
+    if (is_mouse_on)
+        write_text(KEYBOARD_SGR_MOUSE_ON);
     prepare_restore();
 }
 
@@ -631,6 +635,12 @@ bool screen_has_input(int timeout_ms)
 bool screen_mouse(int *column, int *row, int *wheel)
 {
     MEVENT event;
+    if (keys.mouse.is_reported) {
+        *column = keys.mouse.column;
+        *row = keys.mouse.row;
+        *wheel = keys.mouse.wheel;
+        return true;
+    }
     if (getmouse(&event) != OK)
         return false;
     /* Without the SGR encoding, terminals report all places beyond this one as this one. */

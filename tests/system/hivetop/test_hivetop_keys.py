@@ -308,6 +308,32 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
     assert not terminal.takes_mouse()
 
 
+def test_tmux_passes_on_a_click_beyond_column_222(start_local, open_terminal):
+    cluster = start_local(queens=3, drones=0)
+    terminal = open_terminal(cluster.environment, columns=500, rows=24)
+    outer = open_terminal(columns=500, rows=25)  # the user's terminal, with a row for the status line of tmux
+    outer.type(f"TMUX= TERM=xterm tmux -S {terminal.socket} attach\n")
+    terminal.start()
+    outer.await_queens(3)
+    terminal.select("q1")
+    terminal.press("P")
+    outer.await_text(r"\[ No \]")
+    row, line = next((row, line) for row, line in enumerate(outer.lines(), 1) if "[ No ]" in line)
+    column = line.index("[ No ]") + 3
+    assert column > 223
+    outer.type(f"\033[<0;{column};{row}M\033[<0;{column};{row}m")
+    terminal.await_text("canceled: q1 was not changed")
+
+    def has_sgr():
+        return terminal.tmux("display-message", "-p", "#{mouse_sgr_flag}").strip() == "1"
+
+    terminal.press("C-z")
+    terminal.await_text("Stopped")
+    assert not has_sgr()
+    terminal.press("fg", "Enter")
+    await_(has_sgr, "it asks for the encoding again")
+
+
 def test_a_click_whose_column_the_terminal_cannot_report_is_ignored(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
     terminal = open_terminal(cluster.environment, columns=260, rows=24)

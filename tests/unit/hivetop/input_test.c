@@ -111,6 +111,33 @@ TEST(pressed_keys_and_pasted_text_are_recognized)
     assert_int_equal(strlen(keyboard.paste), (KEYBOARD_PASTE_BYTES - 1) / 3 * 3);
 }
 
+TEST(only_clicks_and_the_wheel_are_taken_from_mouse_reports)
+{
+    static const struct {
+        const char *text;
+        struct keyboard_mouse mouse;
+    } cases[] = {
+        {"\033[<0;300;250M", {true, 299, 249, 0}},
+        {"\033[<64;1;1M", {true, 0, 0, -1}},
+        {"\033[<8|1;2|;3M", {true, 1, 2, 1}}, /* with Ctrl, and in parts */
+        {"\033[<0;3;4m", {0}},
+        {"\033[<2;3;4M", {0}},
+        {"\033[<32;3;4M", {0}},
+        {"\033[<0;0;-4M", {0}},
+        {"\033[<0;3M", {0}},
+        {"\033[<0;3;44444444444444444444444444444444444444444M", {0}},
+    };
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        struct keyboard keyboard = {0};
+        assert_int_equal(strlen(keys_of(&keyboard, cases[i].text)), cases[i].mouse.is_reported);
+        assert_int_equal(keyboard.mouse.is_reported, cases[i].mouse.is_reported);
+        assert_int_equal(keyboard.mouse.column, cases[i].mouse.column);
+        assert_int_equal(keyboard.mouse.row, cases[i].mouse.row);
+        assert_int_equal(keyboard.mouse.wheel, cases[i].mouse.wheel);
+    }
+    assert_string_equal(keys_of(&(struct keyboard){0}, "\033[200~\033[<0;3;4M\033[201~"), "<paste>");
+}
+
 TEST(the_terminal_reports_its_background)
 {
     static const struct {
