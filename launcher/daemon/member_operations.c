@@ -15,6 +15,7 @@
 #include "hive/buffer.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "hosts/hosts.h"
 
 #define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
@@ -181,6 +182,27 @@ static void send_removal(struct operation *operation, const char *leader,
     hive_target_finish(&target);
 }
 
+/* Names the place, since the launcher forgets a host with its last node. An earlier note is kept. */
+static void note_remaining_data(struct operation *operation, const struct hive_cluster_file_node *node)
+{
+    const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
+    char *directory = hosts_directory(cluster_file, node->host);
+    struct hive_buffer note = {0};
+    if (operation->note)
+        hive_buffer_format(&note, "%s; ", operation->note);
+    if (cluster_file->keep)
+        hive_buffer_format(&note,
+                           "its data remains on its host %s: delete "
+                           "${XDG_STATE_HOME:-~/.local/state}/hive-hosts/%s/data/%s",
+                           node->host, directory, node->name);
+    else
+        hive_buffer_append_text(&note, "its data remains on its host until the cluster ends");
+    snprintf(operation->note_text, sizeof operation->note_text, "%s", note.data);
+    operation->note = operation->note_text;
+    hive_buffer_finish(&note);
+    free(directory);
+}
+
 static void await_process(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct plan *plan = &operation->nodes->items[i]->plan;
@@ -191,11 +213,8 @@ static void await_process(struct operation *operation, size_t i, int64_t now_ms)
         send_removal(operation, "", node, now_ms); /* one that was killed or cut off has not left by itself */
     } else if (plan->actual == RUN_DOWN) {
         operation->removed_json = hive_cluster_file_node_json(node);
-        if (node->host && !operation->note)
-            operation->note = operation->nodes->cluster_file->keep
-                                  ? "its data remains on its host, below "
-                                    "${XDG_STATE_HOME:-~/.local/state}/hive-hosts: delete it there"
-                                  : "its data remains on its host until the cluster ends";
+        if (node->host)
+            note_remaining_data(operation, node);
         nodes_remove(operation->nodes, i);
         operation->phase = PHASE_DONE;
     }

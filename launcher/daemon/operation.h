@@ -53,7 +53,7 @@ struct operation {
     char *removed_json;
     /* A warning for the client; or NULL. */
     const char *note;
-    char note_text[160]; /* for a note that is no constant */
+    char note_text[1024]; /* for a note that is no constant */
     struct operation *next;
 };
 

@@ -368,6 +368,21 @@ def test_a_named_cluster_keeps_its_data_on_the_hosts(state, hosts):
         assert os.path.isdir(line.split()[-1].replace("${XDG_STATE_HOME:-~/.local/state}", str(hosts.state))), line
 
 
+def test_the_data_of_a_removed_node_is_named_with_its_host(state, hosts):
+    launcher = start(state, hosts, "--name", "lab", "--queens", "1")
+
+    def remove(node, host):
+        text = state.order("remove", node)
+        match = re.search(rf"remains on its host {host}: delete \$\{{.*\}}(\S+/{node})", text)
+        assert match and os.path.isdir(f"{hosts.state}{match[1]}"), text
+        return text
+
+    remove("d3", "h3")
+    state.order("kill", "q1")
+    assert "no leader has confirmed it" in remove("d2", "h2")
+    assert launcher.end() == 0
+
+
 def test_hosts_can_be_named_in_a_file_with_their_addresses(state, hosts, tmp_path):
     file = tmp_path / "hosts.txt"
     other = hosts.ips[0].rsplit(".", 1)[0] + ".99"
