@@ -11,6 +11,7 @@
 #include "hive/options.h"
 #include "hive/process.h"
 #include "model/format.h"
+#include "options/programs.h"
 #include "overviews.h"
 #include "ui/keys.h"
 
@@ -348,6 +349,9 @@ int main(int argc, char **argv)
 
     int result = hive_options_parse(&command, argc, argv, &app_options, &arguments, &error);
     access_hide_password(&app_options.access);
+    /* Also after an error, which an option of that verb may have caused. */
+    if (result <= 0 && argc > 1 && options_refuse_verb(argv[1], &error))
+        result = -EINVAL;
     for (size_t i = 0; result == 0 && i < arguments.count; i++)
         result = add_addresses(&app_options.connect, arguments.items[i], &error);
     app_options.is_once |= app_options.requires_well;

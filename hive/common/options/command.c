@@ -120,8 +120,8 @@ static void explain_unknown_verb(const struct hive_command *command, const struc
     const struct options_verbs *other = options_other_with_verb(command->name, name);
     bool is_synonym = nearest->name && nearest->distance == 0;
     if (other && is_synonym)
-        hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s'? For %s, use '%s %s'", name,
-                       nearest->name, other->subjects, other->program, name);
+        hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s %s' (for %s), or '%s %s'?", name,
+                       other->program, name, other->subjects, command->name, nearest->name);
     else if (other)
         hive_error_set(error, -EINVAL, "unknown verb '%s': did you mean '%s %s'?", name, other->program,
                        name);

@@ -1,6 +1,7 @@
 /* The verbs of hive and launcher by purpose. */
 #include "options/programs.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "options/command.h"
@@ -39,16 +40,33 @@ const struct options_verbs *options_verbs_of(const char *program)
     return strcmp(program, launcher.program) == 0 ? &launcher : NULL;
 }
 
+static bool has_verb(const struct options_verbs *verbs, const char *verb)
+{
+    for (const struct overview_row *group = verbs->groups; group->term; group++)
+        if (options_has_word(group->text, verb))
+            return true;
+    return false;
+}
+
 const struct options_verbs *options_other_with_verb(const char *program, const char *verb)
 {
     const struct options_verbs *own = options_verbs_of(program);
     if (!own)
         return NULL;
     const struct options_verbs *other = own == &hive ? &launcher : &hive;
-    for (const struct overview_row *group = other->groups; group->term; group++)
-        if (options_has_word(group->text, verb))
-            return other;
-    return NULL;
+    return has_verb(other, verb) ? other : NULL;
+}
+
+int options_refuse_verb(const char *word, struct hive_error *error)
+{
+    bool is_of_hive = has_verb(&hive, word), is_of_launcher = has_verb(&launcher, word);
+    if (is_of_hive && is_of_launcher)
+        return hive_error_set(error, -EINVAL, "this program has no verbs: did you mean '%s %s' or '%s %s'?",
+                              hive.program, word, launcher.program, word);
+    if (is_of_hive || is_of_launcher)
+        return hive_error_set(error, -EINVAL, "this program has no verbs: did you mean '%s %s'?",
+                              is_of_hive ? hive.program : launcher.program, word);
+    return 0;
 }
 
 const char *options_other_verb_hint(void)

@@ -3,6 +3,7 @@
 #ifndef OPTIONS_PROGRAMS_H
 #define OPTIONS_PROGRAMS_H
 
+#include "hive/error.h"
 #include "options/overview.h"
 
 struct options_verbs {
@@ -18,6 +19,9 @@ const struct options_verbs *options_verbs_of(const char *program);
 
 /* The other program, if it has this verb; or NULL. */
 const struct options_verbs *options_other_with_verb(const char *program, const char *verb);
+
+/* For a program without verbs: -EINVAL and a pointer if the word is a verb of either; otherwise 0. */
+int options_refuse_verb(const char *word, struct hive_error *error);
 
 /* The end of a message about an unknown task or node, if the running verb takes a name in both programs:
  * ". For nodes and local clusters, use 'launcher restart'". Otherwise "". Valid until the next call. */

@@ -52,7 +52,14 @@ def test_a_verb_of_the_other_program_gets_a_pointer(program, other):
     foreign = set(verbs_of(other)) - set(verbs_of(program))
     assert foreign
     for verb in foreign:
-        assert f"'{other} {verb}'" in run(program, verb, status=USAGE)
+        assert f"did you mean '{other} {verb}'" in run(program, verb, status=USAGE)
+
+
+@pytest.mark.parametrize("program", ["hive", "launcher"])
+def test_hivetop_points_to_the_program_that_has_a_verb(program):
+    for verb in verbs_of(program):
+        assert f"'{program} {verb}'" in run("hivetop", verb, status=USAGE)
+    assert f"'{program} logs'" in run("hivetop", "logs", "--follow", status=USAGE)
 
 
 def test_a_verb_of_both_programs_points_to_the_other_for_an_unknown_name(state):
