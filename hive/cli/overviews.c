@@ -54,11 +54,12 @@ static const struct overview_row update_options[] = {
 static const struct overview_row data_commands[] = {
     {"hive data", "List every copy, with size and condition"},
     {"hive data move NAME DRONE", "Move an instance with its data"},
-    {"hive data save NAME FILE", "Stop it while a tar file is written"},
-    {"hive data restore NAME FILE", "Restart it on the files of one"},
+    {"hive data save NAME FILE", "Back up; the instance is down meanwhile"},
+    {"hive data restore NAME FILE", "Restart the instance on a backup"},
     {"hive data adopt NAME DRONE", "Make another copy the current one"},
     {"hive data discard NAME DRONE", "Delete a copy that is not the current one"},
     {"hive data delete NAME", "Delete data that no instance uses"},
+    {"hive data confirm", "Let a restored cluster create new data"},
     {0},
 };
 

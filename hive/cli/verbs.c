@@ -152,7 +152,8 @@ const struct hive_command cli_verbs[] = {
      .summary = "Print the output of a task's program", .synopsis = "ID|NAME",
      .description =
          "Prints what the program of a task has written to its standard output and error. NAME "
-         "means the newest task with this name. The output is on the task's drone, which keeps "
+         "means the service or schedule with this name, or else the newest such task. "
+         "The output is on the task's drone, which keeps "
          "the last 4 to 8 MiB, and drops the output of old tasks when it needs the space. After a "
          "restart, the output is that of the last attempt.\n\nWith --json, each part of the output "
          "is an object in a line of its own, with the number of the attempt and of the first byte.",
@@ -228,7 +229,7 @@ const struct hive_command cli_verbs[] = {
          "drone. The launcher allows it in its own clusters. With --image, runs a container with podman or "
          "docker, on a drone that was started with --allow container. The cluster's token is needed. Prints "
          "the task's id.\n\nThe program starts in an empty directory, which is removed at its end. It has "
-         "no input: 'bash -s < FILE' does nothing, and succeeds. The task ends with the program: other "
+         "no input unless you give --pipe. The task ends with the program: other "
          "processes that it leaves behind are stopped. Options after PROGRAM are passed to it.\n\nWith "
          "--wait, prints the program's output instead, and exits with its exit code; with 128 + N if "
          "signal N has ended it; and with 125 if the program was not accepted, if the result or a part of "
@@ -236,8 +237,7 @@ const struct hive_command cli_verbs[] = {
          "such as a bad --cwd, still gives 2. For a service, the exit statuses are the usual ones, such as 6 "
          "if its name is taken or it is stopped. If there is no leader meanwhile, it waits for one. Ctrl-C "
          "ends the waiting, not the task.\n\nThe output contains "
-         "the program's standard error, too, so --quiet hides both. To keep warnings out of a file, use sh "
-         "-c 'PROGRAM 2>/dev/null'.",
+         "the program's standard error, too, so --quiet hides both. --pipe keeps the two apart.",
      .arguments_max = -1, .program_argument = 1,
      .examples =
          "hive run -- sleep 20\n    Run a program\nhive run -w -- sh -c 'hostname; uptime'\n    Run "
@@ -269,9 +269,9 @@ const struct hive_command cli_verbs[] = {
          "contains; it needs no cluster. Both also work on the data directory of a stopped queen, "
          "including all entries of its log: 'verify DIR' and 'save FILE --data-dir DIR', where FILE cannot "
          "be \"-\". They open DIR as a starting queen does, which removes an incomplete last write, and a "
-         "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'hive --queen "
-         "--restore FILE'. Commands "
-         "reach it with --connect HOST:PORT. See docs/backups.md.",
+         "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'launcher "
+         "--restore FILE' or 'hive --queen --restore FILE'. A snapshot does not contain the data of "
+         "services: 'hive data save' saves that. See docs/backups.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "
                  "  Check it, and show what it contains\n",
@@ -302,7 +302,9 @@ const struct hive_command cli_verbs[] = {
     {VERB(tasks), .known_as = "describe inspect jobs ps", .completion = "release|task held",
      .summary = "List tasks, show one, or release tasks held after a restore",
      .synopsis = "[ID|NAME | release ID|NAME... | release --all]",
-     .description = "After a restore from a backup, all unfinished tasks are 'held', because the original "
+     .description = "Without an argument, lists the tasks. With one, shows its state, its attempts or "
+                    "instances, and what it waits for.\n\n"
+                    "After a restore from a backup, all unfinished tasks are 'held', because the original "
                     "cluster may still run them. 'release' lets them start.",
      .arguments_max = -1,
      .examples = "hive tasks web\n    Show the service or the newest task with this name, and what has "
