@@ -204,6 +204,19 @@ static bool has_lone_carriage_return(const struct hive_buffer *content)
 
 /* ---- the file ---- */
 
+/* Returns as hive_assignments_next. */
+static int read_line(struct parser *parser)
+{
+    int result = hive_assignments_next(&parser->lines, &parser->line, parser->error);
+    if (parser->line.semicolon_line) {
+        char *message = hive_format("%s:%d: ';' begins a comment, unlike in Compose: write '#'",
+                                    parser->lines.name, parser->line.semicolon_line);
+        parser->file->warn(message);
+        free(message);
+    }
+    return result;
+}
+
 static int add_variable(struct parser *parser)
 {
     const struct hive_assignment *line = &parser->line;
@@ -241,7 +254,7 @@ int env_file_parse(const struct env_file *file, struct hive_buffer *content, str
     }
     int result = hive_text_decode(file->path, content, error);
     parser.lines = (struct hive_lines){.name = file->path, .rest = content->data};
-    while (!result && (result = hive_assignments_next(&parser.lines, &parser.line, error)) > 0)
+    while (!result && (result = read_line(&parser)) > 0)
         result = add_variable(&parser) ? hive_lines_locate(&parser.lines, -EINVAL, error) : 0;
     hive_lines_finish(&parser.lines);
     hive_buffer_finish(&parser.value);

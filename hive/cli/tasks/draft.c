@@ -11,6 +11,8 @@
 #include "hive/memory.h"
 #include "relay/relay.h"
 
+#define REMEMBERED_WARNINGS 256
+
 #define DIGITS          "0123456789"
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_" DIGITS
 #define REFUSE(...)     hive_error_set(error, -EINVAL, __VA_ARGS__)
@@ -170,8 +172,15 @@ static int add_assignment(struct draft *draft, const struct field *field, const 
     return result;
 }
 
+/* The services of an application often share an env file, so each warning is printed only once. */
 static void warn(const char *message)
 {
+    static struct hive_strings printed;
+    for (size_t i = 0; i < printed.count; i++)
+        if (strcmp(printed.items[i], message) == 0)
+            return;
+    if (printed.count < REMEMBERED_WARNINGS)
+        hive_strings_append(&printed, message, strlen(message));
     cli_fail(HIVE_EXIT_OK, "warning: %s", message);
 }
 

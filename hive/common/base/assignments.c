@@ -72,8 +72,9 @@ int hive_assignments_next(struct hive_lines *lines, struct hive_assignment *assi
                           struct hive_error *error)
 {
     const char *line = hive_lines_next(lines);
-    while (line && *line == ';')
-        line = hive_lines_next(lines);
+    assignment->semicolon_line = 0;
+    for (; line && *line == ';'; line = hive_lines_next(lines))
+        assignment->semicolon_line = lines->number;
     if (!line)
         return 0;
     const char *name = lines->start, *second = skip_blanks(name + hive_text_word(name, ""));

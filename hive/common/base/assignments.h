@@ -13,6 +13,8 @@ struct hive_assignment {
     const char *name, *value;
     /* The value as it is written in the text, with its quotes. */
     const char *start, *end;
+    /* The number of the last line that was skipped for its ';', or 0. It is also set at the end. */
+    int semicolon_line;
 };
 
 /* Returns 1; 0 at the end; or -EINVAL with file, line and cause, after which the next line can be read. */

@@ -52,6 +52,20 @@ def test_a_reference_gets_a_warning_or_is_expanded(read):
     assert read(line, key="env_file_expand: false") == ({**variables, "HIVE_APPLICATION": "a"}, "")
 
 
+def test_a_comment_with_a_semicolon_gets_a_warning(read):
+    for lines in (";V=a", " ; V=a\nE="):
+        variables, messages = read(lines)
+        assert variables == {"U": "me", "E": ""} and messages.count("a.env:3: ';' begins a comment") == 1
+    variables, messages = read('V="a\n;b"\nW=c ;d')
+    assert (variables["V"], variables["W"], messages) == ("a\n;b", "c ;d", "")
+
+
+def test_a_file_of_several_services_gets_each_warning_once(tmp_path):
+    (tmp_path / "a.env").write_text("V=$U\nW=$U\n")
+    (tmp_path / "a.yaml").write_text("name: a\nservices: {a: &a {command: a, env_file: a.env}, b: *a}")
+    assert hive("apply", "--check", tmp_path / "a.yaml").stderr.count(b"has a '$'") == 2
+
+
 def test_a_wrong_reference_gets_its_line(read):
     for lines, cause in (("V=${U", ":3: ${ has no closing"), ("V=${E:?set it}", ":3: E needs a value: set it"),
                          ("V=${U:}", ":3: write ${NAME}"), ("V=${PORT_a}", "write $PORT_a"), ("U=$U$U\n" * 40, "1 MiB"),
@@ -75,7 +89,6 @@ def test_each_difference_from_compose_gets_a_message(read, tmp_path):
             printed = json.loads(result.stdout)["services"]["a"]["environment"]
             theirs = {name: value.replace("$$", "$") for name, value in printed.items()}
         same += ours[1][0] == theirs
-        is_comment = lines.startswith(";")  # which Compose refuses
-        silent += [lines for variables, messages in ours if variables != theirs and "a.env" not in messages and not is_comment]
+        silent += [lines for variables, messages in ours if variables != theirs and "a.env" not in messages]
     print(f"{same} of {len(FORMS)} forms mean the same")
     assert not silent and same >= 38
