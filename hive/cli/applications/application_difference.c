@@ -1,5 +1,6 @@
 /* Describes how a task differs from its entry in an application file, without secrets. */
 #include "cli/applications/application.h"
+#include "cli/tasks/small_files.h"
 #include "hive/memory.h"
 
 static void add_line(cJSON *lines, char *line)
@@ -47,7 +48,7 @@ static cJSON *index_files(const cJSON *files)
     cJSON_ArrayForEach(file, files) {
         const char *path = "";
         hive_json_string(file, "path", &path, NULL);
-        cJSON_AddItemToObject(index, path, cJSON_Duplicate(file, true));
+        cJSON_AddItemToObject(index, path, small_files_without_mark(file));
     }
     return index;
 }

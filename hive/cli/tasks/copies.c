@@ -205,8 +205,13 @@ void cli_copies_keep_form(const struct cli *cli, const cJSON *old, cJSON *reques
     cJSON *program = cli_projects_program_of(request);
     const char *id = project_of(program);
     const cJSON *files = hive_json_find(old, "files");
-    if (!small_files_are_equal(files, *id ? cli_projects_small_files(id) : hive_json_find(program, "files")))
+    cJSON *wanted = cJSON_GetObjectItemCaseSensitive(program, "files");
+    if (*id && small_files_are_marked(files))
         return;
+    if (!small_files_are_equal(files, *id ? cli_projects_small_files(id) : wanted)) {
+        small_files_mark(wanted);
+        return;
+    }
     if (*id && !cli->quiet)
         small_files_warn(&cli_projects_find(id)->listing, "until a file changes" REMEDY);
     small_files_set(program, files);

@@ -17,8 +17,8 @@ int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
 /* Removes a file or folder from its project. */
 int cli_copies_remove(const struct cli *cli, cJSON *program, const char *path, struct hive_error *error);
 
-/* If `old`, which may be NULL, has the small files of the request in its description, gives the request that
- * form. So what version 1.1.0 has started is not replaced before a file changes. */
+/* If `old`, which may be NULL, has the small files of the request in the form of version 1.1.0, gives the
+ * request that form, so that an upgrade alone replaces nothing. Otherwise, marks its small files as newer. */
 void cli_copies_keep_form(const struct cli *cli, const cJSON *old, cJSON *request);
 
 /* If two programs have different projects, or only one has any, appends lines such as "~ file app.js" to the

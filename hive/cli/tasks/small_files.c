@@ -85,12 +85,45 @@ bool small_files_are_equal(const cJSON *old, const cJSON *wanted)
         return false;
     const cJSON *next = wanted->child;
     for (const cJSON *file = old->child; file; file = file->next) {
-        if (next && cJSON_Compare(file, next, true))
+        cJSON *plain = small_files_without_mark(file);
+        bool is_next = next && cJSON_Compare(plain, next, true);
+        cJSON_Delete(plain);
+        if (is_next)
             next = next->next;
         else if (!is_of_git(file))
             return false;
     }
     return !next;
+}
+
+void small_files_mark(cJSON *files)
+{
+    cJSON *file = files ? files->child : NULL;
+    while (file && hive_json_has(file, "executable"))
+        file = file->next;
+    if (file)
+        cJSON_AddFalseToObject(file, "executable");
+}
+
+static bool has_mark(const cJSON *file)
+{
+    return cJSON_IsFalse(hive_json_find(file, "executable"));
+}
+
+bool small_files_are_marked(const cJSON *files)
+{
+    const cJSON *file = files ? files->child : NULL;
+    while (file && !has_mark(file))
+        file = file->next;
+    return file != NULL;
+}
+
+cJSON *small_files_without_mark(const cJSON *file)
+{
+    cJSON *copy = cJSON_Duplicate(file, true);
+    if (has_mark(copy))
+        cJSON_DeleteItemFromObjectCaseSensitive(copy, "executable");
+    return copy;
 }
 
 void small_files_set(cJSON *program, const cJSON *files)

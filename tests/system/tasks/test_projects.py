@@ -163,6 +163,21 @@ def test_a_small_folder_arrives_as_it_is(start):
         assert shell(cluster, DESCRIBE, f"--copy={name}:.") == subprocess.check_output(["sh", "-c", DESCRIBE], cwd=name)
 
 
+def test_a_small_folder_that_gains_only_a_mode_a_link_or_an_empty_folder_has_changed(start):
+    cluster = start()
+    for name, change, difference in (("executable", "chmod +x a", b"~ file a"), ("private", "chmod 600 a", b"~ file a"),
+                                     ("link", "ln -sf a b", b"~ link b"), ("empty", "mkdir logs", b"+ folder logs")):
+        write(f"{name}/a")
+        write(f"{name}/b")
+        write("hive.yaml", json.dumps({"name": name, "jobs": {name: {"command": ["sh", "-c", DESCRIBE], "files": [f"{name}:."]}}}))
+        succeed(cluster, "apply", "--wait")
+        assert b"unchanged" in succeed(cluster, "apply")
+        subprocess.run(change.split(), cwd=name, check=True)
+        assert re.findall(rb"(?m)^  (.*)", succeed(cluster, "apply", "--wait")) == [difference]
+        assert succeed(cluster, "logs", name) == subprocess.check_output(["sh", "-c", DESCRIBE], cwd=name)
+        assert b"unchanged" in succeed(cluster, "apply")
+
+
 def test_small_files_stay_in_the_description_with_copies_of_outer_links(start):
     cluster = start()
     for name in ("a", "../outer", ".git/HEAD"):
