@@ -122,6 +122,9 @@ int unpack_project(const struct unpack *unpack, struct hive_error *error)
     if (top < 0)
         return fail(unpack->directory, errno, error);
     int result = begin_reading(&reader, unpack->id, &listing, error);
+    /* If it is left from an earlier run, the program's user could replace a new folder with a link. */
+    if (!result && unpack->has_owner && (fchown(top, geteuid(), getegid()) < 0 || fchmod(top, 0700) < 0))
+        result = fail(unpack->directory, errno, error);
     for (size_t i = 0; i < listing.count && !result; i++)
         result = create(&reader, top, &listing.entries[i], error);
     assert(result || reader.at == reader.size);

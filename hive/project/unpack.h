@@ -11,7 +11,7 @@ struct unpack {
     const char *cache, *id;
     /* It must be empty, and nobody else may write to it meanwhile. */
     const char *directory;
-    /* Everything is given to this user and group. */
+    /* Everything in it is given to this user and group. The directory is closed to other users first. */
     bool has_owner;
     uid_t user;
     gid_t group;

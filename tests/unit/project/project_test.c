@@ -1,5 +1,7 @@
 /* Cutting a stream, the limits of a listing, and trimming a cache. */
 #include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -7,6 +9,7 @@
 #include "lib/unit.h"
 #include "project/cache.h"
 #include "project/listing.h"
+#include "project/unpack.h"
 
 static char stream[2 * 1024 * 1024];
 
@@ -105,4 +108,21 @@ TEST(a_cache_keeps_the_projects_in_use_and_others_that_fit)
     hive_buffer_finish(&used);
     hive_buffer_finish(&unused);
     hive_file_remove_tree(cache, NULL);
+}
+
+TEST(nobody_else_can_write_to_a_directory_that_is_filled_for_another_user)
+{
+    char folder[] = "/tmp/hive-unpack-XXXXXX", id[HIVE_DIGEST_BYTES];
+    struct stat status;
+    assert_non_null(mkdtemp(folder));
+    struct hive_buffer index = cut(0, id);
+    assert_int_equal(cache_write_index(folder, id, pieces_view(&index), NULL), 0);
+    assert_int_equal(chmod(folder, 0777), 0);
+    const struct unpack unpack = {
+        folder, id, folder, .has_owner = true, .user = geteuid(), .group = getegid()};
+    assert_int_equal(unpack_project(&unpack, NULL), 0);
+    assert_int_equal(stat(folder, &status), 0);
+    assert_int_equal(status.st_mode & 0777, 0700);
+    hive_buffer_finish(&index);
+    hive_file_remove_tree(folder, NULL);
 }
