@@ -5,8 +5,8 @@
 #include "state/data_rows.h"
 #include "state/task_rows.h"
 
-/* JSON has no greater whole numbers. */
-#define GENERATION_END (UINT64_C(1) << 53)
+/* Drones accept 15 digits. A copy that claims nearly as much is not followed, or none could be issued again. */
+#define GENERATION_END UINT64_C(999000000000000)
 
 /* The log index is greater than all that this cluster has issued. Copies of other clusters can be ahead. */
 static void issue(struct fsm_data *data, uint64_t index, uint64_t seen)

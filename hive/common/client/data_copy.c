@@ -3,6 +3,9 @@
 
 #include "hive/memory.h"
 
+/* cJSON rounds numbers with more digits. */
+#define GENERATION_MOST INT64_C(999999999999999)
+
 static const char *const flaw_names[] = {"none", "torn", "damaged", "no-files", "emptied", NULL};
 
 #define COPY(member) HIVE_JSON_AT(struct data_copy, member)
@@ -11,7 +14,7 @@ static const char *const flaw_names[] = {"none", "torn", "damaged", "no-files", 
 const struct hive_json_field data_identity_fields[] = {
     {"application", HIVE_JSON_TEXT, COPY(application)},
     {"name", HIVE_JSON_TEXT, COPY(name), .is_required = true},
-    {"generation", HIVE_JSON_NUMBER, COPY(generation), .is_required = true, .max = INT64_C(1) << 52},
+    {"generation", HIVE_JSON_NUMBER, COPY(generation), .is_required = true, .max = GENERATION_MOST},
     {0},
 };
 

@@ -114,6 +114,16 @@ TEST(only_the_last_issued_generation_is_confirmed)
     assert_true(data_named("shop/db.1")->generation > first);
 }
 
+TEST(no_copy_of_a_drone_uses_up_the_generations)
+{
+    const uint64_t inexact = UINT64_C(1000000000000000);
+    begin_in(5);
+    uint64_t job = create(IN("shop"), 0);
+    APPLY(FSM_DATA_START, .task = job, .drone = bytes_of("a:1"), .store = bytes_of("1"),
+          .generation = inexact - 1);
+    assert_in_range(data_named("shop/db.1")->issued, 1, inexact / 2);
+}
+
 TEST(a_switch_needs_data_that_was_not_used_since_its_hold)
 {
     begin_in(5);
