@@ -120,6 +120,9 @@ static int visit(struct scan *scan, FTS *tree, FTSENT *found)
         fts_set(tree, found, FTS_SKIP);
         return 0;
     }
+    bool is_in_shared = found->fts_level && (found->fts_parent->fts_statp->st_mode & S_IWOTH);
+    if (is_in_shared && hive_file_check_owner(found->fts_path, scan->error) == -EPERM)
+        return -EPERM;
     if (!result && is_folder)
         result = read_rules(scan, found->fts_path, strlen(found->fts_path));
     return result ? result : add(scan, found);

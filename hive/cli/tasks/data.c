@@ -1,4 +1,6 @@
 /* hive data: its actions, and those of them that take one request: list, delete, abandon, adopt, confirm. */
+#include <errno.h>
+
 #include "base/usage.h"
 #include "cli/cli.h"
 #include "cli/tasks/data_transfers.h"
@@ -6,6 +8,7 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "hive/terminal.h"
 
 struct data_verb {
     struct cli cli;
@@ -49,7 +52,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%s", size);
     cli_table_add(table, "%s%s", text_of(entry, "condition"),
                   cJSON_IsTrue(hive_json_find(entry, "on_hold")) ? ", on hold" : "");
-    return result;
+    return result == -ENOENT ? 0 : result; /* other copies lack that field */
 }
 
 static void append_all(cJSON *to, const cJSON *from)
@@ -94,8 +97,14 @@ static enum hive_exit list(const struct cli *cli)
 
 static enum hive_exit print_adopted(const cJSON *json)
 {
-    printf("%s is now " DRONE_STORE_FOLDER "/%s/files on %s\n", text_of(json, "name"),
-           text_of(json, "directory"), hive_drone_label(text_of(json, "drone_name"), text_of(json, "drone")));
+    struct hive_buffer shown = {0};
+    char *line = hive_format("%s is now " DRONE_STORE_FOLDER "/%s/files on %s", text_of(json, "name"),
+                             text_of(json, "directory"),
+                             hive_drone_label(text_of(json, "drone_name"), text_of(json, "drone")));
+    hive_terminal_escape(&shown, line, strlen(line));
+    puts(shown.data);
+    hive_buffer_finish(&shown);
+    free(line);
     return HIVE_EXIT_OK;
 }
 

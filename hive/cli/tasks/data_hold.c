@@ -12,6 +12,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "hive/terminal.h"
 
 #define HOLD_MS         15000
 #define RENEW_MS        3000
@@ -311,7 +312,11 @@ void data_hold_report(const struct data_hold *hold, const struct data_link *link
         }
         cli_print_json(json);
     } else {
-        puts(sentence);
+        struct hive_buffer shown = {0};
+        hive_terminal_escape_lines(&shown, sentence,
+                                   strlen(sentence)); /* drones choose the names of copies */
+        puts(shown.data);
+        hive_buffer_finish(&shown);
     }
     free(sentence);
 }

@@ -8,6 +8,7 @@
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
 #include "cli/tasks/drones.h"
+#include "hive/file.h"
 #include "hive/memory.h"
 
 #define INPUT_MS 1000
@@ -95,6 +96,9 @@ int cli_data_restore(const struct cli *cli)
         status = cli_find_open_drone(cli, cli->arguments.items[3], target.site.drone, target.site.drone_name);
     if (status)
         return status;
+    struct hive_error error;
+    if (is_file && hive_file_check_owner(path, &error))
+        return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     int file = is_file ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
     if (file < 0)
         return cli_fail(HIVE_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));

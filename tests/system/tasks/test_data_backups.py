@@ -2,6 +2,7 @@
 
 import gzip
 import io
+import json
 import os
 import subprocess
 import tarfile
@@ -134,3 +135,34 @@ def test_all_three_commands_need_the_token(moves):
     for method, path in [("GET", "/transfers/1/archive"), ("PUT", "/transfers/1/archive"), ("DELETE", "/copies/db.1")]:
         assert moves.source.call(method, path, token=None).status == 401
     assert moves.log() == ["start"]
+
+
+@pytest.mark.needs("root")
+def test_a_file_of_another_user_in_a_shared_folder_is_neither_restored_nor_copied(moves, monkeypatch):
+    planted = moves.root / "shared" / "db.tar"
+    planted.parent.mkdir()
+    planted.parent.chmod(0o1777)
+    planted.write_bytes(archive_of("file"))
+    os.chown(planted, 54321, 54321)
+    monkeypatch.chdir(moves.root)
+    assert "belongs to another user" in moves.hive("data", "restore", "db.1", planted, status=1)
+    assert "belongs to another user" in moves.hive("run", "--copy", "shared", "--", "true", status=2)
+
+
+def plant_copy(moves, **identity):
+    folder = moves.root / "data2" / "service-data" / ".planted"
+    (folder / "files").mkdir(parents=True)
+    (folder / "identity").write_text(json.dumps({"name": "db.1", **identity}))
+    folder.rename(folder.with_name("db.1-a"))
+    await_(lambda: moves.listing()["copies"], "the copy is listed")
+
+
+def test_the_identity_of_a_copy_cannot_control_the_terminal(moves):
+    plant_copy(moves, application="\x1b[2J", generation=1)
+    printed = moves.hive("data") + moves.hive("data", "discard", "db.1", "new", "--force")
+    assert printed.count("[2J") == 2 and "\x1b" not in printed
+
+
+def test_a_copy_with_an_absurd_generation_does_not_block_the_data(moves):
+    plant_copy(moves, generation=2**52)
+    assert restore(moves, archive_of("file"))[0] == 0
