@@ -117,6 +117,8 @@ void handle_run_command(struct hive_request *request, void *context)
     struct hive_error error;
     uint32_t attempt;
     size_t bytes;
+    if (node->drone && !drone_tasks_check_pass(request, node))
+        return;
     const char *name = hive_request_segment(request, 1, NULL), *body = hive_request_body(request, &bytes);
     cJSON *json = hive_json_parse_body(body, bytes, &error);
     if (!node->drone) {

@@ -13,6 +13,8 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "hive/tls.h"
+#include "security/drone_pass.h"
 #include "supervisor/attachment.h"
 #include "supervisor/task_directory.h"
 
@@ -164,6 +166,31 @@ static struct do_task *new_pending(struct hive_request *request, const char *id)
     pending->request = request;
     snprintf(pending->id, sizeof pending->id, "%s", id);
     return pending;
+}
+
+/* For a request that the server has admitted: its bearer token is the cluster's, or this drone's key. */
+static bool bears_cluster_token(struct hive_request *request)
+{
+    char name[HIVE_NAME_BYTES];
+    const char *authorization = hive_request_header(request, "Authorization");
+    return !hive_request_signature(request) && !hive_drone_key_name(authorization + strlen("Bearer "), name);
+}
+
+bool drone_tasks_check_pass(struct hive_request *request, const struct node *node)
+{
+    if (!hive_tls_files() || !hive_request_key(request) || bears_cluster_token(request))
+        return true;
+    const char *pass = hive_request_header(request, DRONE_PASS_HEADER);
+    int result = pass ? drone_check_pass(node->drone, pass) : -EPERM;
+    if (result == -EAGAIN) {
+        hive_request_set_header(request, "Retry-After", "1");
+        hive_request_reply_problem(request, 503, "busy",
+                                   "this drone is not registered yet, or the queens must be upgraded first");
+    } else if (result) {
+        hive_request_reply_problem(request, 403, "forbidden",
+                                   "this needs the cluster's token: the key of a drone is not enough");
+    }
+    return !result;
 }
 
 bool drone_tasks_read_attempt(struct hive_request *request, uint32_t *attempt)

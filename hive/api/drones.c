@@ -10,6 +10,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "scheduler/controller.h"
+#include "security/drone_pass.h"
 
 /* A renewal costs the leader about 0.1 ms. So the minimum interval of a drone's renewals is this time,
  * multiplied by the number of drones. */
@@ -90,6 +91,14 @@ static void take_changed(const struct registration *registration)
     }
 }
 
+static void append_pass_digest(struct hive_buffer *json, const char *name, const char *token,
+                               const char *address)
+{
+    char digest[HIVE_DIGEST_BYTES];
+    if (drone_pass_digest(token, address, digest))
+        hive_buffer_format(json, ",\"%s\":\"%s\"", name, digest);
+}
+
 static void reply_registered(struct registration *registration)
 {
     struct hive_buffer json = {0};
@@ -104,6 +113,9 @@ static void reply_registered(struct registration *registration)
                            ",\"renew_ms\":%zu,\"lost_ms\":%" PRId64,
                            registration->cluster, term, registration->drones * RENEWAL_SHARE_MS,
                            controller_lost_ms(registration->node->controller));
+    const struct node *node = registration->node;
+    append_pass_digest(&json, "pass_digest", node->config->token, registration->address);
+    append_pass_digest(&json, "second_pass_digest", node->config->second_token, registration->address);
     hive_buffer_append_text(&json, "}");
     hive_request_reply_json(registration->request, 200, &json);
 }

@@ -96,7 +96,7 @@ const struct api_document api_documents[] = {
 
     {"NewDrone", .fields = "address text, name? text, capacity? int, version? text"},
     {"Registered", .fields = "result text, name text, queen text, cluster? text, term? int, renew_ms? int, "
-                             "lost_ms? int"},
+                             "lost_ms? int, pass_digest? text, second_pass_digest? text"},
     {"Drone", .fields =
                   "address text, name text, version text, state DroneState, last_seen_ms int, running int, "
                   "assigned int, capacity int, draining flag, registered_at_ms int, warnings [Warning]"},
@@ -429,6 +429,8 @@ const struct api_meaning api_meanings[] = {
     {"Revision.state", "new, good (it has stayed up), failed, or undone (by a user)"},
     {"Revision.text", "Its command line"},
     {"removed", "The candidate is no longer a member"},
+    {"pass_digest", "With TLS: SHA-256 of the pass that clients show for commands and transfers"},
+    {"second_pass_digest", "The same for the second token"},
     {"renew_ms", "The registration need not be renewed earlier"},
     {"replicas", "How many instances the service should have"},
     {"protocol", "The version of orders and of their answers; missing in version 1.0.0"},

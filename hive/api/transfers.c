@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "api/answer.h"
+#include "api/drone_tasks.h"
 #include "api/routes.h"
 #include "base/parse.h"
 #include "drone/copies.h"
@@ -21,7 +22,7 @@ static struct transfers *find_all(struct hive_request *request, const struct nod
     if (!transfers)
         hive_request_reply_problem(request, 400, "wrong-mode",
                                    "only a drone that runs programs (--allow) keeps the data of services");
-    return transfers;
+    return transfers && drone_tasks_check_pass(request, node) ? transfers : NULL;
 }
 
 static struct transfer *find(struct hive_request *request, const struct node *node)

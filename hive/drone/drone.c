@@ -348,6 +348,11 @@ int drone_delete_data(struct drone *drone, const struct task_order *order, const
     return drone->exec && data_store_delete(exec_data(drone->exec), name, error) ? -EIO : 0;
 }
 
+int drone_check_pass(struct drone *drone, const char *pass)
+{
+    return registration_check_pass(drone->registration, pass);
+}
+
 struct copies *drone_copies(const struct drone *drone)
 {
     return drone->exec ? exec_copies(drone->exec) : NULL;

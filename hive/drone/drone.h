@@ -100,6 +100,9 @@ void drone_stop_task(struct drone *drone, const struct task_order *order, task_r
 int drone_delete_data(struct drone *drone, const struct task_order *order, const char *name,
                       struct hive_error *error);
 
+/* See registration_check_pass. */
+int drone_check_pass(struct drone *drone, const char *pass);
+
 /* For the functions of copies.h; NULL: it keeps no data. */
 struct copies *drone_copies(const struct drone *drone);
 /* An order for copies_mark. Returns the same as drone_delete_data, or -ESTALE. */

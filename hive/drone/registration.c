@@ -20,6 +20,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "hive/signature.h"
 #include "hive/version.h"
 
 #define KEY_DIGITS    32   /* hexadecimal: 128 random bits */
@@ -96,6 +97,8 @@ struct registration {
     char cluster[HIVE_CLUSTER_ID_BYTES];
     uint64_t term;
     uint64_t renewals;
+    /* For the token and the second token of the last leader; empty: none. */
+    char pass_digests[2][HIVE_DIGEST_BYTES];
     /* The tasks that have changed, as "ID,ID,", and how many of these bytes the present round sends. */
     struct hive_buffer changed;
     size_t sent_bytes;
@@ -110,6 +113,7 @@ struct registered {
     uint64_t term;
     int64_t renew_ms; /* not earlier, since there are many drones; 0: at any time */
     int64_t lost_ms;  /* 0: an older version */
+    char pass_digests[2][HIVE_DIGEST_BYTES];
 };
 static const struct hive_json_field registered_fields[] = {
     {"queen", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, queen), .is_required = true},
@@ -117,6 +121,8 @@ static const struct hive_json_field registered_fields[] = {
     {"term", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, term)},
     {"renew_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, renew_ms)},
     {"lost_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, lost_ms)},
+    {"pass_digest", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, pass_digests[0])},
+    {"second_pass_digest", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, pass_digests[1])},
     {0},
 };
 
@@ -198,6 +204,7 @@ static void set_leadership(struct registration *registration, const struct regis
     if (!is_same || registered->term > registration->term)
         registration->term = registered->term;
     memcpy(registration->cluster, registered->cluster, sizeof registration->cluster);
+    memcpy(registration->pass_digests, registered->pass_digests, sizeof registration->pass_digests);
     pthread_mutex_unlock(&registration->lock);
     if (!is_same && registration->joined)
         registration->joined(registration->context, registered->cluster);
@@ -220,6 +227,21 @@ int registration_check_order(struct registration *registration, const char *clus
         result = -EPERM;
     else
         registration->term = term;
+    pthread_mutex_unlock(&registration->lock);
+    return result;
+}
+
+int registration_check_pass(struct registration *registration, const char *pass)
+{
+    char digest[HIVE_DIGEST_BYTES];
+    int result = -EPERM;
+    hive_digest(pass, strlen(pass), digest);
+    pthread_mutex_lock(&registration->lock);
+    if (!*registration->pass_digests[0])
+        result = -EAGAIN;
+    else if (strcmp(digest, registration->pass_digests[0]) == 0 ||
+             strcmp(digest, registration->pass_digests[1]) == 0)
+        result = 0;
     pthread_mutex_unlock(&registration->lock);
     return result;
 }

@@ -68,6 +68,8 @@ const char *registration_failure(struct registration *registration, char failure
  * newer leader, or the drone belongs to another cluster; -EAGAIN: the drone does not know, as it was never
  * registered. */
 int registration_check_order(struct registration *registration, const char *cluster, uint64_t term);
+/* See security/drone_pass.h. -EPERM: it is wrong; -EAGAIN: the leader has sent no digest. */
+int registration_check_pass(struct registration *registration, const char *pass);
 /* Copies the cluster with which the drone has registered last; empty: none. */
 void registration_cluster(struct registration *registration, char cluster[HIVE_CLUSTER_ID_BYTES]);
 /* False also if one of the two is not known. */

@@ -15,6 +15,10 @@ def drone_key(token, name):
     return f"drone:{name}:{_mac(token, 'drone', name)[:32]}"
 
 
+def drone_pass(token, address):
+    return _mac(token, "pass", address)
+
+
 def sign(key, time, method, address, target, body=b"", headers=None, nonce=None):
     """The value of the header Authorization. `time` begins like the server's header Hive-Time."""
     nonce = nonce or secrets.token_hex(16)

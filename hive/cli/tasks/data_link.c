@@ -11,6 +11,7 @@
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "security/drone_pass.h"
 
 #define POLL_MS   20
 #define KEEP_MS   1000
@@ -106,6 +107,9 @@ static struct hive_http_client *start(struct data_link *link, struct hive_http_r
     if (!link->clients[link->turn])
         link->clients[link->turn] = hive_http_client_create();
     find_key(link, key);
+    char line[DRONE_PASS_LINE_BYTES];
+    const char *const headers[] = {drone_pass_line(link->cli->target.token, link->site.drone, line), NULL};
+    request.headers = headers;
     request.url = url;
     request.token = key;
     if (!request.timeout_ms) /* a busy disk can delay an answer */

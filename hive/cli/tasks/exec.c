@@ -10,6 +10,7 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/signature.h"
+#include "security/drone_pass.h"
 
 struct exec {
     struct cli cli;
@@ -89,9 +90,12 @@ static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
     char *url = hive_format("http://%s/tasks/%s/commands/%016" PRIx64 "?attempt=%d&cluster=%s", task.drone,
                             task.id, hive_random_below(UINT64_MAX), task.attempt, cluster);
     char *label = hive_format("%s on %s", task.id, task.drone_name);
+    char line[DRONE_PASS_LINE_BYTES];
+    const char *const headers[] = {drone_pass_line(exec->cli.target.token, task.drone, line), NULL};
     int exit_status = exec_session_run(&(struct exec_target){.url = url,
                                                              .key = key,
                                                              .label = label,
+                                                             .headers = headers,
                                                              .argv = argv,
                                                              .has_terminal = exec->has_terminal,
                                                              .has_input = exec->has_input,

@@ -65,6 +65,7 @@ static struct hive_http_request request_of(const struct session *session, const 
     return (struct hive_http_request){.method = "POST",
                                       .url = session->target->url,
                                       .token = session->target->key,
+                                      .headers = session->target->headers,
                                       .content_type = "application/json",
                                       .body = body,
                                       .body_bytes = strlen(body),

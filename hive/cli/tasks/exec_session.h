@@ -7,6 +7,7 @@
 struct exec_target {
     /* The command's URL, the key of its drone, and the task for messages. */
     const char *url, *key, *label;
+    const char *const *headers;
     const cJSON *argv;
     bool has_terminal, has_input;
     /* How long requests may fail. */

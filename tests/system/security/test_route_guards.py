@@ -2,6 +2,7 @@
 a route that is not named here must need the token."""
 
 import http.client
+import os
 import pathlib
 import re
 import ssl
@@ -11,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import signature
 from certificates import Authority
-from cluster import PATIENCE_S, ROOT, TOKEN
+from cluster import PATIENCE_S, ROOT, TOKEN, await_, hive
 from hosts import Network, needs_hosts
 
 TABLE = pathlib.Path(ROOT, "hive/api/routes.c").read_text(encoding="utf-8")
@@ -104,6 +105,29 @@ def test_with_tls_the_routes_of_nodes_need_their_certificates(start_cluster, tmp
         assert admitted(node, BEARER) == ROUTES - FOR_NODES
         assert admitted(node, BEARER, certificate=(of_drone[1], of_drone[3])) == OPEN | OPEN_ON_LOOPBACK | FOR_DRONES
         assert admitted(node, certificate=(of_queen[1], of_queen[3])) == OPEN | OPEN_ON_LOOPBACK
+
+
+def test_with_tls_the_key_of_a_drone_runs_no_command_and_copies_no_data(start_cluster, tmp_path):
+    authority = Authority(tmp_path)
+    (tmp_path / "second").write_text("the-second-token")
+    options = [*authority.options(), "--second-token-file", str(tmp_path / "second")]
+    queen, drone = start(start_cluster, options, authority=authority.path)
+    environment = {**os.environ, "HIVE_CONNECT": queen.address, "HIVE_TOKEN": TOKEN, "HIVE_TLS_CA": authority.path}
+    assert hive("run", "--name=web", "--", "sleep", "600", environment=environment).returncode == 0
+    await_(lambda: queen.call("GET", "/tasks?state=running").json()["tasks"], "the program runs")
+    for token in (TOKEN, "the-second-token"):
+        assert hive("exec", "web", "--", "echo", "text", environment={**environment, "HIVE_TOKEN": token}).stdout == b"text\n"
+
+    key = signature.drone_key(TOKEN, "own")
+    own, other = ({"Hive-Pass": signature.drone_pass(TOKEN, node.address)} for node in (drone, queen))
+    guarded = [route.split() for route in ROUTES if re.search("/transfers|/copies/|/commands/", route)]
+    assert len(guarded) >= 7
+    for method, path in guarded:
+        by_key = signed(drone, key, method, path)
+        for headers in (by_key, by_key | other, {"Authorization": f"Bearer {key}"}):
+            assert send(drone, method, path, headers).status == 403, (method, path)
+        for headers in (by_key | own, BEARER):
+            assert send(drone, method, path, headers).status in (200, 400, 404), (method, path)
 
 
 @pytest.mark.parametrize("page", [{"Origin": "http://other.example"}, {"Sec-Fetch-Site": "cross-site"}, {"Host": "other.example"}])
