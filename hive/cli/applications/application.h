@@ -68,4 +68,9 @@ bool application_has_data(const struct application_entry *entry);
 int64_t application_data_index(const struct application *application, const struct application_entry *entry,
                                const cJSON *directories);
 
+/* The condition of a job's data, such as "missing", if that keeps it from running. NULL if it does not, or is
+ * unknown. The text belongs to `directories`. */
+const char *application_data_fault(const struct application *application, const struct application_entry *job,
+                                   const cJSON *directories);
+
 #endif

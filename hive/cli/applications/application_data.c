@@ -1,4 +1,4 @@
-/* The age of an application's data, which decides whether a job that has succeeded runs again. */
+/* The age and condition of an application's data, which decide whether a job must run again, and can. */
 #include "cli/applications/application.h"
 #include "state/services.h"
 
@@ -18,17 +18,17 @@ static bool is_data_of(const cJSON *directory, const char *application, const ch
     return fsm_name_matches(label, owner, name) && (!generation || strcmp(owner, application) == 0);
 }
 
-static int64_t find_index(const cJSON *directories, const char *application, const char *name)
+static const cJSON *find_directory(const cJSON *directories, const char *application, const char *entry,
+                                   int slot)
 {
+    char name[FSM_DATA_NAME_BYTES];
     const cJSON *directory;
+    snprintf(name, sizeof name, "%s.%d", entry, slot);
     cJSON_ArrayForEach(directory, directories) {
-        int64_t index = 0;
-        if (!is_data_of(directory, application, name) || cJSON_IsTrue(hive_json_find(directory, "deleting")))
-            continue;
-        hive_json_int(directory, "created_index", 0, INT64_MAX, &index, NULL);
-        return index;
+        if (is_data_of(directory, application, name) && !cJSON_IsTrue(hive_json_find(directory, "deleting")))
+            return directory;
     }
-    return APPLICATION_DATA_TO_COME;
+    return NULL;
 }
 
 int64_t application_data_index(const struct application *application, const struct application_entry *entry,
@@ -37,11 +37,24 @@ int64_t application_data_index(const struct application *application, const stru
     int64_t slots = 1, newest = 0;
     hive_json_int(entry->request, "replicas", 0, HIVE_REPLICAS, &slots, NULL);
     for (int slot = 1; slot <= slots && application_has_data(entry); slot++) {
-        char name[FSM_DATA_NAME_BYTES];
-        snprintf(name, sizeof name, "%s.%d", entry->name, slot);
-        int64_t index = find_index(directories, application->name, name);
+        const cJSON *directory = find_directory(directories, application->name, entry->name, slot);
+        int64_t index = 0;
+        if (!directory)
+            return APPLICATION_DATA_TO_COME;
+        hive_json_int(directory, "created_index", 0, INT64_MAX, &index, NULL);
         if (index > newest)
             newest = index;
     }
     return newest;
+}
+
+const char *application_data_fault(const struct application *application, const struct application_entry *job,
+                                   const cJSON *directories)
+{
+    const char *condition = "unknown";
+    if (application_has_data(job))
+        hive_json_string(find_directory(directories, application->name, job->name, 1), "condition",
+                         &condition, NULL);
+    bool is_usable = strcmp(condition, "current") == 0 || strcmp(condition, "unmarked") == 0;
+    return is_usable || strcmp(condition, "unknown") == 0 ? NULL : condition;
 }

@@ -281,6 +281,23 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     return result;
 }
 
+/* Nothing waits for a schedule, or for a job that has succeeded before, so no start shows that its data is lost. */
+static enum hive_exit check_data_of_jobs(const struct apply *apply)
+{
+    const cJSON *directories = hive_json_find(apply->data, "directories");
+    for (size_t i = 0; i < apply->application.count; i++) {
+        const struct application_entry *entry = &apply->application.entries[i];
+        bool has_started = entry->is_service || (runs_once(entry->request) && apply->steps[i].action != KEEP);
+        const char *fault =
+            has_started ? NULL : application_data_fault(&apply->application, entry, directories);
+        if (fault)
+            return cli_fail(HIVE_EXIT_INCOMPLETE,
+                            "%s is applied, but the data of its job %s is %s: see 'hive data'",
+                            apply->application.name, entry->name, fault);
+    }
+    return HIVE_EXIT_OK;
+}
+
 /* ---- changes ---- */
 
 static void report(struct apply *apply, const char *name, const struct step *step)
@@ -436,6 +453,8 @@ static enum hive_exit bring_up(struct apply *apply)
         result = await_entry(apply, i);
     if (!result)
         result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
+    if (!result && apply->must_wait && !apply->is_dry)
+        result = check_data_of_jobs(apply);
     if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
         printf("%s is ready\n", apply->application.name);
     return result;

@@ -7,7 +7,7 @@ import shutil
 import pytest
 from cluster import await_
 from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, folder_of, listing, starts, store_of
-from programs import IMPATIENT, start_drone
+from programs import IMPATIENT, start_drone, verb
 
 # A drone that a busy machine delays is not lost, so no start is repeated.
 TIMERS = [*IMPATIENT[:4], "--drone-lost", "3s"]
@@ -181,6 +181,25 @@ def test_jobs_run_again_if_their_data_is_new(cluster):
     do(cluster, "data", "abandon", "db.1")
     await_starts(cluster, ["shop"])
     assert actions("--dry-run") == ["migrate: would be replaced", "seed: would be replaced"]
+
+
+@pytest.mark.parametrize("keys", [{}, {"schedule": "0 3 29 2 *"}], ids=["once", "scheduled"])
+def test_an_application_is_not_ready_if_a_job_has_lost_its_data(cluster, tmp_path, keys):
+    def await_condition(wanted):
+        await_(lambda: ("dump.1", wanted) in [(data["name"], data["condition"]) for data in listing(cluster)["directories"]], wanted)
+
+    file = tmp_path / "dumps.yaml"
+    file.write_text(json.dumps({"name": "dumps", "jobs": {"dump": {"command": "touch $HIVE_DATA/a", "data": True, **keys}}}))
+    do(cluster, "apply", file, *WAIT)
+    cluster.await_task(json.loads(do(cluster, "restart", "dump", "--json"))["id"])
+    await_condition("current")
+    assert "is ready" in do(cluster, "apply", file, *WAIT)
+    folder_of(cluster, "dump.1").rename(tmp_path / "gone")
+    await_condition("missing")
+    result = verb(cluster, "apply", file, *WAIT)
+    assert result.returncode == 8 and b"job dump is missing" in result.stderr and b"ready" not in result.stdout
+    do(cluster, "data", "abandon", "dump.1")
+    assert "is ready" in do(cluster, "apply", file, *WAIT)
 
 
 def test_the_runs_of_a_job_share_its_data(cluster):
