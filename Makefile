@@ -117,7 +117,7 @@ $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
 $(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/tests/fuzz/launcher_%.o $(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
-$(OBJ)/tests/fuzz/message_fuzz.o $(OBJ)/tests/fuzz/value_rows_fuzz.o $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
+$(patsubst %,$(OBJ)/tests/fuzz/%_fuzz.o,message recording value_rows) $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
 # linked with gold if it is there, which takes half as long.
 $(OBJ)/tests/unit/%.o: override OPTIMIZE := -O0 -g1
@@ -299,6 +299,7 @@ mutants: test-deps ## Seed a bug at a time into the core, and show which test fi
 FUZZ_SECONDS ?= 60
 fuzz: deps ## Fuzz the parsers, each for FUZZ_SECONDS=60 (needs clang with libFuzzer)
 	@$(MAKE) --no-print-directory fuzzers VARIANT=fuzz CC=clang
+	@PYTHONPATH=tests/lib python3 -B tests/fuzz/seeds.py build/fuzz/corpus
 	@cd build/fuzz && for name in $(notdir $(FUZZERS)); do mkdir -p corpus/$$name && \
 	  fuzzers/$$name -max_len=4096 -max_total_time=$(FUZZ_SECONDS) -verbosity=0 -print_final_stats=1 corpus/$$name || exit; done
 
