@@ -18,6 +18,7 @@
 #define BLOCK_BYTES ((size_t)4096)
 #define READ_BYTES  (32 * BLOCK_BYTES)
 #define LABEL       "hive-data 1 "
+#define ANY_LABEL   "comment=hive-data "
 
 struct walk {
     struct inventory *inventory;
@@ -143,7 +144,7 @@ int inventory_find_label(const void *data, size_t bytes, struct inventory *inven
     const char *start = memmem(data, bytes, LABEL, strlen(LABEL));
     *inventory = (struct inventory){0};
     if (!start)
-        return -ENOENT;
+        return memmem(data, bytes, ANY_LABEL, strlen(ANY_LABEL)) ? -EINVAL : -ENOENT;
     memcpy(found, start, MIN(sizeof found - 1, bytes - (size_t)(start - (const char *)data)));
     found[strcspn(found, "\n")] = '\0';
     inventory->checksum = strtoull(found + strlen(LABEL), &rest, 16);

@@ -36,7 +36,7 @@ int inventory_check_unchanged(const char *root, const struct inventory *inventor
 /* The inventory as a line of text. */
 #define INVENTORY_LABEL_BYTES 64
 void inventory_format_label(const struct inventory *inventory, char label[INVENTORY_LABEL_BYTES]);
-/* Searches these bytes for it. 0, -ENOENT, or -EINVAL if it is damaged. */
+/* Searches these bytes for it. 0, -ENOENT, or -EINVAL if it is damaged or of another version. */
 int inventory_find_label(const void *data, size_t bytes, struct inventory *inventory);
 
 #endif

@@ -147,5 +147,7 @@ int tar_read_label(const char *head, size_t bytes, struct inventory *inventory, 
                               "FILE | hive data restore NAME -'");
     int result =
         head[TYPE_AT] == TYPE_GLOBAL ? inventory_find_label(head, TAR_EDGE_BYTES, inventory) : -ENOENT;
-    return result == -EINVAL ? hive_error_set(error, result, "the label of the archive is damaged") : result;
+    if (result == -EINVAL)
+        hive_error_set(error, result, "the label of the archive is damaged, or from a newer version of Hive");
+    return result;
 }

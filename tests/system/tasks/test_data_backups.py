@@ -88,6 +88,7 @@ def test_a_damaged_archive_changes_nothing(moves):
         (good[:middle], "Unexpected EOF"),
         (good[:middle] + bytes([good[middle] ^ 1]) + good[middle + 1:], "checksum"),
         (good.replace(b"hive-data 1 ", b"hive-data 1 x", 1), "label"),
+        (good.replace(b"hive-data 1 ", b"hive-data 2 ", 1), "newer version"),
         (archive_of("a", "b")[:1024], "incomplete"),
     ]:
         status, printed = restore(moves, archive)
