@@ -281,7 +281,7 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     return result;
 }
 
-/* Nothing waits for a schedule, or for a job that has succeeded before, so no start shows that its data is lost. */
+/* Neither a schedule nor an unchanged job is started, so waiting does not reveal that its data is lost. */
 static enum hive_exit check_data_of_jobs(const struct apply *apply)
 {
     const cJSON *directories = hive_json_find(apply->data, "directories");
