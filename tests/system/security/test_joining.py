@@ -111,6 +111,37 @@ def test_one_command_on_each_machine(machines, network):
 
 
 @needs_hosts
+def test_data_is_moved_saved_and_restored_between_machines(machines, network, tmp_path):
+    first, second, third = machines
+
+    def hive(verb, *words):
+        result = first.hive(verb, f"--timeout={PATIENCE_S}s", *words)
+        assert result.returncode == 0, result
+        return result.stdout
+
+    def tables(machine):
+        return [path.read_text() for path in machine.directory.glob("hive/nodes/*/service-data/db.1-*/files/table")]
+
+    first.start("--queen", "--listen", f"{first.host.ip}:8080")
+    as_drone = [*commands(first)[1], "--allow=exec"]
+    second.start(*as_drone, "--name=old")
+    assert first.hive("run", "--wait", "--name=db", "--data", "--", "sleep", "infinity").returncode == 0
+    third.start(*as_drone, "--name=new")
+    hive("wait", "--drones=2")
+    capture, table = network.capture(first.host), "a-row-of-the-table\n" * 200_000
+    hive("exec", "db", "--", "sh", "-c", "yes a-row-of-the-table | head -n 200000 > $HIVE_DATA/table")
+    assert "verified" in hive("data", "move", "db.1", "new")
+    assert (tables(second), tables(third)) == ([], [table])
+    hive("data", "save", "db.1", tmp_path / "db.tar")
+    assert "verified" in hive("data", "restore", "db.1", tmp_path / "db.tar", "old")
+    hive("data", "discard", "db.1", "new")
+    assert (tables(second), tables(third)) == ([table], [])
+    assert hive("exec", "db", "--", "sh", "-c", "wc -l < $HIVE_DATA/table") == "200000\n"
+    packets = capture.stop()
+    assert len(packets) > 50_000 and b"a-row-of-the-table" not in packets
+
+
+@needs_hosts
 def test_the_first_machine_finds_the_cluster_without_its_queen(machines):
     first, second, third = machines
     words = "--queen", "--listen", f"{first.host.ip}:8080"
@@ -278,10 +309,10 @@ def has_expired(certificate):
     return subprocess.run(command, capture_output=True, check=False).returncode == 1
 
 
-def test_a_node_that_joins_can_be_stopped(tmp_path):
+def test_a_node_that_joins_can_be_stopped(tmp_path, dead_address):
     """It tries for longer than this test waits."""
     token = f"hive-queen-1-{'0' * 32}-{'0' * 64}"
-    command = [HIVE, "--queen", "--join", "127.0.0.1:1", "--listen", f"127.0.0.1:{free_port()}", "--token", token,
+    command = [HIVE, "--queen", "--join", dead_address, "--listen", f"127.0.0.1:{free_port()}", "--token", token,
                "--data-dir", str(tmp_path / "data")]  # fmt: skip
     with subprocess.Popen(command, stderr=subprocess.PIPE) as queen:
         while b"joining" not in queen.stderr.readline():
