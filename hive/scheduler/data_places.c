@@ -210,7 +210,7 @@ bool data_place_describe_loss(const struct scheduler *scheduler, char *text, siz
             continue;
         char label[FSM_FULL_NAME_BYTES];
         fsm_data_label(fsm, &data->owner, label);
-        snprintf(text, bytes, "the data %s on %s is %s, so nothing can start on it: see 'hive data'", label,
+        snprintf(text, bytes, "the data %s on %s is %s: bring it back, or use 'hive data restore'", label,
                  drone->name, data_condition_names[condition]);
         return true;
     }

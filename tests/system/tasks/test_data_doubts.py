@@ -56,6 +56,7 @@ def test_an_emptied_folder_is_not_used_until_its_files_are_back(cluster, tmp_pat
     (folder / "files/tables/empty").mkdir(parents=True)
     shutil.move(folder / "files/starts", tmp_path / "starts")
     await_(lambda: "db.1 on old is emptied" in do(cluster, "status"), "it warns")
+    assert "'hive data restore'" in do(cluster, "status")
     do(cluster, "apply", application(cluster, "shop"))
     await_waiting(cluster, "its data on old is emptied")
     assert not starts(folder)
