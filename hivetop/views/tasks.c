@@ -540,8 +540,8 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
     cells_put(cells, area.column + drone, area.row, drone_columns, STYLE_NORMAL,
               task->drone[0] ? drone_of(tasks, task) : "-");
     task_reason(task, unix_ms, reason, sizeof reason);
-    if (task->state == TASK_STOPPED && !reason[0])
-        snprintf(reason, sizeof reason, "stopped");
+    if ((task->state == TASK_STOPPED || task->state == TASK_HELD) && !reason[0])
+        snprintf(reason, sizeof reason, "%s", task_state_names[task->state]);
     /* The exit code, which has no column here. */
     const char *end = is_bad && !strstr(reason, task->detail) ? task->detail : "";
     snprintf(text, sizeof text, "%s%s%s%s%s", task->name[0] ? task->name : task->text, end[0] ? ": " : "",

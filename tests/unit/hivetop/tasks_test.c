@@ -431,6 +431,7 @@ SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
          "1s   -      job: 1 of 1 instances run"},
         {"'state':'failed','submitted_at_ms':1789999999000,'exit_code':3,'detail':'exit code 3'",
          "1s ! -      job: exit code 3"},
+        {"'state':'held','submitted_at_ms':1789999999000,'replicas':2", "1s ! -      job: held"},
         {"'state':'stopped','submitted_at_ms':1789999999000,'signal':15,'detail':'ended by SIGTERM'",
          "1s   -      job: stopped"}};
     scene->ui.screen = UI_SCREEN_MAIN;
