@@ -1,18 +1,19 @@
-"""PostgreSQL, started by `hive apply`, keeps every acknowledged row through moves, a restart and a restore."""
+"""PostgreSQL, started as in docs/data.md, keeps every acknowledged row through moves, a restart and a restore."""
 
 import concurrent.futures
 import itertools
 import json
 import os
+import pathlib
+import re
 import subprocess
 import threading
 
 import pytest
-from cluster import HIVE, PATIENCE_S, await_, free_port
+from cluster import HIVE, PATIENCE_S, ROOT, await_, free_port
 from needs import path_of
 
-START = """[ -e "$PGDATA/PG_VERSION" ] || "$0/initdb" --auth=trust --username=shop --no-sync || exit
-exec "$0/postgres" -h 127.0.0.1 -p "$PORT_db" -k ''"""
+PASSWORD = "for-a-test"
 
 
 class Database:
@@ -23,15 +24,16 @@ class Database:
         self.is_ending = threading.Event()
 
     def application(self):
-        service = {"command": ["sh", "-c", START, self.programs], "data": True, "stop_grace_period": "30s", "working_dir": "/",
-                   "environment": {"PGDATA": "$HIVE_DATA", "LC_ALL": "C"}, "publish": {"db": self.port}}  # fmt: skip
+        page = pathlib.Path(ROOT, "docs/data.md").read_text(encoding="utf-8")
+        text = re.search(r"(?s)## Run PostgreSQL.*?```yaml\n(.*?)```", page)[1]
+        text = text.replace("5432", str(self.port)).replace("initdb", "initdb --no-sync")
         if os.geteuid() == 0:
-            service["user"] = "postgres"
-        return json.dumps({"name": "shop", "services": {"db": service}})
+            text += "    user: postgres\n    working_dir: /\n"
+        return text
 
     def query(self, text):
         """The words of the answer, or None."""
-        command = [f"{self.programs}/psql", "-XAt", f"postgresql://shop@127.0.0.1:{self.port}/postgres", "-c", text]
+        command = [f"{self.programs}/psql", "-XAt", f"postgresql://postgres:{PASSWORD}@127.0.0.1:{self.port}", "-c", text]
         result = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         return None if result.returncode else result.stdout.split()
 
@@ -58,6 +60,7 @@ def test_no_acknowledged_row_is_lost(state, tmp_path):
         return result.stdout
 
     os.chmod(state.home, 0o711)  # for a root that may not mount
+    state.environment.update(PGPASSWORD=PASSWORD, LC_ALL="C")
     database, launcher = Database(), state.cluster(3, 2, "--name", "shop")
     (tmp_path / "hive.yaml").write_text(database.application())
     hive("apply", tmp_path / "hive.yaml")
