@@ -5,7 +5,7 @@
 #include "state/data_rows.h"
 #include "state/task_rows.h"
 
-/* Drones accept 15 digits. A copy that claims nearly as much is not followed, or none could be issued again. */
+/* Drones accept 15 digits. A copy that claims nearly as much is ignored, or no number would be left. */
 #define GENERATION_END UINT64_C(999000000000000)
 
 /* The log index is greater than all that this cluster has issued. Copies of other clusters can be ahead. */
