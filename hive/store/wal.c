@@ -18,6 +18,8 @@
  * background, and larger ones mean fewer switches. */
 #define FIRST_SEGMENT_BYTES ((size_t)1024 * 1024)
 #define SEGMENT_BYTES       ((size_t)8 * 1024 * 1024)
+/* The reserve of a small disk, an eighth of it, must have room for several segments. */
+#define SEGMENTS_PER_DISK 32
 /* Between removing two segments, so that a sync of the log does not have to wait for many. */
 #define DROP_PAUSE_MS     8
 #define SEGMENT_BYTES_MIN ((size_t)256) /* a header and a small frame */
@@ -464,6 +466,18 @@ static int recover(struct store *store, size_t first_bytes, bool is_rescue, stru
     return result;
 }
 
+static size_t segment_bytes_for(const char *directory)
+{
+    struct statvfs space;
+    if (statvfs(directory, &space) || space.f_blocks == 0)
+        return SEGMENT_BYTES;
+    uint64_t most = (uint64_t)space.f_blocks * space.f_frsize / SEGMENTS_PER_DISK;
+    size_t bytes = SEGMENT_BYTES;
+    while (bytes > most && bytes > FIRST_SEGMENT_BYTES)
+        bytes /= 2;
+    return bytes;
+}
+
 int store_open(const struct store_config *config, struct store **store, struct store_recovery *recovery,
                struct hive_error *error)
 {
@@ -488,6 +502,8 @@ int store_open(const struct store_config *config, struct store **store, struct s
     pthread_mutex_init(&made->mutex, NULL);
     char *lock = hive_format("%s/" DIRECTORY_LOCK_NAME, config->directory);
     int result = disk->make_directories(disk, config->directory, error);
+    if (!config->segment_bytes)
+        made->segment_bytes = segment_bytes_for(config->directory);
     if (result == 0)
         result = made->lock = disk->lock(disk, lock, error);
     if (result >= 0)
