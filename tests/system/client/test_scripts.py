@@ -12,7 +12,6 @@ from cluster import BUILD, HIVE, PATIENCE_S, Cluster, await_
 from launched import LAUNCHER
 
 HIVETOP = os.path.join(BUILD, "bin", "hivetop")
-NOWHERE = ("--connect", "127.0.0.1:1", "--timeout", "1h")
 
 
 @pytest.fixture(scope="module")
@@ -42,9 +41,9 @@ WAITING = [
 
 @pytest.mark.parametrize("command", [*WAITING[:5], "hive wait --drones 9 --timeout 1h", "hive lock a -- sleep 1000", "hive put a 1 NOWHERE",
                                      "hive snapshot save x NOWHERE", "hivetop --json -n 1000"])  # fmt: skip
-def test_ctrl_c_ends_a_command_and_the_loop_around_it(cluster, command):
+def test_ctrl_c_ends_a_command_and_the_loop_around_it(cluster, command, dead_address):
     words = [BUILD + "/bin/" + command.split()[0], *command.removesuffix(" NOWHERE").split()[1:]]
-    words += NOWHERE if command.endswith("NOWHERE") else ()
+    words += ("--connect", dead_address, "--timeout", "1h") if command.endswith("NOWHERE") else ()
     process = subprocess.Popen(words, env=cluster.environment, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def is_waiting():  # the program has begun, and sleeps
@@ -101,7 +100,7 @@ def test_lost_output_has_a_message(cluster, command):
 
 
 @pytest.mark.parametrize(("command", "status"), [
-    ("hive status --connect 127.0.0.1:1", 3),
+    ("hive status --connect NOWHERE", 3),
     ("hive get nothing", 5),
     ("hive put a 2 --if-match 1", 6),
     ("hive members promote $HIVE_CONNECT", 6),
@@ -111,21 +110,21 @@ def test_lost_output_has_a_message(cluster, command):
     ("hivetop --replay /nothing", 1),
     ("launcher status --cluster nothing", 3),
 ])  # fmt: skip
-def test_json_is_one_document_also_for_errors(cluster, command, status):
-    result = run(cluster, f"{command} --json")
+def test_json_is_one_document_also_for_errors(cluster, command, status, dead_address):
+    result = run(cluster, f"{command} --json".replace("NOWHERE", dead_address))
     assert result.returncode == status, result
     document = json.loads(result.stdout)
     if status and "hive status" not in command:
         assert document["exit_status"] == status and document["detail"]
 
 
-def test_addresses_and_times_are_written_in_one_way(cluster):
+def test_addresses_and_times_are_written_in_one_way(cluster, dead_address):
     address = cluster.queens[0].address
-    for several in (f"{address},127.0.0.1:1", f"{address} 127.0.0.1:1", f"127.0.0.1:1, {address}"):
+    for several in (f"{address},{dead_address}", f"{address} {dead_address}", f"{dead_address}, {address}"):
         for command in (f"hive get a --connect '{several}'", f"HIVE_CONNECT='{several}' hive get a",
                         f"hivetop --once --connect '{several}'"):  # fmt: skip
             assert run(cluster, command).returncode == 0, command
-    for command in ("hive wait --drones 9 --timeout", "hivetop --once --connect 127.0.0.1:1 --timeout"):
+    for command in ("hive wait --drones 9 --timeout", f"hivetop --once --connect {dead_address} --timeout"):
         assert run(cluster, f"{command} 0.01").returncode == 3, command
     assert run(cluster, "hive lease --json renew $(hive lease grant 10)").returncode == 0
     assert "from 100ms to 24h, not '1w'" in run(cluster, "hive put a 1 --ttl 1w").stderr

@@ -229,7 +229,7 @@ def test_keys_are_listed_and_removed_by_prefix(run, run_json):
     assert run("del", "--prefix", "steps/") == (OK, "200 deleted\n", "")
 
 
-def test_with_json_errors_are_json_on_standard_output(run):
+def test_with_json_errors_are_json_on_standard_output(run, dead_address):
     def problem(*arguments):
         status, output, errors = run(*arguments, "--json")
         assert errors and output.count("\n") == 1
@@ -243,9 +243,9 @@ def test_with_json_errors_are_json_on_standard_output(run):
     assert (status, kind, document["index"], document["status"]) == (CONFLICT, "conflict", index, 412)
     assert problem("put", "v/absent", "2", "--if-match=1")[2]["index"] is None
     assert problem("get")[:2] == problem("get", "--unknown")[:2] == (USAGE, "bad-request")
-    nobody = hive("submit", "x", "--connect=127.0.0.1:1", "--timeout=50ms", "--json", environment=environment())
+    nobody = hive("submit", "x", f"--connect={dead_address}", "--timeout=50ms", "--json", environment=environment())
     assert nobody.returncode == json.loads(nobody.stdout)["exit_status"] == UNAVAILABLE
-    status = hive("status", "--connect=127.0.0.1:1", "--json", environment=environment())
+    status = hive("status", f"--connect={dead_address}", "--json", environment=environment())
     assert status.returncode == UNAVAILABLE and json.loads(status.stdout)["leader"] is None  # one document
 
 

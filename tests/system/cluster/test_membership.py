@@ -85,8 +85,9 @@ def test_a_joining_queen_that_is_killed_continues_after_its_restart(start_cluste
 def test_an_ipv6_address_can_be_spelled_in_any_way(start_cluster):
     cluster = start_cluster(queens=1, **CALM)
     leader = cluster.await_leader()
-    result = verb(cluster, "add", "[0::1]:1", "--timeout", "100ms", via=leader)
-    assert b"no answer from [::1]:1" in result.stderr, result  # the signature covers this spelling
+    port = free_port()
+    result = verb(cluster, "add", f"[0::1]:{port}", "--timeout", "100ms", via=leader)
+    assert f"no answer from [::1]:{port}" in result.stderr.decode(), result  # the signature covers this spelling
 
 
 def test_a_standby_is_added_by_hand(start_cluster):
@@ -553,7 +554,7 @@ def test_reads_by_lease_wait_for_the_timeout(start_cluster):
 # ---- what is refused ----
 
 
-def test_wrong_changes_are_refused_with_advice(start_cluster, tmp_path):
+def test_wrong_changes_are_refused_with_advice(start_cluster, tmp_path, dead_address):
     cluster = start_cluster(queens=2, drones=1, **CALM)
     leader = cluster.await_leader()
     follower = next(q for q in cluster.queens if q is not leader)
@@ -561,14 +562,14 @@ def test_wrong_changes_are_refused_with_advice(start_cluster, tmp_path):
         other.await_leader()
         stranger = other.queens[0]
         cases = [
-            (["remove", "127.0.0.1:1"], 5, "no member has this id or address"),
+            (["remove", dead_address], 5, "no member has this id or address"),
             (["promote", "123"], 5, "no member has this id or address"),
             (["promote", follower.address], 6, "already"),
-            (["transfer", "127.0.0.1:1"], 5, "no member"),
+            (["transfer", dead_address], 5, "no member"),
             (["add", follower.address], 6, "already"),
             (["add", cluster.drones[0].address], 1, "is not a queen"),
             (["add", stranger.address], 6, "is a member of another group"),
-            (["add", "127.0.0.1:1", "--timeout", "300ms"], 3, "no answer from"),
+            (["add", dead_address, "--timeout", "300ms"], 3, "no answer from"),
             (["add"], 2, "address"),
             (["frob"], 2, "frob"),
         ]
@@ -585,11 +586,11 @@ def test_wrong_changes_are_refused_with_advice(start_cluster, tmp_path):
     assert refused.returncode == 1 and "token" in refused.stderr.decode(), refused
 
 
-def test_invalid_member_requests_are_refused(start_cluster):
+def test_invalid_member_requests_are_refused(start_cluster, dead_address):
     cluster = start_cluster(queens=2, drones=1, **CALM)
     leader = cluster.await_leader()
     follower = next(q for q in cluster.queens if q is not leader)
-    fine = {"id": "77", "address": "127.0.0.1:1", "kind": "learner"}
+    fine = {"id": "77", "address": dead_address, "kind": "learner"}
     wrong = [
         ("", "object"),
         ({}, '"id"'),
@@ -627,8 +628,8 @@ def test_invalid_member_requests_are_refused(start_cluster):
     assert leader.call("POST", "/members", fine).problem == "already-member"
     assert leader.call("POST", "/members/77/promote").problem == "not-caught-up"
     assert cluster.put("a", b"1").status == 201
-    assert members(cluster)["127.0.0.1:1"]["kind"] == "learner"
-    assert leader.call("DELETE", "/members/127.0.0.1:1").status == 200
+    assert members(cluster)[dead_address]["kind"] == "learner"
+    assert leader.call("DELETE", f"/members/{dead_address}").status == 200
     assert len(members(cluster)) == 2
 
 
@@ -663,11 +664,11 @@ def test_a_new_leader_does_not_take_a_queen_that_has_not_replied_yet_for_dead(st
         queen.kill()
 
 
-def test_a_queen_that_is_too_old_for_the_group_is_refused(start_cluster):
+def test_a_queen_that_is_too_old_for_the_group_is_refused(start_cluster, dead_address):
     cluster = start_cluster(queens=1)
     leader = cluster.await_leader()
     await_(lambda: leader.health()["log"]["commit"] >= 3, "the group has agreed on a format")
-    queen = {"id": "77", "address": "127.0.0.1:1", "kind": "joining"}  # what version 0.3.0 sends
+    queen = {"id": "77", "address": dead_address, "kind": "joining"}  # what version 0.3.0 sends
     answer = leader.call("POST", "/members", queen, headers={"Hive-Node": queen["address"]})
     assert (answer.status, answer.problem) == (409, "too-old")
     assert "upgrade" in answer.json()["detail"]

@@ -14,7 +14,7 @@ from datetime import datetime
 
 import pytest
 from bad_disk import bad_disk
-from cluster import ROOT, Cluster, await_, hive
+from cluster import ROOT, Cluster, await_, free_port, hive
 from virtual_clock import VirtualClock
 from programs import run
 
@@ -38,7 +38,7 @@ def test_a_queen_on_loopback_warns_of_members_that_may_be_on_other_machines(star
     cluster = start_cluster(queens=1)
     queen = cluster.await_leader()
     for number, (host, is_warned) in enumerate([("localhost", False), ("[::1]", False), ("other.localhost", True)]):
-        member = {"id": str(number + 1), "address": f"{host}:1", "kind": "learner"}
+        member = {"id": str(number + 1), "address": f"{host}:{free_port()}", "kind": "learner"}
         await_(lambda member=member: queen.call("POST", "/members", member).status == 200, "it is added")
         assert ("loopback" in warnings(queen)) == is_warned
 

@@ -22,8 +22,8 @@ static void write_key(void)
 int main(int argc, char **argv)
 {
     struct hive_error error;
-    const char *options[] = {"--port", argv[1], "--queen-list", "127.0.0.1:1", "--log-level", "error", NULL};
-    if (argc != 2 || hive_queen_start(uv_default_loop(), options, &queen, &error))
+    const char *options[] = {"--port", argv[1], "--queen-list", argv[2], "--log-level", "error", NULL};
+    if (argc != 3 || hive_queen_start(uv_default_loop(), options, &queen, &error))
         return 1;
     write_key();
     write_key();

@@ -97,11 +97,12 @@ def test_programs_without_input_help_the_others(prefix, tmp_path):
             process.wait()
 
 
-def test_a_program_that_repeats_failed_requests_can_stop_its_queen(prefix, tmp_path):
+def test_a_program_that_repeats_failed_requests_can_stop_its_queen(prefix, tmp_path, dead_address):
     program = str(tmp_path / "program")
     compile_program(prefix, "shared", "tests/system/embedding/repeated_requests.c", program)
     environment = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
-    result = subprocess.run([program, str(free_ports(1))], env=environment, timeout=30, check=True, capture_output=True, text=True)
+    result = subprocess.run([program, str(free_ports(1)), dead_address], env=environment, timeout=30, check=True,
+                            capture_output=True, text=True)
     assert result.stdout == 2 * "this queen is stopping\n"
 
 

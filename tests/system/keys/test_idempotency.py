@@ -82,13 +82,13 @@ def test_a_key_stands_for_one_write_only(shared, other):
     assert shared.get("reused/a") == b"value" and shared.get("reused/b") is None
 
 
-def test_invalid_idempotency_keys_are_refused(shared):
+def test_invalid_idempotency_keys_are_refused(shared, dead_address):
     for key in ("", "k" * 65, "a\tb", "ü"):
         for method, path, body in (
             ("PUT", "/kv/nokey", b"1"),
             ("DELETE", "/kv/nokey", None),
             ("POST", "/submit_task", {"text": "x"}),
-            ("POST", "/register", {"address": "127.0.0.1:1", "name": "nobody"}),
+            ("POST", "/register", {"address": dead_address, "name": "nobody"}),
         ):
             answer = shared.request(method, path, body, keyed(key))
             assert (answer.status, answer.problem) == (400, "bad-request"), (key, answer)

@@ -297,10 +297,10 @@ def test_web_pages_are_refused_on_every_route(shared, host, headers, status):
             assert status_of(answer) == status, (method, path, answer)
 
 
-def test_a_web_page_adds_no_member(start_cluster):
+def test_a_web_page_adds_no_member(start_cluster, dead_address):
     """In a group without a token, a form on a web page could add a voter that received a copy of the log."""
     queen = start_cluster(queens=1, token=None).await_leader()
-    body = b'{"id": "77", "address": "127.0.0.1:1", "kind": "learner"}'
+    body = f'{{"id": "77", "address": "{dead_address}", "kind": "learner"}}'
 
     def send(*headers):
         command = ["curl", "-sS", "-o", "/dev/null", "-w", "%{http_code}", "-d", body, *headers, f"http://{queen.address}/members"]

@@ -85,10 +85,10 @@ class Stranger:
         return self.has_relayed(1) and all(status == 401 for _, status in self.relayed)
 
 
-def test_only_members_register_drones(start_cluster):
+def test_only_members_register_drones(start_cluster, dead_address):
     cluster = start_cluster(queens=1)
     leader = cluster.await_leader()
-    drone = {"address": "127.0.0.1:1", "name": "d1"}
+    drone = {"address": dead_address, "name": "d1"}
     for token in (None, "wrong"):
         assert call(leader.address, "POST", "/register", drone, token=token).status == 401
 
@@ -260,7 +260,7 @@ def verb(cluster, queen, *arguments):
 
 @pytest.mark.parametrize("words", [("put", "k", "v"), ("snapshot", "save", "-"), ("wait",), ("watch", "--after", "0", "-n", "1")],
                          ids=lambda words: words[0])  # fmt: skip
-def test_a_client_on_a_slow_link_reaches_the_cluster(start_cluster, words):
+def test_a_client_on_a_slow_link_reaches_the_cluster(start_cluster, words, dead_address):
     cluster = start_cluster(queens=1)
     queen = cluster.await_leader()
 
@@ -271,7 +271,7 @@ def test_a_client_on_a_slow_link_reaches_the_cluster(start_cluster, words):
     with Relay(queen) as relay:
         assert verb(cluster, queen, "put", "k", "v").returncode == 0
         relay.change_request = delay
-        result = verb(cluster, queen, *words, "--timeout", "15s", "--connect", f"127.0.0.1:1,{queen.address}")  # one is down
+        result = verb(cluster, queen, *words, "--timeout", "15s", "--connect", f"{dead_address},{queen.address}")  # one is down
         assert result.returncode == 0, result.stderr
 
 

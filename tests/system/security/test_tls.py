@@ -222,7 +222,7 @@ def test_a_queen_that_returns_with_another_certificate_is_named_in_the_logs(auth
     await_(lambda: "was signed by another CA" in leader.log_text(), "the leader says why it does not answer now")
 
 
-def test_a_drone_registers_no_address_of_others(authority, start_cluster):
+def test_a_drone_registers_no_address_of_others(authority, start_cluster, dead_address):
     queen = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path).await_leader()
     _, certificate, _, key, _, _ = authority.options("drone", unit="drone")
 
@@ -231,7 +231,7 @@ def test_a_drone_registers_no_address_of_others(authority, start_cluster):
                    "-H", f"Authorization: Bearer {TOKEN}", "--json", json.dumps({"address": address})]  # fmt: skip
         return subprocess.run(command, capture_output=True, check=True, text=True).stdout
 
-    assert '"result":"OK"' in register("127.0.0.1:9")
+    assert '"result":"OK"' in register(dead_address)
     refusal = register("127.0.0.2:9")
     assert "certificate is not for its address, 127.0.0.2:9" in refusal
     assert "connection: close" in refusal.lower(), "after a renewal, it comes with the new certificate"

@@ -313,7 +313,7 @@ def test_a_task_that_does_not_exist_is_not_found(shared, identity):
 
 # ---- the tutorial's calls, right and wrong ----
 
-def test_the_requests_of_the_tutorial_work_unchanged(start_cluster):
+def test_the_requests_of_the_tutorial_work_unchanged(start_cluster, dead_address):
     cluster = start_cluster(queens=3, drones=1, token=None)
     cluster.await_drones()
     leader = cluster.await_leader()
@@ -331,8 +331,8 @@ def test_the_requests_of_the_tutorial_work_unchanged(start_cluster):
 
     status, body = curl(f"http://{leader.address}/healthz")
     assert status == 200 and json.loads(body)["status"] == "READY"
-    status, body = curl(f"http://{leader.address}/register", *post, '{"address": "127.0.0.1:1"}')
-    name = "drone-" + hashlib.sha1(b"127.0.0.1:1").hexdigest()
+    status, body = curl(f"http://{leader.address}/register", *post, json.dumps({"address": dead_address}))
+    name = "drone-" + hashlib.sha1(dead_address.encode()).hexdigest()
     assert (status, json.loads(body)) == (200, {"result": "OK", "name": name, "queen": leader.address})
 
 

@@ -98,8 +98,7 @@ static void without_a_leader_verbs_are_unavailable(void **state)
     say(200, "{}");
     says.leads = false;
     assert_int_equal(RUN("put", "--timeout", "100ms", "a", "b"), HIVE_EXIT_UNAVAILABLE);
-    assert_int_equal(RUN("get", "--connect", "127.0.0.1:1", "--timeout", "100ms", "a"),
-                     HIVE_EXIT_UNAVAILABLE);
+    assert_int_equal(RUN("get", "--connect", dead_address, "--timeout", "100ms", "a"), HIVE_EXIT_UNAVAILABLE);
 }
 
 static void get_prints_the_raw_value(void **state)
@@ -326,15 +325,14 @@ static void status_shows_the_living_and_the_dead(void **state)
     say(200, "{}");
     assert_int_equal(RUN("status"), HIVE_EXIT_OK);
     char expected[1024];
-    snprintf(
-        expected, sizeof expected,
-        "QUEEN            ROLE         TERM  LAST  COMMIT  APPLIED  HEARTBEAT     UP  NOTE\n"
-        "%-15s  LEADER          7    12      11       10          -  1m01s\n"
-        "127.0.0.1:1      unreachable     -     -       -        -          -      -  connection refused\n"
-        "\n"
-        "DRONE           STATE    SEEN  RUNNING  NAME  NOTE\n"
-        "127.0.0.1:5001  healthy     -        3  d1    no-containers: no engine\n",
-        address);
+    snprintf(expected, sizeof expected,
+             "QUEEN            ROLE         TERM  LAST  COMMIT  APPLIED  HEARTBEAT     UP  NOTE\n"
+             "%-15s  LEADER          7    12      11       10          -  1m01s\n"
+             "%-15s  unreachable     -     -       -        -          -      -  connection refused\n"
+             "\n"
+             "DRONE           STATE    SEEN  RUNNING  NAME  NOTE\n"
+             "127.0.0.1:5001  healthy     -        3  d1    no-containers: no engine\n",
+             address, dead_address);
     assert_string_equal(out.data, expected);
     assert_int_equal(err.size, 0);
 
@@ -360,7 +358,7 @@ static void status_without_a_leader_is_unavailable(void **state)
     assert_int_equal(RUN("status"), HIVE_EXIT_UNAVAILABLE);
     assert_non_null(strstr(out.data, "CANDIDATE"));
     assert_non_null(strstr(err.data, "2 voters 1 answers"));
-    assert_int_equal(RUN("status", "--connect", "127.0.0.1:1", "--json"), HIVE_EXIT_UNAVAILABLE);
+    assert_int_equal(RUN("status", "--connect", dead_address, "--json"), HIVE_EXIT_UNAVAILABLE);
     assert_non_null(strstr(out.data, "\"leader\":null"));
 }
 

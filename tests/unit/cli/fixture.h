@@ -30,6 +30,10 @@ static struct {
     const char *problem; /* a problem that answers the first write; or NULL */
 } says;
 
+/* Refuses connections: its port is bound, so nothing else can listen there. */
+static char dead_address[HIVE_ADDRESS_BYTES];
+static int dead_socket;
+
 /* The output of the command. */
 static struct hive_buffer out, err;
 
@@ -42,10 +46,10 @@ static void answer_health(struct hive_request *request, void *context)
         "{\"status\":\"READY\",\"mode\":\"QUEEN\",\"address\":\"%s\",\"raft_state\":\"%s\",\"term\":7,"
         "\"standing\":\"voter\","
         "\"uptime_ms\":61000,\"log\":{\"last\":12,\"commit\":11,\"applied\":10},"
-        "\"peers\":[{\"address\":\"127.0.0.1:1\",\"kind\":\"voter\"}],"
+        "\"peers\":[{\"address\":\"%s\",\"kind\":\"voter\"}],"
         "\"drones\":{\"127.0.0.1:5001\":{\"name\":\"d1\",\"state\":\"healthy\",\"running\":3,"
         "\"warnings\":[{\"type\":\"no-containers\",\"detail\":\"no engine\"}]}}}",
-        address, says.leads ? "LEADER" : "CANDIDATE");
+        address, says.leads ? "LEADER" : "CANDIDATE", dead_address);
     hive_request_reply_json(request, 200, &json);
 }
 
@@ -110,6 +114,11 @@ static int start_queen(void **state)
     if (hive_server_start(&config, &server, &error))
         fail_msg("%s", error.message);
     snprintf(address, sizeof address, "127.0.0.1:%u", hive_server_port(server));
+    socklen_t bytes = sizeof loopback;
+    dead_socket = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(bind(dead_socket, (struct sockaddr *)&loopback, bytes), 0);
+    assert_int_equal(getsockname(dead_socket, (struct sockaddr *)&loopback, &bytes), 0);
+    snprintf(dead_address, sizeof dead_address, "127.0.0.1:%u", ntohs(loopback.sin_port));
     setenv("HIVE_CONNECT", address, 1);
     unsetenv("HIVE_TOKEN");
     return 0;
@@ -119,6 +128,7 @@ static int stop_queen(void **state)
 {
     (void)state;
     hive_server_destroy(server);
+    close(dead_socket);
     hive_buffer_finish(&asked.target);
     hive_buffer_finish(&asked.body);
     hive_buffer_finish(&asked.condition);

@@ -109,8 +109,10 @@ static void add_refuses_a_node_that_is_no_new_queen(void **state)
 {
     (void)state;
     say(200, NEW_QUEEN);
-    assert_int_equal(RUN("members", "add", "127.0.0.1:1", "--timeout", "200ms"), HIVE_EXIT_UNAVAILABLE);
-    assert_non_null(strstr(err.data, "no answer from 127.0.0.1:1: connection refused. Start the queen"));
+    assert_int_equal(RUN("members", "add", dead_address, "--timeout", "200ms"), HIVE_EXIT_UNAVAILABLE);
+    char *refusal = hive_format("no answer from %s: connection refused. Start the queen", dead_address);
+    assert_non_null(strstr(err.data, refusal));
+    free(refusal);
     say(200, "<html>");
     assert_int_equal(RUN("members", "add", address), HIVE_EXIT_FAILED);
     assert_non_null(strstr(err.data, "is not a queen"));
