@@ -1,6 +1,6 @@
 /* Which followers count as behind, in virtual time. The leader commits 100 entries in each millisecond. */
-#include "queen/lag.h"
 #include "lib/unit.h"
+#include "queen/lag.h"
 
 #define LIMIT_MS 5000
 #define STEP_MS  250
