@@ -6,8 +6,18 @@
 
 #define NAME_COLUMNS 9
 #define STEPS        40
-#define SPANS        12 /* of each queen; more than one election takes */
+#define SPANS        12 /* the newest of each queen */
 
+/* The index of the last span as leader before `end`; or `end`. */
+static size_t last_leadership(const struct spans *spans, size_t end)
+{
+    for (size_t i = end; i-- > 0;)
+        if (spans->items[i].state == TIMELINE_LEADER)
+            return i;
+    return end;
+}
+
+/* An older leadership is added, too: it shows whose loss has caused an election of many rounds. */
 static void add_spans(struct hive_story *story, const char *name, const struct spans *spans, bool is_presence)
 {
     static const enum hive_event_kind kinds[] = {
@@ -15,8 +25,11 @@ static void add_spans(struct hive_story *story, const char *name, const struct s
         [TIMELINE_PAUSED] = HIVE_EVENT_PAUSED,     [TIMELINE_DOWN] = HIVE_EVENT_DIED,
         [TIMELINE_PRE_VOTE] = HIVE_EVENT_PRE_VOTE, [TIMELINE_CANDIDATE] = HIVE_EVENT_CANDIDATE};
     bool is_lost = false;
-    for (size_t i = spans->count > SPANS ? spans->count - SPANS : 0; i < spans->count; i++) {
+    size_t recent = spans->count > SPANS ? spans->count - SPANS : 0;
+    for (size_t i = last_leadership(spans, recent); i < spans->count; i++) {
         const struct span *span = &spans->items[i];
+        if (i < recent && span->state != TIMELINE_LEADER)
+            continue;
         bool is_back = is_presence && span->state == TIMELINE_FOLLOWER;
         if (span->state == TIMELINE_UNKNOWN || span->state == TIMELINE_SILENT || (is_back && !is_lost))
             continue;

@@ -1,6 +1,8 @@
 /* The election on the main screen and in the picture of the cluster, in virtual time. */
 #include "unit/hivetop/fixture.h"
 
+#include "hivetop/model/last_election.h"
+
 static void add(struct scene *scene, int ms, int node, enum hive_event_kind kind, int peer, int term)
 {
     struct hive_event event = {
@@ -109,5 +111,31 @@ TEST(nothing_overlaps_at_any_size_and_moment)
             check_cells(&cells, columns, rows);
             cells_finish(&cells);
         }
+    }
+}
+
+static void see_role(struct model *model, int queen, enum hive_raft_state state, uint64_t term)
+{
+    model_set_time(model, model->now_ms + 1000, model->unix_ms + 1000);
+    struct hive_health health = {.ready = true, .mode = HIVE_MODE_QUEEN, .raft_state = state, .term = term};
+    fixture_answer(model, model_node(model, fixture_address('q', queen, health.address)), &health, 800);
+}
+
+TEST(a_long_election_is_not_blamed_on_the_leader_before_last)
+{
+    struct model *model = calm_model(scene, 3, 0);
+    see_role(model, 1, HIVE_RAFT_LEADER, 4);
+    see_role(model, 2, HIVE_RAFT_FOLLOWER, 4);
+    fixture_fail(model, "q1", -ECONNREFUSED);
+    see_role(model, 2, HIVE_RAFT_LEADER, 5);
+    fixture_fail(model, "q3", -ECONNREFUSED);
+    for (uint64_t term = 6; term < 40; term++) {
+        struct last_election last;
+        see_role(model, 2, HIVE_RAFT_CANDIDATE, term);
+        last_election_init(&last, model);
+        assert_int_equal(last.election.term, term);
+        assert_int_equal(last.election.term_before, 5);
+        assert_false(last.election.steps[0].actors & LANES_BIT(0));
+        last_election_finish(&last);
     }
 }
