@@ -2,6 +2,8 @@
  * they keep their leader until the request arrives, or else are paused. With pre-votes, neither is needed. */
 #include "check/campaign.h"
 
+#include <assert.h>
+
 #include "check/clients.h"
 
 #define ROUNDS 4
@@ -66,23 +68,56 @@ static bool ask_voters(struct trial *trial, const struct campaign *campaign)
     return campaign_await_replies(trial, campaign->voters, campaign->candidate, trial_timer_ms(trial));
 }
 
-/* Without names, only a put shows whether the candidate's next broadcast is that of a leader. */
-static bool leads_in_silence(struct trial *trial, int candidate, int64_t appends)
+static unsigned receivers_of(const struct trial *trial, uint64_t put, int sender)
 {
+    return trial->requests[put].trace.sent[sender];
+}
+
+/* Some leaders send entries only to followers that reply. A follower could forward the put to the witness,
+ * too, but would not go on broadcasting, and the witness would send the put on. */
+static bool replicates_to_witness(struct trial *trial, const struct campaign *campaign, uint64_t put)
+{
+    int candidate = campaign->candidate;
+    const struct sender *sender = &trial->traffic.senders[candidate];
+    unsigned paused = trial->paused, witness = campaign->witness;
+    trial_step(trial, "r%d reaches only %s for a moment", candidate + 1, trial_names(witness).text);
+    trial_star(trial, ONLY(candidate), witness);
+    trial_pause(trial, (paused | campaign->voters) & ~witness);
+    TRIAL_AWAIT(trial, receivers_of(trial, put, candidate), trial->election_ms);
+    bool is_sent = receivers_of(trial, put, candidate) & witness;
+    int64_t broadcasts = sender->broadcasts;
+    TRIAL_AWAIT(trial, !is_sent || sender->broadcasts > broadcasts, trial->election_ms / 3);
+    trial_set_links(trial, ALL, 0);
+    trial_pause(trial, paused);
+    return is_sent && sender->broadcasts > broadcasts && !receivers_of(trial, put, FIRST_OF(witness));
+}
+
+/* Without names, only a put shows whether the candidate's next broadcast is that of a leader. */
+static bool leads_in_silence(struct trial *trial, const struct campaign *campaign, int64_t appends)
+{
+    int candidate = campaign->candidate;
+    const struct sender *sender = &trial->traffic.senders[candidate];
     if (trial->traffic.has_names)
-        return trial->traffic.senders[candidate].appends > appends;
+        return sender->appends > appends;
+    int64_t next = sender->broadcasts + 1; /* which may leave before the put arrives */
     uint64_t put = clients_send(trial, PUT, 2, candidate, 0);
     TRIAL_AWAIT(trial,
-                trial->requests[put].has_reply || COUNT_OF(trial->requests[put].trace.sent[candidate]) > 1,
+                trial->requests[put].has_reply || COUNT_OF(receivers_of(trial, put, candidate)) > 1 ||
+                    sender->broadcasts > next,
                 trial->election_ms / 3);
-    return COUNT_OF(trial->requests[put].trace.sent[candidate]) > 1;
+    bool is_held = !trial->requests[put].has_reply && !receivers_of(trial, put, candidate);
+    if (is_held && sender->broadcasts >= next)
+        return replicates_to_witness(trial, campaign, put);
+    return COUNT_OF(receivers_of(trial, put, candidate)) > 1;
 }
 
 static bool win_in_silence(struct trial *trial, const struct campaign *campaign)
 {
     unsigned candidate = ONLY(campaign->candidate);
-    int64_t appends = trial->traffic.senders[campaign->candidate].appends;
+    const struct sender *sender = &trial->traffic.senders[campaign->candidate];
+    int64_t appends = sender->appends;
     bool has_won = false;
+    assert(campaign->witness && !(campaign->witness & campaign->voters));
     trial_set_links(trial, candidate, 0);
     for (int phase = 0; phase < PHASES && !has_won; phase++) {
         trial_set_links(trial, campaign->voters, candidate);
@@ -91,7 +126,10 @@ static bool win_in_silence(struct trial *trial, const struct campaign *campaign)
         trial_set_links(trial, campaign->voters, 0);
         TRIAL_AWAIT(trial, traffic_has_captured(trial, candidate, ALL), CHANCE_MS + trial->election_ms / 2);
         traffic_keep(trial, candidate);
-        has_won = leads_in_silence(trial, campaign->candidate, appends);
+        int64_t broadcasts = sender->broadcasts;
+        has_won = leads_in_silence(trial, campaign, appends);
+        if (!trial->traffic.has_names && sender->broadcasts > broadcasts)
+            break; /* the kept message is outdated, or an append that no voter may get */
     }
     return has_won;
 }

@@ -7,7 +7,7 @@
 
 enum campaign_goal {
     GOAL_COMMIT,  /* it commits a put */
-    GOAL_SILENCE, /* it leads, and is cut off before any of its appends arrives */
+    GOAL_SILENCE, /* it leads, and is cut off before any of its appends reaches a voter */
     GOAL_SPREAD,  /* it brings `put`, which is in its log, to the voters, and nothing after that */
 };
 
@@ -16,6 +16,8 @@ struct campaign {
     unsigned voters;
     enum campaign_goal goal;
     uint64_t put;
+    /* For GOAL_SILENCE: a set of one replica that may get the appends, as evidence of the election. */
+    unsigned witness;
     /* Correct voters may refuse, so it is enough that they were free to vote. */
     bool may_lose;
     /* Only its next term counts. The caller judges whether that has tested anything. */

@@ -169,12 +169,16 @@ void script_figure_8(struct trial *trial)
 {
     int old = move_settle(trial, ALL), rival = move_follower(trial, 1);
     unsigned voters = move_followers(trial, ~ONLY(rival), MAJORITY - 1);
-    trial_kill(trial, ALL & ~voters & ~ONLY(old) & ~ONLY(rival));
-    trial_connect(trial, ONLY(old), ONLY(rival), voters);
+    unsigned witness = ALL & ~voters & ~ONLY(old) & ~ONLY(rival);
+    trial_pause(trial, witness);
+    trial_connect(trial, ONLY(old), ONLY(rival), witness, voters);
     uint64_t put = move_strand(trial, old, 1, 1);
-    if (!campaign_run(trial, &(struct campaign){rival, voters, .goal = GOAL_SILENCE}))
+    if (!campaign_run(trial, &(struct campaign){rival, voters, GOAL_SILENCE, .witness = witness}))
         return;
-    move_strand(trial, rival, 2, 1);
+    trial_pause(trial, 0);
+    trial_kill(trial, witness);
+    if (trial->traffic.has_names) /* otherwise, a put has shown that it leads */
+        move_strand(trial, rival, 2, 1);
     campaign_introduce(trial, old, voters);
     if (!campaign_run(trial, &(struct campaign){old, voters, GOAL_SPREAD, .put = put}))
         return;

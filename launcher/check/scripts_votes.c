@@ -184,7 +184,8 @@ void script_restarted_voters(struct trial *trial)
 {
     int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
     unsigned voters = ALL & ~ONLY(old) & ~ONLY(one) & ~ONLY(other);
-    struct campaign first = {one, voters, GOAL_SILENCE, .is_single = !trial->traffic.has_pre_votes};
+    struct campaign first = {one, voters, GOAL_SILENCE, .witness = ONLY(old),
+                             .is_single = !trial->traffic.has_pre_votes};
     struct campaign second = {other, voters, GOAL_COMMIT, .is_single = true};
     trial_pause(trial, ONLY(other));
     if (!trial_expect(trial, campaign_run(trial, &first), "the first candidate was not elected"))

@@ -96,6 +96,21 @@ def test_a_correct_replica_passes_and_leaves_nothing(state, program, protocol):
     await_(lambda: not processes_with("XDG_STATE_HOME", state.home), "no process is left")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", ["commit-old-terms", "forget-vote"])
+def test_elections_are_steered_if_leaders_send_entries_only_after_a_reply(state, bug):
+    """As in etcd's library."""
+
+    def reach(seeded):
+        for _ in range(4):
+            found = check(state, replica(seeded, "encode,probe"), FINDINGS[bug].scenario, "--keeps-state", "--protocol=maelstrom")
+            if found["result"] == "broken" or (not seeded and found["result"] != "not_tested"):
+                break
+        return found["result"]
+
+    assert side_by_side(reach, ["", bug]) == ["passed", "broken"]
+
+
 def test_a_failure_is_explained_with_commands_that_work(state):
     result = run(state, "launcher", "check", "--only", "deposed-read", "--artifacts", os.path.abspath("my runs"), "--junit=junit.xml",
                  replica("local-reads"))
