@@ -211,12 +211,14 @@ bool drone_is_ready(struct drone *drone)
 size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WARNINGS])
 {
     struct machine_problems problems = {0};
-    struct hive_error expiry = {{0}}, ports = {{0}};
+    struct hive_error expiry = {{0}}, ports = {{0}}, stuck = {{0}};
     char failure[HIVE_ERROR_BYTES];
     const char *failure_type = registration_failure(drone->registration, failure);
     bool is_stalled = task_runner_is_stalled(drone->task_runner);
-    if (drone->exec)
+    if (drone->exec) {
         exec_problems(drone->exec, &problems);
+        exec_find_stuck(drone->exec, &stuck);
+    }
     if (drone->published)
         published_problem(drone->published, &ports);
     hive_tls_expires_soon(&expiry);
@@ -226,6 +228,7 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
                              {failure_type, failure},
                              {"low-space", problems.disk.message},
                              {"no-containers", problems.engine.message},
+                             {"unkillable", stuck.message},
                              {"unpublished", ports.message},
                              {"certificate", expiry.message}};
     size_t count = 0;

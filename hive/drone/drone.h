@@ -80,7 +80,7 @@ bool drone_is_ready(struct drone *drone);
 bool drone_queen(struct drone *drone, char queen[HIVE_ADDRESS_BYTES]);
 
 /* What works on this drone, but not as it should. Returns how many there are. */
-#define DRONE_WARNINGS 6
+#define DRONE_WARNINGS 7
 size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WARNINGS]);
 
 /* Appends the drone's own fields of /healthz, each after a comma. */

@@ -328,6 +328,11 @@ struct copies *exec_copies(const struct exec *exec)
     return exec->copies;
 }
 
+void exec_find_stuck(struct exec *exec, struct hive_error *problem)
+{
+    programs_find_stuck(exec->programs, problem);
+}
+
 void exec_problems(const struct exec *exec, struct machine_problems *problems)
 {
     machine_problems(exec->machine, problems);

@@ -58,6 +58,9 @@ struct copies *exec_copies(const struct exec *exec);
 /* See programs_usage. */
 void exec_usage(struct exec *exec, struct hive_usage *usage);
 
+/* See programs_find_stuck. */
+void exec_find_stuck(struct exec *exec, struct hive_error *problem);
+
 /* See machine.h. */
 void exec_problems(const struct exec *exec, struct machine_problems *problems);
 

@@ -33,7 +33,9 @@
 /* How often to check programs whose end or health nothing reports. */
 #define LOOK_MS     200
 #define OLD_LOOK_MS 1000 /* for those that have stayed up */
-#define CONTINUE_MS 2000 /* for a supervisor that is stopped */
+#define INSPECT_MS  2000 /* for a supervisor that is stopped, or cannot kill its program */
+
+#define STUCK_MS 10000 /* SIGKILL and the removal of a container take less */
 
 /* For what is left of a task whose supervisor was killed: a container engine can hang. */
 #define CLEAN_UP_MS 10000
@@ -65,8 +67,10 @@ struct program {
     /* Monotonic. Its status is read to see whether it is ending, more often during the first
      * HIVE_UPDATE_UP_MS: until when, and when next. 0: not now. */
     int64_t young_until_ms, look_ms;
-    /* Monotonic: when to check next whether the supervisor is stopped. */
-    int64_t continue_ms;
+    /* Monotonic: when to inspect the supervisor next. */
+    int64_t inspect_ms;
+    /* Monotonic, and guarded by `lock`: since when the supervisor is seen killing it; 0: it is not. */
+    int64_t killing_ms;
     /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
     int64_t clean_up_ms;
     /* The supervisor has ended, but there was no descriptor or memory to read its result. */
@@ -218,12 +222,21 @@ static void continue_supervisor(const struct program *program)
         hive_process_signal(program->supervisor, SIGCONT);
 }
 
-static void continue_if_due(struct program *program, int64_t now_ms)
+static void inspect_if_due(struct programs *programs, struct program *program, int64_t now_ms)
 {
-    if (now_ms < program->continue_ms)
+    struct task_status status;
+    if (now_ms < program->inspect_ms)
         return;
-    program->continue_ms = now_ms + CONTINUE_MS;
+    program->inspect_ms = now_ms + INSPECT_MS;
     continue_supervisor(program);
+    if (task_status_read(program->directory, &status, NULL))
+        return;
+    pthread_mutex_lock(&programs->lock);
+    if (!status.is_killing)
+        program->killing_ms = 0;
+    else if (!program->killing_ms)
+        program->killing_ms = now_ms;
+    pthread_mutex_unlock(&programs->lock);
 }
 
 /* `count` programs share the time for this. Those that end at once cost none. */
@@ -349,7 +362,7 @@ static bool watch_once(struct programs *programs)
             if (has_begun || program->is_starting)
                 take_begin(program, has_begun && read_begin(program));
             look_at_status(program);
-            continue_if_due(program, now_ms);
+            inspect_if_due(programs, program, now_ms);
             if (has_ended || program->clean_up_ms || program->is_unread)
                 take_end(programs, program);
             else
@@ -510,6 +523,17 @@ void programs_usage(struct programs *programs, struct hive_usage *usage)
         entry->cpu_percent = program->measurement.cpu.rate;
         entry->memory_bytes = program->measurement.memory_bytes;
     }
+    pthread_mutex_unlock(&programs->lock);
+}
+
+void programs_find_stuck(struct programs *programs, struct hive_error *problem)
+{
+    struct program *program;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    pthread_mutex_lock(&programs->lock);
+    TAILQ_FOREACH(program, &programs->running, link)
+        if (program->killing_ms && now_ms - program->killing_ms >= STUCK_MS)
+            hive_error_set(problem, -EBUSY, "%s does not end although it was killed", program->id);
     pthread_mutex_unlock(&programs->lock);
 }
 

@@ -42,6 +42,9 @@ bool programs_give_up(struct programs *programs, int64_t refused_ms, int64_t los
 /* Adds the latest figures of the programs that have been measured. */
 void programs_usage(struct programs *programs, struct hive_usage *usage);
 
+/* Sets `problem` if a program has outlasted SIGKILL, or the removal of its container, for seconds. */
+void programs_find_stuck(struct programs *programs, struct hive_error *problem);
+
 bool programs_has_any(struct programs *programs);
 
 #endif

@@ -342,13 +342,24 @@ static void kill_marked(const struct supervisor *supervisor)
     free(mark);
 }
 
+/* The drone warns if this lasts. */
+static void report_killing(struct supervisor *supervisor, bool is_killing)
+{
+    if (supervisor->status.is_killing == is_killing)
+        return;
+    supervisor->status.is_killing = is_killing;
+    task_status_write(supervisor->directory, &supervisor->status);
+}
+
 static void kill_task(struct supervisor *supervisor)
 {
     if (!supervisor->is_container) {
         hive_process_signal_descendants(0, SIGKILL);
         cgroup_kill(supervisor->group);
+        report_killing(supervisor, true);
         return;
     }
+    report_killing(supervisor, true);
     remove_container(supervisor);
     if (supervisor->program)
         kill(-supervisor->program, SIGKILL);
@@ -409,10 +420,22 @@ static void supervise(struct supervisor *supervisor)
         if (events[2].revents)
             take_engine_stop(supervisor);
     }
+    report_killing(supervisor, false);
     streams_drain(&supervisor->streams);
 }
 
 /* ---- the end ---- */
+
+/* If the client was stopped or killed, or has lost its engine, the container may still be there. */
+static void remove_remaining_container(struct supervisor *supervisor)
+{
+    int code = supervisor->wait_status;
+    if (supervisor->reason == REASON_NONE && WIFEXITED(code) && WEXITSTATUS(code) != NO_ENGINE)
+        return;
+    report_killing(supervisor, true);
+    remove_container(supervisor);
+    report_killing(supervisor, false);
+}
 
 static const char *explain_container_exit(const struct supervisor *supervisor, int exit_code)
 {
@@ -424,9 +447,8 @@ static const char *explain_container_exit(const struct supervisor *supervisor, i
                : "";
 }
 
-static void describe_end(struct supervisor *supervisor)
+static void describe_end(const struct supervisor *supervisor, struct task_status *status)
 {
-    struct task_status *status = &supervisor->status;
     int code = supervisor->wait_status;
     char detail[HIVE_ERROR_BYTES / 2] = "";
     status->exit_code = WIFEXITED(code) ? (uint32_t)WEXITSTATUS(code) : FSM_NO_EXIT_CODE;
@@ -624,11 +646,11 @@ static int run(struct supervisor *supervisor, mode_t mask)
         if (supervisor->is_container && supervisor->spec.check.kind)
             kill_marked(supervisor);
         cgroup_kill(supervisor->group);
-        describe_end(supervisor);
-        /* If the client was stopped or killed, or has lost its engine, the container may still be there. */
-        if (supervisor->is_container && (supervisor->reason != REASON_NONE || supervisor->status.signal ||
-                                         supervisor->status.exit_code == NO_ENGINE))
-            remove_container(supervisor);
+        struct task_status end = supervisor->status;
+        describe_end(supervisor, &end); /* while the container's id is still there */
+        if (supervisor->is_container)
+            remove_remaining_container(supervisor);
+        supervisor->status = end;
     }
     cgroup_remove(supervisor->group);
     supervisor_remove_work(supervisor->work);

@@ -146,7 +146,7 @@ struct status_file {
     char state[16], detail[HIVE_ERROR_BYTES], ports[HIVE_TASK_PORTS_BYTES];
     int64_t pid, started_at, exit_code, signal; /* exit_code -1: none */
     int restarts;
-    bool is_starting, is_ending, is_unhealthy;
+    bool is_starting, is_ending, is_killing, is_unhealthy;
 };
 
 static const struct hive_json_field status_fields[] = {
@@ -158,6 +158,7 @@ static const struct hive_json_field status_fields[] = {
     {"signal", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct status_file, signal), .is_required = true},
     {"starting", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_starting)},
     {"ending", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_ending)},
+    {"killing", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_killing)},
     {"unhealthy", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_unhealthy)},
     {"restarts", HIVE_JSON_INT, HIVE_JSON_AT(struct status_file, restarts)},
     {"detail", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, detail)},
@@ -174,6 +175,7 @@ int task_status_write(const char *directory, const struct task_status *status)
         .signal = status->signal,
         .is_starting = status->is_starting,
         .is_ending = status->is_ending,
+        .is_killing = status->is_killing,
         .is_unhealthy = status->is_unhealthy,
         .restarts = status->restarts,
     };
@@ -191,6 +193,7 @@ int task_status_read(const char *directory, struct task_status *status, struct h
         .state = fsm_task_state_of(file.state),
         .is_starting = file.is_starting,
         .is_ending = file.is_ending,
+        .is_killing = file.is_killing,
         .is_unhealthy = file.is_unhealthy,
         .restarts = file.restarts,
         .supervisor = {.pid = (pid_t)file.pid, .started_at = (uint64_t)file.started_at},

@@ -41,6 +41,8 @@ struct task_status {
     bool is_starting;
     /* The program has ended or is unhealthy, and what is left of it is being stopped. */
     bool is_ending;
+    /* The supervisor waits for SIGKILL or the removal of the container to take effect. */
+    bool is_killing;
     /* It was ready, but its last health check has failed or is overdue. */
     bool is_unhealthy;
     /* See struct task_restarts. */

@@ -437,7 +437,8 @@ def test_each_warning_is_explained():
         text = page.read()
     source = subprocess.run(["grep", "-ho", 'warn(status, "[a-z-]*"', "-r", os.path.join(ROOT, "hive")], text=True,
                             stdout=subprocess.PIPE, check=True).stdout  # fmt: skip
-    names = [line.split('"')[1] for line in source.splitlines()] + ["no-containers", "no-leader", "no-queen", "stalled", "unpublished"]
+    names = [line.split('"')[1] for line in source.splitlines()]
+    names += ["no-containers", "no-leader", "no-queen", "stalled", "unkillable", "unpublished"]
     assert len(names) >= 8 and all(f"| `{name}` |" in text for name in names)
     with open(os.path.join(ROOT, "hive", "queen", "status.c"), encoding="utf-8") as file:
         function = re.search(r"^static struct reason reason\(.*?^}", file.read(), re.MULTILINE | re.DOTALL)[0]

@@ -241,6 +241,29 @@ def test_a_drone_does_not_wait_for_a_container_engine_that_hangs(start_cluster, 
     (tmp_path / "go").touch()
 
 
+@pytest.mark.parametrize("on_term", ["-", "''"], ids=["its client ends", "its client hangs"])
+def test_a_cluster_is_not_well_while_a_container_cannot_be_killed(start_cluster, tmp_path, on_term):
+    cluster, engine = start_cluster(queens=1), tmp_path / "engine"
+    hang = f"touch {tmp_path}/$1; until test -e {tmp_path}/go; do sleep 0.1; done"
+    engine.write_text(f"#!/bin/sh\ntrap {on_term} TERM\ncase $1 in run | rm) {hang};; esac\n")
+    engine.chmod(0o755)
+    start_drone(cluster, "--allow", "container", "--engine", str(engine))
+    identity = verb(cluster, "run", "--image", "box", "--grace", "1s").stdout.decode().strip()
+
+    def is_well():
+        command = [HIVETOP, "--once", "--require-well", cluster.queens[0].address]
+        return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+    await_(lambda: (tmp_path / "run").exists() and is_well(), "the engine's client runs")
+    verb(cluster, "stop", identity)
+    warning = f"unkillable: {identity} does not end".encode()
+    await_(lambda: warning in verb(cluster, "status").stdout, "the drone warns", 15 + PATIENCE_S)
+    assert not is_well()
+    (tmp_path / "go").touch()
+    cluster.await_task(identity, "stopped")
+    await_(is_well, "the warning is gone")
+
+
 def start_with_engine(start_cluster, path, on_run, *options):
     cluster = start_cluster(queens=1, queen_options=IMPATIENT)
     path.write_text(f"#!/bin/sh\ncase $1 in run) {on_run};; esac\n")
