@@ -5,7 +5,7 @@ import shutil
 import pytest
 from cluster import HIVE, await_
 from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, listing, starts, store_of
-from programs import start_drone
+from programs import start_drone, verb
 from releases import V1_1
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
@@ -91,7 +91,7 @@ def test_only_a_restore_by_this_version_needs_a_confirmation(start_cluster, tmp_
     do(cluster, "snapshot", "save", second)
     upgrade(cluster.queens[0])
     upgrade(start_drone(cluster))
-    do(cluster, "run", "--stop-signal=INT", *WAIT, "true")  # needs the new format
+    await_(lambda: verb(cluster, "run", "--stop-signal=INT", "true").returncode == 0, "the cluster has the new format")
     do(cluster, "apply", application(cluster, "shop"))
     await_starts(cluster, ["shop"])
 
