@@ -189,7 +189,8 @@ static const struct hive_route routes[] = {
     {0},
 };
 
-static struct node node = {.address = "127.0.0.1:4001"};
+static struct node_config config;
+static struct node node = {.config = &config, .address = "127.0.0.1:4001"};
 static struct hive_server *server;
 static struct wire_message answer;
 
