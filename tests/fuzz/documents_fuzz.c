@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         try_document(&documents[i], text, size);
     if (health_report_parse(text, size, &report, NULL) == 0)
         hive_health_finish(&report.health);
-    if (hive_event_list_parse(text, size, &events, NULL) == 0)
-        hive_event_list_finish(&events);
+    hive_event_list_parse(text, size, &events, NULL);
+    hive_event_list_finish(&events);
     return 0;
 }
