@@ -87,6 +87,11 @@ class ByJson(Subject):
 
 
 class ByKey(Subject):
+    def __init__(self, cluster, field):
+        super().__init__(cluster, field)
+        if field["name"] == "files":  # see small_files_mark
+            self.value = [{**self.value[0], "executable": False}]
+
     def change(self, is_set):
         entry = {"command": ["serve"], "ports": ["a"], "check": {"tcp": self.field["needs_check"]}, **self.root(is_set)}
         if self.is_job:
