@@ -358,9 +358,16 @@ void drone_health_has_strays(struct drone_health *health, struct live_drone *dro
     settle(health, drone, false);
 }
 
-void drone_health_avoid(struct live_drone *drone, int64_t until_ms)
+void drone_health_avoid(struct live_drone *drone, bool has_data, int64_t until_ms)
 {
+    drone->is_avoided_only_for_data = has_data && (!drone->avoid_until_ms || drone->is_avoided_only_for_data);
     drone->avoid_until_ms = until_ms;
+}
+
+/* 0: it is not avoided for such a task. `needs` may be NULL. */
+static int64_t avoided_until_ms(const struct live_drone *drone, const struct resources *needs)
+{
+    return drone->is_avoided_only_for_data && !(needs && needs->data) ? 0 : drone->avoid_until_ms;
 }
 
 struct live_drone *drone_health_judge(struct drone_health *health, int64_t now_ms)
@@ -454,7 +461,7 @@ bool drone_health_fits_instead(const struct live_drone *drone, const struct reso
     struct resources more = *needs;
     more.cpus_milli -= leaving->cpus_milli;
     more.memory_mb -= leaving->memory_mb;
-    return !drone->is_suspect && !drone->is_draining && !drone->avoid_until_ms &&
+    return !drone->is_suspect && !drone->is_draining && !avoided_until_ms(drone, needs) &&
            drone->task_count - drone->reservation_count <= drone->capacity && fits(drone, &more);
 }
 
@@ -463,7 +470,7 @@ bool drone_health_has_empty(const struct drone_health *health, const struct reso
 {
     for (size_t i = 0; i < health->open_count; i++) {
         const struct live_drone *drone = health->drones[i];
-        if (!drone->instances && drone->steady_since_ms <= since_ms && !drone->avoid_until_ms &&
+        if (!drone->instances && drone->steady_since_ms <= since_ms && !avoided_until_ms(drone, needs) &&
             fits(drone, needs))
             return true;
     }
@@ -505,7 +512,7 @@ const char *drone_health_explain(struct drone_health *health, const struct resou
         bool is_large_enough =
             needs->cpus_milli <= drone->offer.cpus_milli && needs->memory_mb <= drone->offer.memory_mb;
         bool has_room = i < health->open_count && fits(drone, needs);
-        if (has_room && !drone->avoid_until_ms)
+        if (has_room && !avoided_until_ms(drone, needs))
             return NULL;
         size_t passed = !drone->was_seen      ? (drone->missed ? 5 : 6) /* its offer is unknown */
                         : !runs(drone, needs) ? 0
@@ -547,7 +554,7 @@ struct live_drone *drone_health_pick(struct drone_health *health, const struct r
                          : drone->instances != best->instances ? drone->instances < best->instances
                          : binpack                             ? drone->task_count > best->task_count
                                                                : drone->task_count < best->task_count;
-        if (!is_better || now_ms < drone->avoid_until_ms || (needs && !fits(drone, needs)))
+        if (!is_better || now_ms < avoided_until_ms(drone, needs) || (needs && !fits(drone, needs)))
             continue;
         best = drone;
         best_failed = failed;

@@ -101,6 +101,8 @@ struct live_drone {
     int64_t steady_since_ms;
     /* Until then it gets no tasks, because it has rejected some although it is healthy. */
     int64_t avoid_until_ms;
+    /* That holds only for tasks with data, as it has rejected no others. */
+    bool is_avoided_only_for_data;
     /* Until then, further refusals are not logged. */
     int64_t refusal_log_ms;
     /* A task whose order has timed out since the last heartbeat; 0: none. */
@@ -204,8 +206,9 @@ void drone_health_replaced(struct drone_health *health, struct live_drone *drone
 /* According to its heartbeat, it still runs tasks that now belong to others. The next heartbeat is due at
  * `due_ms`. */
 void drone_health_has_strays(struct drone_health *health, struct live_drone *drone, int64_t due_ms);
-/* It gets no tasks until then. */
-void drone_health_avoid(struct live_drone *drone, int64_t until_ms);
+/* It has rejected a task, and gets none until then. If that task has data, the cause may be in the data, so
+ * the drone remains open to tasks without: else their services would stop instances to make room. */
+void drone_health_avoid(struct live_drone *drone, bool has_data, int64_t until_ms);
 
 /* Marks drones that do not answer as suspect. Returns the next one that is lost, whose removal the caller
  * proposes; or NULL. */

@@ -58,8 +58,9 @@ void control_take_refusal(struct pending_request *request, int status, const cha
         hive_log_warning("drone does not accept tasks", LOG_S("address", request->address),
                          LOG_N("status", status), LOG_S("reason", reason));
     if (drone) {
+        const struct scheduler_item *item = scheduler_find(&controller->scheduler, request->task);
         drone->refusal_log_ms = now_ms + REFUSAL_PAUSE_MS;
-        drone_health_avoid(drone, now_ms + controller->config.lost_ms);
+        drone_health_avoid(drone, item && item->policy.needs.data, now_ms + controller->config.lost_ms);
     }
     control_give_back(request);
 }

@@ -297,8 +297,16 @@ static void a_drone_that_refuses_tasks_gets_none_for_a_while(void **state)
     (void)state;
     start(1, 0);
     all_answer(0);
-    drone_health_avoid(drone_at("a"), 500);
+    const struct resources with_data = {.data = true};
+    drone_at("a")->offer.data = true;
+    assert_null(drone_health_explain(&health, &with_data));
+    drone_health_avoid(drone_at("a"), true, 500);
+    assert_non_null(drone_health_explain(&health, &with_data));
+    assert_non_null(pick(NULL, 0));
+
+    drone_health_avoid(drone_at("a"), false, 500);
     assert_null(pick(NULL, 499));
+    drone_health_avoid(drone_at("a"), true, 500);
     all_answer(300);
     assert_null(pick(NULL, 499));
     assert_non_null(strstr(drone_health_explain(&health, &nothing), "with room cannot start tasks"));
