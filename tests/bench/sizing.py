@@ -1,5 +1,6 @@
 """Benchmarks of size: many keys, large values, a slow follower, many watchers, and memory under a long mixed load."""
 
+import concurrent.futures
 import contextlib
 import itertools
 import json
@@ -14,6 +15,7 @@ import tempfile
 import time
 
 import cluster as harness
+from changes import percentile
 from drones import cpu_seconds, memory_mb
 
 MIB = 1024 * 1024
@@ -101,6 +103,23 @@ def write_large(hive, count):
         harness.await_(lambda: leader.call("PUT", "/kv/large", b"v" * MIB).status < 300, "the value is written")
 
 
+def small_writes_p99_ms(hive, large_per_second, seconds=8):
+    def write_large_values():
+        for _ in range(large_per_second * seconds):
+            due = time.monotonic() + 1 / large_per_second
+            write_large(hive, 1)
+            time.sleep(max(0, due - time.monotonic()))
+
+    leader, times_ms, end = hive.await_leader(), [], time.monotonic() + seconds
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        large = pool.submit(write_large_values)
+        while (start := time.monotonic()) < end:
+            assert leader.call("PUT", "/kv/small", b"v").status < 300
+            times_ms.append(1000 * (time.monotonic() - start))
+        large.result()
+    return percentile(times_ms, 0.99)
+
+
 def values(options, directory):
     print("values: 300 writes of 1 MiB to one key")
     with three_queens(directory, queen_options=harness.Cluster.calm_timers()) as hive:
@@ -116,6 +135,9 @@ def values(options, directory):
             write_large(hive, 5)
         slow.resume()
         report_memory(hive, options, "300 more with a slow follower")
+        rounds = [(small_writes_p99_ms(hive, 0), small_writes_p99_ms(hive, 4)) for _ in range(options.rounds)]
+        alone, beside = map(statistics.median, zip(*rounds))
+        print(f"  p99 of small writes: {alone:.1f} ms alone, {beside:.1f} ms beside four large ones a second")
 
 
 def open_watcher(queen, prefix):
