@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import random
 import shlex
 import subprocess
 
@@ -22,6 +23,35 @@ jobs:
   leap-day: {{command: ["true"], schedule: "0 3 29 2 *"}}
 """
 STORE = 'echo started >> "$HIVE_DATA/starts"; cat "$HIVE_DATA/starts"; exec sleep 600\n'
+PROJECT = """
+name: {name}
+services:
+  db:
+    command: [sleep, "600"]
+    files: [{name}]
+    data: true
+    ports: [sql]
+    environment: {{PORT: $PORT_sql}}
+    stop_signal: SIGINT
+    stop_processes: main
+jobs:
+  dump: {{command: [touch, $HIVE_DATA/dump], data: true}}
+  report: {{command: ["false"], schedule: "0 3 29 2 *"}}
+"""
+
+
+def assert_contains(new, old, ignored=(), path=""):
+    """The documents are equal, except that `new` may have more fields."""
+    if isinstance(old, dict):
+        for name in old.keys() - set(ignored):
+            assert name in new, f"{path}.{name}"
+            assert_contains(new[name], old[name], ignored, f"{path}.{name}")
+    elif isinstance(old, list):
+        assert len(new) == len(old), path
+        for number, element in enumerate(old):
+            assert_contains(new[number], element, ignored, f"{path}[{number}]")
+    else:
+        assert new == old, path
 
 
 class Lab:
@@ -42,9 +72,29 @@ class Lab:
     def stop(self):
         assert self.launcher.end() == 0, self.launcher.text
 
+    def back_up_and_stop(self):
+        """A backup leaves a snapshot of everything. That is removed, or the next start would have no log to replay."""
+        directory = pathlib.Path(self.json("launcher status")["nodes"][0]["data_directory"])
+        earlier, = directory.glob("snapshot-*")
+        self.do("hive snapshot save backup")
+        self.stop()
+        latest, = set(directory.glob("snapshot-*")) - {earlier}
+        latest.unlink()
+
     def write_application(self):
         (self.home / "hive.yaml").write_text(APPLICATION.format(port=free_ports(1)), encoding="utf-8")
         (self.home / "store.sh").write_text(STORE, encoding="utf-8")
+
+    def write_project(self, name, version="first"):
+        """NAME.yaml, and a folder NAME that has each kind of entry and takes several pieces."""
+        folder = self.home / name
+        if not folder.exists():
+            (folder / "empty").mkdir(parents=True)
+            (folder / "large").write_bytes(random.Random(name).randbytes(300000) + bytes(100000))
+            (folder / "private").touch(0o600)
+            (folder / "link").symlink_to("version")
+        (folder / "version").write_text(version, encoding="utf-8")
+        (self.home / f"{name}.yaml").write_text(PROJECT.format(name=name), encoding="utf-8")
 
     def run(self, line):
         program, *arguments = shlex.split(line)

@@ -4,9 +4,10 @@ import json
 import subprocess
 
 import pytest
-from cluster import HIVE, Cluster, await_, hive
+from cluster import BUILD, HIVE, Cluster, await_, hive
+from lab import Lab
 from programs import run, start_drone, verb
-from releases import V1_1, each_release
+from releases import V1_1, V1_2, each_release
 from task_fields import OF_CLIENT, example, table
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
@@ -114,3 +115,14 @@ def test_a_new_field_waits_for_new_queens_and_a_new_drone(start_cluster):
     upgrade(drone)
     cluster.await_task(task)
     assert b"hive restart" in verb(cluster, "exec", plain, "true").stderr
+
+
+@each_release(since=V1_2)
+def test_the_client_of_a_release_sends_projects_commands_and_archives(state, release):
+    new, old = Lab(state, BUILD).start("--queens", "1", "--drones", "1"), Lab(state, release.build())
+    old.write_project("blog")
+    old.do("hive apply --wait blog.yaml")
+    assert old.do("hive exec db -- cat blog/link") == "first"
+    old.do("hive data save dump.1 dump.tar")
+    assert old.json("hive data restore dump.1 dump.tar")["has_checksum"]
+    new.stop()

@@ -2,34 +2,25 @@
 reports what it contains."""
 
 import contextlib
+import json
+import shlex
 import shutil
 import types
 
 import pytest
 from cluster import BUILD, await_, call
-from lab import Lab
+from lab import Lab, assert_contains
 from launched import State
 from processes import releasing_ports
-from releases import RELEASES, V0_3, V1_0, V1_1
+from raft_bugs import replica
+from releases import RELEASES, V0_3, V1_0, V1_1, V1_2, each_release
+from terminal import HIVETOP
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
 
+FOR_PEOPLE = {"events", "note", "text", "reason"}
 ONCE = {"Idempotency-Key": "once"}
 VALUES = {"empty": b"", "gr%C3%BC%C3%9Fe": "Grüße".encode(), "%FF": bytes(range(256)), "large": b"0123456789" * 20000}
-
-
-def assert_contains(new, old, ignored=(), path=""):
-    """The documents are equal, except that `new` may have more fields."""
-    if isinstance(old, dict):
-        for name in old.keys() - set(ignored):
-            assert name in new, f"{path}.{name}"
-            assert_contains(new[name], old[name], ignored, f"{path}.{name}")
-    elif isinstance(old, list):
-        assert len(new) == len(old), path
-        for number, element in enumerate(old):
-            assert_contains(new[number], element, ignored, f"{path}[{number}]")
-    else:
-        assert new == old, path
 
 
 def write_each_kind(lab, release, name):
@@ -68,24 +59,23 @@ def stored(request):
     """A stopped cluster of a release. Each kind of data is both in a snapshot and in the log after it."""
     release = request.param
     with releasing_ports(), contextlib.closing(State()) as state:
-        lab = Lab(state, release.build()).start("--queens", "1", "--drones", "1", "--queen-args", "--snapshot-entries 100")
+        lab = Lab(state, release.build()).start("--queens", "1", "--drones", "1")
         lab.write_application()
         write_each_kind(lab, release, "early")
         queen = lab.address("q1")
         for number in range(100):
             call(queen, "PUT", f"/kv/filler/{number}", b"", token=None)
-        await_(lambda: lab.call("GET", "/healthz").json()["log"]["snapshot"], "there is a snapshot")
+        assert lab.call("GET", "/snapshot").status == 200
         write_each_kind(lab, release, "late")
         once = lab.call("PUT", "/kv/once", b"1", ONCE).json()
         if release >= V1_0:
             lab.do("hive run --name web --replicas 2 --env COLOUR=blue -- sh -c 'echo $COLOUR; exec sleep 600'")
-        lab.do("hive snapshot save backup")
         lab.do("hivetop --json --count 3 --interval 0.1 --record recording")
         made = types.SimpleNamespace(release=release, old=lab, new=Lab(state, BUILD), once=once,
                                      contents=contents(lab.call, release), nodes=lab.json("launcher status")["nodes"],
                                      members=lab.json("hive members")["configuration"]["members"])
         assert len(made.contents["keys"]["entries"]) > 110 and made.contents["keys"]["next"] is None
-        lab.stop()
+        lab.back_up_and_stop()
         shutil.copytree(made.nodes[0]["data_directory"], lab.home / "data")
         yield made
 
@@ -132,4 +122,36 @@ def test_a_recording_shows_the_same_cluster(stored):
     assert old["queens"][0]["commit"] > 100 and old["drones"][0]["done"] >= 2
     if stored.release == V0_3:
         old["leader_name"] = old.pop("leader")  # since 1.0.0, that is an address
-    assert_contains(new, old, ignored={"events", "note"})  # texts for people
+    assert_contains(new, old, ignored=FOR_PEOPLE)
+
+
+@each_release(since=V1_2)
+def test_the_recording_of_a_failed_check_shows_its_violation(state, release):
+    labs = Lab(state, release.build()), Lab(state, BUILD)
+    report = labs[0].run(f"launcher check --only answers --json {shlex.quote(replica('missing-is-zero'))}")
+    failure, = json.loads(report.stdout)["scenarios"]
+    old, new = (lab.run(f"hivetop --json --replay {failure['recording']}") for lab in labs)
+    assert new.returncode == old.returncode
+    assert failure["reason"] in json.loads(new.stdout)["health"]["text"]
+    assert_contains(json.loads(new.stdout), json.loads(old.stdout), ignored=FOR_PEOPLE)
+
+
+@each_release(since=V1_0)
+def test_the_settings_of_hivetop_are_read(open_terminal, dead_address, tmp_path, release):
+    """The keys change settings step by step, so their result shows what was read."""
+    terminal = open_terminal()
+
+    def settings_after(program, name):
+        terminal.type(f"clear; {program} --connect {dead_address} --config {tmp_path / name}\n")
+        terminal.await_text("LIVE")
+        terminal.press("+", ">")
+        terminal.await_text("sorted by")
+        terminal.press("C-c")
+        terminal.await_prompt()
+        return (tmp_path / name).read_text()
+
+    first = settings_after(release.program("hivetop"), "old")
+    (tmp_path / "new").write_text(first)
+    second = settings_after(release.program("hivetop"), "old")
+    assert len(set(second.splitlines()) - set(first.splitlines())) == 2
+    assert settings_after(HIVETOP, "new") == second

@@ -7,7 +7,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, connect, hive
 from history import check
 from programs import alive, instances_of, run, start_drone, verb
-from releases import RELEASES, V0_3, V1_0, each_release
+from releases import RELEASES, V0_3, V1_0, V1_2, each_release
 from turmoil import Turmoil
 
 TIMERS = ["--election-timeout", f"{300 * SLOWNESS}-{600 * SLOWNESS}ms", "--snapshot-entries", "100"]
@@ -98,6 +98,8 @@ def test_services_keep_running_in_an_upgrade(start_cluster, release):
 
     def assert_untouched():
         assert do("run", "--wait", "echo", "works") == b"works\n"
+        if release >= V1_2:
+            assert {do("exec", instance, "echo", "works") for instance in before} == {b"works\n"}
         assert instances() == before and processes <= set(alive(mark))
 
     def programs():

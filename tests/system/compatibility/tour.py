@@ -8,11 +8,13 @@ import collections
 import contextlib
 import json
 import re
+import shlex
 
 from cluster import await_
 from lab import Lab
 from launched import State, control
-from releases import V0_3, V1_0, V1_1
+from raft_bugs import replica
+from releases import V0_3, V1_0, V1_1, V1_2
 
 TYPES = {bool: "flag", int: "number", float: "number", str: "text", list: "list", dict: "object"}
 HEADERS = {"etag", "allow", "hive-data-age-ms", "idempotency-replayed"}
@@ -221,6 +223,63 @@ def testing(tour):
     tour.seen["environment of launcher run"].update(re.findall(r"(?m)^(HIVE_\w+)=", variables))
 
 
+def projects(tour):
+    tour.lab.write_project("blog")
+    tour.commands("""
+        hive apply blog.yaml --wait --json
+        hive apps --json
+        hive apps missing --json
+        hive tasks blog/db --json
+        hive exec blog/db -- sh -c 'test $PORT -gt 0 && test -L blog/link && exit 42'
+        hive exec blog/db -- /missing
+        hive exec missing -- true
+        hive update blog/report --run-timeout 1h --json
+        hive update blog/report --unset run-timeout --json
+    """)
+    tour.request("GET /services?full_names=1")
+    tour.request(f"GET /projects/{'0' * 64}")
+    tour.request("GET /log?after=1")
+
+
+def copies(tour):
+    """Of the data of `projects`."""
+
+    def is_measured():
+        data = tour.lab.json("hive data")
+        return data["copies"] and all(each["bytes"] is not None for each in data["directories"] + data["copies"])
+
+    tour.lab.do("launcher add drone")
+    tour.commands("""
+        hive data save blog/dump.1 dump.tar --json
+        hive data save blog/dump.1 dump.tar
+        hive data move blog/dump.1 d2 --json
+        hive data restore blog/dump.1 dump.tar d1 --json
+    """)
+    await_(is_measured, "both copies have a size")
+    tour.request("GET /data/blog%2Fdump.1")
+    tour.request("POST /data/blog%2Fdump.1/hold", {"ttl_ms": 0})
+    tour.request("POST /data/blog%2Fdump.1/adopt", {"drone": "d2", "generation": 1})
+    tour.request("POST /data/confirm")
+    tour.request("GET /transfers/missing", node="d1")
+    tour.commands("""
+        hive data --json
+        hive data discard blog/dump.1 d2 --json
+        hive data adopt blog/dump.1 d1 --json
+        hive data abandon blog/dump.1 --json
+        hive data confirm --json
+        hive down blog.yaml
+        launcher remove d2
+        hive drones --forget d2 --json
+    """)
+
+
+def verdicts(tour):
+    tour.names["broken"] = shlex.quote(replica("missing-is-zero"))
+    report = tour.command("launcher check --only answers --strict --protocol maelstrom --first-id 0 --json {broken}")
+    tour.names["recording"] = report["scenarios"][0].get("recording")
+    tour.command("hivetop --require-well --replay {recording}")
+
+
 def elections(tour):
     for line in "launcher why --json", "launcher events --json":
         tour.command(line)
@@ -279,7 +338,7 @@ def members(tour):
 # In this order, each with the first release that has its features.
 PARTS = [(keys, V0_3), (texts, V0_3), (observation, V0_3), (metrics, V1_0), (elections, V1_0),
          (leases_and_entries, V1_0), (programs, V1_0), (applications, V1_1), (prefixes, V1_1), (testing, V1_1),
-         (faults, V0_3), (chaos, V0_3), (members, V0_3)]
+         (projects, V1_2), (copies, V1_2), (verdicts, V1_2), (faults, V0_3), (chaos, V0_3), (members, V0_3)]
 
 
 def behaviour(build, release):

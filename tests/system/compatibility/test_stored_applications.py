@@ -1,0 +1,116 @@
+"""The second promise for projects, the owners and copies of data, its archives, and lost drones."""
+
+import contextlib
+import re
+import types
+
+import pytest
+from cluster import BUILD, HIVE, await_
+from lab import Lab, assert_contains
+from launched import State
+from processes import releasing_ports
+from releases import RELEASES, V1_2, each_release
+
+pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
+
+APPLICATIONS = "early", "late"  # in a snapshot, and in the log after it
+
+
+def tree(lab, application, folder):
+    """Names, types, modes, links and contents, as the instance sees them."""
+    script = f'cd {folder} && find . -mindepth 1 -printf "%p %y %m %l\\n" -type f -exec cksum {{}} +'
+    await_(lambda: lab.run(f"hive exec {application}/db -- true").returncode == 0, "the instance runs")
+    return sorted(lab.do(f"hive exec {application}/db -- sh -c '{script}'").splitlines())
+
+
+def failed_runs(lab):
+    metrics = lab.call("GET", "/metrics").body.decode()
+    return dict(re.findall(r'hive_schedule_failed_runs{schedule="(.*?)".*} (.*)', metrics))
+
+
+def deploy(lab, name):
+    """Leaves two revisions of a project, an outdated and an abandoned copy, and a failed run. Returns the trees."""
+    revisions = []
+    for version in "first", "second":
+        lab.write_project(name, version)
+        lab.do(f"hive apply --wait {name}.yaml")
+        revisions.append(tree(lab, name, name))
+    lab.do(f"hive exec {name}/db -- cp -a {name} $HIVE_DATA")
+    lab.do(f"hive data save {name}/db.1 {name}.tar")
+    lab.do(f"hive data restore {name}/db.1 {name}.tar d1")
+    lab.do(f"hive run --wait --job --data --name gone-{name} -- touch $HIVE_DATA/file")
+    lab.do(f"hive data abandon gone-{name}.1")
+    lab.do(f"hive restart {name}/report")
+    await_(lambda: set(failed_runs(lab).values()) == {"1"}, "the run has failed")
+    return types.SimpleNamespace(revisions=revisions, data=tree(lab, name, "$HIVE_DATA"))
+
+
+def records(lab):
+    """Without what changes when an instance starts."""
+    await_(lambda: {each["condition"] for each in lab.json("hive data")["directories"]} == {"current"}, "all data is found")
+    data = lab.json("hive data")
+    for entry in data["directories"]:
+        if entry["name"].endswith("db.1"):
+            del entry["generation"], entry["task"], entry["busy"]
+    return {"data": data, "failed_runs": failed_runs(lab)}
+
+
+@pytest.fixture(scope="module", params=[release for release in RELEASES if release >= V1_2], ids=str)
+def stored(request):
+    with releasing_ports(), contextlib.closing(State()) as state:
+        lab = Lab(state, request.param.build()).start("--queens", "1", "--drones", "1")
+        trees = {"early": deploy(lab, "early")}
+        assert lab.call("GET", "/snapshot").status == 200
+        trees["late"] = deploy(lab, "late")
+        made = types.SimpleNamespace(new=Lab(state, BUILD), trees=trees, records=records(lab))
+        assert sorted(copy["condition"] for copy in made.records["data"]["copies"]) == ["abandoned"] * 2 + ["outdated"] * 2
+        lab.back_up_and_stop()
+        yield made
+
+
+def assert_files_are_whole(lab, stored):
+    for name, trees in stored.trees.items():
+        first, second = trees.revisions
+        assert first != second and len(trees.data) > len(second)
+        assert tree(lab, name, "$HIVE_DATA") == trees.data
+        assert tree(lab, name, name) == second
+        assert {task["action"] for task in lab.json(f"hive apply {stored.new.home}/{name}.yaml")["tasks"]} == {"keep"}
+        lab.do(f"hive rollback --wait {name}/db")
+        assert tree(lab, name, name) == first
+
+
+def test_a_named_cluster_keeps_its_projects_and_copies(stored):
+    lab = stored.new.start()
+    assert_contains(records(lab), stored.records, ignored={"bytes"})  # they are measured later
+    assert_files_are_whole(lab, stored)
+    lab.stop()
+
+
+def test_a_backup_and_its_archives_are_restored(stored, state):
+    lab = Lab(state, BUILD).start("--queens", "1", "--drones", "1", "--restore", str(stored.new.home / "backup"))
+    for name in APPLICATIONS:
+        assert lab.json(f"hive data restore {name}/db.1 {stored.new.home}/{name}.tar d1")["has_checksum"]
+    lab.do("hive tasks release --all")
+    assert_files_are_whole(lab, stored)
+    lab.stop()
+
+
+@each_release(since=V1_2)
+def test_lost_drones_stay_listed(start_cluster, release):
+    options = ["--drone-suspect", "1500ms", "--drone-lost", "2s"]
+    cluster = start_cluster(queens=1, drones=2, queen_options=options, program=release.program())
+    queen, (early, late) = cluster.await_leader(), cluster.drones
+
+    def lost():
+        return {drone["address"] for drone in queen.health()["lost_drones"]}
+
+    cluster.await_drones()
+    early.kill()
+    await_(lambda: early.address in lost(), "the first drone is lost")
+    assert queen.call("GET", "/snapshot").status == 200
+    late.kill()
+    await_(lambda: late.address in lost(), "the second drone is lost")
+    queen.program = HIVE
+    queen.arguments += ["--drone-lost", "1h"]  # so it cannot lose them anew
+    queen.restart()
+    await_(lambda: lost() == {early.address, late.address}, "both are still listed")
