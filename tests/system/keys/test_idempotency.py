@@ -291,7 +291,8 @@ def test_a_verb_whose_leader_dies_before_it_answers_is_applied_once(start_cluste
         for queen in followers:
             queen.pause()
         verb = Verb(cluster, [leader, *followers], "put", "--if-absent", f"dying/{number}", "x")
-        await_(lambda leader=leader, last=last: leader.health()["log"]["last"] > last, "the leader has taken the write")
+        await_(lambda leader=leader, last=last: (health := leader.health())["log"]["last"] > last or health["raft_state"] != "LEADER",
+               "the leader has taken the write, or has stepped down before it")
         leader.kill()
         for queen in followers:
             queen.resume()
