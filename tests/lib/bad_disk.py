@@ -2,7 +2,8 @@
 network file systems lack."""
 
 import os
-import subprocess
+
+from preload import build_library
 
 SOURCE = r"""
 #define _GNU_SOURCE
@@ -77,10 +78,7 @@ int fstatvfs(int file, struct statvfs *space)
 def bad_disk(directory, sync_ms=0, free_mb=None, is_remote=False, rmdir_ms=0):
     """Environment variables that give a program this disk. `directory` is for the library, and for the file `free_mb`, which can
     be changed later."""
-    library = os.path.join(str(directory), "bad_disk.so")
-    if not os.path.exists(library):
-        compile_it = ["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"]
-        subprocess.run(compile_it, input=SOURCE, text=True, check=True)
+    library = build_library(directory, "bad_disk", SOURCE)
     file = os.path.join(str(directory), "free_mb")
     if free_mb is not None:
         with open(file, "w", encoding="ascii") as free:

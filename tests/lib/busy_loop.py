@@ -2,7 +2,8 @@
 between two waits, so other programs on the machine do not matter."""
 
 import os
-import subprocess
+
+from preload import build_library
 
 SOURCE = r"""
 #define _GNU_SOURCE
@@ -56,9 +57,7 @@ int epoll_wait(int poll, struct epoll_event *events, int count, int timeout_ms)
 class BusyLoop:
     def __init__(self, directory):
         self.file = os.path.join(str(directory), "longest_turn")
-        library = os.path.join(str(directory), "busy_loop.so")
-        compile_it = ["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"]
-        subprocess.run(compile_it, input=SOURCE, text=True, check=True)
+        library = build_library(directory, "busy_loop", SOURCE)
         self.environment = {"LD_PRELOAD": library, "LONGEST_TURN": self.file}
 
     def longest_ms(self):

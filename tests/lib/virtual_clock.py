@@ -3,7 +3,8 @@ program. The program notices that when it wakes up next, so it needs some shorte
 
 import os
 import struct
-import subprocess
+
+from preload import build_library
 
 SOURCE = r"""
 #define _GNU_SOURCE
@@ -43,11 +44,10 @@ class VirtualClock:
     """The clock of those processes of `program` that are started with `environment`."""
 
     def __init__(self, directory, program):
-        self.path, library = os.path.join(directory, "skipped"), os.path.join(directory, "virtual_clock.so")
+        self.path = os.path.join(directory, "skipped")
         self.skipped_s = 0
         self.skip(0)
-        subprocess.run(["cc", "-shared", "-fPIC", f'-DPROGRAM="{program}"', f'-DPATH="{self.path}"', "-o", library,
-                        "-x", "c", "-", "-ldl"], input=SOURCE, text=True, check=True)
+        library = build_library(directory, f"virtual_clock_{program}", SOURCE, f'-DPROGRAM="{program}"', f'-DPATH="{self.path}"')
         self.environment = {"LD_PRELOAD": library, "ASAN_OPTIONS": "verify_asan_link_order=0"}
 
     def skip(self, seconds):

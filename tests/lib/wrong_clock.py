@@ -1,7 +1,6 @@
 """Nodes with a wrong wall clock: a preloaded library adds some seconds to the system's time."""
 
-import os
-import subprocess
+from preload import build_library
 
 SOURCE = r"""
 #define _GNU_SOURCE
@@ -33,8 +32,5 @@ time_t time(time_t *place)
 
 def wrong_clock(directory, seconds):
     """Environment variables that make a program's wall clock wrong by `seconds`. `directory` is for the library."""
-    library = os.path.join(str(directory), "wrong_clock.so")
-    if not os.path.exists(library):
-        compile_it = ["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"]
-        subprocess.run(compile_it, input=SOURCE, text=True, check=True)
+    library = build_library(directory, "wrong_clock", SOURCE)
     return {"LD_PRELOAD": library, "CLOCK_IS_OFF_BY_S": str(seconds)}

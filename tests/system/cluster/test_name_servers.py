@@ -1,11 +1,11 @@
 """Nodes with host names, while the name server fails. A preloaded library plays it for the domain .test."""
 
 import os
-import subprocess
 
 import pytest
 from cluster import SLOWNESS, Cluster, await_, free_port, hive
 from members import new_queen
+from preload import build_library
 
 pytestmark = pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer wants to be the first library")
 
@@ -37,10 +37,9 @@ int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints
 
 class NameServer:
     def __init__(self, directory):
-        library = directory / "name_server.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"], input=SOURCE, text=True, check=True)
+        library = build_library(directory, "name_server", SOURCE)
         self.link = directory / "name_server"
-        self.environment = {"LD_PRELOAD": str(library), "NAME_SERVER": str(self.link)}
+        self.environment = {"LD_PRELOAD": library, "NAME_SERVER": str(self.link)}
         self.set("127.0.0.1")
 
     def set(self, answer):

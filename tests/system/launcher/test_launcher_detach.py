@@ -12,6 +12,7 @@ import threading
 import pytest
 from cluster import PATIENCE_S, SLOWNESS, await_, hive
 from launched import LAUNCHER, STUBBORN
+from preload import build_library
 from processes import free_ports, is_alive
 from virtual_clock import VirtualClock
 
@@ -161,9 +162,8 @@ int clock_gettime(clockid_t id, struct timespec *now)
 
 @pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer wants to be the first library")
 def test_a_slow_start_is_waited_for(background, tmp_path):
-    state, library = background, tmp_path / "hurry.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"], input=HURRY, text=True, check=True)
-    state.environment["LD_PRELOAD"] = str(library)
+    state = background
+    state.environment["LD_PRELOAD"] = build_library(tmp_path, "hurry", HURRY)
     assert "runs in the background" in state.order("--detach", "--queens", "1", "--drones", "0")
 
 

@@ -11,6 +11,7 @@ import subprocess
 import pytest
 from cluster import SLOWNESS, await_, hive
 from launched import STUBBORN
+from preload import build_library
 from processes import free_ports, is_alive
 
 
@@ -238,9 +239,7 @@ int rmdir(const char *path)
 
 @pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer wants to be the first library")
 def test_clusters_on_a_network_file_system_are_removed(state, tmp_path):
-    library = tmp_path / "network_disk.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, "-x", "c", "-", "-ldl"], input=NETWORK_DISK, text=True, check=True)
-    state.environment["LD_PRELOAD"] = str(library)
+    state.environment["LD_PRELOAD"] = build_library(tmp_path, "network_disk", NETWORK_DISK)
     launcher = state.cluster(1)
     assert launcher.end() == 0, launcher.text
     assert state.clusters() == []
