@@ -66,15 +66,18 @@ static void drop_early_keys(struct live *live)
     int key = KEYS_NONE;
     while (ui->is_unseen && ui->mode != UI_INPUT && (key = screen_key()) != KEYS_NONE)
         live->is_urgent |= key == KEYS_RESIZE;
-    ui->is_unseen = false;
 }
 
-/* Sends the last frame. A question counts as shown once the terminal has taken a frame with it. */
+/* Sends the last frame. A question counts as shown once the terminal has taken a frame with it. Early keys
+ * are dropped before that, because afterwards the answer may already be among them. */
 static void send_frame(struct live *live)
 {
-    live->is_blocked = !screen_send();
-    if (!live->is_blocked && !live->is_urgent) /* no key was pressed since the frame was drawn */
+    bool is_current = !live->is_urgent; /* no key was pressed since the frame was drawn */
+    if (is_current)
         drop_early_keys(live);
+    live->is_blocked = !screen_send();
+    if (is_current && !live->is_blocked)
+        live->app->ui.is_unseen = false;
 }
 
 static void show(struct live *live)

@@ -7,6 +7,7 @@ import pytest
 
 from cluster import HIVE, SLOWNESS, await_, hive
 from launched import ELECTION
+from preload import build_library
 from processes import free_ports
 
 
@@ -214,6 +215,36 @@ def test_answers_typed_before_the_question_is_shown_are_ignored(start_local, ope
     assert "Pause d1" in terminal.text() and state_of(cluster, "d1") == "running"
     terminal.press("y")
     await_(lambda: "PAUSED" in terminal.row("d1"), "d1 is paused")
+
+
+# As on a busy machine: after writing the question, the program does not run again until the answer has arrived.
+PREEMPTED = r"""
+#define _GNU_SOURCE
+#include <poll.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+ssize_t write(int fd, const void *data, size_t bytes)
+{
+    ssize_t written = syscall(SYS_write, fd, data, bytes);
+    if (fd == STDOUT_FILENO && written > 0 && memmem(data, written, "too?", 4))
+        poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, -1);
+    return written;
+}
+"""
+
+
+@pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer wants to be the first library")
+def test_an_answer_counts_as_soon_as_the_question_is_shown(start_local, open_terminal, tmp_path):
+    cluster = start_local(queens=1, drones=0)
+    terminal = open_terminal(cluster.environment)
+    terminal.start("--ends-cluster; echo status-$?", environment=f"LD_PRELOAD={build_library(tmp_path, 'preempted', PREEMPTED)}")
+    terminal.await_text("leader q1")
+    terminal.press("q")
+    terminal.await_text(r"Stop the cluster \S+, too\?")
+    terminal.press("d")
+    terminal.await_text("^status-10$")
 
 
 def test_the_second_click_of_two_is_no_answer(start_local, open_terminal):
