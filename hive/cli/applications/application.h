@@ -68,8 +68,8 @@ bool application_has_data(const struct application_entry *entry);
 int64_t application_data_index(const struct application *application, const struct application_entry *entry,
                                const cJSON *directories);
 
-/* The condition of a job's data, such as "missing", if that keeps it from running. NULL if it does not, or is
- * unknown. The text belongs to `directories`. */
+/* The condition of a job's data, such as "missing" or "unknown", or NULL if the job can run. The text
+ * belongs to `directories`. */
 const char *application_data_fault(const struct application *application, const struct application_entry *job,
                                    const cJSON *directories);
 

@@ -51,10 +51,10 @@ int64_t application_data_index(const struct application *application, const stru
 const char *application_data_fault(const struct application *application, const struct application_entry *job,
                                    const cJSON *directories)
 {
-    const char *condition = "unknown";
+    const char *condition = "unmarked"; /* data that does not exist yet is no obstacle */
     if (application_has_data(job))
         hive_json_string(find_directory(directories, application->name, job->name, 1), "condition",
                          &condition, NULL);
     bool is_usable = strcmp(condition, "current") == 0 || strcmp(condition, "unmarked") == 0;
-    return is_usable || strcmp(condition, "unknown") == 0 ? NULL : condition;
+    return is_usable ? NULL : condition;
 }

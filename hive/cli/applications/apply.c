@@ -182,16 +182,21 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     return result;
 }
 
+static cJSON *get_data(const struct cli *cli, enum hive_exit *result)
+{
+    char path[32];
+    snprintf(path, sizeof path, "/data?limit=%d", HIVE_LIST_ENTRIES);
+    return cli_get_pages(cli, path, "directories", result);
+}
+
 /* A job's success does not count for data that is newer than the job, or if its own data is gone. */
 static enum hive_exit plan_for_data(struct apply *apply, size_t index)
 {
     const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
     struct step *step = &apply->steps[index];
     enum hive_exit result = HIVE_EXIT_OK;
-    char path[32];
-    snprintf(path, sizeof path, "/data?limit=%d", HIVE_LIST_ENTRIES);
     if (!apply->data && application_has_data(entry))
-        apply->data = cli_get_pages(&apply->cli, path, "directories", &result);
+        apply->data = get_data(&apply->cli, &result);
     int64_t own = application_data_index(&apply->application, entry,
                                          hive_json_find(apply->data, "directories")),
             needed = 0;
@@ -281,21 +286,49 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     return result;
 }
 
+/* Waits until the drone with the job's data has reported its condition. */
+static enum hive_exit await_data(const struct apply *apply, const struct application_entry *job)
+{
+    struct cli cli = apply->cli;
+    enum hive_exit result = HIVE_EXIT_OK;
+    bool is_explained = false;
+    cli.is_patient = !apply->wait.deadline_ms;
+    for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
+        cli_pause(pause_ms);
+        cJSON *data = get_data(&cli, &result);
+        const char *fault =
+            application_data_fault(&apply->application, job, hive_json_find(data, "directories"));
+        if (result || !fault) {
+            cJSON_Delete(data);
+            break;
+        }
+        if (strcmp(fault, "unknown") != 0) {
+            result = cli_fail(HIVE_EXIT_INCOMPLETE,
+                              "%s is applied, but the data of its job %s is %s: see 'hive data'",
+                              apply->application.name, job->name, fault);
+        } else if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms) {
+            result = cli_fail(HIVE_EXIT_PENDING,
+                              "no drone has reported the data of the job %s yet: see 'hive data'", job->name);
+        } else if (!is_explained && pause_ms == cli_longer_pause(pause_ms)) {
+            cli_fail(HIVE_EXIT_OK, "%s is waiting for the drone with its data: see 'hive data'", job->name);
+            is_explained = true;
+        }
+        cJSON_Delete(data);
+    }
+    return result;
+}
+
 /* Neither a schedule nor an unchanged job is started, so waiting does not reveal that its data is lost. */
 static enum hive_exit check_data_of_jobs(const struct apply *apply)
 {
-    const cJSON *directories = hive_json_find(apply->data, "directories");
-    for (size_t i = 0; i < apply->application.count; i++) {
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < apply->application.count && !result; i++) {
         const struct application_entry *entry = &apply->application.entries[i];
         bool has_started = entry->is_service || (runs_once(entry->request) && apply->steps[i].action != KEEP);
-        const char *fault =
-            has_started ? NULL : application_data_fault(&apply->application, entry, directories);
-        if (fault)
-            return cli_fail(HIVE_EXIT_INCOMPLETE,
-                            "%s is applied, but the data of its job %s is %s: see 'hive data'",
-                            apply->application.name, entry->name, fault);
+        if (!has_started && application_has_data(entry))
+            result = await_data(apply, entry);
     }
-    return HIVE_EXIT_OK;
+    return result;
 }
 
 /* ---- changes ---- */
