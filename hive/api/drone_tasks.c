@@ -14,6 +14,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/tls.h"
+#include "httpd/access.h"
 #include "security/drone_pass.h"
 #include "supervisor/attachment.h"
 #include "supervisor/task_directory.h"
@@ -176,9 +177,25 @@ static bool bears_cluster_token(struct hive_request *request)
     return !hive_request_signature(request) && !hive_drone_key_name(authorization + strlen("Bearer "), name);
 }
 
+/* With TLS, this drone's key proves little: the token to join yields the key of any free name. */
+static bool needs_more_proof(struct hive_request *request)
+{
+    return hive_tls_files() && hive_request_key(request) && !bears_cluster_token(request);
+}
+
+/* For orders whose route clients call on a queen, so that its guard asks for no certificate. */
+static bool check_sender_of_order(struct hive_request *request)
+{
+    if (!needs_more_proof(request) || access_has_queen_certificate(request))
+        return true;
+    hive_request_reply_problem(request, 403, "certificate-required",
+                               "send this to a queen: a drone takes orders only with a queen's certificate");
+    return false;
+}
+
 bool drone_tasks_check_pass(struct hive_request *request, const struct node *node)
 {
-    if (!hive_tls_files() || !hive_request_key(request) || bears_cluster_token(request))
+    if (!needs_more_proof(request))
         return true;
     const char *pass = hive_request_header(request, DRONE_PASS_HEADER);
     int result = pass ? drone_check_pass(node->drone, pass) : -EPERM;
@@ -218,6 +235,8 @@ void drone_tasks_get(struct hive_request *request, struct node *node)
 
 void drone_tasks_stop(struct hive_request *request, struct node *node)
 {
+    if (!check_sender_of_order(request))
+        return;
     size_t bytes;
     const char *body = hive_request_body(request, &bytes);
     struct hive_error error;
@@ -268,6 +287,8 @@ void handle_publish(struct hive_request *request, void *context)
 
 void drone_tasks_delete_data(struct hive_request *request, struct node *node)
 {
+    if (!check_sender_of_order(request))
+        return;
     const char *name = hive_request_segment(request, 0, NULL), *term = hive_request_query(request, "term");
     struct task_order order = {.cluster = hive_request_query(request, "cluster")};
     struct hive_error error = {{0}};

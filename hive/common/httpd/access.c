@@ -188,6 +188,12 @@ bool access_is_anonymous(const struct hive_request *request)
     return request->server->token && credential != CREDENTIAL_FULL && credential != CREDENTIAL_DRONE;
 }
 
+bool access_has_queen_certificate(const struct hive_request *request)
+{
+    const struct hive_tls *tls = request->connection->tls;
+    return tls && hive_tls_peer(tls) == HIVE_TLS_NODE;
+}
+
 /* With TLS, routes for nodes need a certificate. A wrong certificate is rejected on all routes, because its
  * owner believes that it is a member. */
 static bool check_certificate(struct hive_request *request)

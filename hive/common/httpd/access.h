@@ -44,6 +44,9 @@ void access_identify(struct hive_request *request);
 /* True if the cluster has a token, but the client has sent neither that nor the key of a drone. */
 bool access_is_anonymous(const struct hive_request *request);
 
+/* True if the client has shown a certificate of the cluster that is not a drone's. */
+bool access_has_queen_certificate(const struct hive_request *request);
+
 /* When the route is known: answers 401 or 403 if the client may not use it. */
 void access_check(struct hive_request *request);
 

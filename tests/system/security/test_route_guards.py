@@ -130,6 +130,21 @@ def test_with_tls_the_key_of_a_drone_runs_no_command_and_copies_no_data(start_cl
             assert send(drone, method, path, headers).status in (200, 400, 404), (method, path)
 
 
+def test_with_tls_the_key_of_a_drone_gives_no_orders(start_cluster, tmp_path):
+    authority = Authority(tmp_path)
+    of_queen, of_drone = authority.options(), authority.options("drone", unit="drone")
+    _, drone = start(start_cluster, of_queen, authority=authority.path)
+    key = signature.drone_key(TOKEN, "own")
+    for order in ("POST", "/tasks/task-1/stop"), ("DELETE", "/data/db.1"):
+        by_key = signed(drone, key, *order)
+        assert send(drone, *order, by_key).status == 403
+        assert send(drone, *order, {"Authorization": f"Bearer {key}"}).status == 403
+        assert send(drone, *order, by_key, (of_drone[1], of_drone[3])).status == 403
+        # These are admitted, and then lack the leader's term.
+        assert send(drone, *order, by_key, (of_queen[1], of_queen[3])).status == 400
+        assert send(drone, *order, BEARER).status == 400
+
+
 @pytest.mark.parametrize("page", [{"Origin": "http://other.example"}, {"Sec-Fetch-Site": "cross-site"}, {"Host": "other.example"}])
 def test_web_pages_reach_no_route_of_a_cluster_without_a_token(start_cluster, page):
     cluster = start_cluster(queens=1, drones=1, token=None)
