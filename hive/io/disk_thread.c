@@ -20,8 +20,9 @@
 /* A buffer that has become larger than this is freed after its write. */
 #define KEPT_BYTES    ((size_t)4 * 1024 * 1024)
 #define RECENT_WRITES 8 /* of log_writer_disk */
-/* After writes, the free space is looked up at most once in this time. */
-#define LOOK_NS UINT64_C(50000000)
+/* After writes, the free space is looked up once in this time, or when they have used this fraction of it. */
+#define LOOK_NS       UINT64_C(50000000)
+#define LOOK_FRACTION 64
 
 const double sync_bounds_s[SYNC_BOUNDS] = {0.0005, 0.001, 0.002, 0.004, 0.008,
                                            0.016,  0.032, 0.128, 0.512, 2.048};
@@ -53,6 +54,8 @@ struct log_writer {
     unsigned open_handles;
     struct sync_times times;
     double recent_s;
+    /* Written since the free space was looked up. It belongs to the thread. */
+    int64_t used_bytes;
     atomic_llong free_bytes;
     atomic_bool is_nearly_full;
 };
@@ -73,6 +76,14 @@ static void look_up_space(struct log_writer *writer)
     bool is_nearly_full;
     atomic_store(&writer->free_bytes, store_free_bytes(writer->store, &is_nearly_full));
     atomic_store(&writer->is_nearly_full, is_nearly_full);
+    writer->used_bytes = 0;
+}
+
+/* Fast writes can use up the reserve in less than LOOK_NS. */
+static bool is_space_outdated(const struct log_writer *writer)
+{
+    int64_t free_bytes = atomic_load(&writer->free_bytes);
+    return free_bytes >= 0 && writer->used_bytes > free_bytes / LOOK_FRACTION;
 }
 
 static void run(void *context)
@@ -89,9 +100,12 @@ static void run(void *context)
             check(writer,
                   store_write(writer->store, writer->written.data, writer->written.size, &writer->error));
         writer->written_ns = uv_hrtime() - began_ns;
+        writer->used_bytes += (int64_t)writer->written.size;
         if (writer->is_settling) {
             check(writer, store_settle(writer->store, &writer->error));
             look_up_space(writer); /* finish_write must know whether to look again later */
+        } else if (is_space_outdated(writer)) {
+            look_up_space(writer); /* before the loop accepts more */
         }
         atomic_store(&writer->is_finished, true);
         uv_async_send(&writer->finished);

@@ -217,11 +217,12 @@ def test_a_queen_without_writes_notices_that_its_disk_fills_up(start_cluster, mo
     await_(lambda: "low-space" in warnings(queen), "it warns")
 
 
-def test_a_queen_that_fills_a_small_disk_refuses_new_data_and_stays_up(start_cluster, mount_disk, tmp_path):
+@pytest.mark.parametrize("size", [20_000, 200_000, 1_000_000])
+def test_a_queen_that_fills_a_small_disk_refuses_new_data_and_stays_up(start_cluster, mount_disk, tmp_path, size):
     cluster, queen = queen_on(mount_disk(tmp_path / "disk", "size=16m"), start_cluster)
-    answers = (queen.call("PUT", f"/kv/{number}", bytes(200_000)) for number in range(100))
+    answers = (queen.call("PUT", f"/kv/{number}", bytes(size)) for number in range(20_000_000 // size))
     assert next(answer for answer in answers if answer.status != 201).problem == "full"
-    assert cluster.get("0") == bytes(200_000)
+    assert cluster.get("0") == bytes(size)
     assert cluster.delete("0").status == 200
 
 
