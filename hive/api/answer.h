@@ -8,6 +8,7 @@
 #include "hive/json.h"
 #include "hive/server.h"
 #include "queen/queen.h"
+#include "state/tasks.h"
 
 /* Answers for every outcome except QUEEN_DONE, with the answer of the leader (forward.c) or a problem, and
  * returns true. Returns false for QUEEN_DONE: the caller answers. For a stale read, the header

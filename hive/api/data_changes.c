@@ -28,7 +28,7 @@ static void on_changed(const struct queen_answer *answer, void *context)
         return;
     const struct fsm_result *result = answer->result;
     if (result->status == FSM_NOT_FOUND)
-        data_answer_unresolved(request, result->attempt);
+        data_answer_unresolved(request, result->owners);
     else if (result->status == FSM_FULL)
         answer_full(request, FSM_DATA_MOST, "directories have data, which is the limit: delete some");
     else if (result->status != FSM_OK)

@@ -288,8 +288,8 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
                        status.last_heartbeat_ms);
     append_log(json, &status, has_token);
     append_peers(json, &status);
-    append_tasks(json, &status.tasks, status.waiting_ms);
-    controller_add_warnings(node->controller, &status);
+    const struct fsm_task_counts tasks = fsm_task_counts(queen_state(node->queen));
+    append_tasks(json, &tasks, controller_add_warnings(node->controller, &status));
     append_warnings(json, &status);
     append_transitions(json, &status);
     hive_buffer_format(json, ",\"last_event\":%" PRIu64, queen_trace(node->queen)->event_count);

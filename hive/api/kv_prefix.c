@@ -17,7 +17,7 @@ static void on_deleted(const struct queen_answer *answer, void *context)
     }
     struct hive_buffer json = {0};
     struct fsm_bytes keys = result->details, key = {0};
-    hive_buffer_format(&json, "{\"count\":%" PRIu32 ",\"index\":%" PRIu64 ",\"spared\":[", result->attempt,
+    hive_buffer_format(&json, "{\"count\":%" PRIu32 ",\"index\":%" PRIu64 ",\"spared\":[", result->deleted,
                        result->index);
     for (const char *start = "{"; fsm_keys_next(&keys, &key) && keys.size; start = ",{") {
         hive_buffer_append_text(&json, start);

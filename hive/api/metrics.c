@@ -112,10 +112,10 @@ static void add_disk(struct hive_buffer *text, const struct node *node)
                        times->count, name, times->sum_s, name, times->count);
 }
 
-static void add_state(struct hive_buffer *text, const struct node *node, const struct queen_status *status)
+static void add_state(struct hive_buffer *text, const struct node *node, int64_t waiting_ms)
 {
     const struct fsm *fsm = queen_state(node->queen);
-    const struct fsm_task_counts *tasks = &status->tasks;
+    const struct fsm_task_counts tasks = fsm_task_counts(fsm);
     add(text, "hive_keys", "gauge", "Keys in the store.", (double)fsm_kv_count(fsm));
     add(text, "hive_keys_bytes", "gauge",
         "Size of all keys, values and projects; each key counts at least 128 bytes.",
@@ -126,17 +126,17 @@ static void add_state(struct hive_buffer *text, const struct node *node, const s
         (double)fsm_projects_bytes(fsm));
     add(text, "hive_drones", "gauge", "Registered drones.", (double)fsm_drone_count(fsm));
     begin(text, "hive_tasks", "gauge", "Unfinished tasks, by state.");
-    add_labelled(text, "hive_tasks", "state", "held", (double)tasks->held);
-    add_labelled(text, "hive_tasks", "state", "pending", (double)tasks->pending);
-    add_labelled(text, "hive_tasks", "state", "assigned", (double)tasks->assigned);
-    add_labelled(text, "hive_tasks", "state", "running", (double)tasks->running);
+    add_labelled(text, "hive_tasks", "state", "held", (double)tasks.held);
+    add_labelled(text, "hive_tasks", "state", "pending", (double)tasks.pending);
+    add_labelled(text, "hive_tasks", "state", "assigned", (double)tasks.assigned);
+    add_labelled(text, "hive_tasks", "state", "running", (double)tasks.running);
     add(text, "hive_tasks_waiting_seconds", "gauge", "Since when the oldest task waits for a drone.",
-        (double)status->waiting_ms / 1000);
+        (double)waiting_ms / 1000);
     begin(text, "hive_tasks_finished_total", "counter", "Tasks that have ever ended, by how they did.");
-    add_labelled(text, "hive_tasks_finished_total", "state", "succeeded", (double)tasks->succeeded);
-    add_labelled(text, "hive_tasks_finished_total", "state", "failed", (double)tasks->failed);
-    add_labelled(text, "hive_tasks_finished_total", "state", "stopped", (double)tasks->stopped);
-    add_labelled(text, "hive_tasks_finished_total", "state", "lost", (double)tasks->lost);
+    add_labelled(text, "hive_tasks_finished_total", "state", "succeeded", (double)tasks.succeeded);
+    add_labelled(text, "hive_tasks_finished_total", "state", "failed", (double)tasks.failed);
+    add_labelled(text, "hive_tasks_finished_total", "state", "stopped", (double)tasks.stopped);
+    add_labelled(text, "hive_tasks_finished_total", "state", "lost", (double)tasks.lost);
 }
 
 /* A gauge with a value for each service, or for each schedule. */
@@ -244,9 +244,9 @@ void handle_metrics(struct hive_request *request, void *context)
         queen_status(node->queen, &status);
         add_raft(&text, node, &status);
         add_disk(&text, node);
-        controller_add_warnings(node->controller, &status);
+        int64_t waiting_ms = controller_add_warnings(node->controller, &status);
         add_warnings(&text, &status);
-        add_state(&text, node, &status);
+        add_state(&text, node, waiting_ms);
         add_task_metrics(&text, node);
     } else {
         add(&text, "hive_drone_is_ready", "gauge", "1 if a queen knows this drone.",

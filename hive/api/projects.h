@@ -3,7 +3,7 @@
 #define API_PROJECTS_H
 
 #include "hive/json.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 /* How far drones have come with fetching, as seen from their requests. Tasks can displace each other. */
 struct project_fetches {

@@ -7,7 +7,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 int task_fields_unseal(const struct hive_request *request, cJSON *json, struct hive_error *error)
 {

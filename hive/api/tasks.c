@@ -323,8 +323,8 @@ static void on_changed(const struct queen_answer *answer, void *context)
         hive_buffer_append_text(&json, "{\"result\":\"OK\"");
         if (answer->result->task)
             hive_buffer_format(&json, ",\"id\":\"%s\"", id);
-        if (answer->result->attempt)
-            hive_buffer_format(&json, ",\"revision\":%" PRIu32, answer->result->attempt);
+        if (answer->result->revision)
+            hive_buffer_format(&json, ",\"revision\":%" PRIu32, answer->result->revision);
         hive_buffer_append_text(&json, "}");
         hive_request_reply_json(request, 200, &json);
     }
@@ -445,7 +445,7 @@ static void on_released(const struct queen_answer *answer, void *context)
         return;
     }
     struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"result\":\"OK\",\"released\":%" PRIu32 "}", answer->result->attempt);
+    hive_buffer_format(&json, "{\"result\":\"OK\",\"released\":%" PRIu32 "}", answer->result->released);
     hive_request_reply_json(request, 200, &json);
 }
 

@@ -209,7 +209,7 @@ static void reply(const struct txn *txn, const struct fsm_command *command, cons
     struct hive_buffer json = {0};
     bool fits = fsm_txn_each(command, result, add_result, &results);
     hive_buffer_format(&json, "{\"succeeded\":%s,\"index\":%" PRIu64 ",\"unmet\":%s,\"results\":[",
-                       result->attempt ? "false" : "true", result->index,
+                       result->unmet ? "false" : "true", result->index,
                        results.unmet.size ? results.unmet.data : "null");
     hive_buffer_append(&json, results.list.data, results.list.size);
     hive_buffer_append_text(&json, "]}");

@@ -21,6 +21,7 @@
 #include "io/disk_thread.h"
 #include "raft/configuration.h"
 #include "replica/replica.h"
+#include "state/keys.h"
 #include "store/store.h"
 
 /* Maximum size of a command, so that its log entry fits into a datagram, in base64. */

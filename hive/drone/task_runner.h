@@ -13,7 +13,7 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/limits.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 #include "supervisor/terms.h"
 
 struct task_runner;

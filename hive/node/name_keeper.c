@@ -5,6 +5,7 @@
 #include "client/names.h"
 #include "hive/memory.h"
 #include "queen/queen.h"
+#include "state/tasks.h"
 
 #define INTERVAL_MS 1000
 

@@ -1333,7 +1333,7 @@ void queen_status(struct queen *queen, struct queen_status *status)
     status_fill(&queen->status, &input, status);
     if (!queen->is_stopping)
         status_add_warnings(&queen->status, log_writer_disk(queen->log_writer),
-                            peers_with_other_token(queen->peers), queen->clock_offset_ms, status);
+                            peers_with_other_token(queen->peers), status);
 }
 
 const struct sync_times *queen_sync_times(const struct queen *queen)

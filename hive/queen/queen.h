@@ -26,7 +26,7 @@
 #include "raft/raft.h"
 #include "replica/answer.h"
 #include "replica/replica.h"
-#include "state/state_machine.h"
+#include "state/keys.h"
 
 struct faults;
 struct queen;

@@ -198,7 +198,6 @@ void status_fill(const struct status_tracker *tracker, const struct status_input
         .group = replica_group(tracker->replica),
         .digests = *replica_digests(tracker->replica),
         .standing = raft_membership_status(raft),
-        .tasks = fsm_task_counts(replica_machine(tracker->replica)),
         .transition_count = tracker->transition_count,
     };
     copy_address(tracker, is_halted ? 0 : raft_leader(raft), status->leader);

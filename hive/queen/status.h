@@ -2,8 +2,8 @@
 #ifndef QUEEN_STATUS_H
 #define QUEEN_STATUS_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include <stdarg.h>
+#include <stdio.h>
 
 #include "hive/error.h"
 #include "hive/limits.h"
@@ -11,7 +11,6 @@
 #include "queen/lag.h"
 #include "raft/raft.h"
 #include "replica/replica.h"
-#include "state/state_machine.h"
 
 struct queen_peer {
     raft_id id;
@@ -62,9 +61,6 @@ struct queen_status {
     enum hive_reason reason_code;
     struct queen_warning warnings[QUEEN_WARNINGS];
     size_t warning_count;
-    struct fsm_task_counts tasks;
-    /* How long the oldest pending task has been waiting, or 0. */
-    int64_t waiting_ms;
     /* Oldest first. */
     struct queen_transition transitions[HIVE_TRANSITIONS];
     size_t transition_count;
@@ -72,31 +68,19 @@ struct queen_status {
     size_t peer_count;
 };
 
-/* Times are by the clock of the state. */
-struct task_problems {
-    int64_t time_ms;
-    /* When the oldest pending task began to wait, and its name or id. */
-    int64_t waiting_since_ms;
-    char waiting_label[HIVE_NAME_BYTES];
-    /* Programs that fail again and again, and the name or id of the first one. */
-    size_t unstable;
-    char label[HIVE_NAME_BYTES];
-    /* The service with that name, if all of them are its instances; else 0. */
-    uint64_t service;
-    /* Other instances that should run but do not, and the name or id of the first one. */
-    size_t down;
-    char down_label[HIVE_NAME_BYTES];
-    /* Programs on lost drones, and the name or id of the first one. */
-    size_t unreachable;
-    char unreachable_label[HIVE_NAME_BYTES];
-    /* Schedules whose last run has failed; the name or id of the first one, and its failures in a row. */
-    size_t failed_schedules;
-    char schedule_label[HIVE_NAME_BYTES];
-    uint32_t failed_runs;
-    /* Schedules whose run does not end in time for the next ones, and the name or id of the first one. */
-    size_t overdue;
-    char overdue_label[HIVE_NAME_BYTES];
-};
+/* Does nothing if the list is full. */
+__attribute__((format(printf, 3, 4))) static inline void
+status_warn(struct queen_status *status, const char *type, const char *format, ...)
+{
+    if (status->warning_count == QUEEN_WARNINGS)
+        return;
+    struct queen_warning *warning = &status->warnings[status->warning_count++];
+    va_list arguments;
+    va_start(arguments, format);
+    warning->type = type;
+    vsnprintf(warning->detail, sizeof warning->detail, format, arguments);
+    va_end(arguments);
+}
 
 /* What the status needs from the past, which the replica does not keep. Its members are private. */
 struct status_tracker {
@@ -115,11 +99,7 @@ struct status_tracker {
     enum raft_membership_status logged_standing;
     bool is_loss_logged;
 
-    /* What was found when the tasks were last checked, and when to check again (monotonic). */
-    struct task_problems task_problems;
-    int64_t check_tasks_ms;
-
-    /* The same for the followers. */
+    /* What was found when the followers were last checked, and when to check again (monotonic). */
     struct lag lag;
     int64_t check_followers_ms;
 };
@@ -146,13 +126,12 @@ struct status_input {
     const char *bootstrap_reason, *snapshots_problem;
 };
 
-/* Sets all of `status`, with no warnings and a `waiting_ms` of 0. */
+/* Sets all of `status`, with no warnings. */
 void status_fill(const struct status_tracker *tracker, const struct status_input *input,
                  struct queen_status *status);
 
-/* Adds those, after status_fill. `with_other_token` is the address of a queen, or NULL. For
- * `clock_offset_ms`, see queen_clock_offset_ms. */
+/* Adds those, after status_fill. `with_other_token` is the address of a queen, or NULL. */
 void status_add_warnings(struct status_tracker *tracker, struct disk_state disk, const char *with_other_token,
-                         int64_t clock_offset_ms, struct queen_status *status);
+                         struct queen_status *status);
 
 #endif

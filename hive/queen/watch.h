@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "state/state_machine.h"
+#include "state/keys.h"
 
 struct watch_hub;
 

@@ -17,8 +17,7 @@
 #include "raft/raft.h"
 #include "replica/answer.h"
 #include "replica/message_copy.h"
-#include "replica/space.h"
-#include "state/state_machine.h"
+#include "state/keys.h"
 
 /* The peer's request that the current step handles. */
 struct replica_request {
@@ -555,19 +554,19 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
     if (is_leader && is_log_full(replica))
         return QUEEN_BUSY;
     struct fsm_bytes command = {proposal->command, proposal->bytes};
-    if (is_leader && replica->is_disk_full && space_is_needed(replica->fsm, command))
+    if (is_leader && replica->is_disk_full && fsm_needs_space(replica->fsm, command))
         return QUEEN_DISK_FULL;
     /* The free space is measured after a write, so one write must not take all of it. */
     bool is_burst = replica->free_bytes >= 0 && bytes > (uint64_t)replica->free_bytes / 4;
-    if (is_leader && is_burst && space_is_needed(replica->fsm, command))
+    if (is_leader && is_burst && fsm_needs_space(replica->fsm, command))
         return QUEEN_BUSY;
     /* It may fit once the pending ones are applied, or be the repetition of one of them. */
     uint64_t store_bytes = replica->config.store_bytes;
-    if (!is_leader || !space_is_exceeded(replica->fsm, store_bytes, command, bytes))
+    if (!is_leader || !fsm_exceeds_store(replica->fsm, store_bytes, command, bytes))
         return QUEEN_DONE;
     if (replica_is_behind(replica))
         return QUEEN_NOT_READY;
-    return space_is_exceeded(replica->fsm, store_bytes, command, 0) ? QUEEN_FULL : QUEEN_BUSY;
+    return fsm_exceeds_store(replica->fsm, store_bytes, command, 0) ? QUEEN_FULL : QUEEN_BUSY;
 }
 
 #define REPEATED_BYTES ((size_t)1024 * 1024)

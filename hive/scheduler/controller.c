@@ -605,51 +605,6 @@ bool controller_drain_progress(struct controller *controller, const char *addres
     return controller->is_leading;
 }
 
-static void warn_of_crowding(const struct controller *controller, struct queen_status *status)
-{
-    const struct scheduler_item *item = LIST_FIRST(&controller->scheduler.crowded);
-    struct fsm_task service;
-    char id[HIVE_ID_BYTES];
-    if (!item || status->warning_count == QUEEN_WARNINGS ||
-        !fsm_task_get(controller->scheduler.fsm, item->task, &service))
-        return;
-    struct queen_warning *warning = &status->warnings[status->warning_count++];
-    fsm_task_id(service.number, id);
-    warning->type = "tasks-crowded";
-    snprintf(warning->detail, sizeof warning->detail,
-             "instances of %s share a drone while another has none: %s", *service.name ? service.name : id,
-             item->policy.needs.data ? "see 'hive data'" : "'hive restart' spreads them");
-}
-
-static void warn_of_checks(const struct controller *controller, struct queen_status *status)
-{
-    const struct scheduler_item *item = LIST_FIRST(&controller->scheduler.unhealthy);
-    struct fsm_task task = {0};
-    char id[HIVE_ID_BYTES];
-    while (item && !(fsm_task_get(controller->scheduler.fsm, item->task, &task) && fsm_task_is_ready(&task)))
-        item = LIST_NEXT(item, among_unhealthy);
-    if (!item || status->warning_count == QUEEN_WARNINGS)
-        return;
-    struct queen_warning *warning = &status->warnings[status->warning_count++];
-    fsm_task_id(item->task, id);
-    warning->type = "tasks-unhealthy";
-    snprintf(warning->detail, sizeof warning->detail, "%s fails its health check",
-             *task.name ? task.name : id);
-}
-
-void controller_add_warnings(const struct controller *controller, struct queen_status *status)
-{
-    struct queen_warning loss = {.type = "tasks-data-missing"}, stray = {.type = "tasks-data-copy"};
-    warn_of_checks(controller, status);
-    warn_of_crowding(controller, status);
-    if (controller->is_leading && status->warning_count < QUEEN_WARNINGS &&
-        data_place_describe_loss(&controller->scheduler, loss.detail, sizeof loss.detail))
-        status->warnings[status->warning_count++] = loss;
-    if (controller->is_leading && status->warning_count < QUEEN_WARNINGS &&
-        data_place_describe_stray(&controller->scheduler, stray.detail, sizeof stray.detail))
-        status->warnings[status->warning_count++] = stray;
-}
-
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)
 {
     const struct live_drone *live = drone_health_find(&controller->drone_health, address);

@@ -97,7 +97,7 @@ bool controller_service_progress(struct controller *controller, const struct fsm
 bool controller_drain_progress(struct controller *controller, const char *address,
                                struct drain_progress *progress);
 
-/* Adds the warnings of crowded services that are not spread by themselves, and of missing or stray data. */
-void controller_add_warnings(const struct controller *controller, struct queen_status *status);
+/* Adds the warnings about tasks and data. Returns how long the oldest pending task has been waiting, or 0. */
+int64_t controller_add_warnings(struct controller *controller, struct queen_status *status);
 
 #endif

@@ -6,6 +6,8 @@
 #include "state/bytes.h"
 
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
+_Static_assert(DATA_CURRENT == 0 && DATA_UNMARKED == 1, "a task may start on only two conditions");
+_Static_assert(DATA_UNKNOWN == 2 && DATA_MISSING == 3 && DATA_EMPTIED == 4, "then come those without files");
 
 const char *const data_condition_names[] = {
     [DATA_CURRENT] = "current", [DATA_UNMARKED] = "unmarked",   [DATA_UNKNOWN] = "unknown",
@@ -34,6 +36,8 @@ static bool is_home(const struct fsm_data *data, const struct live_drone *drone)
     return fsm_data_is_home(data, drone->offer.store, drone->address, drone->name);
 }
 
+/* The first answer counts: whether there is a copy, whose it is, how old, and only then whether it is whole.
+ * A user's adoption overrides all but the first. */
 enum data_condition data_condition_on(const struct fsm_data *data, const struct live_drone *drone)
 {
     const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);

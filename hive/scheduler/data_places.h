@@ -4,6 +4,8 @@
 
 #include "scheduler/scheduler.h"
 
+/* In three groups, which are compared by their order. Up to DATA_UNMARKED, a task may start on the copy. Up
+ * to DATA_EMPTIED, there are no files to start on. The others have files that only a user may choose. */
 enum data_condition {
     DATA_CURRENT,
     DATA_UNMARKED, /* the right directory, which has not got its identity yet */

@@ -3,7 +3,7 @@
 #ifndef SCHEDULER_PLAN_H
 #define SCHEDULER_PLAN_H
 
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 /* From worst to best. */
 enum plan_health {

@@ -3,7 +3,7 @@
 #ifndef SCHEDULER_PROGRESS_H
 #define SCHEDULER_PROGRESS_H
 
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 struct scheduler;
 

@@ -3,7 +3,7 @@
 #ifndef SCHEDULER_SCHEDULES_H
 #define SCHEDULER_SCHEDULES_H
 
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 /* A clock that is set back by more than this was wrong, and schedules continue from the new time. */
 #define SCHEDULES_CORRECTION_MS (INT64_C(3) * 3600 * 1000)

@@ -7,7 +7,6 @@
 
 #include "hive/bytes.h"
 #include "hive/memory.h"
-#include "state/command.h"
 #include "state/tables.h"
 
 static fsm_apply_function *const apply_functions[] = {

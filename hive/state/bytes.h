@@ -3,7 +3,7 @@
 #ifndef STATE_BYTES_H
 #define STATE_BYTES_H
 
-#include "state/state_machine.h"
+#include "state/command.h"
 
 /* Compares in byte order: <0, 0 or >0. A prefix comes first. */
 int fsm_bytes_compare(struct fsm_bytes a, struct fsm_bytes b);

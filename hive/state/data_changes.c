@@ -91,7 +91,7 @@ static bool get_named(const struct fsm *fsm, const struct fsm_command *command, 
         return true;
     }
     result->status = FSM_NOT_FOUND;
-    result->attempt = owners;
+    result->owners = owners;
     return false;
 }
 
@@ -186,7 +186,7 @@ void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 {
     struct fsm_data data = {.owner = fsm_data_owner_parse(command->key)};
     bool is_all = fsm->format >= 5 && fsm_bytes_compare(command->key, fsm_bytes_of(FSM_UNRECORDED_DATA)) == 0;
-    if (!is_all && !get_named(fsm, command, &data, result) && result->attempt != 1)
+    if (!is_all && !get_named(fsm, command, &data, result) && result->owners != 1)
         return;
     result->status = data_has_room(fsm, &data.owner) ? FSM_OK : FSM_FULL;
     if (result->status != FSM_OK)

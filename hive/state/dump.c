@@ -76,7 +76,6 @@
 #define DUMP_VERSION_FIRST 2   /* of groups of the first format */
 #define DUMP_HEAD_BYTES    124 /* and more from version 3 on */
 #define OLD_TABLES         4   /* whose numbers of rows all versions have */
-#define DUMP_FRAME_BYTES   5   /* before the fields of a row: its table, and their size */
 
 /* Those of a transaction that has read the longest value are the longest. */
 #define DUMP_ROW_BYTES_MAX (HIVE_KEY_BYTES + HIVE_TXN_RESULT_BYTES + 64)

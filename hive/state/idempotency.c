@@ -10,7 +10,6 @@
 
 #include "base/blocks.h"
 #include "hive/memory.h"
-#include "state/command.h"
 #include "state/tables.h"
 
 /* Expired results that one command removes at most, so that none takes long. A command adds only one, so the
@@ -33,7 +32,7 @@ struct result_row {
     /* This and the following are those of struct fsm_result. */
     uint64_t result_index;
     uint64_t result_task;
-    uint32_t result_attempt;
+    uint32_t result_stored;
     uint8_t status, type;
     bool created;
     /* Their bytes follow the row. */
@@ -129,7 +128,7 @@ static void row_encode(const struct result_row *row, unsigned format, struct hiv
     bytes_put_number(out, row->created, 1);
     bytes_put_number(out, row->result_index, 8);
     bytes_put_number(out, row->result_task, 8);
-    bytes_put_number(out, row->result_attempt, 4);
+    bytes_put_number(out, row->result_stored, 4);
     bytes_put_string(out, row->key);
     if (format >= 3)
         bytes_put_string(out, row->details);
@@ -198,7 +197,7 @@ static void row_answer(const struct result_row *row, const struct fsm_command *c
                                   .created = row->created,
                                   .index = row->result_index,
                                   .task = row->result_task,
-                                  .attempt = row->result_attempt,
+                                  .stored = row->result_stored,
                                   .details = row->details,
                                   .replayed = true};
 }
@@ -237,7 +236,7 @@ void results_keep(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     row->created = result->created;
     row->result_index = result->index;
     row->result_task = result->task;
-    row->result_attempt = result->attempt;
+    row->result_stored = result->stored;
 }
 
 bool fsm_has_session(const struct fsm *fsm, struct fsm_bytes idempotency_key)
@@ -301,7 +300,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     uint64_t created = bytes_get_number(reader, 1);
     read.result_index = bytes_get_number(reader, 8);
     read.result_task = bytes_get_number(reader, 8);
-    read.result_attempt = (uint32_t)bytes_get_number(reader, 4);
+    read.result_stored = (uint32_t)bytes_get_number(reader, 4);
     if (!bytes_get_string(reader, 1, HIVE_IDEMPOTENCY_KEY_BYTES, &key) || !fsm_is_idempotency_key(key))
         return "it is not a valid idempotency key";
     if (fsm->format >= 3 && !bytes_get_string(reader, 0, HIVE_TXN_RESULT_BYTES, &details))
@@ -323,7 +322,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     row->created = created;
     row->result_index = read.result_index;
     row->result_task = read.result_task;
-    row->result_attempt = read.result_attempt;
+    row->result_stored = read.result_stored;
     return NULL;
 }
 
@@ -364,7 +363,7 @@ static uint64_t row_hash(const struct result_row *row, uint64_t hash)
     hash = bytes_hash_number(hash, row->fingerprint);
     hash = bytes_hash_number(hash, row->result_index);
     hash = bytes_hash_number(hash, row->result_task);
-    hash = bytes_hash_number(hash, (uint64_t)row->result_attempt << 32 | (uint64_t)row->created << 16 |
+    hash = bytes_hash_number(hash, (uint64_t)row->result_stored << 32 | (uint64_t)row->created << 16 |
                                        (uint64_t)row->type << 8 | row->status);
     hash = bytes_hash(hash, row->details.data, row->details.size);
     return bytes_hash(hash, row->key.data, row->key.size);

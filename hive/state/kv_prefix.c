@@ -59,7 +59,7 @@ void kv_delete_prefix(struct fsm *fsm, uint64_t index, const struct fsm_command 
     result->deleted_keys = (struct fsm_bytes){fsm->deleted_keys.data, fsm->deleted_keys.size};
 
     struct fsm_command step = {.type = FSM_KV_DELETE};
-    for (struct fsm_bytes keys = result->deleted_keys; fsm_keys_next(&keys, &step.key); result->attempt++) {
+    for (struct fsm_bytes keys = result->deleted_keys; fsm_keys_next(&keys, &step.key); result->deleted++) {
         kv_delete(fsm, index, &step, result);
         assert(result->status == FSM_OK);
         leases_remove_abandoned(fsm);

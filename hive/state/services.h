@@ -3,7 +3,7 @@
 #ifndef STATE_SERVICES_H
 #define STATE_SERVICES_H
 
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 #define FSM_REVISIONS 10
 

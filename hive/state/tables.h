@@ -7,6 +7,7 @@
 #include <bsd/sys/tree.h>
 
 #include "state/bytes.h"
+#include "state/keys.h"
 #include "state/services.h"
 
 /* The functions of a red-black tree, for one file: RB_GENERATE_STATIC, which needs an `__unused` that libbsd

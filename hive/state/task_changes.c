@@ -52,7 +52,7 @@ void task_row_revise(struct fsm *fsm, uint64_t index, struct task_row *service,
     revisions_add(task, index, command);
     fsm->tasks->unfinished_bytes += task_row_bytes(service);
     begin_change(fsm, task, 0, "");
-    result->attempt = task->revision;
+    result->revision = task->revision;
 }
 
 static void roll_back(struct fsm *fsm, struct task_row *service, enum fsm_revision_state state,
@@ -70,11 +70,11 @@ void tasks_rollback(struct fsm *fsm, uint64_t index, const struct fsm_command *c
 
     (void)index;
     if (row && row->task.state == FSM_TASK_SERVICE)
-        result->attempt = revisions_choose(&row->task, command->revision);
-    if (!row || !result->attempt)
+        result->revision = revisions_choose(&row->task, command->revision);
+    if (!row || !result->revision)
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
-    else if (result->attempt != row->task.revision)
-        roll_back(fsm, row, FSM_REVISION_UNDONE, "", result->attempt);
+    else if (result->revision != row->task.revision)
+        roll_back(fsm, row, FSM_REVISION_UNDONE, "", result->revision);
 }
 
 /* False if there is no revision to return to. */

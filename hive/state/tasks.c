@@ -724,7 +724,7 @@ void tasks_release(struct fsm *fsm, uint64_t index, const struct fsm_command *co
     }
     if (one && first_state(&one->task) == FSM_TASK_PENDING) {
         set_state(fsm, one, FSM_TASK_PENDING);
-        result->attempt = 1;
+        result->released = 1;
         return;
     }
     TAILQ_FOREACH(row, &fsm->tasks->unfinished, link) {
@@ -732,7 +732,7 @@ void tasks_release(struct fsm *fsm, uint64_t index, const struct fsm_command *co
                                                  row->task.scheduled_by != one->task.number))
             continue;
         set_state(fsm, row, first_state(&row->task));
-        result->attempt++;
+        result->released++;
     }
 }
 

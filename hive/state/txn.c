@@ -115,8 +115,8 @@ static enum fsm_status prepare(struct fsm *fsm, uint64_t index, struct fsm_bytes
 void txn_apply(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
 {
     struct fsm_command step;
-    result->attempt = find_unmet(fsm, index, command->compare);
-    struct fsm_bytes operations = result->attempt ? command->failure : command->success;
+    result->unmet = find_unmet(fsm, index, command->compare);
+    struct fsm_bytes operations = result->unmet ? command->failure : command->success;
     result->status = prepare(fsm, index, operations);
     if (result->status != FSM_OK)
         return;
@@ -137,12 +137,12 @@ bool fsm_txn_each(const struct fsm_command *txn, const struct fsm_result *result
 {
     struct bytes_reader details = {.data = (const unsigned char *)result->details.data,
                                    .left = result->details.size};
-    struct fsm_bytes comparisons = txn->compare, operations = result->attempt ? txn->failure : txn->success;
+    struct fsm_bytes comparisons = txn->compare, operations = result->unmet ? txn->failure : txn->success;
     struct fsm_txn_step step = {0};
-    for (uint32_t i = 0; i < result->attempt; i++)
+    for (uint32_t i = 0; i < result->unmet; i++)
         if (!fsm_list_next(&comparisons, &step.command))
             return false;
-    bool has_step = result->attempt > 0 || fsm_list_next(&operations, &step.command);
+    bool has_step = result->unmet > 0 || fsm_list_next(&operations, &step.command);
     while (has_step) {
         step.index = bytes_get_number(&details, 8);
         step.value = (struct fsm_bytes){0};

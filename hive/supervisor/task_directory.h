@@ -29,7 +29,7 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/process.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 #define TASK_CLUSTER_FILE "cluster"
 #define TASK_DATA_FILE    "data"

@@ -6,7 +6,8 @@
 #include <time.h>
 
 #include "hive/memory.h"
-#include "state/state_machine.h"
+#include "state/keys.h"
+#include "state/tasks.h"
 
 #define PIECE_BYTES        HIVE_SNAPSHOT_CHUNK_BYTES
 #define COMMANDS_PER_PIECE 20

@@ -5,7 +5,8 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "state/state_machine.h"
+#include "state/keys.h"
+#include "state/tasks.h"
 
 /* NULL: the dump is refused. */
 static inline struct fsm *load(const void *dump, size_t bytes, struct hive_error *error)

@@ -144,7 +144,7 @@ MUTANTS = [
            "HIVE_TRAILING_BYTES, 0)", "HIVE_LOG_BYTES, 0)"),
     Mutant("no-early-snapshot-on-a-small-disk", "limits in bytes", "hive/replica/replica.c",
            "(is_low && bytes >= LOW_SPACE_BYTES)", "(is_low && false)"),
-    Mutant("pending-writes-fill-store", "limits in bytes", "hive/replica/space.c",
+    Mutant("pending-writes-fill-store", "limits in bytes", "hive/state/space.c",
            "used = fsm_store_bytes(fsm) + pending_bytes;", "used = fsm_store_bytes(fsm);"),
     Mutant("restored-tasks-run-again", "restored group", "hive/state/apply.c", "tasks_hold(fsm);", "(void)0;"),
     # 14: liveness
@@ -196,7 +196,7 @@ MUTANTS = [
            "check_and_propose(replica, proposals, proposal_count, replica->pending.bytes);",
            "propose(replica, proposals, proposal_count);"),
     Mutant("txn-without-comparisons", "transactions", "hive/state/txn.c",
-           "result->attempt = find_unmet(fsm, index, command->compare);", "(void)find_unmet;"),
+           "result->unmet = find_unmet(fsm, index, command->compare);", "(void)find_unmet;"),
     Mutant("txn-applied-in-part", "transactions", "hive/state/txn.c",
            "    if (result->status != FSM_OK)\n        return;\n    while",
            "    while (result->status != FSM_OK && fsm_list_next(&operations, &step) && step.type == FSM_KV_PUT)\n"

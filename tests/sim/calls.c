@@ -161,7 +161,7 @@ static void take_result(struct call *call, const struct fsm_result *result)
     struct fsm_command command;
     call->answer.result = *result;
     call->answer.result.details = call->answer.result.deleted_keys = (struct fsm_bytes){0};
-    if (result->type == FSM_KV_DELETE_PREFIX && result->status == FSM_OK && !result->attempt) {
+    if (result->type == FSM_KV_DELETE_PREFIX && result->status == FSM_OK && !result->deleted) {
         call->answer.result.status = FSM_NOT_FOUND;
         call->answer.result.index = 0;
     }

@@ -365,7 +365,7 @@ static uint64_t digest_result(const struct fsm_result *result)
     uint64_t digest = sim_hash_number((uint64_t)result->status, (uint64_t)result->type);
     digest = sim_hash_number(digest, result->index);
     digest = sim_hash_number(digest, result->task);
-    digest = sim_hash_number(digest, result->attempt);
+    digest = sim_hash_number(digest, result->stored);
     return sim_hash_number(digest, (uint64_t)(result->created * 2 + result->replayed)) | 1;
 }
 

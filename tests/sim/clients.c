@@ -275,7 +275,7 @@ static void on_write(struct client *client, const struct sim_answer *answer)
     if (result->replayed && !client->may_have_happened)
         world_fail(world, "the first try of client %u was taken for a repetition", client->number);
     world->coverage.counts[COVER_WRITES]++;
-    world->coverage.counts[COVER_PREFIXES] += result->type == FSM_KV_DELETE_PREFIX && result->attempt;
+    world->coverage.counts[COVER_PREFIXES] += result->type == FSM_KV_DELETE_PREFIX && result->deleted;
     world->coverage.counts[COVER_REPLAYS] += result->replayed;
     record_end(client, &done, result->task);
 }

@@ -24,7 +24,8 @@
 #include "sim/loop.h"
 #include "sim/random.h"
 #include "sim/sim_disk.h"
-#include "state/state_machine.h"
+#include "state/keys.h"
+#include "state/tasks.h"
 #include "store/store.h"
 
 #define SIM_NODES 9               /* numbered from 1 */

@@ -10,7 +10,7 @@
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "relay/relay.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 int application_locate(const struct application *application, const cJSON *node, struct hive_error *error)
 {

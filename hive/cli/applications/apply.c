@@ -9,7 +9,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
 

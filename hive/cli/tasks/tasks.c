@@ -7,7 +7,7 @@
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/memory.h"
-#include "state/state_machine.h"
+#include "state/tasks.h"
 
 struct tasks {
     struct cli cli;

@@ -174,6 +174,26 @@ def test_modules_include_only_lower_layers():
     assert not wrong, "\n".join(wrong)
 
 
+WITHOUT_TASKS = ("raft", "store", "io", "replica", "queen")
+TASK_HEADERS = {"state/tasks.h", "state/services.h", "state/projects.h", "client/task.h"}
+TASK_NAMES = re.compile(r"\b(fsm|FSM|hive|HIVE)_(?i:task|drone|service|schedule|data|project)\w*")
+# Projects share --max-store-bytes with the keys, and the sweeper frees them for either. It knows no task.
+MAY_KNOW_PROJECTS = {"hive/queen/sweeper.c"}
+
+
+def test_the_core_knows_neither_tasks_nor_data():
+    """The scheduler follows them through struct queen_observer."""
+    wrong = {}
+    for path in sources(*map(folder_of, WITHOUT_TASKS)):
+        found = {name for _, name in includes_of(path)} & TASK_HEADERS
+        found |= {match[0] for match in TASK_NAMES.finditer(text_of(path))}
+        if shown(path) in MAY_KNOW_PROJECTS:
+            found = {name for name in found if "project" not in name.lower()}
+        if found:
+            wrong[shown(path)] = sorted(found)
+    assert not wrong
+
+
 def test_headers_do_not_include_each_other():
     included = {path: [included_file(path, name) for is_system, name in includes_of(path) if not is_system]
                 for path in sources("hive", "hivetop", "launcher", "include", "tests", suffixes=(".h",))}  # fmt: skip

@@ -13,6 +13,7 @@
 #include "hive/memory.h"
 #include "replica/message_copy.h"
 #include "replica/replica.h"
+#include "state/keys.h"
 
 enum { SELF = 1, MESSAGES = 512, ANSWERS = 64, TIMEOUT_MIN_MS = 150, TIMEOUT_MAX_MS = 300 };
 

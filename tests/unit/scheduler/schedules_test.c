@@ -122,7 +122,7 @@ TEST(a_restore_holds_it_with_its_run)
     fsm_begin_at(fsm, fsm_log_hash(fsm).index + 1, FSM_FORMAT);
     assert_int_equal(task_of(schedule).state, FSM_TASK_HELD);
     assert_int_equal(APPLY(FSM_SCHEDULE_CREATE, PROGRAM("@daily", "other")).status, FSM_CONFLICT);
-    assert_int_equal(APPLY(FSM_TASK_RELEASE, .task = schedule).attempt, 2);
+    assert_int_equal(APPLY(FSM_TASK_RELEASE, .task = schedule).released, 2);
     assert_int_equal(task_of(run).state, FSM_TASK_PENDING);
     assert_false(tick(600));
 }

@@ -34,7 +34,7 @@ TEST(rule_15_equal_logs_give_equal_states)
         assert_int_equal(result.status, same.status);
         assert_int_equal(result.created, same.created);
         assert_true(result.index == same.index && result.task == same.task);
-        assert_int_equal(result.attempt, same.attempt);
+        assert_int_equal(result.stored, same.stored);
         assert_int_equal(result.replayed, same.replayed);
         statuses[result.status]++;
         repeated += result.replayed;
@@ -89,7 +89,7 @@ TEST(an_invalid_command_changes_only_the_index)
     struct fsm *same = copy_of(fsm);
     fsm_apply(fsm, 9, "noise", 5, &result);
     assert_int_equal(result.status, FSM_INVALID);
-    assert_true(!result.created && !result.index && !result.task && !result.attempt);
+    assert_true(!result.created && !result.index && !result.task && !result.stored);
     fsm_apply(fsm, 10, NULL, 0, &result);
     fsm_apply(same, 10, NULL, 0, &result);
     assert_int_equal(fsm_applied_index(fsm), 10);

@@ -56,7 +56,7 @@ static void replay(struct script *script, struct fsm *machine)
         assert_int_equal(result.status, then.status);
         assert_int_equal(result.created, then.created);
         assert_true(result.index == then.index && result.task == then.task);
-        assert_int_equal(result.attempt, then.attempt);
+        assert_int_equal(result.stored, then.stored);
         assert_int_equal(result.replayed, then.replayed);
         hive_buffer_finish(command);
     }

@@ -8,7 +8,8 @@
 
 #include "hive/memory.h"
 #include "lib/unit.h"
-#include "state/state_machine.h"
+#include "state/keys.h"
+#include "state/tasks.h"
 
 static struct fsm *fsm; /* of the running test; begin() replaces it */
 static struct fsm *created[8];

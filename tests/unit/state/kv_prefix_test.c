@@ -54,7 +54,7 @@ static void delete_page(const char *prefix, struct hive_buffer *after, struct to
     assert_in_range(reported, 0, 2048);
     result = apply(command);
     assert_true(result.replayed);
-    assert_int_equal(result.attempt, reported);
+    assert_int_equal(result.deleted, reported);
     assert_int_equal(fsm_kv_count(fsm), before - reported);
     totals->deleted += reported;
     for (; fsm_keys_next(&result.details, &key) && result.details.size; totals->spared++)
@@ -107,5 +107,5 @@ TEST(large_values_make_a_page_short)
     begin();
     for (const char *key = "abcdef"; *key; key++)
         apply((struct fsm_command){.type = FSM_KV_PUT, .key = {key, 1}, .value = {value, sizeof value}});
-    assert_int_equal(apply((struct fsm_command){.type = FSM_KV_DELETE_PREFIX}).attempt, 4);
+    assert_int_equal(apply((struct fsm_command){.type = FSM_KV_DELETE_PREFIX}).deleted, 4);
 }

@@ -51,7 +51,7 @@ static uint64_t add_instance(uint32_t slot)
 
 static uint32_t change(const char *spec)
 {
-    return APPLY(FSM_TASK_CHANGE, .task = service, .kind = bytes_of("exec"), .spec = bytes_of(spec)).attempt;
+    return APPLY(FSM_TASK_CHANGE, .task = service, .kind = bytes_of("exec"), .spec = bytes_of(spec)).revision;
 }
 
 static void reload(void)
@@ -120,7 +120,7 @@ TEST(ten_revisions_are_kept_with_the_last_good_one)
     assert_int_equal(revisions.count, 10);
     assert_int_equal(revisions.items[1].number, 13);
     assert_int_equal(APPLY(FSM_SERVICE_ROLLBACK, .task = service, .revision = 12).status, FSM_CONFLICT);
-    assert_int_equal(APPLY(FSM_SERVICE_ROLLBACK, .task = service).attempt, 1);
+    assert_int_equal(APPLY(FSM_SERVICE_ROLLBACK, .task = service).revision, 1);
     assert_int_equal(APPLY(FSM_SERVICE_ROLLBACK, .task = service, .revision = 13).status, FSM_OK);
     assert_string_equal(task_of(service).spec.data, "l");
 }

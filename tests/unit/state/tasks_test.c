@@ -1008,12 +1008,12 @@ TEST(a_restored_cluster_has_no_drones_and_holds_unfinished_tasks)
     assert_int_equal(assign(2, "h:1").status, FSM_CONFLICT);
     assert_int_equal(update(4, "h:1", 1, FSM_TASK_SUCCEEDED).status, FSM_CONFLICT);
 
-    assert_int_equal(release(4).attempt, 1);
+    assert_int_equal(release(4).released, 1);
     assert_int_equal(release(4).status, FSM_CONFLICT);
     assert_int_equal(release(999).status, FSM_NOT_FOUND);
     assert_int_equal(assign(4, "h:1").attempt, 2);
-    assert_int_equal(release(0).attempt, 3);
-    assert_int_equal(release(0).attempt, 0);
+    assert_int_equal(release(0).released, 3);
+    assert_int_equal(release(0).released, 0);
     assert_int_equal(fsm_task_counts(fsm).pending, 3);
 }
 

@@ -84,7 +84,7 @@ TEST(operations_are_applied_at_one_index_and_read_what_was_before)
     add(&failure, FSM_KV_PUT, "d", "5");
     struct fsm_result result = commit("", "a@1 a@1=1 b@2 none@0 c@0 ");
     assert_int_equal(result.status, FSM_OK);
-    assert_int_equal(result.attempt, 0);
+    assert_int_equal(result.unmet, 0);
     assert_int_equal(result.index, 3);
     assert_memory_equal(entry_of("a").value.data, "3", 1);
     assert_int_equal(entry_of("a").modified_index, 3);
@@ -117,7 +117,7 @@ TEST(the_other_operations_are_applied_unless_all_comparisons_hold)
         add(&failure, FSM_KV_PUT, "else", "");
         if (!cases[i].holds)
             snprintf(expected, sizeof expected, "%s@%d else@0 ", cases[i].key, *cases[i].key == 'a');
-        assert_int_equal(commit("", expected).attempt, cases[i].holds ? 0 : 2);
+        assert_int_equal(commit("", expected).unmet, cases[i].holds ? 0 : 2);
         assert_int_equal(entry_of("yes").modified_index, cases[i].holds ? 2 : 0);
         assert_int_equal(entry_of("else").modified_index, cases[i].holds ? 0 : 2);
     }
@@ -198,7 +198,7 @@ TEST(rule_15_a_transaction_that_has_changed_nothing_is_not_applied_later)
         require("a", FSM_IF_EXISTS, 0, "");
         add(&success, FSM_KV_PUT, "b", "1");
         struct fsm_result result = commit("once", "a@0 ");
-        assert_int_equal(result.attempt, 1);
+        assert_int_equal(result.unmet, 1);
         assert_int_equal(result.replayed, i > 0);
         put("a", "1"); /* now the comparison holds */
     }

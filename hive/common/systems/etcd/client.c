@@ -394,33 +394,3 @@ static void take_response(struct hive_http_response *response, void *context)
     }
     cJSON_Delete(json);
 }
-
-/* ---- one call ---- */
-
-struct result {
-    int code;
-    cJSON **json;
-    struct hive_error *error;
-};
-
-static void keep_reply(const struct etcd_reply *reply, void *context)
-{
-    struct result *result = context;
-    if (reply->code)
-        result->code = hive_error_set(result->error, reply->code, "%s", reply->message);
-    if (result->json)
-        *result->json = cJSON_Duplicate(reply->json, true);
-}
-
-int etcd_call_and_wait(const char *address, enum etcd_method method, const char *json, int64_t timeout_ms,
-                       cJSON **reply, struct hive_error *error)
-{
-    struct hive_session session = {.client = hive_http_client_create()};
-    struct result result = {.json = reply, .error = error};
-    etcd_call(&session, address, method, json, timeout_ms, keep_reply, &result);
-    while (hive_http_client_pending(session.client))
-        hive_http_client_wait(session.client, NULL, 0, 1000);
-    hive_session_finish(&session);
-    hive_http_client_destroy(session.client);
-    return result.code;
-}

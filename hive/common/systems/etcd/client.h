@@ -43,10 +43,6 @@ void etcd_call(struct hive_session *session, const char *address, enum etcd_meth
 void etcd_call_without_login(struct hive_session *session, const char *address, enum etcd_method method,
                              const char *json, int64_t timeout_ms, etcd_done *done, void *context);
 
-/* The same without TLS or a user; blocks. Returns the code. The caller owns `*reply`; `reply` may be NULL. */
-int etcd_call_and_wait(const char *address, enum etcd_method method, const char *json, int64_t timeout_ms,
-                       cJSON **reply, struct hive_error *error);
-
 /* The state of a member, as if it had answered GET /healthz. Adds nothing to etcd's log. */
 void etcd_health(struct hive_session *session, const char *address, int64_t timeout_ms, hive_http_done *done,
                  void *context);

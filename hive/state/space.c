@@ -1,7 +1,5 @@
 /* Estimates the growth of the store from a decoded command and the values that it would replace. */
-#include "replica/space.h"
-
-#include "hive/limits.h"
+#include "state/keys.h"
 #include "state/projects.h"
 
 /* The number of bytes by which this command would enlarge the store. Without `counts_old`, the value that it
@@ -27,7 +25,7 @@ static int64_t growth_of_all(const struct fsm *fsm, struct fsm_bytes operations,
     return growth;
 }
 
-bool space_is_exceeded(const struct fsm *fsm, uint64_t most, struct fsm_bytes encoded, size_t pending_bytes)
+bool fsm_exceeds_store(const struct fsm *fsm, uint64_t most, struct fsm_bytes encoded, size_t pending_bytes)
 {
     uint64_t used = fsm_store_bytes(fsm) + pending_bytes;
     /* No command enlarges the store by more than this. */
@@ -71,7 +69,7 @@ static size_t useful_bytes(const struct fsm *fsm, const struct fsm_command *txn)
     return bytes;
 }
 
-bool space_is_needed(const struct fsm *fsm, struct fsm_bytes encoded)
+bool fsm_needs_space(const struct fsm *fsm, struct fsm_bytes encoded)
 {
     struct fsm_command command;
     if (fsm_command_decode(encoded.data, encoded.size, &command, NULL))
