@@ -823,6 +823,8 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     else if (model->cluster[0] && !model->has_launcher)
         set(diagnosis, SEVERITY_WARNING, "LAUNCHER GONE",
             "nodes can no longer be killed, paused or restarted from here");
+    else if (model->is_launcher_suspended)
+        set(diagnosis, SEVERITY_WARNING, "LAUNCHER SUSPENDED", "type 'bg' in the shell that started it");
     else
         judge_working(model, summary, causes.text[0], diagnosis);
     diagnosis->causes_at = causes.text[0] ? strlen(diagnosis->text) + 2 : 0;

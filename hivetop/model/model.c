@@ -680,6 +680,16 @@ void model_take_launcher(struct model *model, bool is_running)
     if (model->has_launcher && !is_running)
         events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL, "the launcher has ended");
     model->has_launcher = is_running;
+    model->is_launcher_suspended &= is_running;
+}
+
+void model_take_suspension(struct model *model, bool is_suspended)
+{
+    if (!model->has_launcher || model->is_launcher_suspended == is_suspended)
+        return;
+    model_report(model,
+                 &(struct update){.kind = UPDATE_LAUNCHER, .flag = true, .is_suspended = is_suspended});
+    model->is_launcher_suspended = is_suspended;
 }
 
 /* ---- the cluster state file ---- */

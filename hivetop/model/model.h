@@ -122,7 +122,7 @@ enum update_kind {
     UPDATE_FAILURE,        /* node, error_number, text */
     UPDATE_STOPPED,        /* node, flag */
     UPDATE_CLUSTER_FILE,   /* cluster_file */
-    UPDATE_LAUNCHER,       /* flag: the launcher runs */
+    UPDATE_LAUNCHER,       /* flag: the launcher exists; is_suspended */
     UPDATE_NODE,           /* role, text: the address */
     UPDATE_ACTION,         /* action */
     UPDATE_ACTION_DONE,    /* action */
@@ -146,7 +146,7 @@ struct update {
     const struct load_figures *load;
     int64_t round_trip_us;
     int error_number;
-    bool flag;
+    bool flag, is_suspended;
     enum hive_role role;
     enum event_level level;
     const char *text;
@@ -169,6 +169,8 @@ struct model {
     /* Empty if the nodes were given by address. */
     char cluster[HIVE_NAME_BYTES];
     bool has_launcher;
+    /* As by Ctrl-Z. The nodes continue, but it takes no requests. */
+    bool is_launcher_suspended;
     /* The text that a lesson points at; empty: none. */
     char highlight[MODEL_HIGHLIGHT_BYTES];
     /* The cluster was started with --name: a new launcher continues with its data. */
@@ -257,6 +259,7 @@ void model_take_failure(struct model *model, struct node *node, int error_number
 void model_take_usage(struct model *model, struct node *node, struct hive_usage *usage);
 
 void model_take_launcher(struct model *model, bool is_running);
+void model_take_suspension(struct model *model, bool is_suspended);
 void model_take_load(struct model *model, const struct load_figures *load);
 
 /* The node's process was stopped (SIGSTOP) or continued. */

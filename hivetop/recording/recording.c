@@ -152,6 +152,7 @@ static int apply_launcher(struct recording_reader *reader, const struct recordin
 {
     (void)json, (void)error;
     model_take_launcher(&reader->model, line->flag);
+    model_take_suspension(&reader->model, line->is_suspended);
     return 0;
 }
 

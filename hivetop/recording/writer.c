@@ -51,6 +51,7 @@ void recording_write(struct recording_writer *writer, const struct model *model,
         writer->unix_offset_ms = offset_ms;
     }
     struct recording_line line = {.flag = update->flag || update->health,
+                                  .is_suspended = update->is_suspended,
                                   .round_trip_us = update->round_trip_us,
                                   .error_number = update->error_number,
                                   .role = update->role,
@@ -126,7 +127,9 @@ void recording_write_nodes(struct recording_writer *writer, const struct model *
     }
     copy_launcher_events(model, &file);
     /* As in a live model, this comes first, so that nothing is guessed that the launcher reports. */
-    recording_write(writer, model, &(struct update){.kind = UPDATE_LAUNCHER, .flag = model->has_launcher});
+    const struct update launcher = {
+        .kind = UPDATE_LAUNCHER, .flag = model->has_launcher, .is_suspended = model->is_launcher_suspended};
+    recording_write(writer, model, &launcher);
     struct model empty = {.now_ms = model->now_ms, .unix_ms = model->unix_ms}; /* the reader has no events */
     if (model->cluster[0]) /* before the others, which it would remove */
         recording_write(writer, &empty, &(struct update){.kind = UPDATE_CLUSTER_FILE, .cluster_file = &file});

@@ -115,6 +115,8 @@ static void take(struct source *source, struct hive_cluster_file *cluster_file, 
     take_logs(source, cluster_file);
     source->has_relay = cluster_file->can_fault && hive_system_of(cluster_file)->has_peer_ports;
     source->launcher = cluster_file->launcher;
+    snprintf(source->suspension, sizeof source->suspension,
+             "the launcher is suspended: " CONTROL_RESUME_ADVICE, (int)source->launcher.pid);
     bool is_running = hive_cluster_file_is_running(cluster_file);
     if (is_running) /* so that nothing is guessed that the launcher reports */
         model_take_launcher(model, true);
@@ -283,6 +285,7 @@ void source_refresh(struct source *source, struct model *model)
     read_again(source, model);
     read_highlight(source, model);
     model_take_launcher(model, hive_process_is_alive(source->launcher));
+    model_take_suspension(model, hive_process_is_stopped(source->launcher));
     const struct load_figures load =
         model->has_launcher ? load_read(source->load_path) : (struct load_figures){0};
     model_take_load(model, &load);
@@ -342,5 +345,5 @@ const char *source_no_actions(const struct source *source, const struct model *m
         return "this works only for a cluster of 'launcher', without --connect and HIVE_CONNECT";
     if (!model->has_launcher)
         return "the launcher has ended: nodes can no longer be killed, paused or restarted from here";
-    return NULL;
+    return model->is_launcher_suspended ? source->suspension : NULL;
 }

@@ -23,6 +23,8 @@ struct source {
     /* Of the cluster state file, when it was read. */
     struct stat last;
     struct hive_process launcher;
+    /* What to say while it is suspended. */
+    char suspension[96];
     /* Empty: none. */
     char token[HIVE_TOKEN_BYTES];
     struct access access;

@@ -155,6 +155,8 @@ static void advance(struct operation *operation, int64_t now_ms)
         operation->phase = PHASE_DONE;
     } else if (is_abandoned(operation)) {
         answer_problem(operation, 409, "conflict", "the program that has sent this request has ended");
+    } else if (operation->phase == PHASE_NEW && now_ms > operation->call->expires_ms) {
+        answer_problem(operation, 503, "expired", "the launcher was suspended or busy: try again");
     } else if (nodes->is_ending) {
         answer_stopping(operation);
     } else if (operation->phase == PHASE_NEW && must_wait(operation)) {

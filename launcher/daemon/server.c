@@ -104,7 +104,7 @@ static void refuse(struct control_call *call, bool is_closed)
     hive_request_set_header(call->http, "Retry-After", "1");
     if (is_closed)
         hive_request_reply_problem(call->http, 503, "stopping",
-                                   "the cluster has ended: start it with launcher");
+                                   "the cluster has ended: start it with 'launcher --top'");
     else
         hive_request_reply_problem(call->http, 503, "busy", "%d requests are already waiting: try again",
                                    REQUESTS_MAX);
@@ -141,6 +141,8 @@ static void handle(struct hive_request *http, void *context)
     call->http = http;
     call->request.verb = verb;
     call->sender = read_sender(http);
+    const char *expiry = hive_request_header(http, CONTROL_EXPIRY_HEADER);
+    call->expires_ms = expiry ? strtoll(expiry, NULL, 10) : INT64_MAX;
     if (parse(http, &call->request, &error) == 0) {
         enqueue(context, call);
         return;

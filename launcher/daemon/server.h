@@ -10,6 +10,8 @@ struct control_call {
     struct control_request request;
     /* It is not begun once this process has ended. Zeroed: not known. */
     struct hive_process sender;
+    /* Nor after this time (monotonic). */
+    int64_t expires_ms;
     /* To be answered exactly once. */
     struct hive_request *http;
     struct control_call *next;

@@ -10,6 +10,7 @@
 
 #include "client/load.h"
 #include "hive/api.h"
+#include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -88,6 +89,7 @@ const struct control_route control_routes[CONTROL_VERBS] = {
 #define SEND_TIMEOUT_MS  30000                       /* more than the launcher takes for any request */
 #define GRACE_TIMEOUT_MS (INT64_C(25) * 3600 * 1000) /* unless it waits for the grace period of a program */
 #define CHECK_TIMEOUT_MS 2000                        /* for a request that it answers at once */
+#define EXPIRY_MS        3000                        /* for a request of a person who waits for its effect */
 
 /* The sender, for the programs that it starts: they can outlive it for a moment. */
 #define SENDER_VARIABLE "HIVE_SENDER"
@@ -190,8 +192,11 @@ void control_post(struct hive_http_client *client, const char *socket_path, bool
 {
     struct hive_buffer url = {0}, body = {0};
     struct hive_http_request http = encode(socket_path, request, &url, &body);
+    char *header = hive_format(CONTROL_EXPIRY_HEADER ": %" PRId64, hive_clock_monotonic_ms() + EXPIRY_MS);
+    http.headers = (const char *const[]){header, NULL};
     http.timeout_ms = timeout_of(request, keeps_data);
     hive_http_client_start(client, &http, done, context);
+    free(header);
     hive_buffer_finish(&url);
     hive_buffer_finish(&body);
 }
@@ -236,8 +241,7 @@ static int check_launcher(const struct hive_cluster_file *cluster_file, struct h
     int pid = (int)cluster_file->launcher.pid;
     if (hive_process_is_stopped(cluster_file->launcher))
         return hive_error_set(error, -EAGAIN,
-                              "the launcher of cluster %s (process %d) is suspended: resume it with 'kill "
-                              "-CONT %d', or with fg in its terminal",
+                              "the launcher of cluster %s (process %d) is suspended: " CONTROL_RESUME_ADVICE,
                               cluster_file->name, pid, pid);
     int result = exchange(cluster_file, &(struct control_request){.verb = CONTROL_SHOW_LINKS},
                           CHECK_TIMEOUT_MS, &reply, error);

@@ -80,6 +80,9 @@ struct control_request {
 
 /* ---- client; any thread ---- */
 
+/* For a launcher that is suspended; a format that takes its pid. */
+#define CONTROL_RESUME_ADVICE "type 'bg' in its terminal, or 'kill -CONT %d'"
+
 /* Sends the request to the cluster's launcher and waits for the answer, which is appended to `answer` (or
  * NULL). If the status is not HIVE_EXIT_OK, `error` has the reason. */
 enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
@@ -90,8 +93,9 @@ enum hive_exit control_send(const struct hive_cluster_file *cluster_file,
 enum hive_exit control_send_to_node(const struct hive_cluster_file *cluster_file, enum control_verb verb,
                                     const char *node, struct hive_error *error);
 
-/* Sends the request without waiting. It is carried out even if this process ends meanwhile. If the cluster
- * `keeps_data`, the answer can take the grace period of a program. */
+/* Sends the request without waiting. It is carried out even if this process ends meanwhile, but the launcher
+ * refuses it unless it can begin within a few seconds. If the cluster `keeps_data`, the answer can take the
+ * grace period of a program. */
 void control_post(struct hive_http_client *client, const char *socket_path, bool keeps_data,
                   const struct control_request *request, hive_http_done *done, void *context);
 
@@ -106,6 +110,10 @@ void control_become_sender(void);
 
 /* "PID STARTED_AT" of the program for which a request is sent. */
 #define CONTROL_SENDER_HEADER "Hive-Sender"
+
+/* The monotonic time, in milliseconds, after which a request is no longer begun. The kernel accepts requests
+ * for a suspended launcher, which would carry them out whenever it is resumed. */
+#define CONTROL_EXPIRY_HEADER "Hive-Expires"
 
 #define CONTROL_NODE_PATH "/nodes/NAME"
 

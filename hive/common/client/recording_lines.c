@@ -41,6 +41,7 @@ static const struct hive_json_field stopped_fields[] = {
 
 static const struct hive_json_field launcher_fields[] = {
     {"up", HIVE_JSON_FLAG, LINE(flag)},
+    {"suspended", HIVE_JSON_FLAG, LINE(is_suspended)},
     {0},
 };
 

@@ -45,7 +45,7 @@ extern const char *const event_level_names[]; /* "info", "good", "warning", "bad
 /* The fields of all types of lines. A line owns its texts and lists only if it was read. */
 struct recording_line {
     char node[HIVE_ADDRESS_BYTES];
-    bool flag;
+    bool flag, is_suspended;
     int64_t round_trip_us;
     int error_number;
     enum hive_role role;
