@@ -65,8 +65,8 @@ static const struct overview_row data_commands[] = {
 
 const struct overview cli_overviews[] = {
     {.command = "hive",
-     .description = "Queens replicate keys and tasks, and drones run the tasks. 'launcher' starts a whole "
-                    "cluster, and 'hivetop' shows it. Verbs use the cluster on this machine, or the one at "
+     .description = "Queens replicate keys and tasks, and drones run the tasks. 'launcher --top' starts "
+                    "a whole cluster, and shows it. Verbs use the cluster on this machine, or the one at "
                     "--connect HOST:PORT; with --json they print JSON.",
      .commands = hive_commands,
      .options = hive_options},

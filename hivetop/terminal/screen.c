@@ -9,6 +9,7 @@
 #include <locale.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <termios.h>
@@ -52,6 +53,9 @@ static bool is_mouse_on;
 static bool awaits_background;
 static struct keyboard keys;
 static short pairs[PALETTE_STYLES][2];
+
+/* Where frames are written, and an inotify that reports what other programs write to the terminal (or -1). */
+static int frames = STDOUT_FILENO, foreign_writes = -1;
 
 /* After ^Z, another program may have used the terminal. */
 static volatile sig_atomic_t was_continued;
@@ -313,6 +317,22 @@ static int draw_into_memory(void)
     return result;
 }
 
+/* Other programs write to the terminal's own device, such as /dev/pts/1. Frames go through /dev/tty, which is
+ * the same terminal but another file, so that they are not reported. */
+static void watch_terminal(void)
+{
+    const char *device = ttyname(STDOUT_FILENO);
+    bool is_controlling = tcgetpgrp(STDOUT_FILENO) >= 0;
+    if (!device || !is_controlling || strcmp(device, "/dev/tty") == 0)
+        return;
+    int own = open("/dev/tty", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    if (own < 0)
+        return;
+    frames = own;
+    foreign_writes = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    inotify_add_watch(foreign_writes, device, IN_MODIFY);
+}
+
 int screen_open(struct hive_error *error)
 {
     if (tcgetattr(STDOUT_FILENO, &saved.modes) || !isatty(STDIN_FILENO))
@@ -351,6 +371,7 @@ int screen_open(struct hive_error *error)
     is_open = true;
     catch_signals();
     atexit(screen_close);
+    watch_terminal();
     take_terminal();
     set_escdelay(ESCAPE_MS);
     typeahead(-1); /* keys that arrive meanwhile do not cut a frame short */
@@ -475,7 +496,7 @@ void screen_show(const struct cells *cells)
 static ssize_t write_now(const char *data, size_t bytes)
 {
     fcntl(STDOUT_FILENO, F_SETFL, saved.flags | O_NONBLOCK);
-    ssize_t written = write(STDOUT_FILENO, data, bytes);
+    ssize_t written = write(frames, data, bytes);
     fcntl(STDOUT_FILENO, F_SETFL, saved.flags);
     return written;
 }
@@ -590,6 +611,13 @@ static int read_code(void)
     return character;
 }
 
+/* True once for each frame at most, however much another program writes. */
+static bool has_foreign_output(void)
+{
+    char events[256];
+    return foreign_writes >= 0 && !is_cleared(curscr) && read(foreign_writes, events, sizeof events) > 0;
+}
+
 int screen_key(void)
 {
     if (was_continued && is_in_foreground()) {
@@ -611,6 +639,10 @@ int screen_key(void)
     }
     if (key == SUSPEND_KEY) {
         suspend();
+        return KEYS_RESIZE;
+    }
+    if (key == KEYS_NONE && has_foreign_output()) {
+        screen_repaint();
         return KEYS_RESIZE;
     }
     if (key != KEYS_BACKGROUND)

@@ -28,6 +28,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "process/children.h"
+#include "session/console.h"
 
 #define REPORT_END_MS      1000 /* how often it reports which nodes it waits for */
 #define CHECK_DIRECTORY_MS 1000
@@ -47,6 +48,7 @@ struct event_loop {
     int pipe;
     enum hive_hangup hangup;
     struct startup startup;
+    struct console console;
     bool has_ended;
     /* Monotonic. */
     int64_t next_report_ms, next_check_ms;
@@ -143,14 +145,20 @@ static void take_children(struct event_loop *loop)
 {
     pid_t pid;
     int status;
-    while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)) > 0)
-        nodes_take_status(&loop->nodes, pid, status);
+    while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)) > 0) {
+        if (pid != loop->console.hivetop.pid)
+            nodes_take_status(&loop->nodes, pid, status);
+        else if (WIFEXITED(status) || WIFSIGNALED(status))
+            console_take_end(&loop->console, status);
+    }
 }
 
 static void take_signals(struct event_loop *loop)
 {
     struct signalfd_siginfo taken;
     while (read(loop->signals, &taken, sizeof taken) == sizeof taken) {
+        if (console_is_key(&loop->console, &taken))
+            continue;
         if (taken.ssi_signo == SIGCHLD) {
             take_children(loop);
         } else if (taken.ssi_signo == SIGHUP && loop->hangup == HIVE_HANGUP_REOPENS) {
@@ -196,16 +204,32 @@ static int64_t act(struct event_loop *loop, struct hive_error *error)
     return nodes->is_ending == was_ending ? due_ms : now_ms; /* the end has begun: act on it */
 }
 
+/* The start is always reported. After it, events wait while another program has the terminal. Returns the
+ * descriptor of the keyboard, or -1. */
+static int share_terminal(struct event_loop *loop)
+{
+    struct report *report = loop->config->report;
+    if (loop->config->detach || !loop->nodes.is_ready)
+        return -1;
+    report->must_hold = console_is_taken;
+    report->context = &loop->console;
+    if (loop->nodes.is_ending)
+        console_close_hivetop(&loop->console);
+    report_release(report);
+    return loop->nodes.is_ending ? -1 : console_offer(&loop->console);
+}
+
 static void wait_for_events(struct event_loop *loop, int64_t due_ms)
 {
     struct detach *detach = loop->config->detach;
     const struct peer_ports *ports = &loop->peer_ports;
-    enum { OWN = 4 };
+    enum { OWN = 5 };
     struct pollfd descriptors[OWN + HIVE_QUEENS] = {
         {.fd = loop->signals, .events = POLLIN},
         {.fd = control_descriptor(loop->control), .events = POLLIN},
         {.fd = detach ? detach->line : -1, .events = POLLIN},
         {.fd = loop->pipe}, /* an event: the reader has ended, as in `launcher | head` */
+        {.fd = share_terminal(loop), .events = POLLIN},
     };
     memcpy(descriptors + OWN, ports->listeners, ports->count * sizeof *descriptors);
     int64_t left_ms = due_ms - hive_clock_monotonic_ms();
@@ -222,6 +246,8 @@ static void wait_for_events(struct event_loop *loop, int64_t due_ms)
         if (!loop->nodes.is_ending)
             nodes_end(&loop->nodes);
     }
+    if (descriptors[4].revents && !loop->nodes.is_ending)
+        console_take_key(&loop->console);
     operations_advance(&loop->operations);
 }
 
@@ -251,6 +277,7 @@ enum hive_exit event_loop_run(const struct event_loop_config *config, struct hiv
     if (open_all(&loop, error)) {
         loop.status = HIVE_EXIT_FAILED;
     } else {
+        loop.console.cluster = loop.nodes.cluster_file->name;
         loop.nodes.load_rate = config->load_rate;
         loop.startup = (struct startup){.config = config, .nodes = &loop.nodes};
         loop.operations = (struct operations){.nodes = &loop.nodes, .control = loop.control};
@@ -258,12 +285,14 @@ enum hive_exit event_loop_run(const struct event_loop_config *config, struct hiv
             wait_for_events(&loop, due_ms);
         save(&loop, hive_clock_monotonic_ms());
         operations_close(&loop.operations);
+        share_terminal(&loop);
         traffic_turn(&loop.traffic, &loop.nodes, hive_clock_monotonic_ms());
         leader_watch_finish(&loop.leader_watch);
         peer_ports_finish(&loop.peer_ports);
     }
     control_destroy(loop.control);
     nodes_close(&loop.nodes);
+    report_stop_holding(config->report);
     if (loop.signals >= 0)
         close(loop.signals);
     return loop.status;

@@ -31,9 +31,12 @@ static const enum hive_log_level levels[] = {[REPORT_PLAIN] = HIVE_LOG_INFO,
 /* How long a line waits for a reader that is only slow. */
 #define READER_MS 10
 
+/* A terminal takes this much without blocking. */
+#define HELD_BYTES 2048
+
 /* The loop must not stop because nobody reads its output: a pipe can be full, and Ctrl-S stops a terminal.
  * Lines are left out until the reader continues. */
-static void write_line(struct report *report, const char *line)
+static void write_now(struct report *report, const char *line)
 {
     struct pollfd output = {.fd = fileno(report->out), .events = POLLOUT};
     if (output.fd >= 0 && poll(&output, 1, report->unread ? 0 : READER_MS) == 0) {
@@ -45,6 +48,37 @@ static void write_line(struct report *report, const char *line)
     report->unread = 0;
     fputs(line, report->out);
     fflush(report->out);
+}
+
+void report_release(struct report *report)
+{
+    if (!report->held.size || report->must_hold(report->context))
+        return;
+    write_now(report, report->held.data);
+    hive_buffer_finish(&report->held);
+}
+
+void report_stop_holding(struct report *report)
+{
+    hive_buffer_finish(&report->held);
+    report->must_hold = NULL;
+}
+
+/* Of the lines that are kept, the oldest are left out. */
+static void write_line(struct report *report, const char *line)
+{
+    struct hive_buffer *held = &report->held;
+    if (!report->must_hold || !report->must_hold(report->context)) {
+        report_release(report);
+        write_now(report, line);
+        return;
+    }
+    hive_buffer_append_text(held, line);
+    for (; held->size > HELD_BYTES; report->unread++) {
+        size_t first = strcspn(held->data, "\n") + 1;
+        held->size -= first;
+        memmove(held->data, held->data + first, held->size + 1);
+    }
 }
 
 void report_event(struct report *report, enum report_tone tone, const char *who, const char *format, ...)

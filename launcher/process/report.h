@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "hive/buffer.h"
+
 enum report_tone {
     REPORT_PLAIN,
     REPORT_GOOD, /* up, ready */
@@ -20,9 +22,19 @@ struct report {
     bool is_log;
     /* Lines left out since nobody reads the output. */
     unsigned unread;
+    /* Another program has the terminal, so lines are kept for later. NULL: that is never the case. */
+    bool (*must_hold)(const void *context);
+    const void *context;
+    struct hive_buffer held;
 };
 
 void report_open(struct report *report, FILE *out);
+
+/* Prints the lines that were kept, unless they must still be. */
+void report_release(struct report *report);
+
+/* Drops those lines, and prints all further ones. */
+void report_stop_holding(struct report *report);
 
 /* Prints one line. `subject` is a node's name, or "cluster". */
 void report_event(struct report *report, enum report_tone tone, const char *subject, const char *format, ...)

@@ -1,5 +1,4 @@
-/* hivetop shares the terminal and process group of this process, so that it can read the keyboard, and
- * Ctrl-Z and fg work for both. The launcher in the background prints nothing that could damage the screen. */
+/* The launcher in the background prints nothing that could damage the screen. */
 #include "session/foreground.h"
 
 #include <errno.h>
@@ -17,7 +16,61 @@
 #include "process/children.h"
 #include "process/ending.h"
 #include "process/logs.h"
+#include "session/console.h"
 #include "session/tmux.h"
+
+/* ---- hivetop ---- */
+
+struct top {
+    struct console *console;
+    int signals; /* signalfd */
+    /* hivetop got SIGTERM, and gets SIGKILL at this time (monotonic). */
+    bool is_ending;
+    int64_t kill_at_ms;
+};
+
+static void end_hivetop(struct top *top, bool by_force)
+{
+    hive_process_signal(top->console->hivetop, by_force ? SIGKILL : SIGTERM);
+    if (hive_process_is_stopped(top->console->hivetop))
+        hive_process_signal(top->console->hivetop, SIGCONT);
+    if (!top->is_ending)
+        top->kill_at_ms = hive_clock_monotonic_ms() + CONSOLE_GRACE_MS;
+    top->is_ending = true;
+}
+
+static void take_signals(struct top *top)
+{
+    struct signalfd_siginfo taken;
+    while (read(top->signals, &taken, sizeof taken) == sizeof taken) {
+        bool is_key = console_is_key(top->console, &taken);
+        if (taken.ssi_signo != SIGCHLD && !is_key && !(taken.ssi_signo == SIGHUP && top->is_ending))
+            end_hivetop(top, top->is_ending);
+    }
+}
+
+/* Returns the wait status of hivetop. */
+static int await_hivetop(struct top *top, int line)
+{
+    int status;
+    struct pollfd polled[] = {{.fd = top->signals, .events = POLLIN}, {.fd = line}};
+    while (waitpid(top->console->hivetop.pid, &status, WNOHANG) == 0) {
+        int64_t left_ms = top->is_ending ? top->kill_at_ms - hive_clock_monotonic_ms() : -1;
+        if (top->is_ending && left_ms <= 0) {
+            end_hivetop(top, true);
+            left_ms = -1;
+        }
+        poll(polled, 2, (int)left_ms);
+        take_signals(top);
+        if (polled[1].revents) { /* the cluster has ended */
+            polled[1].fd = -1;
+            end_hivetop(top, top->is_ending);
+        }
+    }
+    take_signals(top); /* if the terminal was closed, hivetop may have noticed it first */
+    console_take_end(top->console, status);
+    return status;
+}
 
 /* ---- its messages ---- */
 
@@ -74,94 +127,11 @@ int foreground_run(const struct hive_cluster_file *cluster_file, int64_t lines)
     return follow(cluster_file, lines, false);
 }
 
-/* ---- hivetop ---- */
-
-#define HIVETOP_GRACE_MS 5000
-
-struct top {
-    struct hive_process hivetop;
-    bool has_terminal;
-    int signals; /* signalfd */
-    /* hivetop got SIGTERM, and gets SIGKILL at this time (monotonic). */
-    bool is_ending;
-    int64_t kill_at_ms;
-};
-
-static void end_hivetop(struct top *top, bool by_force)
+int top_run(const char *cluster, struct detach *detach)
 {
-    hive_process_signal(top->hivetop, by_force ? SIGKILL : SIGTERM);
-    if (hive_process_is_stopped(top->hivetop))
-        hive_process_signal(top->hivetop, SIGCONT);
-    if (!top->is_ending)
-        top->kill_at_ms = hive_clock_monotonic_ms() + HIVETOP_GRACE_MS;
-    top->is_ending = true;
-}
-
-static void take_signals(struct top *top)
-{
-    struct signalfd_siginfo taken;
-    while (read(top->signals, &taken, sizeof taken) == sizeof taken) {
-        /* hivetop handles Ctrl-C itself. */
-        bool is_key = taken.ssi_signo == SIGINT && taken.ssi_code == SI_KERNEL && top->has_terminal;
-        if (taken.ssi_signo != SIGCHLD && !is_key && !(taken.ssi_signo == SIGHUP && top->is_ending))
-            end_hivetop(top, top->is_ending);
-    }
-}
-
-/* Returns the wait status of hivetop. */
-static int await_hivetop(struct top *top, int line)
-{
-    int status;
-    struct pollfd polled[] = {{.fd = top->signals, .events = POLLIN}, {.fd = line}};
-    while (waitpid(top->hivetop.pid, &status, WNOHANG) == 0) {
-        int64_t left_ms = top->is_ending ? top->kill_at_ms - hive_clock_monotonic_ms() : -1;
-        if (top->is_ending && left_ms <= 0) {
-            end_hivetop(top, true);
-            left_ms = -1;
-        }
-        poll(polled, 2, (int)left_ms);
-        take_signals(top);
-        if (polled[1].revents) { /* the cluster has ended */
-            polled[1].fd = -1;
-            end_hivetop(top, top->is_ending);
-        }
-    }
-    take_signals(top); /* if the terminal was closed, hivetop may have noticed it first */
-    return status;
-}
-
-/* What hivetop could not do if it was killed: mouse and bracketed paste off, normal screen, visible
- * cursor. */
-#define RESTORE_SCREEN "\033[?1000l\033[?1002l\033[?1006l\033[?2004l\033[?1049l\033[?25h\033[m"
-
-static void restore_terminal(const struct termios *settings)
-{
-    tcsetattr(STDIN_FILENO, TCSADRAIN, settings);
-    fputs(RESTORE_SCREEN, stdout);
-    fflush(stdout);
-}
-
-/* Runs hivetop until it ends: 0 and its wait status, or a negative errno and a message. */
-static int run_hivetop(struct top *top, const char *cluster, const char *hivetop, int line, int *status,
-                       struct hive_error *error)
-{
-    struct termios settings;
-    bool has_settings = top->has_terminal && tcgetattr(STDIN_FILENO, &settings) == 0;
-    char *const argv[] = {(char *)hivetop, (char *)"--cluster", (char *)cluster,
-                          (char *)(top->has_terminal ? "--ends-cluster" : "--once"), NULL};
-    /* SIGTERM lets hivetop restore the terminal. */
-    const struct spawn spawn = {.argv = argv, .death_signal = SIGTERM};
-    int result = spawn_start(&spawn, &top->hivetop, error);
-    if (!result)
-        *status = await_hivetop(top, line);
-    if (!result && has_settings && WIFSIGNALED(*status))
-        restore_terminal(&settings);
-    return result;
-}
-
-int top_run(const char *cluster, const char *hivetop, struct detach *detach)
-{
-    struct top top = {.has_terminal = isatty(STDOUT_FILENO) && isatty(STDIN_FILENO)};
+    struct console console = {.cluster = cluster};
+    struct top top = {.console = &console};
+    bool has_terminal = isatty(STDOUT_FILENO) && isatty(STDIN_FILENO);
     struct hive_error error = {0};
     struct hive_cluster_file cluster_file;
     sigset_t before, quit;
@@ -175,7 +145,9 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
     sigemptyset(&quit);
     sigaddset(&quit, SIGQUIT);
     sigprocmask(SIG_BLOCK, &quit, NULL);
-    result = run_hivetop(&top, cluster, hivetop, detach->line, &status, &error);
+    result = console_start_hivetop(&console, has_terminal ? "--ends-cluster" : "--once", &error);
+    if (!result)
+        status = await_hivetop(&top, detach->line);
     close(top.signals);
     sigprocmask(SIG_SETMASK, &before, NULL);
 
@@ -189,7 +161,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
      * was closed, hivetop can end before the signal arrives here. */
     struct termios settings;
     bool is_closed = number == SIGHUP || tcgetattr(STDIN_FILENO, &settings) != 0;
-    bool was_left = !top.is_ending && top.has_terminal && !is_closed && (number || exit_status);
+    bool was_left = !top.is_ending && has_terminal && !is_closed && (number || exit_status);
     if (result)
         hive_options_print_error(&error);
     if (was_left) {
@@ -199,7 +171,7 @@ int top_run(const char *cluster, const char *hivetop, struct detach *detach)
         else
             detach_print(cluster);
     } else {
-        if (!top.has_terminal) { /* standard output gets nothing but the frame */
+        if (!has_terminal) { /* standard output gets nothing but the frame */
             fflush(stdout);
             dup2(STDERR_FILENO, STDOUT_FILENO);
         }

@@ -13,6 +13,6 @@ int foreground_run(const struct hive_cluster_file *cluster_file, int64_t lines);
 
 /* Shows a ready cluster, which `detach` holds, in hivetop; without a terminal, prints one frame. Ends the
  * cluster when hivetop ends, unless the user chose to leave it running. Returns an exit status. */
-int top_run(const char *cluster, const char *hivetop, struct detach *detach);
+int top_run(const char *cluster, struct detach *detach);
 
 #endif

@@ -17,6 +17,7 @@
 #include "hive/terminal.h"
 #include "process/children.h"
 #include "process/detach.h"
+#include "session/console.h"
 #include "session/foreground.h"
 #include "session/tmux.h"
 #include "start/application.h"
@@ -37,8 +38,9 @@ static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE 
                 cluster_file->nodes[i].address);
     const char *slash = strrchr(own_name, '/');
     int directory_bytes = slash ? (int)(slash - own_name + 1) : 0;
-    if (!has_view)
-        fprintf(out, "watch it in another terminal: %.*shivetop --cluster %s\n", directory_bytes, own_name,
+    if (!has_view && !console_has_keyboard()) /* otherwise, Enter is offered */
+        fprintf(out, "watch it%s: %.*shivetop --cluster %s\n",
+                isatty(fileno(out)) ? "" : " in another terminal", directory_bytes, own_name,
                 cluster_file->name);
     fflush(out);
 }
@@ -163,7 +165,7 @@ static int follow_cluster(const char *name)
 /* Runs the cluster in the background, and returns when it is ready, or when its hivetop or tmux session was
  * closed. */
 static int run_detached(const struct start *start, const struct host_list *hosts,
-                        struct node_command_options *command, const char *hivetop, const char *own_name)
+                        struct node_command_options *command, const char *own_name)
 {
     struct detach detach = {.is_held = start->has_top || start->use || start->application,
                             .is_quiet = start->use != NULL};
@@ -186,7 +188,7 @@ static int run_detached(const struct start *start, const struct host_list *hosts
             detach_print(name);
     }
     if (status == HIVE_EXIT_OK && start->has_top)
-        return top_run(name, hivetop, &detach);
+        return top_run(name, &detach);
     if (status == HIVE_EXIT_OK && start->has_tmux)
         return tmux_run(name);
     if (status == HIVE_EXIT_OK)
@@ -230,7 +232,7 @@ int start_cluster(struct start *start, const char *own_name)
         print_options(start, stderr); /* one of them may be the reason */
     int status = result ? fail(&error)
                  : start->use || start->is_detached || start->has_tmux || start->has_top || start->application
-                     ? run_detached(start, &hosts, node, hivetop, own_name)
+                     ? run_detached(start, &hosts, node, own_name)
                      : run_cluster(start, &hosts, node, own_name, NULL);
     host_list_finish(&hosts);
     free(program);

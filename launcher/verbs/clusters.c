@@ -120,14 +120,15 @@ static void print_status(const struct hive_cluster_file *cluster_file, const enu
         printf("cluster %s is running%s%s: launcher pid %d, %s\n", cluster_file->name, is_bundled ? "" : " ",
                is_bundled ? "" : sys->title, (int)cluster_file->launcher.pid, cluster_file->directory);
     else if (cluster_file->launcher.pid && cluster_file->keep)
-        printf("cluster %s is dead: its launcher (pid %d) died; 'launcher --name %s' starts it again, %s\n",
+        printf("cluster %s is dead: its launcher (pid %d) died; 'launcher --top --name %s' starts it again, "
+               "%s\n",
                cluster_file->name, (int)cluster_file->launcher.pid, cluster_file->name,
                cluster_file->directory);
     else if (cluster_file->launcher.pid)
         printf("cluster %s is dead: its launcher (pid %d) died; 'launcher prune' removes it, %s\n",
                cluster_file->name, (int)cluster_file->launcher.pid, cluster_file->directory);
     else
-        printf("cluster %s has ended: 'launcher --name %s' starts it again, %s\n", cluster_file->name,
+        printf("cluster %s has ended: 'launcher --top --name %s' starts it again, %s\n", cluster_file->name,
                cluster_file->name, cluster_file->directory);
     printf("%-6s %-6s %-12s %-22s %8s %8s %7s\n", "NODE", "ROLE",
            is_dead(cluster_file) ? "STATE WAS" : "STATE", "ADDRESS", "PID", "FOR", "STARTS");
@@ -305,7 +306,8 @@ static void print_clusters(const struct ps_row *rows, size_t count, bool is_json
     struct hive_buffer json = {0};
     if (!is_json && count == 0) {
         char *state = hive_file_state_directory(NULL); /* with sudo, for example, it is another one */
-        fprintf(stderr, "launcher: no clusters found in %s: 'launcher' starts one\n", state ? state : "");
+        fprintf(stderr, "launcher: no clusters found in %s: 'launcher --top' starts one\n",
+                state ? state : "");
         free(state);
     } else if (!is_json)
         printf("%-14s %-8s %-7s %-7s %-7s %6s %7s  %s\n", "CLUSTER", "STATE", "QUEENS", "DRONES", "LEADER",

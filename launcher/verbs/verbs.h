@@ -62,7 +62,7 @@ struct verb {
 };
 #define VERB_ALL_LINES (-1)
 
-#define VERB_NO_CLUSTER "no cluster is running: 'launcher' starts one, 'launcher ps' lists all"
+#define VERB_NO_CLUSTER "no cluster is running: 'launcher --top' starts one, 'launcher ps' lists all"
 
 enum verb_need { NEEDS_NO_CLUSTER, NEEDS_CLUSTER, NEEDS_RUNNING_CLUSTER };
 

@@ -75,7 +75,8 @@ int clusters_unknown(const char *name, struct hive_error *error)
         hive_error_set(error, -ENOENT, "there is no cluster named '%.80s'; there are: %s", name, list.data);
     else
         hive_error_set(error, -ENOENT,
-                       "there is no cluster named '%.80s': start one with 'launcher --name NAME'", name);
+                       "there is no cluster named '%.80s': start one with 'launcher --top --name NAME'",
+                       name);
     hive_buffer_finish(&list);
     free_names(names, count);
     return -ENOENT;
@@ -122,12 +123,13 @@ static int load_running(const char *cluster, struct hive_cluster_file *cluster_f
         return result;
     bool is_kept = cluster_file->keep;
     hive_cluster_file_finish(cluster_file);
-    return is_kept ? hive_error_set(error, -ENOENT,
-                                    "cluster %s is not running: start it with 'launcher --name %s'", cluster,
-                                    cluster)
-                   : hive_error_set(error, -ENOENT,
-                                    "cluster %s has ended with its launcher: 'launcher' starts a new one",
-                                    cluster);
+    return is_kept
+               ? hive_error_set(error, -ENOENT,
+                                "cluster %s is not running: start it with 'launcher --top --name %s'",
+                                cluster, cluster)
+               : hive_error_set(error, -ENOENT,
+                                "cluster %s has ended with its launcher: 'launcher --top' starts a new one",
+                                cluster);
 }
 
 int hive_cluster_file_find_running(const char *name, struct hive_cluster_file *cluster_file,
@@ -174,14 +176,14 @@ int hive_cluster_file_find_running(const char *name, struct hive_cluster_file *c
     if (running == 0 && kept.size)
         result = hive_error_set(
             error, -ENOENT,
-            "no cluster of 'launcher' is running for this user: 'launcher --name NAME' starts one of these "
-            "again: %s; or give the address of a queen with --connect HOST:PORT%s%s",
+            "no cluster of 'launcher' is running for this user: 'launcher --top --name NAME' starts one of "
+            "these again: %s; or give the address of a queen with --connect HOST:PORT%s%s",
             kept.data, damage.message[0] ? "; and " : "", damage.message);
     else if (running == 0)
         result = hive_error_set(
             error, -ENOENT,
-            "no cluster of 'launcher' is running for this user: start one with 'launcher --queens 5 --drones "
-            "3', or give the address of a queen with --connect HOST:PORT%s%s",
+            "no cluster of 'launcher' is running for this user: start one with 'launcher --top', or give the "
+            "address of a queen with --connect HOST:PORT%s%s",
             damage.message[0] ? "; and " : "", damage.message);
     else if (running > 1) {
         hive_cluster_file_finish(cluster_file);

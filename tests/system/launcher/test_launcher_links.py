@@ -227,7 +227,7 @@ def test_a_disconnected_leader_is_replaced_and_follows_after_the_heal(state):
 
 
 def test_without_a_cluster_the_client_says_how_to_start_one(state):
-    assert "no cluster is running: 'launcher' starts one" in state.order("client", status=3)
+    assert "no cluster is running: 'launcher --top' starts one" in state.order("client", status=3)
 
 
 def test_a_client_shows_what_became_of_each_write(state):

@@ -161,8 +161,8 @@ def test_a_named_cluster_keeps_nodes_ports_and_data(state):
 
     ended = state.ledger("lab")
     assert not ended["running"] and {node["state"] for node in ended["nodes"]} == {"stopped"}
-    assert "'launcher --name lab' starts it again" in state.order("status", status=3)
-    assert b"'launcher --name NAME' starts one of these again: lab" in hive("get", "a", environment=state.environment).stderr
+    assert "'launcher --top --name lab' starts it again" in state.order("status", status=3)
+    assert b"--top --name NAME' starts one of these again: lab" in hive("get", "a", environment=state.environment).stderr
     assert "3 queens and 1 drones" in state.refused("--name", "lab", "--queens", "5")
     port = int(first["nodes"][0]["address"].rsplit(":", 1)[1])
     with listener(port):
