@@ -6,12 +6,28 @@
 
 #include "base/cron.h"
 
+/* The clock was set back, or the leader's is behind that of the last one. The schedule continues by the new
+ * time, but leaves out a due time that would follow its last run within half of its period. */
+static int64_t served_after_correction_ms(const struct fsm *fsm, const struct fsm_schedule *schedule,
+                                          struct schedules_clock clock)
+{
+    struct fsm_task run;
+    int64_t due_ms = hive_cron_next_ms(schedule->cron, schedule->zone, clock.now_ms, NULL);
+    if (!due_ms || due_ms > schedule->served_ms)
+        return schedule->served_ms;
+    if (!fsm_task_get(fsm, schedule->last_run, &run))
+        return clock.now_ms;
+    int64_t period_ms = hive_cron_next_ms(schedule->cron, schedule->zone, due_ms, NULL) - due_ms;
+    int64_t ran_ms = MIN(run.submitted_at_ms + clock.ahead_ms, clock.now_ms);
+    return due_ms - ran_ms < period_ms / 2 ? due_ms : clock.now_ms;
+}
+
 /* A client's command has no time of the wall clock, since a repetition must have the same bytes. */
 static int64_t served_ms(const struct fsm_schedule *schedule, struct schedules_clock clock)
 {
     if (!schedule->served_ms)
         return MIN(schedule->changed_at_ms + clock.ahead_ms, clock.now_ms);
-    return schedule->served_ms > clock.now_ms + SCHEDULES_CORRECTION_MS ? clock.now_ms : schedule->served_ms;
+    return schedule->served_ms;
 }
 
 int64_t schedules_due_ms(const struct fsm_task *schedule, struct schedules_clock clock,
@@ -30,6 +46,8 @@ bool schedules_plan(const struct fsm *fsm, const struct fsm_task *schedule, stru
                                     .task = schedule->number,
                                     .changed_index = schedule->changed_index,
                                     .served_ms = served_ms(schedule->schedule, clock)};
+    if (command->served_ms > clock.now_ms)
+        command->served_ms = served_after_correction_ms(fsm, schedule->schedule, clock);
     if (command->served_ms != schedule->schedule->served_ms)
         return true;
     if (!cache->due_ms || cache->changed_index != schedule->changed_index)

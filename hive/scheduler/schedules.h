@@ -5,9 +5,6 @@
 
 #include "state/tasks.h"
 
-/* A clock that is set back by more than this was wrong, and schedules continue from the new time. */
-#define SCHEDULES_CORRECTION_MS (INT64_C(3) * 3600 * 1000)
-
 struct schedules_clock {
     /* The wall clock, and how far that is ahead of the clock of the state. */
     int64_t now_ms, ahead_ms;

@@ -115,6 +115,34 @@ TEST(a_clock_that_was_far_ahead_does_not_block_it)
     assert_true(tick(120));
 }
 
+/* The run begins at a full hour of the wrong clock, which is corrected `delay` minutes later. */
+static int minutes_between_runs(int error, int delay)
+{
+    const int ran = 60000 - error;
+    struct fsm_command command;
+    begin_hourly();
+    uint64_t run = start(tick(ran + error));
+    complete(run);
+    for (int minute = ran + delay;; minute++) {
+        struct fsm_task task = task_of(schedule);
+        struct schedules_clock clock = {minute * INT64_C(60000),
+                                        ran * INT64_C(60000) - task_of(run).submitted_at_ms};
+        while (schedules_plan(fsm, &task, clock, &cache, &command)) {
+            if (apply(command).task)
+                return minute - ran;
+            task = task_of(schedule);
+        }
+    }
+}
+
+TEST(it_keeps_its_pace_whatever_the_error_of_the_clock_was)
+{
+    for (int error = 1; error < 400; error += 3) {
+        assert_in_range(minutes_between_runs(error, 0), 30, 90);
+        assert_in_range(minutes_between_runs(error, 25), 30, 90);
+    }
+}
+
 TEST(a_restore_holds_it_with_its_run)
 {
     begin_hourly();
