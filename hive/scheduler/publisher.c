@@ -191,16 +191,27 @@ int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct f
     cJSON *publish = publisher_read_ports(spec);
     struct fsm_task task;
     char id[HIVE_ID_BYTES];
-    int result = 0;
-    for (const cJSON *port = publish ? publish->child : NULL; port; port = port->next)
-        for (struct entry *entry = RB_MIN(entries, &publisher->entries); entry && !result;
-             entry = RB_NEXT(entries, , entry))
-            if (has_text(entry->publish, port->valuestring) && fsm_task_get(fsm, entry->task, &task) &&
-                !task.is_stopping && !task.service &&
-                (task.scheduled_by ? task.scheduled_by : task.number) != owner)
+    int result = 0, total = 0, added = cJSON_GetArraySize(publish);
+    for (struct entry *entry = RB_MIN(entries, &publisher->entries); entry && publish && !result;
+         entry = RB_NEXT(entries, , entry)) {
+        if (!fsm_task_get(fsm, entry->task, &task) || task.is_stopping || task.service)
+            continue;
+        total += cJSON_GetArraySize(entry->publish);
+        if ((task.scheduled_by ? task.scheduled_by : task.number) == owner) {
+            added -= cJSON_GetArraySize(entry->publish);
+            continue;
+        }
+        for (const cJSON *port = publish->child; port && !result; port = port->next)
+            if (has_text(entry->publish, port->valuestring))
                 result = hive_error_set(error, -EADDRINUSE,
                                         "%s is already published by %s: stop that, or choose another port",
                                         port->valuestring, name_of(&task, id));
+    }
+    if (!result && added > 0 && total + added > LISTENERS)
+        result = hive_error_set(error, -EADDRINUSE,
+                                "%d ports are published, and the limit is %d: stop a task "
+                                "that has some",
+                                total, LISTENERS);
     cJSON_Delete(publish);
     return result;
 }

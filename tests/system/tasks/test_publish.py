@@ -167,6 +167,20 @@ def test_a_second_task_cannot_publish_the_port_but_a_request_can_be_repeated(sha
     assert result.returncode and b"127.0.0.1:8000 is already published by first" in result.stderr
 
 
+def test_ports_beyond_the_limit_are_refused(start_cluster):
+    cluster = start_cluster(queens=1)
+
+    def publishing(first, count):
+        return [f"--publish=p{port}={20000 + first + port}" for port in range(count)]
+
+    for first in range(0, 240, 20):
+        assert verb(cluster, "run", "--replicas=1", *publishing(first, 20), "--", "true").returncode == 0
+    assert b"the limit is 256" in verb(cluster, "run", "--replicas=1", *publishing(240, 17), "--", "true").stderr
+    assert verb(cluster, "run", "--name=last", "--replicas=1", *publishing(240, 16), "--", "true").returncode == 0
+    assert verb(cluster, "update", "last", *publishing(300, 16)).returncode == 0
+    assert b"the limit is 256" in verb(cluster, "update", "last", *publishing(300, 17)).stderr
+
+
 @pytest.mark.parametrize("publish", [{"c": 80}, {"a": 0}, {"a": 1.5}, {"a": "web:80"}, {"a": 80, "b": "127.0.0.1:80"}, [80]])
 def test_a_wrong_description_is_refused(shared, publish):
     answer = shared.request("POST", "/submit_task", {"exec": {"argv": ["true"], "ports": ["a", "b"], "publish": publish}})
