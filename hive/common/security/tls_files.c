@@ -173,6 +173,18 @@ static void note_end(struct tls_credentials *credentials, gnutls_x509_crt_t cert
     credentials->expires_at = end;
 }
 
+/* The settings of the system can forbid a version for all programs. */
+static int check_version(struct hive_error *error)
+{
+    gnutls_priority_t priorities;
+    if (gnutls_priority_init(&priorities, TLS_PRIORITIES, NULL))
+        return hive_error_set(error, -ENOTSUP,
+                              "Hive needs TLS 1.2, which the settings of GnuTLS on this system forbid: allow "
+                              "it there, or name other settings in GNUTLS_SYSTEM_PRIORITY_FILE");
+    gnutls_priority_deinit(priorities);
+    return 0;
+}
+
 /* Begins a handshake with itself: the kinds of keys that work depend on the version and settings of
  * GnuTLS. */
 static bool has_cipher_suite(const struct tls_credentials *credentials)
@@ -254,7 +266,9 @@ static int load(struct tls_credentials *credentials, const struct hive_tls_files
 {
     struct hive_buffer texts[3] = {0};
     gnutls_datum_t ca, certificate, key;
-    int result = read_pem(files->ca, &texts[0], &ca, error);
+    int result = check_version(error);
+    if (!result)
+        result = read_pem(files->ca, &texts[0], &ca, error);
     if (!result &&
         gnutls_certificate_set_x509_trust_mem(credentials->certificates, &ca, GNUTLS_X509_FMT_PEM) <= 0)
         result = hive_error_set(error, -EINVAL, "%s contains no certificate in PEM format", files->ca);

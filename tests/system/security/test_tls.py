@@ -12,6 +12,7 @@ import pytest
 from certificates import SLOW_KEY, Authority, make_costly, make_long
 from cluster import BUILD, PATIENCE_S, ROOT, SLOWNESS, TOKEN, await_, call, hive
 from hosts import Network, needs_hosts
+from processes import free_ports
 from wrong_clock import wrong_clock
 
 HOUR_S = 3600
@@ -44,6 +45,14 @@ def test_a_cluster_with_certificates_of_its_own(authority, start_cluster):
     curl = subprocess.run(["curl", "-sS", "--cacert", authority.path, f"https://{queen.address}/healthz"], capture_output=True, check=True)
     assert b'"status":"READY"' in curl.stdout
     subprocess.run([os.path.join(ROOT, "share/examples/health-check.sh"), queen.address], env=environment, check=True)
+
+
+def test_a_system_that_forbids_tls_1_2_is_named(authority, tmp_path):
+    (tmp_path / "settings").write_text("[overrides]\ndisabled-version = tls1.2\n")
+    environment = {**os.environ, "HIVE_TOKEN": TOKEN, "GNUTLS_SYSTEM_PRIORITY_FILE": str(tmp_path / "settings")}
+    result = hive("--queen", f"--listen=127.0.0.1:{free_ports(1)}", "--data-dir", tmp_path / "data", *authority.options(),
+                  environment=environment)
+    assert result.returncode > 0 and b"needs TLS 1.2" in result.stderr, result
 
 
 def test_data_is_restored_moved_and_saved(authority, start_cluster, tmp_path):
