@@ -326,11 +326,23 @@ void hosts_close(struct hosts *hosts)
 
 #define AGENT_SCRIPT "exec sh -c '" STATE ENTER "enter && exec run/bin/launcher " REMOTE_AGENT " %s'"
 
+static bool asks_for_forwarding(const struct hive_strings *ssh)
+{
+    for (size_t i = 1; i < ssh->count; i++) {
+        const char *word = ssh->items[i];
+        if ((*word == '-' && word[1] && strchr("LRD", word[1])) || strcasestr(word, "Forward="))
+            return true;
+    }
+    return false;
+}
+
 /* The user's options come first, so they take precedence. */
 static void add_session(struct words *command, const struct hosts *hosts, const struct connection *connection,
                         bool is_first, char *script)
 {
     add_ssh(command, hosts->ssh);
+    if (!asks_for_forwarding(hosts->ssh)) /* those in the configuration are for the user's own sessions */
+        words_copy(command, "-oClearAllForwardings=yes");
     words_copy(command, "-T", "-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=5",
                "-oServerAliveCountMax=3", "-oControlPersist=no", "-oRemoteCommand=none",
                is_first ? "-oControlMaster=yes" : "-oControlMaster=no", "-S", connection->socket,

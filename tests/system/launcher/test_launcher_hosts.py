@@ -15,6 +15,7 @@ from cluster import HIVE, PATIENCE_S, VARIANT, await_, call, hive
 from containers import pack_programs
 from hosts import Network, needs_hosts
 from launched import LAUNCHER, READY
+from processes import free_ports
 from ssh_hosts import SshHosts
 
 pytestmark = [
@@ -415,6 +416,20 @@ def test_a_backup_is_restored_on_the_hosts(state, hosts, tmp_path):
     assert original.end() == 0
     launcher = start(state, hosts, "--restore", backup, "--drones", "0")
     assert hive("get", "a", environment=state.environment).stdout == b"1"
+    assert launcher.end() == 0
+
+
+@pytest.mark.parametrize("is_asked_for", [False, True])
+def test_ports_are_forwarded_only_if_the_command_of_ssh_asks_for_it(state, hosts, is_asked_for):
+    port = free_ports(2)
+    ssh = f"ssh -F {hosts.configuration}" + is_asked_for * f" -L127.0.0.1:{port}:127.0.0.1:{port + 1}"
+    if not is_asked_for:
+        with open(hosts.configuration, "a", encoding="utf-8") as file:
+            file.write(f"\nHost *\nLocalForward 127.0.0.1:{port} 127.0.0.1:{port + 1}\n")
+    launcher = state.start("--hosts", hosts.names[0], "--ssh", ssh, "--insecure", "--queens", "1", "--drones", "0")
+    launcher.await_text(READY)
+    with socket.socket() as probe:
+        assert (probe.connect_ex(("127.0.0.1", port)) == 0) == is_asked_for
     assert launcher.end() == 0
 
 
