@@ -79,8 +79,8 @@ static int pass_on(struct hive_request *request, const char *directory, const ch
 
 static int check_request(const cJSON *json, const char *name, struct hive_error *error)
 {
-    static const char *const known[] = {"argv",  "terminal", "rows",           "columns", "read",
-                                        "write", "input",    "input_encoding", "signal",  NULL};
+    static const char *const known[] = {"argv",  "terminal", "modes",          "rows",   "columns", "read",
+                                        "write", "input",    "input_encoding", "signal", NULL};
     const cJSON *word, *argv = hive_json_find(json, "argv");
     const char *terminal;
     bool is_valid = !argv || (cJSON_IsArray(argv) && argv->child);

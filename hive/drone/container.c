@@ -19,6 +19,7 @@
 #include "hive/signature.h"
 #include "project/cache.h"
 #include "project/unpack.h"
+#include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
 #include "supervisor/task_directory.h"
 
@@ -27,9 +28,6 @@
 /* Engines refuse lower limits, and docker also more CPUs than the machine has. */
 #define LEAST_MEMORY_MB 6
 #define LEAST_CPUS      0.01
-
-/* Where a container finds its lasting directory. */
-#define DATA_MOUNT "/hive-data"
 
 /* The working directory of a container that has files and names none. */
 #define FILES_MOUNT "/hive-files"
@@ -167,7 +165,7 @@ void container_command_line(const char *json, size_t bytes, struct hive_buffer *
 /* An argument or the value of a variable, as the container gets it. Owned by the caller. */
 static char *expand(const cJSON *text, bool has_data)
 {
-    return has_data ? exec_spec_expand(text->valuestring, EXEC_SPEC_DATA, DATA_MOUNT)
+    return has_data ? exec_spec_expand(text->valuestring, EXEC_SPEC_DATA, ENGINE_DATA_MOUNT)
                     : hive_strdup(text->valuestring);
 }
 
@@ -175,7 +173,7 @@ static int write_environment(const cJSON *env, bool has_data, const char *direct
 {
     struct hive_buffer lines = {0};
     const cJSON *variable;
-    hive_buffer_append_text(&lines, has_data ? EXEC_SPEC_DATA "=" DATA_MOUNT "\n" : "");
+    hive_buffer_append_text(&lines, has_data ? EXEC_SPEC_DATA "=" ENGINE_DATA_MOUNT "\n" : "");
     cJSON_ArrayForEach(variable, env) {
         char *value = expand(variable, has_data);
         hive_buffer_format(&lines, "%s=%s\n", variable->string, value);
@@ -264,11 +262,19 @@ static int write_script(const char *script, const char *container, const char *d
     return write_and_delete(command, directory, file);
 }
 
+/* Engines hold back Ctrl-P, which begins their keys for detaching. Only podman can do without such keys. */
+static void add_input(cJSON *argv, const char *engine)
+{
+    add_word(argv, "--interactive");
+    add_word(argv, strstr(engine, "podman") ? "--detach-keys=" : "--detach-keys=ctrl-^,ctrl-^,ctrl-^,ctrl-@");
+}
+
 static int write_entry(const char *engine, const char *container, const char *directory)
 {
     cJSON *command = cJSON_CreateObject(), *argv = cJSON_AddArrayToObject(command, "argv");
     add_words(argv, engine);
-    add_words(argv, "exec --interactive");
+    add_word(argv, "exec");
+    add_input(argv, engine);
     add_word(argv, container);
     return write_and_delete(command, directory, SUPERVISOR_ENTRY_FILE);
 }
@@ -316,7 +322,7 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
     if (has_tty)
         add_word(argv, "--tty");
     if (cJSON_IsTrue(hive_json_find(spec, "pipe")))
-        add_word(argv, "--interactive");
+        add_input(argv, engine);
     /* Else the engine keeps a copy of the output, without a limit. */
     add_option(argv, "--log-driver", "none");
     add_option(argv, "--name", name);
@@ -333,7 +339,7 @@ int container_write(const cJSON *spec, const char *engine, const char *run_argum
         add_option(argv, "--volume", item->valuestring);
     }
     if (data) {
-        char *mount = hive_format("%s:" DATA_MOUNT ":z", data); /* z: labelled for SELinux */
+        char *mount = hive_format("%s:" ENGINE_DATA_MOUNT ":z", data); /* z: labelled for SELinux */
         add_option(argv, "--volume", mount);
         free(mount);
     }

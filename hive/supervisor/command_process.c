@@ -11,7 +11,9 @@
 
 #include "base/spawn.h"
 #include "hive/memory.h"
+#include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
+#include "supervisor/terminal_modes.h"
 
 static int open_streams(struct command_process *process, int streams[STREAMS])
 {
@@ -75,7 +77,10 @@ static _Noreturn void become(const struct command_process *process, const struct
         _exit(SPAWN_CANNOT_RUN);
     }
     cJSON_ArrayForEach(word, words) {
-        add_word(&argv, word->valuestring);
+        const char *text = word->valuestring;
+        if (launch->is_container && *launch->data) /* else it would become the path on the drone */
+            text = exec_spec_expand(text, EXEC_SPEC_DATA, ENGINE_DATA_MOUNT);
+        add_word(&argv, text);
     }
     if (process->has_terminal) {
         setsid();
@@ -106,6 +111,8 @@ int command_process_start(struct command_process *process, const struct launch *
     if (result)
         return result;
     command_process_resize(process, request);
+    if (process->has_terminal)
+        terminal_modes_apply(streams[STDIN_FILENO], hive_json_find(request, "modes"));
     pid_t pid = fork();
     if (pid < 0)
         return -errno;

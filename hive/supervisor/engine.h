@@ -19,6 +19,9 @@ int engine_begin_stop(const char *directory);
 /* Reads and closes that descriptor. False: no signal was sent. */
 bool engine_end_stop(int descriptor);
 
+/* Where a container finds its lasting directory. */
+#define ENGINE_DATA_MOUNT "/hive-data"
+
 /* Replaces each $PORT_NAME in the container's variables; see ports.h. 0 or a negative errno. */
 int engine_pass_ports(const char *directory, const cJSON *names, const char *ports);
 

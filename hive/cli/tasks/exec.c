@@ -57,20 +57,20 @@ static enum hive_exit choose(const struct cli *cli, char id[HIVE_ID_BYTES])
     return result;
 }
 
-/* False also if the drone does not answer, which the session reports. */
-static bool is_too_old(const struct hive_task *task, const char *key, int64_t timeout_ms)
+/* If the drone does not answer, it is the first one with commands: the session reports the failure. */
+static int find_protocol(const struct hive_task *task, const char *key, int64_t timeout_ms)
 {
     struct hive_http_response response;
     struct health_report report = {0};
     char *url = hive_format("http://%s/healthz", task->drone);
     struct hive_http_request request = {.method = "GET", .url = url, .token = key, .timeout_ms = timeout_ms};
-    bool is_old = !hive_http_call(&request, &response, NULL) && response.status == 200 &&
-                  !health_report_parse(response.body.data, response.body.size, &report, NULL) &&
-                  report.features.protocol < DRONE_PROTOCOL_1_2;
+    bool is_known = !hive_http_call(&request, &response, NULL) && response.status == 200 &&
+                    !health_report_parse(response.body.data, response.body.size, &report, NULL);
+    int protocol = is_known ? report.features.protocol : DRONE_PROTOCOL_1_2;
     hive_health_finish(&report.health);
     hive_http_response_finish(&response);
     free(url);
-    return is_old;
+    return protocol;
 }
 
 static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
@@ -82,7 +82,8 @@ static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
         return (int)cli_fail(CLI_NO_RESULT, "this needs the cluster's token: set HIVE_TOKEN");
     if (*exec->cli.target.token)
         hive_drone_key(exec->cli.target.token, task.drone_name, key);
-    if (is_too_old(&task, key, exec->cli.timeout_ms))
+    int protocol = find_protocol(&task, key, exec->cli.timeout_ms);
+    if (protocol < DRONE_PROTOCOL_1_2)
         return (int)cli_fail(CLI_NO_RESULT,
                              "%s runs on %s, whose release has no 'hive exec': upgrade that drone", task.id,
                              task.drone_name);
@@ -99,6 +100,7 @@ static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
                                                              .argv = argv,
                                                              .has_terminal = exec->has_terminal,
                                                              .has_input = exec->has_input,
+                                                             .takes_modes = protocol >= DRONE_PROTOCOL_1_3,
                                                              .timeout_ms = exec->cli.timeout_ms});
     free(label);
     free(url);

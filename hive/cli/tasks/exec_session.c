@@ -15,6 +15,7 @@
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
+#include "supervisor/terminal_modes.h"
 
 #define PART_BYTES (64 * 1024)
 #define RENEW_MS   3000
@@ -311,13 +312,16 @@ int exec_session_run(const struct exec_target *target)
     cJSON_AddItemToObject(start, "argv", cJSON_Duplicate(target->argv, true));
     if (target->has_terminal)
         cJSON_AddStringToObject(start, "terminal", terminal ? terminal : "dumb");
+    struct termios modes;
+    bool has_keys = target->has_terminal && target->has_input && tcgetattr(STDIN_FILENO, &modes) == 0;
+    if (has_keys && target->takes_modes)
+        cJSON_AddItemToObject(start, "modes", terminal_modes_describe(&modes));
     for (int i = 0; i < CHANNELS; i++)
         session.channels[i].session = &session;
     session.channels[CONTROL].body = seal(&session, start);
     session.client = hive_http_client_create();
 
-    struct termios modes;
-    if (target->has_terminal && target->has_input && tcgetattr(STDIN_FILENO, &modes) == 0)
+    if (has_keys)
         exchange_in_raw_mode(&session, &modes);
     else
         exchange(&session);

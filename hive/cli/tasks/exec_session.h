@@ -10,6 +10,8 @@ struct exec_target {
     const char *const *headers;
     const cJSON *argv;
     bool has_terminal, has_input;
+    /* Older drones refuse a request with the modes of the terminal. */
+    bool takes_modes;
     /* How long requests may fail. */
     int64_t timeout_ms;
 };

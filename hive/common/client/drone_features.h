@@ -8,7 +8,8 @@
 /* Versions of the leader's orders and of the answers to them. Release 1.0.0 sends none. */
 #define DRONE_PROTOCOL_1_1 2
 #define DRONE_PROTOCOL_1_2 3
-#define DRONE_PROTOCOL     DRONE_PROTOCOL_1_2
+#define DRONE_PROTOCOL_1_3 4
+#define DRONE_PROTOCOL     DRONE_PROTOCOL_1_3
 
 /* In its data directory. Each entry whose name begins with no dot is the data of an instance. */
 #define DRONE_STORE_FOLDER "service-data"

@@ -232,6 +232,7 @@ def test_a_container_keeps_its_data_whatever_its_user(cluster, engine):
     await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run\n", "it has written")
     verb(cluster, "restart", "db")
     await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run run\n", "the next one has the file")
+    assert verb(cluster, "exec", "db", "--", "sh", "-c", "echo $HIVE_DATA").stdout == b"/hive-data\n"
     other = cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/other", "--engine", engine,
                               f"--engine-args={ENGINE_ARGS}")  # fmt: skip
     cluster.await_drones(other)
@@ -261,5 +262,8 @@ def test_a_container_takes_commands_a_port_in_a_variable_and_a_stop_signal(clust
                   environment=cluster.environment, stdin=b"input")
     assert (result.returncode, result.stdout.decode()) == (3, f"/bin\n{port}\ninput"), result
     assert verb(cluster, "exec", "--tty", task, "sh", "-c", "test -t 0 && exit 4").returncode == 4
+    keys = hive("exec", f"--connect={cluster.queens[0].address}", task, "head", "-c3", environment=cluster.environment,
+                stdin=b"\x10\x11\x10")
+    assert keys.stdout == b"\x10\x11\x10", "the engine does not take Ctrl-P and Ctrl-Q for itself"
     verb(cluster, "stop", "--wait", task)
     assert verb(cluster, "logs", task).stdout == b"ready\ngot USR1\n"

@@ -91,6 +91,17 @@ def test_a_terminal_gets_keys_and_its_size_and_is_restored(web):
         terminal.close()
 
 
+def test_a_terminal_has_the_modes_of_the_client(web):
+    terminal = Terminal(web.environment)
+    try:
+        terminal.type(f"stty iutf8 erase '#'; {HIVE} exec web sh -c 'echo in:$((1+1)); head -1 | od -An -tx1'\n")
+        terminal.await_text("in:2")
+        terminal.type("a\xe9#b\n")
+        terminal.await_text(" 61 62 0a")
+    finally:
+        terminal.close()
+
+
 def test_a_command_ends_with_its_client(web):
     with web.start("trap 'exit 4' INT; echo; while :; do sleep 0.1; done") as client:
         client.send_signal(signal.SIGINT)
