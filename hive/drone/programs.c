@@ -14,12 +14,12 @@
 #include <spawn.h>
 #include <sys/eventfd.h>
 #include <sys/inotify.h>
-#include <sys/pidfd.h>
 #include <sys/queue.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/cpu_time.h"
+#include "base/kernel.h"
 #include "client/drone_features.h"
 #include "drone/leftovers.h"
 #include "drone/measure.h"
@@ -420,9 +420,9 @@ static int spawn(struct program *program)
     program->begin = begin[0];
     program->supervisor = hive_process_of(pid);
     program->supervisor.pid = pid;
-    program->end = result ? -1 : pidfd_open(pid, 0);
+    program->end = result ? -1 : kernel_watch_process(pid);
     if (!result && program->end < 0) {
-        result = -errno;
+        result = program->end;
         kill(pid, SIGTERM); /* not reaped yet, so it is this process */
     }
     return result;

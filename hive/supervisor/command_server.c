@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/ttydefaults.h>
@@ -12,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "base/spawn.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -317,7 +319,7 @@ static int leave_supervisor(void)
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
     dup2(STDERR_FILENO, STDOUT_FILENO);
-    close_range(STDERR_FILENO + 1, ~0U, 0);
+    kernel_close_descriptors(STDERR_FILENO + 1, INT_MAX, KERNEL_CLOSE_NOW);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     prctl(PR_SET_PDEATHSIG, COMMAND_SERVER_END);
     return signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);

@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -21,6 +22,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "client/drone_features.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -678,7 +680,7 @@ int supervisor_main(const char *directory)
 {
     sigset_t handled;
     mode_t mask = umask(077);
-    close_range(STDERR_FILENO + 1, ~0U, 0);
+    kernel_close_descriptors(STDERR_FILENO + 1, INT_MAX, KERNEL_CLOSE_NOW);
     if (chdir(directory) < 0) /* see supervisor_runs_elsewhere */
         return EXIT_FAILURE;
     signal(SIGXFSZ, SIG_IGN);

@@ -1,9 +1,5 @@
-/* A port is reserved by a placeholder: a socket that is bound to it, but does not listen. Only the node has
- * the listening socket: the kernel closes it when the node dies, and connections are refused from then on.
- *
- * Linux lets two sockets bind the same port if both have SO_REUSEPORT and belong to the same user. The
- * placeholder has that option only while the node's socket is opened. With SO_REUSEADDR instead, other users
- * could take the port at that moment.
+/* A port is reserved by a placeholder. Only the node has the listening socket: the kernel closes it when the
+ * node dies, and connections are refused from then on.
  *
  * A port that is lent to a program which opens its socket itself can be bound by all. So each reserved port
  * also has a name in the abstract namespace of Unix sockets, which keeps other launchers away. Like the
@@ -11,7 +7,6 @@
 #include "cluster/ports.h"
 
 #include <errno.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/placeholder.h"
 #include "hive/memory.h"
 
 /* Takes a name that only one process can have: a descriptor to close, or a negative errno. */
@@ -34,39 +30,6 @@ static int take_name(const char *name)
     return result;
 }
 
-static void set_option(int descriptor, int option, int value)
-{
-    setsockopt(descriptor, SOL_SOCKET, option, &value, sizeof value);
-}
-
-/* A socket that is bound to the port: a descriptor, or a negative errno. It has SO_REUSEADDR because
- * connections of the previous process may still be in TIME_WAIT. */
-static int bind_port(in_addr_t host, uint16_t number, bool is_shared)
-{
-    int descriptor = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (descriptor < 0)
-        return -errno;
-    struct sockaddr_in address = {
-        .sin_family = AF_INET, .sin_port = htons(number), .sin_addr.s_addr = htonl(host)};
-    set_option(descriptor, SO_REUSEADDR, true);
-    set_option(descriptor, SO_REUSEPORT, is_shared);
-    if (bind(descriptor, (struct sockaddr *)&address, sizeof address) == 0)
-        return descriptor;
-    int result = -errno;
-    close(descriptor);
-    return result;
-}
-
-static int open_listener(uint16_t number, bool is_shared)
-{
-    int descriptor = bind_port(INADDR_LOOPBACK, number, is_shared);
-    if (descriptor < 0 || listen(descriptor, SOMAXCONN) == 0)
-        return descriptor;
-    int result = -errno;
-    close(descriptor);
-    return result;
-}
-
 int ports_reserve(struct ports *ports, uint16_t number)
 {
     char name[32];
@@ -74,14 +37,11 @@ int ports_reserve(struct ports *ports, uint16_t number)
     int claim = take_name(name);
     if (claim < 0)
         return claim;
-    /* Only one socket can listen on a port, so a program that uses it already keeps it. */
-    int placeholder = open_listener(number, false);
-    if (placeholder < 0) {
+    int placeholder, result = placeholder_open(number, &placeholder);
+    if (result) {
         close(claim);
-        return placeholder;
+        return result;
     }
-    set_option(placeholder, SO_REUSEADDR, false);
-    shutdown(placeholder, SHUT_RD); /* on Linux: it stops listening, but stays bound */
     ports->items = hive_realloc(ports->items, ports->count + 1, sizeof *ports->items);
     ports->items[ports->count++] =
         (struct port){.number = number, .placeholder = placeholder, .claim = claim};
@@ -101,7 +61,8 @@ void ports_release(struct ports *ports, uint16_t number)
     struct port *port = find(ports, number);
     if (!port)
         return;
-    close(port->placeholder);
+    if (port->placeholder >= 0)
+        close(port->placeholder);
     close(port->claim);
     *port = ports->items[--ports->count];
 }
@@ -146,26 +107,10 @@ int ports_choose(struct ports *ports, uint16_t first, uint16_t wanted, size_t co
     return result;
 }
 
-/* Otherwise other programs of this user could share the port from now on. Linux remembers for each port that
- * it was shared, until a socket without that option binds it at any address. */
-static void end_sharing(int listener, uint16_t number)
-{
-    set_option(listener, SO_REUSEPORT, false);
-    int other = bind_port(INADDR_LOOPBACK + 1, number, false);
-    if (other >= 0)
-        close(other);
-}
-
 int ports_listen(const struct ports *ports, uint16_t number, struct hive_error *error)
 {
     const struct port *port = find(ports, number);
-    if (port)
-        set_option(port->placeholder, SO_REUSEPORT, true);
-    int listener = open_listener(number, port != NULL);
-    if (port)
-        set_option(port->placeholder, SO_REUSEPORT, false);
-    if (listener >= 0)
-        end_sharing(listener, number);
+    int listener = placeholder_listen(port ? port->placeholder : -1, number);
     return listener >= 0 ? listener
                          : hive_error_set(error, listener, "cannot listen on port %u of 127.0.0.1: %s",
                                           number, strerror(-listener));
@@ -175,5 +120,5 @@ void ports_lend(const struct ports *ports, uint16_t number, bool is_lent)
 {
     const struct port *port = find(ports, number);
     if (port)
-        set_option(port->placeholder, SO_REUSEADDR, is_lent);
+        placeholder_lend(port->placeholder, is_lent);
 }

@@ -10,8 +10,7 @@
 
 struct port {
     uint16_t number;
-    /* Descriptors: a socket that is bound, but does not listen; and the name that keeps other launchers
-     * away. */
+    /* Descriptors: see base/placeholder.h; and the name that keeps other launchers away. */
     int placeholder, claim;
 };
 

@@ -513,25 +513,62 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
                  (int)file_node->process.pid);
 }
 
-/* A relay cannot pass on SIGKILL and SIGSTOP, so it gets other signals. */
-static void send_signal(const struct nodes *nodes, const struct hive_cluster_file_node *node, int number)
+/* A relay cannot pass on SIGKILL and SIGSTOP, so it gets other signals. 0 or a negative errno. */
+static int send_signal(const struct nodes *nodes, const struct hive_cluster_file_node *node, int number)
 {
     bool is_relay = node->host || nodes->sys->program == SYSTEM_PROGRAM_WRAPPED;
-    bool is_kill = is_relay && number == SIGKILL;
-    hive_process_signal(node->process, is_kill ? SIGQUIT : is_relay && number == SIGSTOP ? SIGTSTP : number);
-    if (is_kill)
-        hive_process_signal(node->process, SIGCONT);
+    if (!is_relay || number != SIGKILL)
+        return hive_process_signal(node->process, is_relay && number == SIGSTOP ? SIGTSTP : number);
+    int result = hive_process_signal(node->process, SIGQUIT);
+    hive_process_signal(node->process, SIGCONT);
+    return result;
 }
 
-static void kill_node(struct nodes *nodes, size_t i)
+/* Withdraws the request that needed the signal. At the end of the cluster, the launcher leaves the node. */
+static void give_up_signal(struct nodes *nodes, size_t i, int result)
 {
+    const struct hive_cluster_file_node *file_node = &nodes->cluster_file->nodes[i];
+    struct node *node = nodes->items[i];
+    node->signal_failure = result;
+    report_event(nodes->report, REPORT_BAD, file_node->name, "cannot be signalled (pid %d): %s",
+                 (int)file_node->process.pid, strerror(-result));
+    node->must_wipe = node->plan.is_restart = node->plan.is_forced = false;
+    if (nodes->is_ending)
+        plan_record_end(&node->plan);
+    node->plan.wanted = node->plan.actual;
+}
+
+/* Takes an action that is a signal, and records it only if that was sent. 0 or a negative errno. */
+static int signal_node(struct nodes *nodes, size_t i, enum plan_action action, int64_t now_ms)
+{
+    static const struct {
+        int number;
+        enum hive_event_kind event;
+    } signals[] = {
+        [PLAN_TERMINATE] = {SIGTERM, HIVE_EVENT_TERMINATED},
+        [PLAN_KILL] = {SIGKILL, HIVE_EVENT_KILLED},
+        [PLAN_PAUSE] = {SIGSTOP, HIVE_EVENT_PAUSED},
+        [PLAN_RESUME] = {SIGCONT, HIVE_EVENT_RESUMED},
+    };
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
-    const struct plan *plan = &nodes->items[i]->plan;
-    if (plan->was_terminated && !plan->is_forced)
+    struct plan *plan = &nodes->items[i]->plan;
+    int64_t before_us = hive_clock_monotonic_us(); /* the event precedes its effects */
+    /* A paused process would not handle SIGTERM. A later SIGCONT could reach it during its exit, where it
+     * cancels the stop that LeakSanitizer waits for. */
+    if (action == PLAN_TERMINATE)
+        send_signal(nodes, node, SIGCONT);
+    int result = send_signal(nodes, node, signals[action].number);
+    if (result)
+        return result;
+    struct hive_event event = {.kind = signals[action].event,
+                               .time_us = before_us - hive_clock_monotonic_us()};
+    snprintf(event.node, sizeof event.node, "%s", node->name);
+    nodes_add_event(nodes, &event);
+    if (action == PLAN_KILL && plan->was_terminated && !plan->is_forced)
         report_event(nodes->report, REPORT_BAD, node->name, "did not end within %d s: killing it (pid %d)",
                      (int)((plan->extension_ms + NODES_GRACE_MS) / 1000), (int)node->process.pid);
-    add_event(nodes, i, HIVE_EVENT_KILLED); /* before its effects */
-    send_signal(nodes, node, SIGKILL);
+    plan_record(plan, action, now_ms);
+    return 0;
 }
 
 #define LINGER_MS 500 /* at the end of a cluster whose system `lingers` */
@@ -548,35 +585,21 @@ int64_t nodes_act(struct nodes *nodes, int64_t now_ms, struct hive_error *error)
             file->nodes[i].role == HIVE_ROLE_DRONE && nodes->items[i]->plan.actual != RUN_DOWN;
     for (size_t i = 0; i < file->node_count; i++) {
         struct plan *plan = &nodes->items[i]->plan;
-        const struct hive_cluster_file_node *node = &file->nodes[i];
         /* A leader would wait for a successor, for a whole election timeout. */
         plan->is_forced |= nodes->cluster->is_disposable && rules.is_ending && !rules.has_drones;
         plan->is_forced |= now_ms >= kill_ms;
         enum plan_action action = plan_next(plan, &rules, &due_ms);
-        if (action == PLAN_START && !joining_may_start(nodes, i, now_ms, &due_ms))
+        if (action == PLAN_NOTHING)
             continue;
-        plan_record(plan, action, now_ms);
-        switch (action) {
-        case PLAN_NOTHING:
-            break;
-        case PLAN_START:
+        if (action != PLAN_START) {
+            int result = signal_node(nodes, i, action, now_ms);
+            if (result && result != -ESRCH) { /* if the process has ended, its status follows */
+                give_up_signal(nodes, i, result);
+                due_ms = now_ms; /* other nodes may have waited for this one */
+            }
+        } else if (joining_may_start(nodes, i, now_ms, &due_ms)) {
+            plan_record(plan, action, now_ms);
             start_node(nodes, i, error);
-            break;
-        case PLAN_TERMINATE:
-            add_event(nodes, i, HIVE_EVENT_TERMINATED);
-            /* A paused process would not handle SIGTERM. A later SIGCONT could reach it during its exit, where
-             * it cancels the stop that LeakSanitizer waits for. */
-            send_signal(nodes, node, SIGCONT);
-            send_signal(nodes, node, SIGTERM);
-            break;
-        case PLAN_KILL:
-            kill_node(nodes, i);
-            break;
-        case PLAN_PAUSE:
-        case PLAN_RESUME:
-            add_event(nodes, i, action == PLAN_PAUSE ? HIVE_EVENT_PAUSED : HIVE_EVENT_RESUMED);
-            send_signal(nodes, node, action == PLAN_PAUSE ? SIGSTOP : SIGCONT);
-            break;
         }
     }
     return due_ms;

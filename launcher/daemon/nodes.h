@@ -109,6 +109,8 @@ struct node {
     int64_t log_offset;
     /* Why the last start has failed before there was a process; or empty. */
     struct hive_error start_failure;
+    /* Why the signal for the last request could not be sent: a negative errno, or 0. */
+    int signal_failure;
 
     enum readiness readiness;
     /* Why it is not ready, as it reports it, or why its answer is useless; or empty. */

@@ -15,6 +15,7 @@ void advance_node(struct operation *operation, int64_t now_ms)
     if (!find_target(operation, &i) || !check_node(operation, i))
         return;
     struct node *node = operation->nodes->items[i];
+    node->signal_failure = 0;
     node->plan.wanted = goals[verb];
     node->plan.is_restart = verb == CONTROL_RESTART && node->plan.actual != RUN_DOWN;
     if (node->plan.is_restart && target_is_word(operation->request->node))
@@ -44,7 +45,10 @@ void answer_node_operation(struct operation *operation, int64_t now_ms)
         return;
     const struct hive_cluster_file_node *file_node = &operation->nodes->cluster_file->nodes[i];
     const struct node *node = operation->nodes->items[i];
-    if (node->plan.wanted != goals[verb] || (node->plan.is_restart && verb != CONTROL_RESTART)) {
+    if (node->signal_failure) {
+        answer_problem(operation, 500, "internal", "%s cannot be signalled: %s", file_node->name,
+                       strerror(-node->signal_failure));
+    } else if (node->plan.wanted != goals[verb] || (node->plan.is_restart && verb != CONTROL_RESTART)) {
         if (operation->nodes->is_ending)
             answer_stopping(operation);
         else if (file_node->state == HIVE_NODE_DEAD)

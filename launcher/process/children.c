@@ -5,10 +5,10 @@
 #include <libgen.h>
 #include <limits.h>
 #include <poll.h>
-#include <sys/pidfd.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "hive/memory.h"
 
 char *spawn_path_beside(const char *name)
@@ -38,11 +38,10 @@ int spawn_check(const char *path, const char *option, struct hive_error *error)
 
 bool await_end(struct hive_process process, int timeout_ms)
 {
-    struct pollfd end = {.fd = pidfd_open(process.pid, 0), .events = POLLIN};
+    struct pollfd end = {.fd = kernel_watch_process(process.pid), .events = POLLIN};
     if (end.fd < 0)
         return !hive_process_is_alive(process);
-    if (hive_process_is_alive(
-            process)) /* checked again, because another process may have got its pid before pidfd_open */
+    if (hive_process_is_alive(process)) /* another process may have got its pid before the watch began */
         poll(&end, 1, timeout_ms);
     close(end.fd);
     return !hive_process_is_alive(process);

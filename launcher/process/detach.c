@@ -5,7 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/close_range.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "hive/api.h"
 #include "hive/log.h"
 #include "hive/options.h"
@@ -50,9 +51,8 @@ static bool await_ready(pid_t pid, int line, int signals, char name[HIVE_NAME_BY
 /* A daemon must not keep files of the caller's shell open, such as a lock. */
 static void close_all_but(int kept)
 {
-    if (kept > STDERR_FILENO + 1)
-        close_range(STDERR_FILENO + 1, (unsigned)kept - 1, 0);
-    close_range((unsigned)kept + 1, ~0U, 0);
+    kernel_close_descriptors(STDERR_FILENO + 1, kept - 1, KERNEL_CLOSE_NOW);
+    kernel_close_descriptors(kept + 1, INT_MAX, KERNEL_CLOSE_NOW);
 }
 
 static void print_output(int output)

@@ -1,12 +1,12 @@
-/* The kernel reports changes of the cluster's directories (inotify) and the end of its launcher (pidfd).
+/* The kernel reports changes of the cluster's directories (inotify) and the end of its launcher.
  * Both may be unavailable, so this also checks regularly. */
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/inotify.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "process/logs.h"
 
 #define POLL_MS       1000
@@ -26,7 +26,7 @@ void log_follow_begin(struct log_follow *follow, const struct hive_cluster_file 
         follow->changes = -1;
     }
     if (cluster_file->launcher.pid)
-        follow->end = pidfd_open(cluster_file->launcher.pid, 0);
+        follow->end = kernel_watch_process(cluster_file->launcher.pid);
     free(logs);
 }
 

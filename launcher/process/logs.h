@@ -91,7 +91,7 @@ struct log_follow {
     struct timespec cluster_file_time;
     /* inotify; -1: not available. */
     int changes;
-    /* pidfd of the launcher; -1: it has ended. */
+    /* Readable when the launcher has ended; negative: it has. */
     int end;
 };
 

@@ -11,11 +11,11 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/signalfd.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/kernel.h"
 #include "cli/cli.h"
 #include "cli/seek.h"
 #include "client/event_stream.h"
@@ -126,7 +126,7 @@ static bool is_interrupted(struct watch *watch, int wait_ms)
  * Returns its status as of waitpid. */
 static int wait_for_command(struct watch *watch, struct child *child)
 {
-    int sent = 0, ended = (int)syscall(SYS_pidfd_open, child->process.pid, 0);
+    int sent = 0, ended = kernel_watch_process(child->process.pid);
     struct pollfd either[2] = {{.fd = ended, .events = POLLIN}, {.fd = watch->ends[0].fd, .events = POLLIN}};
     bool is_signalled = false;
     do {

@@ -1,5 +1,4 @@
-/* The state of a process comes from /proc. A signal is sent through a pidfd, so that a reused pid cannot be
- * hit between the check and the signal. */
+/* The state of a process comes from /proc. */
 #include "base/process.h"
 
 #include <errno.h>
@@ -8,12 +7,12 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "hive/memory.h"
 
 void hive_process_begin(void)
@@ -180,6 +179,8 @@ int process_read_stat_of_any(pid_t pid, struct process_row *row)
             threads = strtol(at + 1, NULL, 10);
     }
     row->process.started_at = at ? strtoull(at + 1, NULL, 10) : 0;
+    if (!row->process.started_at) /* gVisor reports no start times, and 0 means that there is no process */
+        row->process.started_at = 1;
     /* If the main thread ends before the others, the process looks like a zombie, but runs on. */
     row->is_zombie = threads <= 1 && strchr("ZXx", row->state);
     return at ? 0 : -ESRCH;
@@ -250,13 +251,7 @@ int hive_process_signal(struct hive_process process, int signal_number)
 {
     if (process.pid <= 0)
         return -ESRCH;
-    int descriptor = pidfd_open(process.pid, 0);
-    /* EINVAL: the pid is a thread's, not a process's. */
-    int result = descriptor >= 0 ? state_of(process) : errno == EINVAL ? -ESRCH : -errno;
-    if (result > 0)
-        result = pidfd_send_signal(descriptor, signal_number, NULL, 0) < 0 ? -errno : 0;
-    if (descriptor >= 0)
-        close(descriptor);
+    int result = kernel_signal_process(process, signal_number, state_of);
     /* A child keeps its pid until it is reaped, so it can be signalled without descriptors. */
     siginfo_t ignored;
     if (hive_error_is_shortage(result) &&

@@ -4,7 +4,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -47,6 +46,17 @@ static struct process_row *read_all(size_t *row_count)
     return rows;
 }
 
+/* For kernels without /proc/PID/task/PID/children. */
+static void search_children(pid_t parent, struct hive_buffer *list)
+{
+    size_t count;
+    struct process_row *rows = read_all(&count);
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].parent == parent)
+            hive_buffer_format(list, "%d ", (int)rows[i].process.pid);
+    free(rows);
+}
+
 /* Calls `visit` for each child of the process, also for zombies, the newest first. Returns how often that
  * returned true. */
 static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int64_t argument), int64_t argument)
@@ -56,7 +66,8 @@ static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int64_t argume
     size_t count = 0;
     pid_t child;
     snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)parent, (int)parent);
-    hive_file_read(path, CHILDREN_BYTES, &list, NULL);
+    if (hive_file_read(path, CHILDREN_BYTES, &list, NULL) == -ENOENT && parent == getpid())
+        search_children(parent, &list);
     for (size_t at = list.size; at-- > 0;) {
         if ((at == 0 || list.data[at - 1] == ' ') && (child = (pid_t)strtol(list.data + at, NULL, 10)) > 0)
             count += visit(child, argument);
@@ -71,12 +82,7 @@ static bool signal_if_hidden(pid_t child, int64_t number)
 {
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/stat", (int)child);
-    int descriptor = access(path, R_OK) == 0 ? -1 : pidfd_open(child, 0);
-    if (descriptor < 0)
-        return false;
-    pidfd_send_signal(descriptor, (int)number, NULL, 0);
-    close(descriptor);
-    return true;
+    return access(path, R_OK) < 0 && (kill(child, (int)number) == 0 || errno == EPERM);
 }
 
 /* It was not reaped, so this is its pid. */

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/close_range.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdint.h>
@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/kernel.h"
 #include "base/process.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -88,7 +89,7 @@ static bool set_descriptors(const struct spawn *spawn, const struct child *child
             fcntl(source, F_SETFD, FD_CLOEXEC);
     }
     if (!child->complaint) /* libraries may have opened some without this flag */
-        close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
+        kernel_close_descriptors(STDERR_FILENO + 1, INT_MAX, KERNEL_CLOSE_ON_EXEC);
     if (!child->own_pid)
         return true;
     write_pid(child->own_pid, getpid());
