@@ -7,7 +7,7 @@
  *
  *     offset  bytes
  *          0      8  "hivedump"
- *          8      4  version of this format: 2 to 5
+ *          8      4  version of this format: 2 to 6
  *         12      8  applied_index
  *         20      8  time_ms, signed: fsm_time_ms
  *         28      8  stamp_ms, signed: the time stamp that last moved time_ms
@@ -72,7 +72,7 @@
 
 #define DUMP_MAGIC         "hivedump"
 #define DUMP_MAGIC_BYTES   8
-#define DUMP_VERSION       5
+#define DUMP_VERSION       6
 #define DUMP_VERSION_FIRST 2   /* of groups of the first format */
 #define DUMP_HEAD_BYTES    124 /* and more from version 3 on */
 #define OLD_TABLES         4   /* whose numbers of rows all versions have */

@@ -23,8 +23,9 @@ void fsm_destroy(struct fsm *fsm);
  *   4: the commands from FSM_SERVICE_STEP on. Scaling and draining stop nothing by themselves; programs
  *      outlive the loss of their drone; revisions and data of services (services.h)
  *   5: the commands after FSM_KV_DELETE_PREFIX. Names belong to applications; data has an owner and a
- *      generation, and jobs can have it */
-#define FSM_FORMAT 5
+ *      generation, and jobs can have it
+ *   6: the commands after FSM_DATA_ADOPT. Drones have a host name, and keep their tasks at a new address */
+#define FSM_FORMAT 6
 
 /* The cluster uses this format from the next command on. */
 void fsm_set_format(struct fsm *fsm, unsigned format);
