@@ -75,6 +75,12 @@ static bool is_after_return(const struct election *election, const struct electi
     return step->is_after_return;
 }
 
+static bool is_late_vote(const struct election *election, const struct election_step *step)
+{
+    bool is_late = election->is_won && step->time_us > election->won_us;
+    return is_late && step->kind == ELECTION_VOTE && !step->is_after_return;
+}
+
 static bool is_refusal_of_winner(const struct election *election, const struct election_step *step)
 {
     return is_harmless_refusal(election, step) && step->candidate == election->favourite;
@@ -154,6 +160,8 @@ static const struct reduction {
     {LOSES_DETAILS,    MERGE,     is_failed_candidate},
     {LOSES_DETAILS,    MERGE_ALL, is_decisive_refusal},
     {LOSES_DETAILS,    LEAVE_OUT, is_harmless_refusal},
+    {LOSES_DETAILS,    MERGE,     is_vote}, /* no refusal keeps them apart now */
+    {LOSES_DETAILS,    LEAVE_OUT, is_late_vote},
     {LOSES_DETAILS,    LEAVE_OUT, is_after_return},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_loser},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_answer_in_failed_round},
@@ -161,38 +169,41 @@ static const struct reduction {
 };
 /* clang-format on */
 
-/* Merges the step into one of the `count` before it. A fault between two steps keeps them apart. */
-static bool merge(const struct election *election, const struct reduction *reduction,
-                  const struct election_step *step, struct election_step *kept, int count)
+/* `later` must stay below `step`: it is a fault or a result, or it follows from the step. */
+static bool must_follow(const struct election_step *step, const struct election_step *later)
 {
-    for (int i = count - 1; i >= 0 && kept[i].kind != ELECTION_FAULT; i--) {
-        if (!is_like(&kept[i], step, reduction->method) || !reduction->applies(election, &kept[i]))
-            continue;
-        kept[i].actors |= step->actors;
-        if (step->kind == ELECTION_REFUSAL) { /* in the later place, after the votes that are its reason */
-            struct election_step both = *step;
-            both.actors = kept[i].actors;
-            if (both.reached != kept[i].reached) { /* one row cannot show who has refused whom */
-                both.reached = 0;
-                both.votes = 0;
-            }
-            memmove(&kept[i], &kept[i + 1], (size_t)(count - 1 - i) * sizeof *kept);
-            kept[count - 1] = both;
-        }
-        if (step->kind == ELECTION_CANDIDATE)
-            kept[i].reached = 0; /* one row cannot show whose request has reached whom */
-        if (step->kind != ELECTION_VOTE && step->kind != ELECTION_WOULD_VOTE)
-            return true;
-        for (int later = i; later < count; later++) /* a leader that votes has stepped down */
-            if (step->kind == ELECTION_VOTE)
-                kept[later].scene.leaders &= ~step->actors;
-        for (int later = i; later < count; later++) /* the count never goes back */
-            if (kept[later].candidate == step->candidate && kept[later].term == step->term &&
-                election_is_answer(&kept[later]) && is_of_pre_vote(&kept[later]) == is_of_pre_vote(step))
-                kept[later].votes = step->votes;
+    if (later->kind == ELECTION_FAULT || later->kind >= ELECTION_NOBODY_WON)
         return true;
+    bool is_refusal = step->kind == ELECTION_REFUSAL || step->kind == ELECTION_WOULD_REFUSE;
+    if (is_refusal) /* nothing follows from it, but it has to stay in its round */
+        return later->term > step->term && later->actors & step->actors;
+    bool is_same_attempt = later->candidate == step->candidate && later->term == step->term;
+    return is_same_attempt || (is_of_candidacy(step) && later->actors & step->actors);
+}
+
+/* Moves one of the `count` steps before it down into this step. A shared row has the time and the count of its
+ * last step, so nothing is drawn before it has happened. Returns the number of steps that are left. */
+static int merge(const struct election *election, const struct reduction *reduction,
+                 struct election_step *step, struct election_step *kept, int count)
+{
+    int at = count - 1;
+    while (at >= 0 &&
+           !(is_like(&kept[at], step, reduction->method) && reduction->applies(election, &kept[at])))
+        at--;
+    if (at < 0)
+        return count;
+    for (int between = at + 1; between < count; between++)
+        if (must_follow(&kept[at], &kept[between]))
+            return count;
+    step->actors |= kept[at].actors;
+    if (step->kind == ELECTION_CANDIDATE) /* one row cannot show whose request has reached whom */
+        step->reached = 0;
+    if (step->kind == ELECTION_REFUSAL && step->reached != kept[at].reached) { /* nor who has refused whom */
+        step->reached = 0;
+        step->votes = 0;
     }
-    return false;
+    memmove(&kept[at], &kept[at + 1], (size_t)(count - 1 - at) * sizeof *kept);
+    return count - 1;
 }
 
 static void reduce(struct election *election, const struct reduction *reduction)
@@ -200,11 +211,13 @@ static void reduce(struct election *election, const struct reduction *reduction)
     struct election_step *kept = hive_calloc((size_t)election->count + 1, sizeof *kept);
     int count = 0;
     for (int i = 0; i < election->count; i++) {
-        const struct election_step *step = &election->steps[i];
-        bool is_gone = reduction->applies(election, step) &&
-                       (reduction->method == LEAVE_OUT || merge(election, reduction, step, kept, count));
-        if (!is_gone)
-            kept[count++] = *step;
+        struct election_step step = election->steps[i];
+        bool applies = reduction->applies(election, &election->steps[i]);
+        if (applies && reduction->method == LEAVE_OUT)
+            continue;
+        if (applies)
+            count = merge(election, reduction, &step, kept, count);
+        kept[count++] = step;
     }
     free(election->steps);
     election->steps = kept;

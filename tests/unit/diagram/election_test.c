@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "hive/memory.h"
 #include "hive/splitmix.h"
 #include "lib/unit.h"
 
@@ -31,7 +32,7 @@ static void begin(void)
     ADD(-900, 1, LEADER, 0, 1);
 }
 
-static void draw(struct election *election, int queens, int rows)
+static void find(struct election *election, int queens)
 {
     while (hive_story_settle(&story))
         continue;
@@ -41,6 +42,11 @@ static void draw(struct election *election, int queens, int rows)
         lanes_lane(&election->lanes, name);
     }
     election_find(election, &story, hive_story_election(&story, 0), INT64_MAX);
+}
+
+static void draw(struct election *election, int queens, int rows)
+{
+    find(election, queens);
     election_condense(election, rows);
     election_draw(election);
 }
@@ -242,12 +248,13 @@ static int check_arrows(const struct election *election, int at)
     return lanes_size(row->receivers);
 }
 
+#define ANY(most) (1 + (int)(hive_mix_next(&seed) % (unsigned)(most)))
+
 /* A recording can have any events. */
 TEST(every_arrow_of_a_random_story_rests_on_an_event)
 {
     uint64_t seed = 1;
     int arrows = 0;
-#define ANY(most) (1 + (int)(hive_mix_next(&seed) % (unsigned)(most)))
     for (int run = 0; run < 2000; run++) {
         struct election election = {0};
         struct hive_buffer text = {0};
@@ -271,4 +278,109 @@ TEST(every_arrow_of_a_random_story_rests_on_an_event)
         election_finish(&election);
     }
     assert_true(arrows > 2000);
+}
+
+/* ---- condensing ---- */
+
+/* q1 is lost. In each term, a few queens run, and the others answer at any time, also after the win. */
+static void add_random_election(uint64_t seed, int queens)
+{
+    int last_term = 1 + ANY(3), ms = 0;
+    begin();
+    add_for(HIVE_REASON_NONE, 0, 1, ANY(2) == 1 ? HIVE_EVENT_KILLED : HIVE_EVENT_PAUSED, 0, 0);
+    for (int term = 2; term <= last_term; term++, ms += 40) {
+        int candidates = ANY(3);
+        for (int candidate = 2; candidate < 2 + candidates; candidate++) {
+            ADD(ms + ANY(3), candidate, PRE_VOTE, 1, term);
+            ADD(ms + 5 + ANY(10), candidate, CANDIDATE, 1, term);
+            if (term < last_term)
+                ADD(ms + 38, candidate, FOLLOWER, 0, term);
+        }
+        for (int voter = 2; voter <= queens; voter++) {
+            int chosen = voter < 2 + candidates ? voter : 1 + ANY(candidates), at_ms = ms + 6 + ANY(30);
+            for (int candidate = 2; candidate < 2 + candidates; candidate++) {
+                ADD(ms + 3 + ANY(20), voter, WOULD_VOTE, candidate, term);
+                if (candidate == chosen)
+                    ADD(at_ms, voter, VOTED, candidate, term);
+                else
+                    add_for(HIVE_REASON_ALREADY_VOTED, at_ms + ANY(9), voter, HIVE_EVENT_REFUSED, candidate,
+                            term);
+            }
+        }
+        if (term == last_term)
+            ADD(ms + 16 + ANY(20), 2, LEADER, 0, term);
+    }
+}
+
+/* The index of the step of `whole` in which that queen does what `row` says of it. It ends with the row. */
+static int find_original(const struct election *whole, const struct election_step *row, int lane, int end)
+{
+    bool names_candidate = election_is_answer(row) && row->reached;
+    for (int i = end; i >= 0; i--) {
+        const struct election_step *step = &whole->steps[i];
+        if (step->kind == row->kind && step->term == row->term && step->actors & LANES_BIT(lane) &&
+            (!names_candidate || step->candidate == row->candidate))
+            return i;
+    }
+    fail_msg("q%d is drawn in a step that it had not taken by then", lane + 1);
+    return -1;
+}
+
+static int find_place(const struct election *whole, const struct election_step *row)
+{
+    int at = 0;
+    while (at < whole->count && (whole->steps[at].event != row->event || whole->steps[at].kind != row->kind))
+        at++;
+    assert_true(at < whole->count);
+    return at;
+}
+
+/* Returns the number of rows that are shared. */
+static int check_condensed(const struct election *whole, const struct election *condensed)
+{
+    int win = 0, shared = 0, last_place = -1;
+    while (whole->steps[win].kind != ELECTION_LEADER)
+        win++;
+    for (int i = 0; i < condensed->count; i++) {
+        const struct election_step *row = &condensed->steps[i];
+        int place = find_place(whole, row);
+        assert_true(place > last_place);
+        last_place = place;
+        assert_int_equal(row->time_us, whole->steps[place].time_us);
+        assert_true(!row->votes || row->votes == whole->steps[place].votes);
+        shared += row->actors != whole->steps[place].actors;
+        for (int lane = 0; lane < whole->lanes.count; lane++) {
+            if (!(row->actors & LANES_BIT(lane)))
+                continue;
+            int original = find_original(whole, row, lane, place);
+            assert_int_equal(original < win, place < win);
+            for (int j = 0; j < i && row->kind == ELECTION_VOTE; j++) /* no count includes a vote below it */
+                assert_false(condensed->steps[j].kind == ELECTION_REFUSAL && condensed->steps[j].votes &&
+                             condensed->steps[j].candidate == row->candidate &&
+                             condensed->steps[j].term == row->term &&
+                             find_place(whole, &condensed->steps[j]) > original);
+        }
+    }
+    return shared;
+}
+
+TEST(at_no_height_does_condensing_change_who_acted_the_side_of_the_win_or_a_count)
+{
+    int shared = 0;
+    for (uint64_t seed = 1; seed <= 200; seed++) {
+        struct election whole = {0};
+        int queens = 4 + (int)(seed % 4);
+        add_random_election(hive_mix(seed), queens);
+        find(&whole, queens);
+        for (int rows = 1; rows <= whole.count; rows++) {
+            struct election condensed = whole;
+            condensed.steps = (void *)hive_memdup(whole.steps, (size_t)whole.count * sizeof *whole.steps);
+            election_condense(&condensed, rows);
+            assert_in_range(condensed.count, 1, rows);
+            shared += check_condensed(&whole, &condensed);
+            free(condensed.steps);
+        }
+        election_finish(&whole);
+    }
+    assert_true(shared > 1000);
 }
