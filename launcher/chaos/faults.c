@@ -55,10 +55,8 @@ static void report(struct injector *injector, const char *event, const struct ch
                    const char *reason)
 {
     struct hive_buffer text = {0};
-    struct chaos_fault named = *fault;
-    named.is_leader = false;
     hive_buffer_append_text(&text, event);
-    chaos_fault_describe(&named, injector->config.names, &text);
+    chaos_fault_command(fault, injector->config.names, injector->config.queens, &text);
     if (fault->is_leader)
         hive_buffer_append_text(&text, " (leader)");
     if (reason)

@@ -217,6 +217,30 @@ int chaos_kinds_parse(const struct hive_strings *words, unsigned *kinds, struct 
     return 0;
 }
 
+static void append_names(uint64_t chosen, char (*names)[HIVE_NAME_BYTES], size_t queens,
+                         struct hive_buffer *text)
+{
+    for (size_t i = 0, count = 0; i < queens; i++)
+        if (chosen >> i & 1)
+            hive_buffer_format(text, "%c%s", count++ ? ',' : ' ', names[i]);
+}
+
+void chaos_fault_command(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES], size_t queens,
+                         struct hive_buffer *text)
+{
+    uint64_t first = fault->way == CHAOS_INWARD ? ~fault->victims : fault->victims;
+    hive_buffer_append_text(text, chaos_kind_names[fault->kind]);
+    append_names(first, names, queens, text);
+    if (fault->kind == CHAOS_CUT)
+        append_names(~first, names, queens, text);
+    if (fault->way != CHAOS_BOTH_WAYS)
+        hive_buffer_append_text(text, " --one-way");
+    if (fault->kind == CHAOS_DELAY)
+        hive_buffer_format(text, " queens queens %" PRId64 "ms±%" PRId64, fault->delay_ms, fault->jitter_ms);
+    if (fault->kind == CHAOS_LOSE)
+        hive_buffer_format(text, " queens queens %d%%", fault->percent);
+}
+
 void chaos_fault_describe(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES],
                           struct hive_buffer *text)
 {

@@ -69,7 +69,12 @@ size_t chaos_fault_cost(const struct chaos_fault *fault);
 /* Parses the names of kinds into bits. 0, or -EINVAL and a message. */
 int chaos_kinds_parse(const struct hive_strings *words, unsigned *kinds, struct hive_error *error);
 
-/* Appends the fault in words: "kill leader", "cut q1 q2 (one way, out)". */
+/* Appends the fault as the arguments of the launcher that would inject it: "cut q1,q2 q3,q4,q5 --one-way". Its
+ * victims must be known. */
+void chaos_fault_command(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES], size_t queens,
+                         struct hive_buffer *text);
+
+/* Appends the fault as JSON reports have it: "kill leader", "cut q1 q2 (one way, out)". */
 void chaos_fault_describe(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES],
                           struct hive_buffer *text);
 

@@ -413,6 +413,25 @@ static void a_leader_that_was_away_briefly_continues(void **state)
     leadership_finish(&leadership);
 }
 
+static void expect_command(struct chaos_fault fault, const char *expected)
+{
+    char queens[][HIVE_NAME_BYTES] = {"q1", "q2", "q3", "q4", "q5"};
+    struct hive_buffer text = {0};
+    chaos_fault_command(&fault, queens, 5, &text);
+    assert_string_equal(text.data, expected);
+    hive_buffer_finish(&text);
+}
+
+static void a_fault_is_printed_as_the_command_that_injects_it(void **state)
+{
+    (void)state;
+    expect_command((struct chaos_fault){.kind = CHAOS_CUT, .victims = 10}, "cut q2,q4 q1,q3,q5");
+    expect_command((struct chaos_fault){.kind = CHAOS_CUT, .victims = 2, .way = CHAOS_INWARD},
+                   "cut q1,q3,q4,q5 q2 --one-way");
+    expect_command((struct chaos_fault){.kind = CHAOS_KILL, .victims = 4}, "kill q3");
+    expect_command((struct chaos_fault){.kind = CHAOS_LOSE, .percent = 5}, "lose queens queens 5%");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin_case, end_case)
@@ -434,6 +453,7 @@ int main(void)
         CASE(the_report_is_printed_as_text_and_json),
         cmocka_unit_test(leaderless_times_begin_with_the_fault_and_end_with_the_election),
         cmocka_unit_test(a_leader_that_was_away_briefly_continues),
+        cmocka_unit_test(a_fault_is_printed_as_the_command_that_injects_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
