@@ -343,7 +343,7 @@ static const struct hive_command verbs[] = {
          "Shows the chain of causes in the order of time, from the events of all queens. With TERM, "
          "explains the election of that term; otherwise the one of the present leader, or, without a "
          "leader, the last attempt.",
-     .options = show_options,
+     .options = why_options,
      .arguments_max = 1,
      .examples = "launcher kill leader && launcher why\n    Why there is a new leader\n",
      .run = why_run},

@@ -73,7 +73,7 @@ static enum outcome fail_step(const struct run *run, const struct lesson_step *s
 
 static void print_coloured(const struct run *run, const char *colour, const char *text)
 {
-    if (run->has_colour)
+    if (run->has_colour && colour)
         pager_print("\033[%sm%s\033[m", colour, text);
     else
         pager_print("%s", text);
@@ -87,23 +87,26 @@ static size_t count_characters(const char *word, size_t bytes)
     return count;
 }
 
-/* Prints the rest of a line that has `indent` characters already, and indents further lines as much. */
-static void print_wrapped(const char *text, size_t indent)
+/* Prints the rest of a line that has `indent` characters already, and indents further lines as much. `colour`
+ * may be NULL. */
+static void print_wrapped(const struct run *run, const char *colour, const char *text, size_t indent)
 {
-    size_t column = 0;
+    struct hive_buffer lines = {0};
+    size_t column = 0, columns = pager_columns(COLUMNS);
+    hive_buffer_append_text(&lines, "");
     while (*(text += strspn(text, " "))) {
         size_t bytes = strcspn(text, " "), width = count_characters(text, bytes);
-        if (column && indent + column + 1 + width > COLUMNS) {
-            pager_print("\n%*s", (int)indent, "");
+        if (column && indent + column + 1 + width > columns) {
+            hive_buffer_format(&lines, "\n%*s", (int)indent, "");
             column = 0;
         }
-        if (column)
-            pager_print(" ");
-        pager_print("%.*s", (int)bytes, text);
+        hive_buffer_format(&lines, "%s%.*s", column ? " " : "", (int)bytes, text);
         column += width + (column > 0);
         text += bytes;
     }
+    print_coloured(run, colour, lines.data);
     pager_print("\n");
+    hive_buffer_finish(&lines);
 }
 
 static void print_paragraph(struct run *run)
@@ -111,7 +114,7 @@ static void print_paragraph(struct run *run)
     if (!run->paragraph.size)
         return;
     pager_print("\n");
-    print_wrapped(run->paragraph.data, 0);
+    print_wrapped(run, NULL, run->paragraph.data, 0);
     hive_buffer_clear(&run->paragraph);
 }
 
@@ -215,15 +218,20 @@ static void print_answers(const struct run *run, size_t question)
 {
     for (size_t i = question + 1; lesson_is_answer(run->lesson, i); i++) {
         char *text = expand(run, run->lesson->steps[i].words.items[0]);
-        pager_print("  %zu  %s\n", i - question, text);
+        pager_print("  %zu  ", i - question);
+        print_wrapped(run, NULL, text, strlen("  1  "));
         free(text);
     }
 }
 
-static void print_reason(const struct run *run, const struct lesson_step *answer)
+static void print_verdict(const struct run *run, const struct lesson_step *answer)
 {
+    bool is_right = answer->word == LESSON_RIGHT;
+    const char *verdict = is_right ? "  right" : "  no";
     char *reason = expand(run, answer->reason ? answer->reason : "");
-    pager_print("%s%s\n", *reason ? ": " : "", reason);
+    print_coloured(run, is_right ? "32" : "1;31", verdict);
+    pager_print("%s", *reason ? ": " : "");
+    print_wrapped(run, NULL, reason, strlen(verdict) + strlen(": "));
     free(reason);
 }
 
@@ -237,8 +245,7 @@ static enum outcome ask(struct run *run, size_t question)
         if (steps[question + ++count].word == LESSON_RIGHT && !right)
             right = count;
     pager_print("\n");
-    print_coloured(run, "1", text);
-    pager_print("\n");
+    print_wrapped(run, "1", text, 0);
     free(text);
     print_answers(run, question);
     if (run->is_auto) {
@@ -256,8 +263,7 @@ static enum outcome ask(struct run *run, size_t question)
         bool is_right = steps[question + chosen].word == LESSON_RIGHT;
         run->known += is_right && !has_tried;
         has_tried = true;
-        print_coloured(run, is_right ? "32" : "1;31", is_right ? "  right" : "  no");
-        print_reason(run, &steps[question + chosen]);
+        print_verdict(run, &steps[question + chosen]);
         if (is_right)
             return CONTINUE;
     }
@@ -266,7 +272,7 @@ static enum outcome ask(struct run *run, size_t question)
 /* ---- checks ---- */
 
 static void print_result(const struct run *run, const struct lesson_step *step, bool has_passed,
-                         int64_t took_ms, const struct hive_buffer *explanation)
+                         const struct hive_buffer *explanation)
 {
     const char *label = has_passed ? "  ok    " : "  FAILED ";
     struct hive_buffer text = {0};
@@ -277,28 +283,25 @@ static void print_result(const struct run *run, const struct lesson_step *step, 
         hive_buffer_format(&text, "%s%s", i ? " " : "", step->words.items[i]);
     if (explanation->size)
         hive_buffer_format(&text, " (%s)", explanation->data);
-    if (step->word == LESSON_AWAIT && has_passed)
-        hive_buffer_format(&text, ", after %lld ms", (long long)took_ms);
     print_coloured(run, has_passed ? "32" : "1;31", label);
-    print_wrapped(text.data, strlen(label));
+    print_wrapped(run, NULL, text.data, strlen(label));
     hive_buffer_finish(&text);
 }
 
 static enum outcome check(struct run *run, const struct lesson_step *step)
 {
     struct hive_buffer explanation = {0};
-    int64_t began_ms = hive_clock_monotonic_ms(), took_ms = 0;
+    int64_t began_ms = hive_clock_monotonic_ms();
     bool is_running, holds = false;
     while ((is_running = lesson_cluster_refresh(run->cluster))) {
         holds = lesson_cluster_check(run->cluster, step, &explanation);
-        took_ms = hive_clock_monotonic_ms() - began_ms;
-        if (holds || took_ms >= step->within_ms)
+        if (holds || hive_clock_monotonic_ms() - began_ms >= step->within_ms)
             break;
         poll(NULL, 0, POLL_EVERY_MS);
     }
     bool has_passed = is_running && holds != (step->word == LESSON_NEVER);
     if (is_running)
-        print_result(run, step, has_passed, took_ms, &explanation);
+        print_result(run, step, has_passed, &explanation);
     hive_buffer_finish(&explanation);
     run->passed += has_passed;
     return has_passed ? CONTINUE : is_running ? FAILED : fail_step(run, step, "the cluster has ended");
@@ -432,6 +435,14 @@ static void wait_at_end(struct run *run)
         pager_print("\n");
 }
 
+/* Takes the memory of `text`. */
+static void print_note(const struct run *run, char *text)
+{
+    print_wrapped(run, NULL, text, 0);
+    pager_print("\n");
+    free(text);
+}
+
 /* Runs the lesson on the chosen cluster, or on a temporary one. */
 static int start_lesson(const struct lesson *lesson, const struct options *options)
 {
@@ -469,14 +480,17 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
         if (!options->is_auto)
             pager_begin();
         if (options->cluster && changes_members(lesson))
-            pager_print("This lesson adds or removes nodes of cluster %s. That is not undone at its end.\n\n",
-                        cluster.name);
+            print_note(&run,
+                       hive_format("This lesson adds or removes nodes of cluster %s. That is not undone at "
+                                   "its end.",
+                                   cluster.name));
         if (options->has_top)
             result = tmux_open_above(&cluster.file, pane, &error);
         if (result)
             hive_options_fail(HIVE_EXIT_FAILED, &error); /* the lesson goes on without hivetop */
         if (!options->has_top || result)
-            pager_print("To watch, run in another terminal: hivetop --cluster %s\n\n", cluster.name);
+            print_note(&run,
+                       hive_format("To watch, run in another terminal: hivetop --cluster %s", cluster.name));
         status = run_lesson(&run);
         if (!options->is_auto && !options->cluster && isatty(STDIN_FILENO))
             wait_at_end(&run);

@@ -37,6 +37,13 @@ static bool measure(struct winsize *size)
            size->ws_col > 0;
 }
 
+size_t pager_columns(size_t most)
+{
+    struct winsize size;
+    bool is_known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
+    return is_known && size.ws_col < most ? size.ws_col : most;
+}
+
 static int rows_of(const char *line, size_t bytes, int columns)
 {
     int width = 0;

@@ -11,6 +11,9 @@
 /* Before this, and without a terminal, everything is printed at once. */
 void pager_begin(void);
 
+/* The width of the terminal, or `most` if that is less or there is none. */
+size_t pager_columns(size_t most);
+
 void pager_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Runs a program that prints through the pager. Returns as spawn_run does. */

@@ -61,6 +61,13 @@ const struct hive_option link_options[] = {
 
 const struct hive_option show_options[] = {JSON, CLUSTER(""), {0}};
 
+const struct hive_option why_options[] = {
+    {"brief", 'b', HIVE_OPTION_FLAG, AT(is_brief), .help = "Only the drawing, without the list of events"},
+    JSON,
+    CLUSTER(""),
+    {0},
+};
+
 const struct hive_option status_options[] = {CLUSTER(", or the only one there is"), JSON, {0}};
 
 const struct hive_option ps_options[] = {

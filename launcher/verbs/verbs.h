@@ -41,6 +41,7 @@ int transfer_run(const struct hive_command *command, int argc, char **argv);
 int slow_run(const struct hive_command *command, int argc, char **argv);
 
 /* In why.c. */
+extern const struct hive_option why_options[];
 int split_vote_run(const struct hive_command *command, int argc, char **argv);
 int why_run(const struct hive_command *command, int argc, char **argv);
 int events_run(const struct hive_command *command, int argc, char **argv);
@@ -54,7 +55,7 @@ int attach_run(const struct hive_command *command, int argc, char **argv);
 /* What the command line says; each verb has some of these options. */
 struct verb {
     const char *cluster;
-    bool is_forced, is_one_way, is_json, is_quiet, does_follow, has_all, is_sure;
+    bool is_forced, is_one_way, is_json, is_quiet, is_brief, does_follow, has_all, is_sure;
     int64_t lines;    /* VERB_ALL_LINES: not given */
     int64_t since_ms; /* 0: not given */
     struct hive_strings words;

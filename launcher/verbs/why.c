@@ -148,7 +148,8 @@ static void print_chain(const struct why *why, const struct hive_event *const *c
     }
 }
 
-static void print_diagram(const struct why *why, const struct hive_event *outcome)
+/* False: there is nothing to draw. */
+static bool print_diagram(const struct why *why, const struct hive_event *outcome)
 {
     const struct hive_cluster_file *file = &why->verb.cluster_file;
     struct election election = {0};
@@ -164,10 +165,13 @@ static void print_diagram(const struct why *why, const struct hive_event *outcom
     election_title(&election, title, sizeof title);
     hive_use_user_locale();
     lanes_print(&election.lanes, DIAGRAM_COLUMNS, strcmp(nl_langinfo(CODESET), "UTF-8") == 0, &text);
-    if (election.count > 1)
-        printf("Election %s\n\n%s\nThe events that led to it:\n", title, text.data);
+    bool is_drawn = election.count > 1;
+    if (is_drawn)
+        printf("Election %s\n\n%s%s", title, text.data,
+               why->verb.is_brief ? "" : "\nThe events that led to it:\n");
     hive_buffer_finish(&text);
     election_finish(&election);
+    return is_drawn;
 }
 
 static void print_times(const struct why *why, const struct hive_event *const *events, size_t count)
@@ -247,9 +251,8 @@ int why_run(const struct hive_command *command, int argc, char **argv)
     size_t count = hive_story_why(&why.story, event, chain, HIVE_STORY_EVENTS);
     if (why.verb.is_json) {
         print_json(&why, chain, count);
-    } else {
+    } else if (!print_diagram(&why, event) || !why.verb.is_brief) {
         char conclusion[256];
-        print_diagram(&why, event);
         print_chain(&why, chain, count);
         hive_story_conclude(&why.story, event, conclusion, sizeof conclusion);
         if (*conclusion)

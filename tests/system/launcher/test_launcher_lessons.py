@@ -169,3 +169,12 @@ def test_a_slow_start_is_explained_and_waited_for(state, tmp_path):
         assert re.search("not ready after 10 s: no leader, waiting for q1", lesson.stderr.readline())
         go.touch()
         assert lesson.wait(PATIENCE_S) == 0
+
+
+def test_a_lesson_wraps_between_words_and_draws_an_election_once(state, open_terminal, tmp_path):
+    words = "unbroken " * 12
+    lesson = tmp_path / "narrow.lesson"
+    lesson.write_text(f"title Narrow\nqueens 3\nawait leader\nsay {words}\nask {words}\nwrong {words}\nright no\ndo why --brief\n")
+    text = open_terminal(state.environment, columns=50, rows=70).run(f"{LAUNCHER} lesson {lesson} --auto")
+    assert text.count("unbroken") == 36
+    assert "Election of term" in text and "became leader" not in text
