@@ -239,6 +239,10 @@ $(SIM): $(call objects,$(SIM_SOURCES) $(SIM_TESTED)) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 
+$(BUILD)/bench/hivetop_memory: $(OBJ)/tests/bench/hivetop_memory.o $(TOPLIB) $(SYSTEMS) $(COMMON)
+	@mkdir -p $(@D)
+	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
+
 $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)

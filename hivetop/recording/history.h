@@ -1,6 +1,6 @@
 /* The last hour in memory: a recording in segments, each of which begins with a snapshot of the model. The
- * model of any moment is computed from the nearest snapshot before it. Bounded in time and bytes. Pure;
- * one thread. */
+ * model of any moment is computed from the nearest snapshot before it. Bounded in time and bytes, and
+ * compressed except for the last segment. Pure; one thread. */
 #ifndef MODEL_HISTORY_H
 #define MODEL_HISTORY_H
 
@@ -10,14 +10,18 @@
 #include "hive/buffer.h"
 #include "recording/recording.h"
 
-#define HISTORY_MS    INT64_C(3600000)
+#define HISTORY_MS INT64_C(3600000)
+/* Of the lines, which have this size only while they are saved, and the compressed snapshots. */
 #define HISTORY_BYTES ((size_t)64 * 1024 * 1024)
 /* A jump reads one segment at most. */
 #define HISTORY_SEGMENT_MS 60000
 
 struct history_segment {
-    struct hive_buffer snapshot;
+    /* Compressed. The lines move here from the writer when the segment ends. */
+    struct hive_buffer snapshot, lines;
     struct recording_writer writer;
+    /* Before that compression. */
+    size_t line_bytes;
     int64_t start_unix_ms, last_ms;
 };
 
@@ -55,6 +59,8 @@ struct history_cursor {
     uint64_t epoch, segment;
     /* Of the next line in the segment. */
     size_t offset;
+    /* Those of the segment, if it is compressed. */
+    struct hive_buffer lines;
 };
 
 /* Moves the cursor's model to that moment (monotonic), or to the first one that is kept. */
