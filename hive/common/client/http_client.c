@@ -38,6 +38,13 @@ static int http_failure_describe(CURLcode code, long os_error, const char **phra
 #define NAME_KEPT_S 2
 /* Interval of the checks whether a lookup of names.c has ended. */
 #define LOOKUP_POLL_MS 2
+/* Of the headers and trailers of one answer. */
+#define HEAD_BYTES (300UL * 1024)
+
+#if LIBCURL_VERSION_NUM < 0x075700 /* the library that is loaded may be newer, and know them */
+#define CURLOPT_CA_CACHE_TIMEOUT ((CURLoption)321)
+#define CURLOPT_QUICK_EXIT       ((CURLoption)322)
+#endif
 
 /* One request. */
 struct exchange {
@@ -50,6 +57,8 @@ struct exchange {
     char address[HIVE_ADDRESS_BYTES];
     /* Its name is being looked up by names.c instead of curl. The request is delayed until then. */
     bool needs_hosts;
+    /* curl before 7.87 blocks until its lookup has ended, whatever the timeout. Then names.c does all. */
+    bool has_own_lookup, was_looked_up;
     /* The result, for CURLOPT_RESOLVE. Owned, or NULL. */
     struct curl_slist *hosts;
     /* Owned. NULL: the request is not signed. Its line is one of the headers. */
@@ -91,14 +100,14 @@ struct exchange {
     bool is_abandoned;
     /* The answer is not signed by a member of the cluster. */
     bool is_foreign;
+    /* The headers and trailers of the answer, each as a string "NAME: VALUE". */
+    struct hive_buffer head;
     struct hive_buffer body;
     /* Its share of the client's `held_bytes`. */
     size_t held_bytes;
     /* Explains why curl could not open a TLS connection. */
     char tls_failure[CURL_ERROR_SIZE];
-    /* From the trailers of a gRPC call; else 0 and empty. */
-    int grpc_status;
-    char grpc_message[160];
+    bool is_grpc;
 };
 
 struct hive_http_client {
@@ -179,6 +188,7 @@ static void destroy_exchange(struct exchange *exchange)
     curl_slist_free_all(exchange->hosts);
     signing_destroy(exchange->signing);
     hive_cipher_destroy(exchange->cipher);
+    hive_buffer_finish(&exchange->head);
     hive_buffer_finish(&exchange->body);
     free(exchange);
 }
@@ -229,10 +239,30 @@ void hive_http_client_set_network(struct hive_http_client *client, const struct 
     client->network = *network;
 }
 
-static const char *response_header(CURL *easy, const char *name)
+/* curl keeps the headers itself only from 7.84 on. */
+static size_t receive_header(char *data, size_t size, size_t count, void *context)
 {
-    struct curl_header *header;
-    return curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value : "";
+    struct exchange *exchange = context;
+    size_t bytes = strnlen(data, size * count);
+    if (bytes >= 5 && memcmp(data, "HTTP/", 5) == 0)
+        exchange->head.size = 0; /* what is there belongs to an earlier answer */
+    while (bytes > 0 && strchr(" \t\r\n", data[bytes - 1]))
+        bytes--;
+    hive_buffer_append(&exchange->head, data, bytes);
+    hive_buffer_append(&exchange->head, "", 1);
+    return exchange->head.size <= HEAD_BYTES ? size * count : 0;
+}
+
+/* The first value with this name, or "". */
+static const char *response_header(const struct exchange *exchange, const char *name)
+{
+    size_t bytes = strlen(name);
+    for (size_t at = 0; at < exchange->head.size; at += strlen(exchange->head.data + at) + 1) {
+        const char *line = exchange->head.data + at;
+        if (curl_strnequal(line, name, bytes) && line[bytes] == ':')
+            return line + bytes + 1 + strspn(line + bytes + 1, " \t");
+    }
+    return "";
 }
 
 /* Whether the answer comes from a holder of the key. `body` is its digest; NULL: the body is a stream, of
@@ -240,10 +270,10 @@ static const char *response_header(CURL *easy, const char *name)
 static bool is_signed(const struct exchange *exchange, long status, const char *body)
 {
     struct hive_signed_answer answer = {.status = (int)status,
-                                        .location = response_header(exchange->easy, "Location"),
-                                        .etag = response_header(exchange->easy, "ETag"),
+                                        .location = response_header(exchange, "Location"),
+                                        .etag = response_header(exchange, "ETag"),
                                         .body = body};
-    return signing_check(exchange->signing, &answer, response_header(exchange->easy, HIVE_ANSWER_HEADER));
+    return signing_check(exchange->signing, &answer, response_header(exchange, HIVE_ANSWER_HEADER));
 }
 
 static bool is_stream(const struct exchange *exchange, long status)
@@ -280,7 +310,7 @@ static bool start_decryption(struct exchange *exchange, long status)
     if (is_stream(exchange, status) && !is_signed(exchange, status, NULL))
         return false;
     if (is_stream(exchange, status) ||
-        strcmp(response_header(exchange->easy, "Content-Encoding"), HIVE_CIPHER_ENCODING) == 0)
+        strcmp(response_header(exchange, "Content-Encoding"), HIVE_CIPHER_ENCODING) == 0)
         exchange->cipher = hive_cipher_create(signing->key, signing->signature.mac, HIVE_CIPHER_FROM_SERVER);
     return true;
 }
@@ -397,7 +427,11 @@ static int before_lookup(void *resolver, void *reserved, void *context)
     struct exchange *exchange = context;
     (void)resolver, (void)reserved;
     exchange->needs_hosts = !exchange->hosts && names_refresh(exchange->address);
-    return exchange->needs_hosts;
+    if (exchange->has_own_lookup && !exchange->was_looked_up && !exchange->needs_hosts) {
+        names_look_up(exchange->address);
+        exchange->needs_hosts = exchange->was_looked_up = true;
+    }
+    return exchange->needs_hosts || exchange->has_own_lookup;
 }
 
 static void set_hosts(struct exchange *exchange)
@@ -411,6 +445,7 @@ static void set_hosts(struct exchange *exchange)
     for (size_t i = 0; i < hosts.count; i++)
         hive_buffer_format(&line, strchr(hosts.items[i], ':') ? "%c[%s]" : "%c%s", i ? ',' : ':',
                            hosts.items[i]);
+    curl_slist_free_all(exchange->hosts);
     exchange->hosts = curl_slist_append(NULL, line.data);
     curl_easy_setopt(exchange->easy, CURLOPT_RESOLVE, exchange->hosts);
     hive_buffer_finish(&line);
@@ -424,28 +459,12 @@ static void set_certificates(struct exchange *exchange, const struct hive_tls_fi
     curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     curl_easy_setopt(easy, CURLOPT_CAINFO, files->ca);
     curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
-#if LIBCURL_VERSION_NUM >= 0x075700 /* older versions have no cache */
-    curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
-#endif
+    curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L); /* older versions have no cache */
     curl_easy_setopt(easy, CURLOPT_SSLCERT, is_anonymous ? NULL : files->certificate);
     curl_easy_setopt(easy, CURLOPT_SSLKEY, is_anonymous ? NULL : files->key);
     curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, exchange->tls_failure);
     if (control_openssl)
         curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, limit_certificates);
-}
-
-static size_t receive_grpc_header(char *data, size_t size, size_t count, void *context)
-{
-    struct exchange *exchange = context;
-    char *name = hive_memdup(data, size * count), *value = name;
-    name[strcspn(name, "\r\n")] = '\0';
-    strsep(&value, " ");
-    if (value && strcmp(name, "grpc-status:") == 0)
-        exchange->grpc_status = (int)(strtoul(value, NULL, 10) % INT_MAX);
-    if (value && strcmp(name, "grpc-message:") == 0)
-        snprintf(exchange->grpc_message, sizeof exchange->grpc_message, "%s", value);
-    free(name);
-    return size * count;
 }
 
 static void set_foreign_options(struct exchange *exchange, const char *url,
@@ -469,12 +488,9 @@ static void set_foreign_options(struct exchange *exchange, const char *url,
         curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
         curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
     }
-    if (foreign->is_grpc) {
-        exchange->grpc_status = -EPROTO;
+    exchange->is_grpc = foreign->is_grpc;
+    if (foreign->is_grpc)
         add_header(exchange, "TE: ", "trailers");
-        curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, receive_grpc_header);
-        curl_easy_setopt(easy, CURLOPT_HEADERDATA, exchange);
-    }
 }
 
 static void set_options(struct exchange *exchange, const struct hive_http_request *request,
@@ -491,7 +507,11 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     curl_easy_setopt(easy, CURLOPT_PRIVATE, exchange);
     curl_easy_setopt(easy, CURLOPT_URL, request->url);
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L); /* ".." can be part of a key */
+#if LIBCURL_VERSION_NUM >= 0x075500
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+    curl_easy_setopt(easy, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_USERAGENT, "hive/" HIVE_VERSION);
     curl_easy_setopt(easy, CURLOPT_NOPROXY, "*"); /* ignore proxies of the environment */
@@ -504,9 +524,14 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     /* Numbers are never stale; with a limit, curl checks its whole cache after each exchange. */
     curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT,
                      names_is_name(exchange->address) ? (long)NAME_KEPT_S : -1L);
-    curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* never wait for a name server that does not answer */
+    /* Never wait for a name server that does not answer. */
+    exchange->has_own_lookup = curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L) != CURLE_OK &&
+                               names_is_name(exchange->address) && strchr(exchange->address, ':') &&
+                               !request->unix_socket;
     curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, 1L);
     curl_easy_setopt(easy, CURLOPT_MAXAGE_CONN, (long)REUSE_IDLE_S);
+    curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, receive_header);
+    curl_easy_setopt(easy, CURLOPT_HEADERDATA, exchange);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, receive);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, exchange);
     curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
@@ -712,10 +737,17 @@ static int64_t seconds(const char *text)
 }
 
 /* A value that does not fit is left out: a part of a Location would be another address. */
-static void copy_header(CURL *easy, const char *name, char *text, size_t bytes)
+static void copy_header(const struct exchange *exchange, const char *name, char *text, size_t bytes)
 {
-    const char *value = response_header(easy, name);
+    const char *value = response_header(exchange, name);
     snprintf(text, bytes, "%s", strlen(value) < bytes ? value : "");
+}
+
+static void take_grpc_status(const struct exchange *exchange, struct hive_http_response *response)
+{
+    const char *status = response_header(exchange, "grpc-status");
+    response->error_number = *status ? (int)(strtoul(status, NULL, 10) % INT_MAX) : -EPROTO;
+    snprintf(response->failure, sizeof response->failure, "%s", response_header(exchange, "grpc-message"));
 }
 
 /* Reports the result to the owner. */
@@ -730,13 +762,13 @@ static void call_back(struct hive_http_client *client, struct exchange *exchange
         long status = 0;
         curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
         response.status = (int)status;
-        response.error_number = exchange->grpc_status;
-        memcpy(response.failure, exchange->grpc_message, sizeof response.failure);
-        copy_header(easy, "Content-Type", response.content_type, sizeof response.content_type);
-        copy_header(easy, "Location", response.location, sizeof response.location);
-        copy_header(easy, "ETag", response.etag, sizeof response.etag);
-        response.retry_after_s = seconds(response_header(easy, "Retry-After"));
-        response.was_replayed = *response_header(easy, "Idempotency-Replayed");
+        if (exchange->is_grpc)
+            take_grpc_status(exchange, &response);
+        copy_header(exchange, "Content-Type", response.content_type, sizeof response.content_type);
+        copy_header(exchange, "Location", response.location, sizeof response.location);
+        copy_header(exchange, "ETag", response.etag, sizeof response.etag);
+        response.retry_after_s = seconds(response_header(exchange, "Retry-After"));
+        response.was_replayed = *response_header(exchange, "Idempotency-Replayed");
     } else {
         response.error_number = describe(exchange, code, response.failure);
         if (exchange->withdrawal && code == CURLE_OPERATION_TIMEDOUT)
@@ -756,7 +788,7 @@ static void call_back(struct hive_http_client *client, struct exchange *exchange
  * True if it does. */
 static bool repeat(struct hive_http_client *client, struct exchange *exchange)
 {
-    const char *time = response_header(exchange->easy, HIVE_SIGNATURE_TIME_HEADER);
+    const char *time = response_header(exchange, HIVE_SIGNATURE_TIME_HEADER);
     long status = 0;
     curl_easy_getinfo(exchange->easy, CURLINFO_RESPONSE_CODE, &status);
     int64_t left_ms = exchange->end_ms - hive_clock_monotonic_ms();
@@ -814,6 +846,7 @@ static void finish_exchange(struct hive_http_client *client, struct exchange *ex
     curl_slist_free_all(exchange->hosts);
     signing_destroy(exchange->signing);
     hive_cipher_destroy(exchange->cipher);
+    hive_buffer_finish(&exchange->head);
     hive_buffer_finish(&exchange->body);
     *exchange = (struct exchange){.easy = easy, .next = client->spare};
     client->spare = exchange;
@@ -838,7 +871,10 @@ static void end_early(struct hive_http_client *client, struct exchange *exchange
 static void release(struct hive_http_client *client, struct exchange *exchange)
 {
     int64_t later_ms = hive_clock_monotonic_ms() + LOOKUP_POLL_MS;
-    if (exchange->needs_hosts && later_ms < exchange->end_ms && names_is_answer_expected(exchange->address)) {
+    bool waits =
+        exchange->needs_hosts && (exchange->was_looked_up ? names_is_pending(exchange->address)
+                                                          : names_is_answer_expected(exchange->address));
+    if (waits && later_ms < exchange->end_ms) {
         exchange->leave_ms = later_ms;
         if (later_ms < client->due_ms)
             client->due_ms = later_ms;
@@ -888,6 +924,9 @@ static bool finish_ended(struct hive_http_client *client)
         struct exchange *exchange;
         CURLcode code = message->data.result;
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &exchange);
+        if (code == CURLE_COULDNT_RESOLVE_HOST && exchange->was_looked_up &&
+            names_is_pending(exchange->address))
+            code = CURLE_OPERATION_TIMEDOUT;
         if (exchange->needs_connection || exchange->needs_hosts)
             restart(client, exchange);
         else

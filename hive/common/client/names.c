@@ -120,7 +120,7 @@ bool names_is_name(const char *address)
     return *address != '[' && address[strspn(address, "0123456789.")] != ':';
 }
 
-void names_keep(const char *address)
+static void keep(const char *address, bool looks_up)
 {
     if (!names_is_name(address))
         return;
@@ -135,9 +135,19 @@ void names_keep(const char *address)
         request_lookup(name);
     }
     name->kept_ms = hive_clock_monotonic_ms();
-    if (name->kept_ms - name->requested_ms >= (name->hosts.count ? REFRESH_MS : RETRY_MS))
+    if (looks_up || name->kept_ms - name->requested_ms >= (name->hosts.count ? REFRESH_MS : RETRY_MS))
         request_lookup(name);
     pthread_mutex_unlock(&names.lock);
+}
+
+void names_keep(const char *address)
+{
+    keep(address, false);
+}
+
+void names_look_up(const char *address)
+{
+    keep(address, true);
 }
 
 void names_expire(void)
@@ -164,6 +174,15 @@ bool names_refresh(const char *address)
         request_lookup(name);
     pthread_mutex_unlock(&names.lock);
     return is_known;
+}
+
+bool names_is_pending(const char *address)
+{
+    pthread_mutex_lock(&names.lock);
+    const struct name *name = find(address);
+    bool is_pending = name && name->state != IDLE && !name->hosts.count;
+    pthread_mutex_unlock(&names.lock);
+    return is_pending;
 }
 
 bool names_is_answer_expected(const char *address)

@@ -29,6 +29,12 @@ void names_expire(void);
 /* Looks the name up now. Does nothing and returns false if none of its IP addresses is known. */
 bool names_refresh(const char *address);
 
+/* Adds the name, and looks it up now. */
+void names_look_up(const char *address);
+
+/* True if a lookup is under way, and no IP address is known yet. */
+bool names_is_pending(const char *address);
+
 /* True if a lookup is under way, and has taken no longer than a working name server needs. */
 bool names_is_answer_expected(const char *address);
 
