@@ -27,7 +27,7 @@ void programs_destroy(struct programs *programs);
  * errno if nothing has begun. */
 int programs_spawn(struct programs *programs, struct task *task, const char *directory);
 
-/* Takes over a task of an earlier drone, before programs_start. Takes `end`, a pidfd of its supervisor or
+/* Takes over a task of an earlier drone, before programs_start. Takes `end`, a watch of its supervisor or
  * -1. */
 void programs_adopt(struct programs *programs, struct task *task, const char *directory,
                     const struct task_status *status, int end);

@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/state_place.h"
 #include "cluster/machine.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -264,7 +265,7 @@ static int lock_state(const char *state, struct hive_error *error)
     int lock;
     while ((lock = try_lock_state(state, error)) == -EWOULDBLOCK && hive_clock_monotonic_ms() < deadline_ms)
         poll(NULL, 0, LOCK_RETRY_MS);
-    return lock;
+    return state_place_advise(error, lock, STATE_PLACE_VARIABLE);
 }
 
 int cluster_lock_all(struct hive_error *error)
@@ -273,6 +274,8 @@ int cluster_lock_all(struct hive_error *error)
     int lock = state ? hive_file_make_directories(state, 0700, error) : -ENOENT;
     if (lock == 0)
         lock = lock_state(state, error);
+    else if (state)
+        state_place_advise(error, lock, STATE_PLACE_VARIABLE);
     free(state);
     return lock;
 }
@@ -495,7 +498,9 @@ static int fill_directory(struct cluster *cluster, const struct cluster_options 
         result = hive_file_make_directories(cluster_file->nodes[i].data_directory, 0700, error);
     if (!result)
         result = write_token(cluster_file, error);
-    return result ? result : hive_cluster_file_save(cluster_file, error);
+    if (!result)
+        result = hive_cluster_file_save(cluster_file, error);
+    return state_place_advise(error, result, STATE_PLACE_VARIABLE);
 }
 
 static void release(struct cluster *cluster)
@@ -530,7 +535,7 @@ int cluster_open(struct cluster *cluster, const struct cluster_options *options,
                                : take_next_name(cluster, state, options->layout.is_private, error);
     if (!result)
         result = machine_claim(&cluster->cluster_file, error);
-    if (!result)
+    if (!state_place_advise(error, result, STATE_PLACE_VARIABLE))
         result = fill_directory(cluster, options, error);
     if (result) {
         ports_finish(&cluster->ports); /* to remove a directory takes open files, and there may be too many */

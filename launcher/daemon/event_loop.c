@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/state_place.h"
 #include "daemon/leader_watch.h"
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
@@ -268,7 +269,7 @@ static int open_all(struct event_loop *loop, struct hive_error *error)
     char *socket_path = hive_cluster_file_path(loop->nodes.cluster_file, "control.sock");
     result = control_start(socket_path, &loop->control, error);
     free(socket_path);
-    return result;
+    return state_place_advise(error, result, STATE_PLACE_VARIABLE);
 }
 
 enum hive_exit event_loop_run(const struct event_loop_config *config, struct hive_error *error)

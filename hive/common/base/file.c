@@ -14,6 +14,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include "base/state_place.h"
 #include "hive/memory.h"
 #include "hive/random.h"
 
@@ -567,6 +568,7 @@ char *hive_file_state_directory(struct hive_error *error)
                        "neither $XDG_STATE_HOME nor $HOME is set to an absolute path: set one of them");
     if (!path || check_path(path, error) != -EPERM)
         return path;
+    state_place_advise(error, -EPERM, STATE_PLACE_VARIABLE);
     free(path);
     return NULL;
 }

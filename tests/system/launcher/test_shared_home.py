@@ -4,6 +4,8 @@ import json
 import pathlib
 
 import pytest
+from cluster import SLOWNESS
+from preload import build_library
 
 
 def start_as(state, cluster, *options, **machine):
@@ -40,3 +42,29 @@ def test_a_named_one_is_not_started_twice(state):
 def test_a_reboot_or_a_new_name_does_not_make_another_machine(state, changed):
     start_as(state, "hive-a", **{changed: ELSEWHERE[changed]})
     assert "removed hive-a" in state.order("prune")
+
+
+NO_SOCKETS = """#include <errno.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <unistd.h>
+int bind(int socket, const struct sockaddr *address, socklen_t bytes)
+{
+    if (address->sa_family == AF_UNIX && ((const struct sockaddr_un *)address)->sun_path[0])
+        return errno = EPERM, -1;
+    return syscall(SYS_bind, socket, address, bytes);
+}"""
+UNSUITABLE = {
+    "no-sockets": NO_SOCKETS,
+    "no-locks": "#include <errno.h>\nint flock(int file, int how) { errno = ENOLCK; return -1; }",
+    "no-quota": "#include <errno.h>\nint fsync(int file) { errno = EDQUOT; return -1; }",
+}
+
+
+@pytest.mark.skipif(SLOWNESS > 1, reason="a sanitizer wants to be the first library")
+@pytest.mark.parametrize("fault", UNSUITABLE)
+def test_an_unsuitable_folder_is_reported_with_the_way_out(state, tmp_path, fault):
+    pathlib.Path(state.directory).mkdir()
+    state.environment["LD_PRELOAD"] = build_library(tmp_path, fault, UNSUITABLE[fault])
+    assert state.refused("--queens", "1").count("with XDG_STATE_HOME") == 1
