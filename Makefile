@@ -4,7 +4,7 @@
 # own flags. V=1 shows the whole commands. Without -j, make uses all cores.
 
 # A make that runs below another one has its -j in the environment.
-JOBS := $(shell case "$$MAKEFLAGS" in (*j*) ;; (*) echo -j$$(nproc) ;; esac)
+JOBS := $(shell case "$$MAKEFLAGS" in (*j*) ;; (*) echo -j$$(nproc 2>/dev/null) ;; esac)
 ifneq ($(JOBS),)
 MAKEFLAGS += $(JOBS)
 endif
@@ -18,6 +18,17 @@ OBJ     := $(BUILD)/obj
 CC      ?= cc
 PYTHON  ?= python3
 PREFIX  ?= /usr/local
+
+# A user without root has the missing packages in build/packages. All commands then see them, and the programs find
+# their libraries in lib/hive-packages, here and where they are installed. Unlike DT_RUNPATH, DT_RPATH also applies
+# to what those libraries load.
+WITH_PACKAGES := share/tools/with-packages
+UNPACKED      := $(wildcard build/packages/usr/lib/*-linux-gnu)
+ifneq ($(UNPACKED),)
+SHELL       := $(WITH_PACKAGES)
+.SHELLFLAGS := /bin/sh -c
+RUN_PATH    := -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../lib/hive-packages'
+endif
 
 PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv yaml-0.1 libzstd
 SCREEN   := ncursesw
@@ -37,15 +48,15 @@ endif
 # Everything is built as for a server on a network: position independent, with checked stack frames and string
 # functions, and with a read-only table of library functions. _FORTIFY_SOURCE needs an optimizing compiler,
 # and hides errors from sanitizers. Without -fno-semantic-interposition, -fPIC prevents that public functions are
-# inlined.
-OPTIMIZE  := -O2 -g -fno-semantic-interposition
+# inlined. -g1 is enough for backtraces, and compiles faster; CFLAGS=-g adds the variables.
+OPTIMIZE  := -O2 -g1 -fno-semantic-interposition
 HARDEN    := -fPIC -fstack-protector-strong
 FORTIFY   := $(if $(SANITIZE)$(filter -O0,$(CFLAGS))$(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 INCLUDES  := -Iinclude -Ihive/common -include include/hive/banned.h
 
 COMPILE = $(CC) -D_GNU_SOURCE $(INCLUDES) $(PACKAGE_FLAGS) -std=c17 $(OPTIMIZE) $(FORTIFY) $(HARDEN) \
           -fno-omit-frame-pointer $(WARNINGS) $(SANITIZE) -pthread $(CPPFLAGS) $(CFLAGS)
-LINK    = $(CC) -pie -Wl,-z,relro,-z,now $(SANITIZE) -pthread $(LINKER) $(CFLAGS) $(LDFLAGS)
+LINK    = $(CC) -pie -Wl,-z,relro,-z,now $(RUN_PATH) $(SANITIZE) -pthread $(LINKER) $(CFLAGS) $(LDFLAGS)
 
 # The output of a command that runs once, and only if it is needed: NAME = $(call once,NAME,COMMAND)
 once = $(eval $(1) := $$(shell $(2)))$($(1))
@@ -58,6 +69,7 @@ VERSION       = $(call once,VERSION,sed -n 's/.*HIVE_VERSION "\(.*\)"/\1/p' incl
 
 # "CC file" instead of the whole command, unless V=1: $(call show,CC,file)
 show = $(if $(filter-out 0,$(V)),,@printf '  %-4s %s\n' $(1) $(2);)
+PROGRESS = $(if $(filter-out 0,$(V)),,share/tools/with-progress)
 
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ and hive/common/.
 COMMON_SOURCES   := $(filter-out hive/common/systems/%,$(wildcard hive/common/*/*.c))
@@ -90,13 +102,13 @@ FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-all tested test-units test-debian test-asan test-tsan check sim sim-services mutants fuzz fuzzers bench lint format docs install \
+.PHONY: all programs libraries units benches help run test test-all tested test-units test-debian test-platforms test-asan test-tsan check sim sim-services mutants fuzz fuzzers bench lint format docs install \
         install-path install-target install-programs install-manual install-library static dist deb uninstall deps test-deps clean
 .DELETE_ON_ERROR:
 .SECONDARY:
 
 all: deps ## Install what the build needs (if missing) and build all that 'make install' copies
-	@$(MAKE) --no-print-directory programs libraries docs
+	@$(PROGRESS) $(MAKE) --no-print-directory programs libraries docs
 
 programs: $(PROGRAMS) $(BUILD)/share/hive/lessons
 units: $(UNITS) $(CHECKER)
@@ -167,7 +179,7 @@ $(EMBED).a: $(EMBED).o
 	$(call show,AR,$@)$(AR) rcs $@ $^
 
 $(EMBED).so.$(EMBED_ABI): $(EMBED).o
-	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml -lzstd,$(LIBS))
+	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(RUN_PATH) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml -lzstd,$(LIBS))
 
 # With -rpath, programs find the library wherever it was installed, also without ldconfig.
 $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
@@ -208,6 +220,13 @@ $(BUILD)/unit/replica/replica_test: LINKER = -Wl,--wrap=fsm_entries_bytes
 $(BUILD)/unit/%: $(OBJ)/tests/unit/%.o $(TESTLIB) $(COREHIVE) $(SIMLIB) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(UNIT_LIBS) $(LIBS)
+
+ifneq ($(UNPACKED),)
+$(PROGRAMS): | $(BUILD)/lib/hive-packages
+$(BUILD)/lib/hive-packages:
+	@mkdir -p $(@D)
+	@ln -sfnr $(UNPACKED) $@
+endif
 
 $(BUILD)/share/hive/lessons: # where launcher finds them, as if it were installed
 	@mkdir -p $(@D)
@@ -258,10 +277,10 @@ $(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(O
 
 # ---- testing ----
 
-RUN_TESTS = $(PYTHON) tests/run --build $(BUILD) $(ONLY:%=--only '%') $(TEST_JOBS:%=--jobs %) $(TEST_OPTIONS)
+RUN_TESTS = $(WITH_PACKAGES) $(PYTHON) tests/run --build $(BUILD) $(ONLY:%=--only '%') $(TEST_JOBS:%=--jobs %) $(TEST_OPTIONS)
 
 test: test-deps ## Install what the tests need (if missing), build, and run the quick tests, or all of ONLY="raft keys"
-	@$(MAKE) --no-print-directory tested
+	@$(PROGRESS) $(MAKE) --no-print-directory tested
 	@$(RUN_TESTS) $(if $(ONLY),,--quick)
 
 test-all: test-deps ## Every test; those that need root or a missing optional program are skipped
@@ -284,6 +303,10 @@ test-debian: ## As root: 'make test' in a bare Debian, SUITE=trixie [UNPRIVILEGE
 	@share/tools/in-debian $(if $(ROOTS),--roots '$(ROOTS)') $(if $(UNPRIVILEGED),--unprivileged) $(SUITE) \
 	  make $(GOAL) $(MAKEOVERRIDES)
 
+test-platforms: test-deps ## As root: the main job and some tests on other platforms [ROWS="gvisor arm64"] [ROOTS=DIR]
+	@$(MAKE) --no-print-directory programs
+	@share/tools/test-platforms $(if $(ROOTS),--roots '$(ROOTS)') $(ROWS) $(if $(CFLAGS),'CFLAGS=$(CFLAGS)')
+
 test-asan: test-deps ## The tests under AddressSanitizer and UndefinedBehaviorSanitizer
 	@$(MAKE) --no-print-directory check VARIANT=asan
 
@@ -298,7 +321,7 @@ sim-services: $(SERVICES_SIM) ## Simulate services under updates and faults: RUN
 	@$(SERVICES_SIM) $(if $(SEED),--seed $(SEED),--runs $(RUNS))
 
 mutants: test-deps ## Seed a bug at a time into the core, and show which test finds it
-	@$(PYTHON) tests/mutants/run
+	@$(WITH_PACKAGES) $(PYTHON) tests/mutants/run
 
 FUZZ_SECONDS ?= 60
 fuzz: deps ## Fuzz the parsers, each for FUZZ_SECONDS=60 (needs clang with libFuzzer)
@@ -309,7 +332,7 @@ fuzz: deps ## Fuzz the parsers, each for FUZZ_SECONDS=60 (needs clang with libFu
 
 bench: test-deps ## Writes per second and latency, beside etcd's where it is installed
 	@$(MAKE) --no-print-directory programs benches
-	@$(PYTHON) tests/bench/run --build $(BUILD)
+	@$(WITH_PACKAGES) $(PYTHON) tests/bench/run --build $(BUILD)
 
 lint: ## Layout and static checks of the files added after 1.0.0
 	@share/tools/lint
@@ -336,7 +359,9 @@ $(BUILD)/share/fish/vendor_completions.d/%.fish: $(BIN)/%
 $(BUILD)/share/hive/openapi.json: $(BIN)/hive
 	$(call generate,--generate-openapi)
 
-install: install-programs install-library ## Install all of it under PREFIX (default /usr/local; DESTDIR is honoured)
+install: install-target ## Install all of it under PREFIX (default /usr/local; DESTDIR is honoured)
+	@$(if $(wildcard $(BIN)/hive),true,$(MAKE) --no-print-directory all)
+	@$(MAKE) --no-print-directory install-programs install-library
 
 # The commands below take every word for a file.
 install-path:
@@ -357,6 +382,7 @@ install-manual: install-target
 install-programs: install-manual programs docs
 	@install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
+	$(if $(UNPACKED),share/packaging/install-unpacked $(DESTDIR)$(PREFIX) $(PROGRAMS))
 	@for file in $(DOCS:$(BUILD)/%=%); do install -D -m 644 $(BUILD)/$$file $(DESTDIR)$(PREFIX)/$$file || exit 1; done
 	@install -d $(DESTDIR)$(PREFIX)/share/hive/lessons
 	install -m 644 share/lessons/* $(DESTDIR)$(PREFIX)/share/hive/lessons
@@ -371,6 +397,7 @@ install-library: install-target libraries
 	@sed 's|^prefix=.*|prefix=$(PREFIX)|' $(BUILD)/embed/hive.pc > $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
 	@chmod 644 $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
 	@install -m 644 $(HEADERS) $(DESTDIR)$(PREFIX)/include/hive
+	$(if $(UNPACKED),share/packaging/install-unpacked $(DESTDIR)$(PREFIX) --headers)
 
 static: all ## Pack the programs with all their libraries, for machines that lack these: build/static/hive.tar.gz
 	@CC="$(CC)" share/packaging/static/pack $(BUILD)
@@ -403,12 +430,12 @@ uninstall: install-path ## Remove what install put there
 	@# In ~/.local, people keep lessons of their own there.
 	@rmdir $(addprefix $(DESTDIR)$(PREFIX)/,share/hive/lessons share/hive/prometheus share/hive include/hive) 2>/dev/null || true
 	@rm -f $(DESTDIR)$(PREFIX)/lib/libhive.* $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc
+	@rm -rf $(DESTDIR)$(PREFIX)/lib/hive-packages
 
-deps:
-	@share/tools/install-dependencies build
-
-test-deps:
-	@share/tools/install-dependencies build test
+deps test-deps:
+	@share/tools/check-platform system
+	@share/tools/install-dependencies build$(if $(filter test-deps,$@), test)
+	@$(WITH_PACKAGES) share/tools/check-platform libraries
 
 clean: ## Remove everything that was built
 	rm -rf build

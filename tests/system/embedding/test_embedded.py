@@ -26,7 +26,7 @@ def prefix(tmp_path_factory):
 
 
 def compile_program(prefix, link, source, program):
-    environment = {**os.environ, "PKG_CONFIG_PATH": os.path.join(prefix, "lib", "pkgconfig")}
+    environment = {**os.environ, "PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig:{os.environ.get('PKG_CONFIG_PATH', '')}"}
     flags = subprocess.run(["pkg-config", "--cflags", "--libs", *LINKS[link]], env=environment, check=True, capture_output=True,
                            text=True).stdout.split()  # fmt: skip
     if link == "static":

@@ -16,12 +16,22 @@ def script(path, text):
     path.chmod(0o755)
 
 
-def install(folder, manager, pkg_config):
-    """As a user without sudo, on a machine that has only these commands."""
-    for name, text in {manager: "echo called", "pkg-config": pkg_config, "cc": "", "id": "echo 1000"}.items():
+def run_with(folder, commands, *command):
+    """On a machine that has only these commands."""
+    for name, text in commands.items():
         script(folder / name, text)
-    return subprocess.run([f"{TOOLS}/install-dependencies", "build"], env={"PATH": str(folder)},
-                          capture_output=True, text=True, check=False)
+    return subprocess.run(command, env={"PATH": str(folder)}, capture_output=True, text=True, check=False)
+
+
+def install(folder, manager, pkg_config, unpack="exit 1", **commands):
+    """As a user without sudo, unless the commands say otherwise. A command that is None is missing."""
+    shutil.copy(f"{TOOLS}/install-dependencies", folder)
+    commands = {manager: "echo called", "pkg-config": pkg_config, "cc": "", "id": "echo 1000", "unpack-packages": unpack} | commands
+    return run_with(folder, {name: text for name, text in commands.items() if text is not None},
+                    folder / "install-dependencies", "build")
+
+
+LACKS_TWO = "case $2 in libuv | libbsd) exit 1; esac"
 
 
 @pytest.mark.parametrize("manager, advice", [
@@ -31,13 +41,56 @@ def install(folder, manager, pkg_config):
     ("apk", "(names as on Debian): libuv1-dev libbsd-dev\n"),
 ])
 def test_missing_packages_have_the_names_of_the_distribution(tmp_path, manager, advice):
-    result = install(tmp_path, manager, "case $2 in libuv | libbsd) exit 1; esac")
-    assert (result.returncode, result.stdout) == (1, "") and advice in result.stderr, result
+    result = install(tmp_path, manager, LACKS_TWO)
+    assert result.returncode == 1 and "called" not in result.stdout and advice in result.stderr, result
 
 
 def test_a_user_needs_no_sudo_if_all_is_there(tmp_path):
     result = install(tmp_path, "apt-get", "true")
     assert (result.returncode, result.stdout, result.stderr) == (0, "", "")
+
+
+@pytest.mark.parametrize("commands, done", [
+    ({}, "unpacked"),
+    ({"sudo": '[ "$1" = -n ] || echo asked; exit 1'}, "unpacked"),
+    ({"sudo": '[ "$1" = -n ] || echo asked', "id": '[ "$1" = -u ] && echo 1000 || echo users sudo'}, "asked"),
+])
+def test_packages_are_unpacked_for_a_user_who_may_not_use_sudo(tmp_path, commands, done):
+    result = install(tmp_path, "apt-get", LACKS_TWO, unpack="echo unpacked", **commands)
+    assert result.returncode == 0 and re.findall("^(?:unpacked|asked)$", result.stdout, re.MULTILINE) == [done], result
+
+
+def test_a_missing_compiler_is_one_sentence(tmp_path):
+    result = install(tmp_path, "apt-get", "true", cc=None)
+    assert (result.returncode, result.stdout) == (1, "")
+    assert re.fullmatch(r"Hive needs a C compiler, but found none: .* static pack .*\.\n", result.stderr)
+
+
+@pytest.mark.parametrize("step, commands, sentence", [
+    ("system", {"uname": "echo Darwin"}, "Linux, but found Darwin: use the container image"),
+    ("system", {"getconf": "echo 32"}, "a 64-bit system, but found a 32-bit one: install"),
+    ("system", {"getconf": '[ $1 = LONG_BIT ] && echo 64'}, "glibc, but found another C library: use the static pack"),
+    ("system", {"getconf": '[ $1 = LONG_BIT ] && echo 64 || echo glibc 2.4'}, "glibc 2.34 or newer, but found 2.4: use"),
+    ("libraries", {"pkg-config": "echo 7.76.1"}, "libcurl 7.81 or newer, but found 7.76.1: use the static pack"),
+])
+def test_an_unsuitable_platform_is_one_sentence(tmp_path, step, commands, sentence):
+    real = {name: f'exec {shutil.which(name)} "$@"' for name in ("uname", "getconf", "sort", "head")}
+    result = run_with(tmp_path, real | commands, f"{TOOLS}/check-platform", step)
+    assert result.returncode == 1 and result.stderr.startswith(f"Hive needs {sentence}") and result.stderr.count("\n") == 1
+
+
+def test_a_terminal_gets_one_line_of_progress_with_the_errors_and_the_status(tmp_path, open_terminal):
+    (tmp_path / "Makefile").write_text("all: a b\n\t@echo broken >&2; exit 1\na b:\n\t@printf '  %-4s %s\\n' CC $@.c;\n"
+                                       "\t@while ! test -e go; do sleep 0.05; done\n")
+    terminal = open_terminal()
+    terminal.type(f"cd {tmp_path}; {TOOLS}/with-progress make; echo status-$?")
+    terminal.press("Enter")
+    terminal.await_text(r"^building:  50% \(1 of 2\)")
+    (tmp_path / "go").touch()
+    terminal.await_text("^broken\n.*\nstatus-2")
+    assert "building" not in terminal.text() and "a.c" not in terminal.text()
+    log = subprocess.run([f"{TOOLS}/with-progress", "make", "b"], cwd=tmp_path, capture_output=True, text=True, check=True)
+    assert "  CC   b.c\n" in log.stdout
 
 
 @pytest.mark.needs("git", "clang-format", "clang-tidy", "flake8", "mypy", "shellcheck")

@@ -114,7 +114,10 @@ TEST(offsets_agree_with_the_c_library)
 TEST(a_damaged_zone_is_rejected_or_stays_in_range)
 {
     struct hive_buffer file = {0};
-    assert_int_equal(hive_file_read("/usr/share/zoneinfo/Europe/Berlin", 65536, &file, NULL), 0);
+    char path[4096];
+    snprintf(path, sizeof path, "%s/Europe/Berlin",
+             getenv("TZDIR") ? getenv("TZDIR") : "/usr/share/zoneinfo");
+    assert_int_equal(hive_file_read(path, 65536, &file, NULL), 0);
     for (size_t at = 0; at < file.size; at++) {
         char old = file.data[at];
         assert_null(hive_timezone_parse(file.data, at));
