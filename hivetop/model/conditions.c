@@ -8,6 +8,8 @@
 #include "hive/encoding.h"
 #include "model/model_private.h"
 
+#define UNOBSERVED_MS 2000 /* between two answers; a shorter time takes no room on the screen */
+
 const char *const condition_names[] = {"new", "starting", "up", "silent", "paused", "down"};
 
 /* According to the launcher. */
@@ -188,6 +190,18 @@ static int64_t find_since(const struct model *model, const struct node *node)
                                        : model->unix_ms;
 }
 
+bool model_has_gap(const struct model *model, const struct node *node)
+{
+    return node->has_health && model->now_ms - node->answered_ms > UNOBSERVED_MS;
+}
+
+void model_mark_unobserved(struct model *model, const struct node *node)
+{
+    int64_t answered_ms = model->unix_ms - (model->now_ms - node->answered_ms);
+    if (node->role == HIVE_ROLE_QUEEN && model_has_gap(model, node))
+        timeline_take_presence(&model->timeline, node->address, TIMELINE_UNKNOWN, answered_ms + 1);
+}
+
 void model_update_condition(struct model *model, struct node *node)
 {
     static const enum timeline_state presences[] = {
@@ -203,6 +217,9 @@ void model_update_condition(struct model *model, struct node *node)
         return;
     node->since_ms = find_since(model, node);
     report_condition(model, node, before);
+    bool is_dated = node->since_ms < model->unix_ms || node->action;
+    if (before == CONDITION_UP && !is_up && !is_dated)
+        model_mark_unobserved(model, node);
     if (node->role == HIVE_ROLE_QUEEN && !(before == CONDITION_NEW && node->condition == CONDITION_STARTING))
         timeline_take_presence(&model->timeline, node->address, presences[node->condition], node->since_ms);
     if (is_up) {

@@ -580,6 +580,9 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
         model_observe(model, node, report);
     report_lost_drones(model, &node->health, health);
     report_drains(model, &node->health, health);
+    bool has_gap = model_has_gap(model, node);
+    if (node->condition == CONDITION_UP && hive_health_process(health) != node->up_process)
+        model_mark_unobserved(model, node);
     bool has_new_nodes = !node->has_health || !has_same_nodes(&node->health, health),
          begins_to_lead =
              health->raft_state == HIVE_RAFT_LEADER && node->health.raft_state != HIVE_RAFT_LEADER;
@@ -604,7 +607,7 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
         node->role = node->health.mode == HIVE_MODE_DRONE ? HIVE_ROLE_DRONE : HIVE_ROLE_QUEEN;
     if (node->role == HIVE_ROLE_QUEEN)
         timeline_take_health(&model->timeline, node->address, &node->health, node->clock_ms, model->unix_ms);
-    if (node->role == HIVE_ROLE_QUEEN && is_first)
+    if (node->role == HIVE_ROLE_QUEEN && (is_first || has_gap))
         take_earlier_pauses(model, node);
     if (node->role == HIVE_ROLE_QUEEN && !model->cluster[0])
         take_slow_motion(model);

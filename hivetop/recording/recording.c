@@ -380,7 +380,7 @@ int recording_apply(struct recording_reader *reader, const cJSON *json, int64_t 
     const char *name = "";
     int type = 0;
     hive_json_string(json, "type", &name, NULL);
-    model_set_time(&reader->model, at_ms, at_ms + reader->unix_offset_ms);
+    recording_set_time(reader, at_ms);
     while (type < RECORDING_TYPES && strcmp(recording_layouts[type].name, name) != 0)
         type++;
     if (type == RECORDING_TYPES)
