@@ -406,20 +406,6 @@ static bool has_joined(struct operation *operation, const char *name, struct hiv
     return false;
 }
 
-static void answer_added(struct operation *operation)
-{
-    struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{\"result\":\"OK\",\"nodes\":[");
-    for (size_t n = 0; n < operation->name_count; n++) {
-        char *node = hive_cluster_file_node_json(
-            hive_cluster_file_node(operation->nodes->cluster_file, operation->names[n]));
-        hive_buffer_format(&json, "%s%s", n ? "," : "", node);
-        free(node);
-    }
-    hive_buffer_append_text(&json, "]}");
-    answer_json(operation, &json);
-}
-
 void answer_member_operation(struct operation *operation, int64_t now_ms)
 {
     struct hive_buffer waiting = {0};
@@ -437,7 +423,7 @@ void answer_member_operation(struct operation *operation, int64_t now_ms)
     if (operation->phase == PHASE_ANSWERED) {
         /* One of them will never join. */
     } else if (joined == operation->name_count && operation->request->verb == CONTROL_ADD) {
-        answer_added(operation);
+        answer_nodes(operation);
     } else if (joined == operation->name_count && operation->request->verb == CONTROL_UNDO) {
         experiments_remove(&operation->all->experiments, operation->request->process);
         answer_ok(operation, now_ms);

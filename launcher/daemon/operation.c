@@ -105,6 +105,20 @@ void answer_node_now(struct operation *operation, size_t i)
     free(json);
 }
 
+void answer_nodes(struct operation *operation)
+{
+    struct hive_buffer json = {0};
+    hive_buffer_append_text(&json, "{\"result\":\"OK\",\"nodes\":[");
+    for (size_t n = 0; n < operation->name_count; n++) {
+        char *node = hive_cluster_file_node_json(
+            hive_cluster_file_node(operation->nodes->cluster_file, operation->names[n]));
+        hive_buffer_format(&json, "%s%s", n ? "," : "", node);
+        free(node);
+    }
+    hive_buffer_append_text(&json, "]}");
+    answer_json(operation, &json);
+}
+
 /* ---- the nodes of an operation ---- */
 
 void add_name(struct operation *operation, const char *name)
@@ -116,8 +130,7 @@ void add_name(struct operation *operation, const char *name)
     snprintf(operation->names[operation->name_count++], HIVE_NAME_BYTES, "%s", name);
 }
 
-/* The verb can be applied to a node in this state. */
-static bool is_possible(enum control_verb verb, const struct plan *plan)
+bool is_possible(enum control_verb verb, const struct plan *plan)
 {
     switch (verb) {
     case CONTROL_KILL:

@@ -74,10 +74,16 @@ void answer_dead(struct operation *operation, size_t i, const char *when);
 void answer_node(struct operation *operation, const char *node_json);
 void answer_node_now(struct operation *operation, size_t i);
 
+/* Answers with all nodes of the operation, which must exist. */
+void answer_nodes(struct operation *operation);
+
 /* Finds the node's index. False: the node was removed, and the request is answered. */
 bool find_name(struct operation *operation, const char *name, size_t *i);
 
 void add_name(struct operation *operation, const char *name);
+
+/* The verb can be applied to a node in this state. */
+bool is_possible(enum control_verb verb, const struct plan *plan);
 
 /* Finds the nodes for `target`. `excluded`: those of the other end of a link, or NULL. If that fails, the
  * request is answered, or (no leader yet) tried again later. */

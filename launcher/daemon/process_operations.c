@@ -1,19 +1,22 @@
 /* Kill, stop, pause, resume and restart. */
 #include "control/targets.h"
 #include "daemon/operation.h"
+#include "hive/memory.h"
 
 static const enum run_state goals[CONTROL_VERBS] = {
     [CONTROL_KILL] = RUN_DOWN,      [CONTROL_STOP] = RUN_DOWN,       [CONTROL_PAUSE] = RUN_PAUSED,
     [CONTROL_RESUME] = RUN_RUNNING, [CONTROL_RESTART] = RUN_RUNNING,
 };
 
-void advance_node(struct operation *operation, int64_t now_ms)
+static bool is_for_several(const struct control_request *request)
 {
-    size_t i;
+    return (request->verb == CONTROL_KILL || request->verb == CONTROL_PAUSE) &&
+           target_means_many(request->node);
+}
+
+static void change_plan(struct operation *operation, size_t i)
+{
     enum control_verb verb = operation->request->verb;
-    (void)now_ms;
-    if (!find_target(operation, &i) || !check_node(operation, i))
-        return;
     struct node *node = operation->nodes->items[i];
     node->signal_failure = 0;
     node->plan.wanted = goals[verb];
@@ -26,6 +29,33 @@ void advance_node(struct operation *operation, int64_t now_ms)
     operation->phase = PHASE_WAITING;
 }
 
+/* Nodes that need no change are left out. */
+static void advance_several(struct operation *operation)
+{
+    const struct nodes *nodes = operation->nodes;
+    size_t *found = hive_calloc(nodes->cluster_file->node_count, sizeof *found), count;
+    int result = find_targets(operation, operation->request->node, true, NULL, 0, found, &count);
+    for (size_t n = 0; !result && n < count; n++) {
+        if (!is_possible(operation->request->verb, &nodes->items[found[n]]->plan))
+            continue;
+        add_name(operation, nodes->cluster_file->nodes[found[n]].name);
+        change_plan(operation, found[n]);
+    }
+    if (!result && !operation->name_count)
+        answer_problem(operation, 404, "not-found", "none of these nodes needs that change");
+    free(found);
+}
+
+void advance_node(struct operation *operation, int64_t now_ms)
+{
+    size_t i;
+    (void)now_ms;
+    if (is_for_several(operation->request) && !operation->request->process.pid)
+        advance_several(operation);
+    else if (find_target(operation, &i) && check_node(operation, i))
+        change_plan(operation, i);
+}
+
 /* A node that was just started can be expected to answer. */
 static bool can_answer(const struct nodes *nodes)
 {
@@ -36,13 +66,11 @@ static bool can_answer(const struct nodes *nodes)
            (running > nodes->cluster_file->node_count / 2 && !nodes->links.count);
 }
 
-void answer_node_operation(struct operation *operation, int64_t now_ms)
+/* False: the request has to wait, or its failure was answered. */
+static bool has_reached_goal(struct operation *operation, size_t i, int64_t now_ms)
 {
-    size_t i;
     enum control_verb verb = operation->request->verb;
     bool is_late = now_ms >= operation->deadline_ms;
-    if (!find_name(operation, operation->names[0], &i))
-        return;
     const struct hive_cluster_file_node *file_node = &operation->nodes->cluster_file->nodes[i];
     const struct node *node = operation->nodes->items[i];
     if (node->signal_failure) {
@@ -57,10 +85,22 @@ void answer_node_operation(struct operation *operation, int64_t now_ms)
             answer_replaced(operation, file_node->name);
     } else if (plan_is_settled(&node->plan)) {
         bool is_silent = verb == CONTROL_RESTART && node->readiness == READINESS_STARTED;
-        if (!is_silent || is_late || !can_answer(operation->nodes))
-            answer_node_now(operation, i);
+        return !is_silent || is_late || !can_answer(operation->nodes);
     } else if (is_late) {
         answer_problem(operation, 504, "unknown-outcome", "%s has not responded: see 'launcher status'",
                        file_node->name);
     }
+    return false;
+}
+
+void answer_node_operation(struct operation *operation, int64_t now_ms)
+{
+    size_t i = 0;
+    for (size_t n = 0; n < operation->name_count; n++)
+        if (!find_name(operation, operation->names[n], &i) || !has_reached_goal(operation, i, now_ms))
+            return;
+    if (is_for_several(operation->request))
+        answer_nodes(operation);
+    else
+        answer_node_now(operation, i);
 }

@@ -197,7 +197,7 @@ struct answer {
     char target[HIVE_NAME_BYTES];
     char *note; /* or NULL */
     struct node_answer node;
-    struct node_answer *nodes; /* of `add` */
+    struct node_answer *nodes; /* instead of `node` */
     size_t node_count;
 };
 
@@ -209,37 +209,44 @@ static const struct hive_json_field answer_fields[] = {
     {0},
 };
 
-static void print_answer(const struct answer *answer, bool is_removed)
+static void print_node(const struct node_answer *node, const char *target, enum control_verb change)
 {
-    const struct node_answer *node = &answer->node;
     const struct hive_cluster_file_node state = {.state = node->state, .exit_status = node->exit_status};
-    for (size_t i = 0; i < answer->node_count; i++)
-        printf("%s (%s) has joined%s\n", answer->nodes[i].name, answer->nodes[i].address,
-               answer->nodes[i].role == HIVE_ROLE_QUEEN ? ", and is a voter" : "");
-    if (answer->node_count)
+    if (change == CONTROL_ADD) {
+        printf("%s (%s) has joined%s\n", node->name, node->address,
+               node->role == HIVE_ROLE_QUEEN ? ", and is a voter" : "");
         return;
+    }
     printf("%s", node->name);
-    if (*answer->target)
-        printf(" (chosen as '%s')", answer->target); /* a leader that was stopped is one no longer */
-    printf(" is %s", is_removed ? "removed" : node_state_word(&state));
-    if (node->pid && !is_removed)
+    if (*target)
+        printf(" (chosen as '%s')", target); /* a leader that was stopped is one no longer */
+    printf(" is %s", change == CONTROL_REMOVE ? "removed" : node_state_word(&state));
+    if (node->pid && change != CONTROL_REMOVE)
         printf(" (pid %d)", node->pid);
     puts("");
-    if (answer->note)
-        fprintf(stderr, "launcher: %s\n", answer->note);
+}
+
+static enum hive_exit print_answer(const struct hive_buffer *text, enum control_verb change)
+{
+    struct hive_error error;
+    struct answer answer = {0};
+    int result = hive_json_parse(text->data, text->size, answer_fields, &answer, &error);
+    for (size_t i = 0; !result && i < answer.node_count; i++)
+        print_node(&answer.nodes[i], "", change);
+    if (!result && !answer.node_count)
+        print_node(&answer.node, answer.target, change);
+    if (!result && !answer.node_count && answer.note)
+        fprintf(stderr, "launcher: %s\n", answer.note);
+    hive_json_finish(answer_fields, &answer);
+    return result ? (enum hive_exit)hive_options_fail(HIVE_EXIT_FAILED, &error) : HIVE_EXIT_OK;
 }
 
 static enum hive_exit send_and_print(const struct verb *verb, const struct control_request *request)
 {
     struct hive_buffer text = {0};
-    struct hive_error error;
-    struct answer answer = {0};
     enum hive_exit status = send_request(verb, request, &text);
-    if (status == HIVE_EXIT_OK && hive_json_parse(text.data, text.size, answer_fields, &answer, &error))
-        status = hive_options_fail(HIVE_EXIT_FAILED, &error);
-    else if (status == HIVE_EXIT_OK)
-        print_answer(&answer, request->verb == CONTROL_REMOVE);
-    hive_json_finish(answer_fields, &answer);
+    if (status == HIVE_EXIT_OK)
+        status = print_answer(&text, request->verb);
     hive_buffer_finish(&text);
     return status;
 }
@@ -306,12 +313,48 @@ static void change_group(const struct verb *verb, enum control_verb change, cons
     hive_cluster_file_finish(&file);
 }
 
+/* Joins the words into one target. False: one of them is an error, or depends on those before it. */
+static bool join_words(const struct verb *verb, enum control_verb change, char target[TARGET_BYTES])
+{
+    size_t used = 0;
+    for (size_t i = 0; i < verb->words.count && used < TARGET_BYTES; i++) {
+        const char *word = verb->words.items[i];
+        const struct hive_cluster_file_node *node = hive_cluster_file_node(&verb->cluster_file, word);
+        if (node ? !is_due(change, node) : !target_means_many(word))
+            return false;
+        used += (size_t)snprintf(target + used, TARGET_BYTES - used, "%s%s", i ? "," : "", word);
+    }
+    return used < TARGET_BYTES && target_means_many(target);
+}
+
+/* One by one, the queens that are left could elect a leader in between. False: nothing was done, also because
+ * the launcher is older than this request. */
+static bool change_at_once(const struct verb *verb, enum control_verb change, enum hive_exit *status)
+{
+    struct control_request request = {.verb = change};
+    struct hive_buffer text = {0};
+    struct hive_error error;
+    if ((change != CONTROL_KILL && change != CONTROL_PAUSE) || !join_words(verb, change, request.node))
+        return false;
+    *status = control_send(&verb->cluster_file, &request, &text, &error);
+    bool is_refused = *status == HIVE_EXIT_NOT_FOUND || *status == HIVE_EXIT_USAGE;
+    if (*status == HIVE_EXIT_OK)
+        *status = print_answer(&text, change);
+    else if (!is_refused)
+        hive_options_fail((int)*status, &error);
+    hive_buffer_finish(&text);
+    return !is_refused;
+}
+
 /* Changes all nodes that were named, even if one of them fails. If none was changed, returns the first
  * error. */
 static enum hive_exit change_nodes(const struct verb *verb, enum control_verb change)
 {
     bool allows_many = change != CONTROL_WIPE && change != CONTROL_REMOVE; /* these delete data */
     struct outcome outcome = {.failure = HIVE_EXIT_OK};
+    enum hive_exit status;
+    if (change_at_once(verb, change, &status))
+        return status;
     for (size_t i = 0; i < verb->words.count; i++) {
         const char *word = verb->words.items[i];
         if (allows_many && target_means_many(word))

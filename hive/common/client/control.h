@@ -56,8 +56,9 @@ enum control_verb {
 
 struct control_request {
     enum control_verb verb;
-    /* For KILL to WIPE and REMOVE: a node's name, or a word such as leader. */
-    char node[HIVE_NAME_BYTES];
+    /* For KILL to WIPE and REMOVE: a node's name, or a word such as leader. KILL and PAUSE also take several
+     * nodes, as in "q1,q2" or "queens", and signal all of them before they wait for any. */
+    char node[TARGET_BYTES];
     /* For BEGIN and UNDO: the client. Otherwise, the request is only for this process of the node. Zeroed:
      * for any. */
     struct hive_process process;

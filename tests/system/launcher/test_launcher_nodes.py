@@ -62,6 +62,13 @@ def test_kill_stop_pause_resume_and_restart(state):
     assert "several nodes" in state.order("wipe", "all", status=5)
 
 
+def test_one_request_signals_several_nodes(state):
+    state.cluster(3)
+    state.order("kill", "q2")
+    status, answer = control(state, "POST", "/nodes/q1,q2,q3/kill")
+    assert status == 200 and [(node["name"], node["pid"]) for node in answer["nodes"]] == [("q1", 0), ("q3", 0)]
+
+
 def test_the_exit_status_says_if_only_some_nodes_were_changed(state):
     state.cluster(1, 2)
     state.order("kill", "d1")
