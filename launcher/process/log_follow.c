@@ -52,14 +52,15 @@ bool log_follow_has_new_cluster_file(struct log_follow *follow)
     return true;
 }
 
-bool log_follow_wait(struct log_follow *follow, int descriptor)
+bool log_follow_wait(struct log_follow *follow, int signals, int keyboard)
 {
     char events[4096];
     struct pollfd polled[] = {
         {.fd = follow->changes, .events = POLLIN},
         {.fd = follow->end, .events = POLLIN},
         {.fd = STDOUT_FILENO}, /* POLLERR: the reader of the pipe has closed it */
-        {.fd = descriptor, .events = POLLIN},
+        {.fd = signals, .events = POLLIN},
+        {.fd = keyboard, .events = POLLIN},
     };
     if (!hive_process_is_alive(follow->launcher))
         return false;

@@ -98,9 +98,9 @@ struct log_follow {
 void log_follow_begin(struct log_follow *follow, const struct hive_cluster_file *cluster_file);
 void log_follow_end(struct log_follow *follow);
 
-/* Returns if a log or the cluster file may have changed, or `descriptor` (-1: none) is readable. False: the
- * launcher has ended, or nobody reads standard output any more. */
-bool log_follow_wait(struct log_follow *follow, int descriptor);
+/* Returns if a log or the cluster file may have changed, or one of the descriptors (-1: none) is readable.
+ * False: the launcher has ended, or nobody reads standard output any more. */
+bool log_follow_wait(struct log_follow *follow, int signals, int keyboard);
 
 /* True if the cluster file was written since the last call, and at the first call. */
 bool log_follow_has_new_cluster_file(struct log_follow *follow);

@@ -47,8 +47,11 @@ int console_offer(struct console *console)
 void console_take_key(struct console *console)
 {
     struct hive_error error;
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     int bytes = 0;
     if (!console_has_keyboard()) /* after Ctrl-Z and bg, the line is for the shell */
+        return;
+    if (poll(&input, 1, 0) <= 0)
         return;
     ioctl(STDIN_FILENO, FIONREAD, &bytes); /* 0 for Ctrl-D */
     tcflush(STDIN_FILENO, TCIFLUSH);       /* unlike read, it cannot block */

@@ -32,7 +32,7 @@ bool console_is_taken(const void *context);
 /* Offers Enter if the terminal has become free. Returns the descriptor to poll for it, or -1. */
 int console_offer(struct console *console);
 
-/* That descriptor is readable: starts hivetop if the key was Enter. */
+/* Starts hivetop if Enter was pressed. */
 void console_take_key(struct console *console);
 
 /* Starts hivetop, with an option or NULL. 0, or a negative errno and a message. */

@@ -74,6 +74,16 @@ static int await_hivetop(struct top *top, int line)
 
 /* ---- its messages ---- */
 
+/* Shows hivetop if Enter was pressed. False: this process was asked to end meanwhile. */
+static bool take_key(struct console *console, int signals)
+{
+    struct top top = {.console = console, .signals = signals};
+    console_take_key(console);
+    if (console->hivetop.pid)
+        await_hivetop(&top, -1);
+    return !top.is_ending;
+}
+
 /* Prints the launcher's log until the cluster has ended: `lines` earlier lines (negative: all), and what
  * follows. `is_ending`: first asks the launcher to end. */
 static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, bool is_ending)
@@ -84,6 +94,7 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     struct log_print print;
     struct log_follow changes;
     struct tmux_keep windows;
+    struct console console = {.cluster = cluster_file->name};
     int signals = await_signals(NULL), status = HIVE_EXIT_OK;
     log_print_init(&print, false, 0);
     log_set_init(&set, cluster_file, &names);
@@ -99,13 +110,15 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     tmux_keep_begin(&windows, cluster_file);
     for (bool goes_on = true;;) {
         log_set_refresh(&set);
-        log_print_all(&print, &set, !goes_on);
+        if (!console_is_taken(&console))
+            log_print_all(&print, &set, !goes_on);
         if (!goes_on)
             break;
         if (log_follow_has_new_cluster_file(&changes))
             tmux_keep_update(&windows, cluster_file);
-        goes_on = log_follow_wait(&changes, signals);
+        goes_on = log_follow_wait(&changes, signals, is_ending ? -1 : console_offer(&console));
         goes_on &= !forward_signals(signals, cluster_file->launcher, &is_ending);
+        goes_on = goes_on && (is_ending || take_key(&console, signals));
     }
     if (hive_process_is_alive(cluster_file->launcher)) { /* its output was closed, but it still runs */
         if (!is_ending)

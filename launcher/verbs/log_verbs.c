@@ -45,7 +45,7 @@ static void follow_logs(const struct verb *verb, struct log_set *set, struct log
     log_follow_begin(&changes, &verb->cluster_file);
     bool goes_on;
     do {
-        goes_on = log_follow_wait(&changes, -1);
+        goes_on = log_follow_wait(&changes, -1, -1);
         log_set_refresh(set);
         log_print_all(print, set, !goes_on);
     } while (goes_on && !ferror(stdout));
@@ -138,7 +138,7 @@ static enum hive_exit attach_node(const struct verb *verb)
             fprintf(stderr, "launcher: %s has ended\n", cluster_file->name);
         if (!goes_on || !is_there || ferror(stdout))
             break;
-        goes_on = log_follow_wait(&changes, -1);
+        goes_on = log_follow_wait(&changes, -1, -1);
         log_set_refresh(&set);
     }
     log_follow_end(&changes);

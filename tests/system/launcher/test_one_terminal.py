@@ -3,6 +3,7 @@
 import os
 import signal
 import socket
+import time
 
 import pytest
 from cluster import await_
@@ -52,6 +53,17 @@ def test_enter_opens_hivetop_and_quitting_returns_to_the_events(state, shell, ke
     assert shell.tmux("display-message", "-p", "#{alternate_on} #{mouse_any_flag}").strip() == "0 0"
 
 
+def test_enter_also_opens_hivetop_for_a_launcher_that_is_attached(state, shell):
+    start(state, shell, " --detach")
+    shell.type(f"{LAUNCHER} attach\n")
+    shell.await_text(OFFER)
+    shell.press("Enter")
+    shell.await_queens(3)
+    state.order("kill", "q2")
+    shell.press("q")
+    shell.await_text(rf"q2.* killed[\s\S]*{OFFER}")
+
+
 def test_hivetop_says_that_the_launcher_is_suspended(state, shell):
     start(state, shell)
     shell.press("C-z")
@@ -62,6 +74,24 @@ def test_hivetop_says_that_the_launcher_is_suspended(state, shell):
     pid = int(shell.await_text(r"kill -CONT (\d+)'")[1])
     os.kill(pid, signal.SIGCONT)
     shell.await_text("WELL")
+
+
+@pytest.mark.parametrize("verbs", [["kill"], ["kill", "restart"]])
+def test_a_leader_that_died_while_hivetop_was_suspended_is_not_shown_to_have_led(state, shell, verbs):
+    state.cluster(3)
+    shell.start("--connect", state.node("q1")["address"])
+    shell.await_queens(3)
+    port = shell.leader()[0]
+    leader = next(node["name"] for node in state.ledger()["nodes"] if node["address"].endswith(port))
+    shell.await_text(rf"{port} .*████")
+    shell.press("C-z")
+    shell.await_text("Stopped")
+    state.order(verbs[0], leader)
+    time.sleep(3)  # the length of the gap
+    for verb in verbs[1:]:
+        state.order(verb, leader)
+    shell.type("fg\n")
+    shell.await_text(rf"{port} .*█ +[x─]")
 
 
 def test_a_request_that_has_expired_is_not_carried_out(state):
