@@ -357,7 +357,8 @@ static const struct hive_command launcher = {
     .description =
         "Starts the nodes, monitors them, and stops them all when it ends: in order on Ctrl-C, at once on a "
         "second Ctrl-C or if the launcher is killed. A node that dies is reported and stays down until "
-        "'launcher restart'.\n\nThe files of a cluster are in $XDG_STATE_HOME/hive/NAME (or "
+        "'launcher restart'. On a terminal, Enter opens hivetop.\n\nThe files of a cluster are in "
+        "$XDG_STATE_HOME/hive/NAME (or "
         "~/.local/state/hive/NAME): its description cluster.json, control socket, token, logs and data. They "
         "are deleted when the cluster ends, unless it was started with --name.",
     .options = start_options,
