@@ -33,6 +33,8 @@ static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data
     cJSON_AddStringToObject(json, "directory", data->directory);
     cJSON_AddStringToObject(json, "drone", drone ? drone->address : data->drone);
     cJSON_AddStringToObject(json, "drone_name", drone ? drone->name : data->drone_name);
+    cJSON_AddStringToObject(json, "drone_hostname",
+                            fsm_drone_hostname(fsm, drone ? drone->address : data->drone));
     cJSON_AddNumberToObject(json, "generation", (double)data->issued);
     cJSON_AddStringToObject(json, "condition", data_condition_names[condition]);
     cJSON_AddItemToObject(json, "bytes",

@@ -123,11 +123,12 @@ void handle_hold_data(struct hive_request *request, void *context)
 
 /* ---- adoption ---- */
 
-/* By name or address. Answers and returns NULL if its copies are not known. If the copy `is_vouched` for,
+/* By name, address or host name. Answers and returns NULL if its copies are not known. If the copy `is_vouched` for,
  * a drone that lists none was upgraded after its last heartbeat. */
-static const struct live_drone *find_drone(struct hive_request *request, const struct drone_health *health,
+static const struct live_drone *find_drone(struct hive_request *request, const struct scheduler *scheduler,
                                            const char *word, bool is_vouched)
 {
+    const struct drone_health *health = scheduler->health;
     const struct live_drone *drone = NULL;
     size_t count = 0;
     for (size_t i = 0; i < health->count; i++) {
@@ -136,6 +137,9 @@ static const struct live_drone *find_drone(struct hive_request *request, const s
             count++;
         }
     }
+    for (size_t i = 0; i < health->count && !drone; i++)
+        if (*word && strcasecmp(fsm_drone_hostname(scheduler->fsm, health->drones[i]->address), word) == 0)
+            drone = health->drones[i];
     if (!drone)
         hive_request_reply_problem(request, 404, "not-found",
                                    "there is no such drone: 'hive drones' lists them");
@@ -144,7 +148,7 @@ static const struct live_drone *find_drone(struct hive_request *request, const s
                                    "several drones have this name: give the address");
     else if (drone->was_seen && !drone->copies.is_supported && !is_vouched)
         hive_request_reply_problem(request, 409, "conflict", "%s keeps no data, or must be upgraded first",
-                                   drone->name);
+                                   drone->label);
     else if (!drone->copies.is_known)
         answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_NOT_READY});
     else
@@ -173,11 +177,11 @@ static const struct data_copy *find_copy(struct hive_request *request, const str
     if (!count)
         hive_request_reply_problem(request, 404, "not-found",
                                    "%s has no such copy: give a drone and a directory that 'hive data' lists",
-                                   drone->name);
+                                   drone->label);
     else if (count > 1)
         hive_request_reply_problem(
             request, 409, "conflict",
-            "%s has %zu such copies: add one of the directories that 'hive data' lists", drone->name, count);
+            "%s has %zu such copies: add one of the directories that 'hive data' lists", drone->label, count);
     return count == 1 ? found : NULL;
 }
 
@@ -203,7 +207,7 @@ static void adopt(struct hive_request *request, const struct node *node, const s
     }
     /* A client that has just made the directory knows more than the drone's last list. */
     bool is_vouched = change.has_generation && *change.directory;
-    const struct live_drone *drone = find_drone(request, scheduler->health, change.drone, is_vouched);
+    const struct live_drone *drone = find_drone(request, scheduler, change.drone, is_vouched);
     if (!drone)
         return;
     fsm_data_key(scheduler->fsm, &owner, key);

@@ -10,7 +10,9 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "scheduler/controller.h"
+#include "scheduler/scheduler.h"
 #include "security/drone_pass.h"
+#include "state/services.h"
 
 /* A renewal costs the leader about 0.1 ms. So the minimum interval of a drone's renewals is this time,
  * multiplied by the number of drones. */
@@ -25,7 +27,7 @@ struct registration {
     struct hive_request *request;
     struct node *node;
     cJSON *json;
-    const char *address, *version;
+    const char *address, *version, *hostname;
     char host[HIVE_ADDRESS_BYTES]; /* of the address */
     char name[HIVE_NAME_BYTES];
     int64_t capacity;
@@ -52,11 +54,12 @@ static int parse(struct registration *registration, struct hive_error *error)
     const cJSON *json = registration->json;
     const char *name = "";
     struct hive_address address;
-    registration->version = "";
+    registration->version = registration->hostname = "";
     registration->capacity = 1;
     if (hive_json_string(json, "address", &registration->address, error) ||
         hive_json_string(json, "name", &name, error) == -EINVAL ||
         hive_json_string(json, "version", &registration->version, error) == -EINVAL ||
+        hive_json_string(json, "hostname", &registration->hostname, error) == -EINVAL ||
         hive_json_int(json, "capacity", 1, HIVE_DRONE_CAPACITY, &registration->capacity, error) == -EINVAL)
         return -EINVAL;
     if (hive_address_parse(registration->address, &address, error))
@@ -71,6 +74,8 @@ static int parse(struct registration *registration, struct hive_error *error)
             HIVE_NAME_BYTES - 1);
     if (strlen(registration->version) >= HIVE_NAME_BYTES)
         return hive_error_set(error, -EINVAL, "\"version\" is too long");
+    if (*registration->hostname && !hive_is_name(registration->hostname))
+        return hive_error_set(error, -EINVAL, "\"hostname\" must have the form of a name");
     snprintf(registration->host, sizeof registration->host, "%s", address.host);
     if (*name)
         snprintf(registration->name, sizeof registration->name, "%s", name);
@@ -99,6 +104,18 @@ static void append_pass_digest(struct hive_buffer *json, const char *name, const
         hive_buffer_format(json, ",\"%s\":\"%s\"", name, digest);
 }
 
+/* Drones remember the members, and change over to a restored cluster without being asked to. */
+static void append_cluster(struct hive_buffer *json, struct queen *queen)
+{
+    struct raft_configuration members;
+    queen_members(queen, &members, NULL);
+    hive_buffer_format(json, ",\"restored\":%s,\"queens\":[",
+                       fsm_is_restored(queen_state(queen)) ? "true" : "false");
+    for (size_t i = 0; i < members.count; i++)
+        hive_buffer_format(json, "%s\"%s\"", i ? "," : "", members.members[i].address);
+    hive_buffer_append_text(json, "]");
+}
+
 static void reply_registered(struct registration *registration)
 {
     struct hive_buffer json = {0};
@@ -114,6 +131,8 @@ static void reply_registered(struct registration *registration)
                            registration->cluster, term, registration->drones * RENEWAL_SHARE_MS,
                            controller_lost_ms(registration->node->controller));
     const struct node *node = registration->node;
+    if (*registration->version)
+        append_cluster(&json, node->queen);
     append_pass_digest(&json, "pass_digest", node->config->token, registration->address);
     append_pass_digest(&json, "second_pass_digest", node->config->second_token, registration->address);
     hive_buffer_append_text(&json, "}");
@@ -136,8 +155,12 @@ static void on_applied(const struct queen_answer *answer, void *context)
 static bool is_registered(const struct registration *registration, const struct fsm *fsm)
 {
     struct fsm_drone drone;
-    return fsm_drone_get(fsm, registration->address, &drone) && !strcmp(drone.name, registration->name) &&
-           !strcmp(drone.version, registration->version) && drone.capacity == registration->capacity;
+    if (!fsm_drone_get(fsm, registration->address, &drone) || strcmp(drone.name, registration->name) != 0 ||
+        strcmp(drone.version, registration->version) != 0 || drone.capacity != registration->capacity)
+        return false;
+    if (fsm_format(fsm) < 6 || strcmp(drone.hostname, registration->hostname) == 0)
+        return true;
+    return !*drone.hostname && !fsm_drone_may_use_hostname(fsm, drone.address, registration->hostname);
 }
 
 struct namesakes {
@@ -177,6 +200,30 @@ static bool is_taken(const struct registration *registration, const struct fsm *
     return fsm_drone_get(fsm, registration->address, &drone) && strcmp(drone.name, registration->name) != 0 &&
            controller_find_drone(registration->node->controller, registration->address, &life) &&
            life.silent_ms >= 0 && !life.is_suspect;
+}
+
+/* Sets `*former` to the address whose tasks the drone takes along (?former=), or "". False: that is not known
+ * yet. A drone that still answers there keeps them: the other one has only its name, or a copy of its files. */
+static bool find_former(const struct registration *registration, const struct fsm *fsm, const char **former)
+{
+    const char *claimed = hive_request_query(registration->request, "former"),
+               *uptime = hive_request_query(registration->request, "uptime_ms");
+    const struct scheduler *scheduler = controller_scheduler(registration->node->controller);
+    struct hive_address parsed;
+    *former = "";
+    if (fsm_format(fsm) < 6 || !claimed || !uptime || hive_address_parse(claimed, &parsed, NULL) ||
+        strlen(claimed) >= HIVE_ADDRESS_BYTES)
+        return true;
+    if (!scheduler)
+        return false;
+    const struct live_drone *live = drone_health_find(scheduler->health, claimed);
+    if (!live || (live->is_suspect && live->missed > 0)) {
+        *former = claimed; /* the state machine compares the names */
+        return true;
+    }
+    bool has_answered_since =
+        live->was_seen && hive_clock_monotonic_ms() - live->last_seen_ms < strtoll(uptime, NULL, 10);
+    return has_answered_since || strcmp(live->name, registration->name) != 0;
 }
 
 static struct fsm_bytes bytes_of(const char *text)
@@ -272,9 +319,19 @@ static void on_machine(const struct queen_answer *answer, void *context)
         finish(registration);
         return;
     }
+    const char *former, *hostname = fsm_format(answer->fsm) >= 6 ? registration->hostname : "";
+    if (!find_former(registration, answer->fsm, &former)) {
+        hive_request_set_header(registration->request, "Retry-After", "1");
+        hive_request_reply_problem(registration->request, 503, "busy",
+                                   "this drone is registered once it is silent at its former address");
+        finish(registration);
+        return;
+    }
     LIST_INSERT_HEAD(&registration->node->registrations, registration, link);
     struct fsm_command command = {
-        .type = FSM_DRONE_REGISTER,
+        .type = *former || *hostname ? FSM_DRONE_ARRIVE : FSM_DRONE_REGISTER,
+        .hostname = bytes_of(hostname),
+        .former = bytes_of(former),
         .drone = bytes_of(registration->address),
         .name = bytes_of(registration->name),
         .version = bytes_of(registration->version),
@@ -352,6 +409,8 @@ static bool add_drone(const struct fsm_drone *drone, void *context)
     hive_json_append_string(json, drone->address, strlen(drone->address));
     hive_buffer_append_text(json, ",\"name\":");
     hive_json_append_string(json, drone->name, strlen(drone->name));
+    hive_buffer_append_text(json, ",\"hostname\":");
+    hive_json_append_string(json, drone->hostname, strlen(drone->hostname));
     hive_buffer_append_text(json, ",\"version\":");
     hive_json_append_string(json, drone->version, strlen(drone->version));
     hive_buffer_format(

@@ -153,6 +153,7 @@ struct node {
     struct hive_http_client *client;
     /* NULL on a drone. */
     struct name_keeper *name_keeper;
+    struct addresses *addresses;
     /* See usage.h. NULL on a hollow drone. */
     struct node_usage *usage;
     /* Runs everything of this node. */

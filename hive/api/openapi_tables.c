@@ -94,12 +94,14 @@ const struct api_document api_documents[] = {
     {"NewCertificate", .fields = "request text, host text, name text"},
     {"Certificate", .fields = "certificate text, token text, second_token? text, authority_key? text"},
 
-    {"NewDrone", .fields = "address text, name? text, capacity? int, version? text"},
+    {"NewDrone", .fields = "address text, name? text, capacity? int, version? text, hostname? text"},
     {"Registered", .fields = "result text, name text, queen text, cluster? text, term? int, renew_ms? int, "
-                             "lost_ms? int, pass_digest? text, second_pass_digest? text"},
-    {"Drone", .fields =
-                  "address text, name text, version text, state DroneState, last_seen_ms int, running int, "
-                  "assigned int, capacity int, draining flag, registered_at_ms int, warnings [Warning]"},
+                             "lost_ms? int, pass_digest? text, second_pass_digest? text, restored? flag, "
+                             "queens? [text]"},
+    {"Drone",
+     .fields =
+         "address text, name text, hostname text, version text, state DroneState, last_seen_ms int, "
+         "running int, assigned int, capacity int, draining flag, registered_at_ms int, warnings [Warning]"},
     {"Drain", .fields = "registered flag, draining flag, left int, state? text, progress? text, task? text"},
     {"DronePage", .fields = "now_ms int, drones [Drone], next text|null"},
 
@@ -126,11 +128,12 @@ const struct api_document api_documents[] = {
                   "id text, attempt int, queen text, cluster? text, term? int, instance? flag, text? text, "
                   "protocol? int, keep_ms? int, restart? Restart, data? text, store? text, generation? int, "
                   "exec? task_exec, container? task_container, sealed? text"},
-    {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, task "
-                       "text|null, deleting flag, generation int, condition text, bytes int|null, busy flag, "
+    {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
+                       "drone_hostname text, task text|null, deleting flag, generation int, condition text, "
+                       "bytes int|null, busy flag, "
                        "on_hold flag, created_index int"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
-                            "generation int, condition text, bytes int|null"},
+                            "drone_hostname text, generation int, condition text, bytes int|null"},
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
     {"Hold", .fields = "ttl_ms int, generation? int"},
     {"Adoption", .fields = "drone text, directory? text, generation? int"},
@@ -270,6 +273,8 @@ const struct api_meaning api_meanings[] = {
     {"capacity", "Tasks at once"},
     {"certificate", "In PEM format"},
     {"host", "The name or IP address at which others reach the node"},
+    {"hostname", "The name of the drone's machine. Empty if it is not known, or another drone has it"},
+    {"restored", "The cluster began with a backup, or with --force-new-cluster"},
     {"replace", "Make new ones, so that the old ones are worthless"},
     {"NewCertificate.request", "A PKCS#10 request, in PEM format"},
     {"Certificate.token", "The cluster's token, or the key of this drone"},
@@ -311,6 +316,7 @@ const struct api_meaning api_meanings[] = {
     {"Drain.task", "The task that this state is about"},
     {"draining", "The drone gets no more tasks"},
     {"drone", "The address of the task's drone"},
+    {"drone_hostname", "The host name of that drone; may be empty"},
     {"drone_name", "Its name, while it is registered"},
     {"drones", "The drones, as this queen knows them"},
     {"durable_term", "The term that is on disk"},
@@ -557,6 +563,8 @@ const struct api_parameter api_parameters[] = {
     {"leaving", "query", "int", "1: the drone stops on purpose, and is removed without counting as lost"},
     {"ended", "query", "int", "1: the drone and its programs have ended, so it is removed even with tasks"},
     {"changed", "query", "text", "Tasks that have changed on the drone, separated by commas"},
+    {"former", "query", "text", "The address at which this drone was registered last, if it has a new one"},
+    {"uptime_ms", "query", "int", "With former: the time since the drone was started"},
     {"cluster", "query", "text", "Asks a drone only about the task of this cluster"},
     {"from", "query", "int",
      "The first entry, or byte of the output. Of a stream: the id of the queen that asks"},
@@ -648,7 +656,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(issue_certificate), .body = "NewCertificate", .answer = "Certificate",
      .problems = "307 409 503"},
 
-    {OPERATION(register), .parameters = "changed leaving ended " WRITE, .body = "NewDrone",
+    {OPERATION(register), .parameters = "changed leaving ended former uptime_ms " WRITE, .body = "NewDrone",
      .answer = "Registered", .problems = WRITE_PROBLEMS},
     {OPERATION(list_drones), .parameters = PAGE, .answer = "DronePage", .problems = READ_PROBLEMS},
     {OPERATION(drain_drone), .parameters = "force " WRITE, .answer = "Done",

@@ -189,6 +189,7 @@ static void append_task(struct hive_buffer *json, const struct node *node, const
     document.state = fsm_task_state_name(task->state);
     document.drone = task->drone;
     document.drone_name = task->drone[0] && fsm_drone_get(fsm, task->drone, &drone) ? drone.name : NULL;
+    document.drone_hostname = fsm_drone_hostname(fsm, task->drone);
     document.attempt = (int)task->attempt;
     document.detail = task->detail;
     document.submitted_at_ms = answer_time(clock, task->submitted_at_ms);
@@ -248,6 +249,7 @@ static void append_event(const struct fsm_task_event *event, void *context)
         .attempt = (int)event->attempt,
         .drone = address,
         .drone_name = fsm_drone_get(events->fsm, address, &drone) ? drone.name : NULL,
+        .drone_hostname = fsm_drone_hostname(events->fsm, address),
         .exit_code = exit_code_of(event->exit_code),
         .signal = (int)event->signal,
         .detail = detail,

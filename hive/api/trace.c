@@ -126,6 +126,7 @@ void handle_list_events(struct hive_request *request, void *context)
 static const char *const command_words[FSM_COMMAND_TYPES] = {
     [FSM_KV_DELETE] = "delete ",
     [FSM_DRONE_REGISTER] = "drone ",
+    [FSM_DRONE_ARRIVE] = "drone ",
     [FSM_DRONE_REMOVE] = "no drone ",
     [FSM_DRONE_DRAIN] = "drain ",
     [FSM_TASK_SUBMIT] = "new task ",

@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "cli/progress.h"
+#include "client/known_queens.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
@@ -216,6 +217,8 @@ bool cli_begin(struct cli *cli, const struct hive_command *command, int argc, ch
 
 void cli_end(struct cli *cli)
 {
+    if (is_from_environment)
+        known_queens_update(&cli->target);
     hive_strings_finish(&cli->connect);
     hive_strings_finish(&cli->arguments);
     hive_target_finish(&cli->target);

@@ -1,20 +1,26 @@
 /* One thread that keeps the drone registered with the leader. Hollow drones share a few such threads.
  *
- * Each round tries the queen that accepted the last registration, then those of the command line, until one
- * accepts. This is repeated every `register_ms`: a leader that knows the drone writes nothing, and a new
- * leader, or one that had removed the drone, knows it again. After a round without success it retries soon,
- * so that a starting cluster is complete within a second, then less often.
+ * Each round tries the queen that accepted the last registration, then the other members and the queens of
+ * the command line, until one accepts. This is repeated every `register_ms`: a leader that knows the drone
+ * writes nothing, and a new leader, or one that had removed the drone, knows it again. After a round without
+ * success it retries soon, so that a starting cluster is complete within a second, then less often.
  *
  * Only changes are logged: where the drone is registered, or why it is not. */
 #include "drone/registration.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <unistd.h>
 
+#include "client/address_list.h"
+#include "drone/record.h"
 #include "faults/faults.h"
+#include "hive/address.h"
 #include "hive/api.h"
 #include "hive/clock.h"
+#include "hive/encoding.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/log.h"
@@ -33,9 +39,7 @@
 #define QUIET_ROUNDS  5    /* failed rounds before it is logged, because an election is normal */
 #define SLOW_MS       2000 /* later, and if the drone was refused */
 
-/* A queen that was started with an empty directory by mistake leads a cluster of its own. Its leader stops
- * all programs that it does not know. So another cluster is accepted only if the drone's own has had no
- * leader for this time. */
+/* Another cluster is accepted only if the drone's own has had no leader for this time. */
 #define OTHER_CLUSTER_MS 5000
 
 /* How long a drone that stops waits for each queen. It tries them once, as they may be stopping, too. */
@@ -65,8 +69,16 @@ struct registration {
     struct faults *faults; /* or NULL */
     void (*refused)(void *context, int64_t refused_ms, int64_t lost_ms);
     void (*joined)(void *context, const char *cluster);
+    bool (*has_programs)(void *context);
     void *context;
     struct registrar *registrar; /* NULL: not started */
+    char name[HIVE_NAME_BYTES], address[HIVE_ADDRESS_BYTES];
+    char *directory;    /* or NULL */
+    int64_t started_ms; /* monotonic */
+
+    /* Of the thread: the last registration, and whether it is on disk, or an error was logged. */
+    struct drone_record record;
+    bool is_recorded, has_failed_to_record;
 
     /* Of the thread: when the next round begins (monotonic), and how the last ones went. */
     int64_t due_ms, pause_ms;
@@ -114,6 +126,8 @@ struct registered {
     int64_t renew_ms; /* not earlier, since there are many drones; 0: at any time */
     int64_t lost_ms;  /* 0: an older version */
     char pass_digests[2][HIVE_DIGEST_BYTES];
+    struct hive_strings members; /* owned; empty: an older version */
+    bool is_restored;            /* from a backup, or with --force-new-cluster */
 };
 static const struct hive_json_field registered_fields[] = {
     {"queen", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, queen), .is_required = true},
@@ -123,8 +137,20 @@ static const struct hive_json_field registered_fields[] = {
     {"lost_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, lost_ms)},
     {"pass_digest", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, pass_digests[0])},
     {"second_pass_digest", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, pass_digests[1])},
+    {"restored", HIVE_JSON_FLAG, HIVE_JSON_AT(struct registered, is_restored)},
     {0},
 };
+
+/* Without its domain. On loopback, all drones have the same one, so it is of no use. */
+static void add_hostname(cJSON *json, const char *address)
+{
+    char hostname[HIVE_ADDRESS_BYTES] = "";
+    if (hive_address_text_is_loopback(address) || gethostname(hostname, sizeof hostname - 1))
+        return;
+    hostname[strcspn(hostname, ".")] = '\0';
+    if (hive_is_name(hostname) && strcmp(hostname, "localhost") != 0)
+        cJSON_AddStringToObject(json, "hostname", hostname);
+}
 
 static char *make_body(const struct registration_config *config)
 {
@@ -133,17 +159,34 @@ static char *make_body(const struct registration_config *config)
     cJSON_AddStringToObject(json, "name", config->name);
     cJSON_AddNumberToObject(json, "capacity", config->capacity);
     cJSON_AddStringToObject(json, "version", HIVE_VERSION);
+    add_hostname(json, config->address);
     return hive_json_print_and_delete(json);
+}
+
+/* Replaces the addresses after that of the last leader. */
+static void list_queens(struct registration *registration)
+{
+    struct hive_strings list = {0};
+    struct hive_target *queens = &registration->queens;
+    drone_record_list_queens(&registration->record, &list);
+    queens->count = list.count + 1;
+    queens->addresses = hive_realloc(queens->addresses, queens->count, sizeof *queens->addresses);
+    for (size_t i = 0; i < list.count; i++)
+        snprintf(queens->addresses[i + 1], sizeof *queens->addresses, "%s", list.items[i]);
+    hive_strings_finish(&list);
 }
 
 struct registration *registration_create(const struct registration_config *config)
 {
     struct registration *registration = hive_calloc(1, sizeof *registration);
     struct hive_target *queens = &registration->queens;
-    queens->count = config->queens->count + 1;
-    queens->addresses = hive_calloc(queens->count, sizeof *queens->addresses);
-    for (size_t i = 1; i < queens->count; i++)
-        snprintf(queens->addresses[i], sizeof queens->addresses[i], "%s", config->queens->items[i - 1]);
+    drone_record_load(config->directory, config->queens, &registration->record);
+    list_queens(registration);
+    queens->addresses[0][0] = '\0';
+    snprintf(registration->name, sizeof registration->name, "%s", config->name);
+    snprintf(registration->address, sizeof registration->address, "%s", config->address);
+    registration->started_ms = hive_clock_monotonic_ms();
+    registration->directory = hive_strdup(config->directory);
     if (config->key)
         snprintf(queens->token, sizeof queens->token, "%s", config->key);
     registration->body = make_body(config);
@@ -153,6 +196,7 @@ struct registration *registration_create(const struct registration_config *confi
     registration->faults = config->faults;
     registration->refused = config->refused;
     registration->joined = config->joined;
+    registration->has_programs = config->has_programs;
     registration->context = config->context;
     pthread_mutex_init(&registration->lock, NULL);
     return registration;
@@ -164,6 +208,8 @@ void registration_destroy(struct registration *registration)
         return;
     registration_stop(registration);
     hive_target_finish(&registration->queens);
+    drone_record_finish(&registration->record);
+    free(registration->directory);
     free(registration->body);
     hive_buffer_finish(&registration->changed);
     pthread_mutex_destroy(&registration->lock);
@@ -294,10 +340,18 @@ static char *begin_round(struct registration *registration)
     while (bytes && changed->data[bytes - 1] != ',')
         bytes--;
     registration->sent_bytes = bytes;
-    char *path = bytes ? hive_format("/register?changed=%.*s", (int)bytes - 1, changed->data)
-                       : hive_strdup("/register");
+    struct hive_buffer path = {0};
+    hive_buffer_append_text(&path, "/register");
+    if (bytes)
+        hive_buffer_format(&path, "?changed=%.*s", (int)bytes - 1, changed->data);
     pthread_mutex_unlock(&registration->lock);
-    return path;
+    const char *former = registration->record.address;
+    if (*former && strcmp(former, registration->address) != 0) {
+        hive_buffer_format(&path, "%cuptime_ms=%" PRId64 "&former=", bytes ? '&' : '?',
+                           hive_clock_monotonic_ms() - registration->started_ms);
+        hive_path_append(&path, former);
+    }
+    return hive_buffer_take(&path);
 }
 
 static void end_round(struct registration *registration, bool is_registered)
@@ -341,7 +395,7 @@ static void take_refusal(struct registration *registration, bool is_refused)
     }
 }
 
-/* The last leader, if there is one, and the queens of the command line. Borrows the addresses. */
+/* The last leader, if there is one, and the other queens. Borrows the addresses. */
 static struct hive_target known_queens(const struct registration *registration)
 {
     struct hive_target queens = registration->queens;
@@ -349,6 +403,69 @@ static struct hive_target known_queens(const struct registration *registration)
     queens.addresses += !has_leader;
     queens.count -= !has_leader;
     return queens;
+}
+
+/* False if the answer is not that of a queen. */
+static bool read_answer(const struct hive_answer *answer, struct registered *registered)
+{
+    cJSON *json = hive_json_parse_object(answer->body.data ? answer->body.data : "", answer->body.size, NULL);
+    bool is_valid = json && hive_json_read(json, registered_fields, registered, NULL) == 0;
+    address_list_read(json, "queens", &registered->members);
+    cJSON_Delete(json);
+    return is_valid;
+}
+
+/* A queen that was started with an empty directory by mistake leads a cluster of its own, whose leader would
+ * stop all programs. So a new cluster must have replaced all queens of the old one, and cost no program. A
+ * restored cluster was made on purpose. Returns 0, or an error if the drone stays in its cluster. */
+static int check_other_cluster(const struct registration *registration, const struct registered *other,
+                               struct hive_error *error)
+{
+    const struct hive_strings *own = &registration->record.members;
+    if (registration->was_registered &&
+        hive_clock_monotonic_ms() - registration->leaderless_ms < OTHER_CLUSTER_MS)
+        return hive_error_set(error, -EPERM, "%s belongs to another cluster", other->queen);
+    bool has_replaced_all = address_list_common(own, &other->members) == own->count;
+    bool has_programs = registration->has_programs && registration->has_programs(registration->context);
+    if (other->is_restored || !other->members.count || (has_replaced_all && !has_programs))
+        return 0;
+    hive_error_set(error, -EPERM, "restart the drone");
+    if (registration->directory)
+        hive_error_set(error, -EPERM, "delete %s/" DRONE_RECORD_FILE " and restart the drone",
+                       registration->directory);
+    return hive_error_prefix(error, -EPERM,
+                             "%s belongs to another cluster, which began with an empty --data-dir. To give "
+                             "up the old cluster and its programs",
+                             other->queen);
+}
+
+static void save_record(struct registration *registration)
+{
+    struct hive_error error;
+    registration->is_recorded = !registration->directory ||
+                                !drone_record_save(registration->directory, &registration->record, &error);
+    if (!registration->is_recorded && !registration->has_failed_to_record)
+        hive_log_warning("the addresses of the queens are not saved", LOG_S("reason", error.message));
+    registration->has_failed_to_record = !registration->is_recorded;
+}
+
+/* Without a key, the answer is not signed, and anybody could have chosen the addresses in it. */
+static void remember(struct registration *registration, const struct registered *registered)
+{
+    struct drone_record *record = &registration->record;
+    const struct hive_strings none = {0},
+                              *members = *registration->queens.token ? &registered->members : &none;
+    bool has_same_members = members->count == record->members.count &&
+                            address_list_common(members, &record->members) == members->count;
+    if (registration->is_recorded && has_same_members && strcmp(record->cluster, registered->cluster) == 0)
+        return;
+    memcpy(record->name, registration->name, sizeof record->name);
+    memcpy(record->address, registration->address, sizeof record->address);
+    memcpy(record->cluster, registered->cluster, sizeof record->cluster);
+    hive_strings_finish(&record->members);
+    address_list_merge(&record->members, members);
+    list_queens(registration);
+    save_record(registration);
 }
 
 /* One round over the queens. HIVE_EXIT_OK: registered, and to be renewed after `renew_ms`; FAILED: refused;
@@ -387,15 +504,17 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
     const char *cause = *answer.problem.detail ? answer.problem.detail : error->message;
     char before[HIVE_ADDRESS_BYTES];
     int64_t now_ms = hive_clock_monotonic_ms();
-    bool is_queen = exit_status == HIVE_EXIT_OK && hive_json_parse(answer.body.data, answer.body.size,
-                                                                   registered_fields, &registered, NULL) == 0;
-    bool is_other = is_queen && registration_is_other_cluster(registration, registered.cluster);
+    const char *home = registration->record.cluster;
+    bool is_queen = exit_status == HIVE_EXIT_OK && read_answer(&answer, &registered);
+    bool is_other = is_queen && *home && *registered.cluster && strcmp(home, registered.cluster) != 0;
     if (!registration->leaderless_ms && (!is_queen || is_other))
         registration->leaderless_ms = now_ms;
-    if (is_other && now_ms - registration->leaderless_ms < OTHER_CLUSTER_MS) {
+    if (is_other && check_other_cluster(registration, &registered, error)) {
         exit_status = HIVE_EXIT_UNAVAILABLE;
-        hive_error_set(error, 0, "%s belongs to another cluster", answer.from);
     } else if (is_queen) {
+        if (is_other)
+            hive_log_warning("this drone now belongs to another cluster", LOG_S("queen", registered.queen));
+        remember(registration, &registered);
         registration->leaderless_ms = 0;
         registration_queen(registration, before);
         if (strcmp(before, registered.queen) != 0 && registrar->count == 1)
@@ -420,6 +539,7 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
     }
     if (exit_status != HIVE_EXIT_OK)
         snprintf(registration->cause, sizeof registration->cause, "%.*s", HIVE_ERROR_BYTES - 1, cause);
+    hive_strings_finish(&registered.members);
     hive_answer_finish(&answer);
     end_round(registration, exit_status == HIVE_EXIT_OK);
     free(path);

@@ -20,6 +20,8 @@ struct registration_config {
     int capacity;
     /* HOST:PORT of the queens; at least one. */
     const struct hive_strings *queens;
+    /* Has the drone's record (record.h); or NULL. */
+    const char *directory;
     /* Signs the requests (hive/signature.h); or NULL. */
     const char *key;
     /* From one registration to its renewal. */
@@ -31,6 +33,8 @@ struct registration_config {
     void (*refused)(void *context, int64_t refused_ms, int64_t lost_ms);
     /* Called by the same thread after the first registration with a cluster. May be NULL. */
     void (*joined)(void *context, const char *cluster);
+    /* Called by the same thread: true if a change of the cluster would stop programs. May be NULL. */
+    bool (*has_programs)(void *context);
     void *context;
 };
 

@@ -343,6 +343,14 @@ bool task_runner_uses_data(struct task_runner *task_runner, const char *name)
     return result;
 }
 
+bool task_runner_is_busy(struct task_runner *task_runner)
+{
+    pthread_mutex_lock(&task_runner->lock);
+    bool is_busy = task_runner->unfinished > 0;
+    pthread_mutex_unlock(&task_runner->lock);
+    return is_busy;
+}
+
 struct task *task_runner_resume(struct task_runner *task_runner, const char *id, uint32_t attempt)
 {
     pthread_mutex_lock(&task_runner->lock);

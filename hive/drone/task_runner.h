@@ -78,6 +78,9 @@ struct task *task_runner_resume(struct task_runner *task_runner, const char *id,
 /* True if an unfinished task has this lasting directory. */
 bool task_runner_uses_data(struct task_runner *task_runner, const char *name);
 
+/* True if a task has not ended. */
+bool task_runner_is_busy(struct task_runner *task_runner);
+
 /* A queen's request. */
 struct task_order {
     const char *id;

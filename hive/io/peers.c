@@ -9,6 +9,8 @@
 #include <sys/queue.h>
 
 #include "faults/faults.h"
+#include "hive/address.h"
+#include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/limits.h"
 #include "hive/log.h"
@@ -88,6 +90,9 @@ struct sending {
 struct peer {
     LIST_ENTRY(peer) link;
     raft_id id;
+    /* Its address in the list of members; and another one that it has reported itself, or empty. */
+    char listed[HIVE_ADDRESS_BYTES], located[HIVE_ADDRESS_BYTES];
+    /* The one of them that is in use. */
     char address[HIVE_ADDRESS_BYTES];
     bool is_member;
     /* The last attempt failed. Failures are logged once. */
@@ -225,15 +230,17 @@ static struct connection *new_connection(struct peers *peers, raft_id peer, cons
 
 static void dial(struct peers *peers, struct peer *peer)
 {
-    char target[128];
+    struct hive_buffer target = {0};
     struct stream_config config;
-    snprintf(target, sizeof target, "/stream?from=%" PRIu64 "&to=%" PRIu64 "&group=%016" PRIx64,
-             peers->config.id, peer->id, peers->config.owner->group(peers->config.context, false));
+    hive_buffer_format(&target, "/stream?from=%" PRIu64 "&to=%" PRIu64 "&group=%016" PRIx64 "&address=",
+                       peers->config.id, peer->id, peers->config.owner->group(peers->config.context, false));
+    hive_path_append(&target, peers->config.address); /* unlike headers, the target is signed */
     peer->connection = new_connection(peers, peer->id, peer->address, &config);
     peer->connection->is_dialled = true;
     config.attempt = peer->attempt;
     config.place = &peer->place;
-    peer->connection->stream = stream_dial(&config, peers->config.address, target);
+    peer->connection->stream = stream_dial(&config, peers->config.address, target.data);
+    hive_buffer_finish(&target);
 }
 
 /* ---- the end of the leader's process ---- */
@@ -284,6 +291,30 @@ static void forget_former_peers(struct peers *peers)
     }
 }
 
+static void use_address(struct peer *peer, const char *address)
+{
+    if (strcmp(peer->address, address) == 0)
+        return;
+    if (peer->connection)
+        close_connection(peer->connection);
+    peer->place = (struct stream_place){0};
+    snprintf(peer->address, sizeof peer->address, "%s", address);
+}
+
+void peers_locate(struct peers *peers, raft_id id, const char *address)
+{
+    struct peer *peer = find_peer(peers, id);
+    struct hive_address parsed;
+    if (peer && hive_address_parse(address, &parsed, NULL) == 0)
+        snprintf(peer->located, sizeof peer->located, "%s", strcmp(address, peer->listed) ? address : "");
+}
+
+const char *peers_reached_at(const struct peers *peers, raft_id id)
+{
+    const struct peer *peer = find_peer(peers, id);
+    return peer && peer->connection && peer->connection->was_open ? peer->address : NULL;
+}
+
 void peers_set_members(struct peers *peers, const struct raft_configuration *members)
 {
     struct peer *peer;
@@ -301,12 +332,11 @@ void peers_set_members(struct peers *peers, const struct raft_configuration *mem
             peer->is_member = true;
             LIST_INSERT_HEAD(&peers->list, peer, link);
         }
-        if (strcmp(peer->address, member->address) != 0) {
-            if (peer->connection)
-                close_connection(peer->connection);
-            peer->place = (struct stream_place){0};
-        }
-        snprintf(peer->address, sizeof peer->address, "%s", member->address);
+        if (strcmp(peer->listed, member->address) != 0)
+            use_address(peer, member->address);
+        snprintf(peer->listed, sizeof peer->listed, "%s", member->address);
+        if (strcmp(peer->located, peer->listed) == 0)
+            peer->located[0] = '\0';
     }
     forget_former_peers(peers);
 }
@@ -321,6 +351,15 @@ static struct connection *connection_to(struct peers *peers, struct peer *peer)
     if (!peer->connection && !peers->is_closing && hive_clock_monotonic_ms() >= peer->retry_ms)
         dial(peers, peer);
     return peer->connection;
+}
+
+void peers_connect(struct peers *peers)
+{
+    struct peer *peer;
+    LIST_FOREACH(peer, &peers->list, link) {
+        if (peer->is_member)
+            connection_to(peers, peer);
+    }
 }
 
 void peers_send(struct peers *peers, const struct raft_message *message)
@@ -505,6 +544,9 @@ static void lose_connection(struct peers *peers, struct peer *peer, bool was_ope
         hive_log_info("the leader's process has ended", LOG_S("leader", peer->address));
         peers->config.owner->leader_ended(peers->config.context, peer->id);
     }
+    bool is_located_next = *peer->located && strcmp(peer->address, peer->located) != 0;
+    if (!was_open && !peer->connection)
+        use_address(peer, is_located_next ? peer->located : peer->listed);
     peers->config.owner->unreachable(peers->config.context, peer->id);
 }
 
@@ -639,6 +681,9 @@ void peers_accept(struct peers *peers, struct hive_request *request)
                                    "a stream needs a signed request: a bearer token is not enough");
         return;
     }
+    const char *announced = hive_request_query(request, "address"); /* not before version 1.3.0 */
+    if (announced)
+        peers_locate(peers, from, announced);
     struct visitor *visitor = hive_calloc(1, sizeof *visitor);
     visitor->peers = peers;
     LIST_INSERT_HEAD(&peers->visitors, visitor, link);

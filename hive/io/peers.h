@@ -64,6 +64,17 @@ struct peers *peers_open(const struct peers_config *config);
 /* Former members stay reachable, because the leader notifies them of their removal. */
 void peers_set_members(struct peers *peers, const struct raft_configuration *members);
 
+/* The queen with this id has reported that address as its own, as it also does whenever it connects. The
+ * address is tried only after the one in the list of members has failed. So a copy of a data directory does
+ * not take the place of a queen that still answers. */
+void peers_locate(struct peers *peers, raft_id id, const char *address);
+
+/* The address of the open connection to this peer, or NULL. Valid until the loop runs. */
+const char *peers_reached_at(const struct peers *peers, raft_id id);
+
+/* Connects to all members, which thereby get this queen's address. */
+void peers_connect(struct peers *peers);
+
 /* The address of a member that has another token than this queen, or NULL. */
 const char *peers_with_other_token(const struct peers *peers);
 

@@ -2,12 +2,15 @@
 #include "node/identity.h"
 
 #include <errno.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "api/join_commands.h"
 #include "api/node.h"
+#include "client/address_list.h"
 #include "drone/drone.h"
+#include "drone/record.h"
 #include "hive/api.h"
 #include "hive/certificate.h"
 #include "hive/clock.h"
@@ -27,6 +30,8 @@
 /* The interval between attempts to renew a certificate, and between checks whether it has to be renewed. */
 #define RETRY_MS 10000
 #define CHECK_S  60
+/* The interval between checks whether the queens have changed. */
+#define CONNECT_MS 1000
 
 /* ---- files ---- */
 
@@ -49,36 +54,38 @@ static void link_for_clients(const struct identity *identity, bool is_queen)
     free(directory);
 }
 
+/* With all queens, `hive` on this machine works while some are down. `queen`: this node's, if it runs. */
 static int save_addresses(const struct identity *identity, const struct node_config *config,
-                          struct hive_error *error)
+                          struct queen *queen, struct hive_error *error)
 {
+    struct raft_configuration members = {0};
+    struct drone_record record;
+    struct hive_strings queens = {0};
     struct hive_buffer text = {0};
-    const struct hive_strings *lists[] = {&config->queens, &config->join};
-    hive_buffer_append_text(&text, ""); /* an empty buffer may have none */
+    if (queen)
+        queen_members(queen, &members, NULL);
     if (config->mode == HIVE_MODE_QUEEN)
-        hive_buffer_format(&text, "%s\n", config->address);
-    for (size_t i = 0; i < 2; i++)
-        for (size_t j = 0; j < lists[i]->count; j++)
-            hive_buffer_format(&text, "%s\n", lists[i]->items[j]);
-    int result = identity_save(identity->connect, text.data, error);
+        address_list_add(&queens, config->address);
+    for (size_t i = 0; i < members.count; i++)
+        address_list_add(&queens, members.members[i].address);
+    drone_record_load(queen ? NULL : config->data_directory, &config->queens, &record);
+    address_list_merge(&queens, &record.members);
+    if (!members.count && !record.members.count) /* otherwise these may have left the cluster */
+        join_list_known_queens(config, &queens);
+    drone_record_finish(&record);
+    for (size_t i = 0; i < queens.count; i++)
+        hive_buffer_format(&text, "%s\n", queens.items[i]);
+    int result = identity_save(identity->connect, text.data ? text.data : "", error);
+    hive_strings_finish(&queens);
     hive_buffer_finish(&text);
     return result;
 }
 
-/* With the others, `hive` on this machine also works while this queen is down. An error is ignored. */
-static void save_members(const struct identity *identity, const struct node *node)
+/* After an error, the next round tries again. */
+static void update_addresses(uv_timer_t *timer)
 {
-    struct raft_configuration members;
-    struct hive_buffer text = {0};
-    queen_members(node->queen, &members, NULL);
-    if (!members.count)
-        return;
-    hive_buffer_format(&text, "%s\n", node->address);
-    for (size_t i = 0; i < members.count; i++)
-        if (strcmp(members.members[i].address, node->address) != 0)
-            hive_buffer_format(&text, "%s\n", members.members[i].address);
-    identity_save(identity->connect, text.data, NULL);
-    hive_buffer_finish(&text);
+    const struct node *node = timer->data;
+    save_addresses(node->config->identity, node->config, node->queen, NULL);
 }
 
 /* ---- certificates ---- */
@@ -466,7 +473,7 @@ int identity_open(struct identity *identity, const struct node_config *config, s
         result = hive_token_read(identity->second_token, identity->second_key, error);
     bool has_members = config->mode == HIVE_MODE_QUEEN && access(identity->connect, F_OK) == 0;
     if (!result && !has_members)
-        result = save_addresses(identity, config, error);
+        result = save_addresses(identity, config, NULL, error);
     if (result)
         return result;
     const struct hive_tls_files files = files_of(identity);
@@ -509,7 +516,9 @@ static void on_renewed(uv_work_t *work, int status)
         identity->logged[0] = '\0';
     identity->has_asked |= identity->fresh_s >= 0;
     int64_t wait_s = identity->fresh_s < CHECK_S ? identity->fresh_s : CHECK_S;
-    uv_timer_start(&identity->timer, on_timer, wait_s > 0 ? (uint64_t)wait_s * 1000 : RETRY_MS, 0);
+    /* The time for which it has waited for a leader counts: at a new address, it cannot register before. */
+    int64_t retry_ms = MAX(identity->attempt_ms + RETRY_MS - hive_clock_monotonic_ms(), 0);
+    uv_timer_start(&identity->timer, on_timer, (uint64_t)(wait_s > 0 ? wait_s * 1000 : retry_ms), 0);
 }
 
 /* A queen signs its own certificate, which is fast. A drone has to request one from the queens. */
@@ -524,10 +533,9 @@ static void on_timer(uv_timer_t *timer)
         uv_timer_start(timer, on_timer, PAUSE_MS, 0);
         return;
     }
-    if (node->queen)
-        save_members(identity, node);
     if (node->drone) /* here, as the drone may be gone before a thread begins */
         drone_queen(node->drone, identity->queen);
+    identity->attempt_ms = hive_clock_monotonic_ms();
     identity->work.data = identity;
     if (!node->queen && uv_queue_work(node->loop, &identity->work, renew_now, on_renewed) == 0)
         return;
@@ -551,15 +559,18 @@ int identity_start(struct identity *identity, struct node *node, struct hive_err
     uv_timer_init(node->loop, &identity->timer);
     identity->timer.data = node;
     uv_timer_start(&identity->timer, on_timer, 0, 0);
+    uv_timer_init(node->loop, &identity->connect_timer);
+    identity->connect_timer.data = node;
+    uv_timer_start(&identity->connect_timer, update_addresses, 0, CONNECT_MS);
     return 0;
 }
 
 void identity_stop(struct identity *identity)
 {
     identity->is_stopping = true;
-    const struct node *node = identity->timer.data; /* NULL: it has not started */
-    if (node && node->queen)
-        save_members(identity, node);
-    if (node)
-        uv_close((uv_handle_t *)&identity->timer, NULL);
+    if (!identity->timer.data) /* it has not started */
+        return;
+    update_addresses(&identity->connect_timer);
+    uv_close((uv_handle_t *)&identity->timer, NULL);
+    uv_close((uv_handle_t *)&identity->connect_timer, NULL);
 }

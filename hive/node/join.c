@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "client/address_list.h"
+#include "drone/record.h"
 #include "hive/api.h"
 #include "hive/certificate.h"
 #include "hive/clock.h"
@@ -63,6 +65,16 @@ static int fetch_authority(const struct identity *identity, const char *address,
 const struct hive_strings *join_queens(const struct node_config *config)
 {
     return config->mode == HIVE_MODE_QUEEN ? &config->join : &config->queens;
+}
+
+void join_list_known_queens(const struct node_config *config, struct hive_strings *queens)
+{
+    struct drone_record record;
+    drone_record_load(config->mode == HIVE_MODE_DRONE ? config->data_directory : NULL, &config->queens,
+                      &record);
+    drone_record_list_queens(&record, queens);
+    address_list_merge(queens, &config->join);
+    drone_record_finish(&record);
 }
 
 /* The queens may be starting, too. */
@@ -148,15 +160,15 @@ static int save_answer(const struct identity *identity, bool is_queen, const str
 int join_ask_for_certificate(const struct identity *identity, const struct node_config *config,
                              const char *key, struct hive_error *error)
 {
-    const struct hive_strings *queens = join_queens(config);
     char *body = compose_request(identity, config, error);
     if (!body)
         return -EINVAL;
-    struct hive_target target = {.addresses = hive_calloc(queens->count + 1, sizeof *target.addresses)};
-    if (*identity->queen)
-        memcpy(target.addresses[target.count++], identity->queen, sizeof identity->queen);
-    for (size_t i = 0; i < queens->count; i++)
-        snprintf(target.addresses[target.count++], sizeof *target.addresses, "%s", queens->items[i]);
+    struct hive_strings queens = {0};
+    struct hive_target target = {0};
+    address_list_add(&queens, identity->queen);
+    join_list_known_queens(config, &queens);
+    address_list_extend_target(&queens, &target);
+    hive_strings_finish(&queens);
     snprintf(target.token, sizeof target.token, "%s", key);
     struct hive_call call = {.method = "POST",
                              .path = "/certificates",

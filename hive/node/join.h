@@ -12,6 +12,9 @@ void join_own_host(const struct node_config *config, char host[HIVE_ADDRESS_BYTE
 /* The addresses of the queens that it asks. */
 const struct hive_strings *join_queens(const struct node_config *config);
 
+/* Appends those of the options, after the members that a drone remembers. */
+void join_list_known_queens(const struct node_config *config, struct hive_strings *queens);
+
 /* Gets all files of the identity, with the token `identity->joining`. */
 int join_cluster(struct identity *identity, const struct node_config *config, struct hive_error *error);
 

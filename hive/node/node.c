@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -15,7 +16,9 @@
 
 #include "api/projects.h"
 #include "api/usage.h"
+#include "client/survey.h"
 #include "drone/drone.h"
+#include "drone/record.h"
 #include "faults/faults.h"
 #include "hive/address.h"
 #include "hive/api.h"
@@ -36,6 +39,7 @@
 #include "node/name_keeper.h"
 #include "node/restore.h"
 #include "node/service_manager.h"
+#include "queen/addresses.h"
 #include "queen/force_new_cluster.h"
 #include "queen/queen.h"
 #include "queen/state_program.h"
@@ -49,6 +53,9 @@
 
 /* How long a stopping node waits for the leader's answers to forwarded requests. */
 #define FORWARDED_MS 500
+
+/* How long a node with a new address waits for an answer at its former one. */
+#define FORMER_MS 1000
 
 /* Beyond loopback, requests must be authenticated. */
 static int check_exposure(const struct node_config *config, const struct sockaddr_storage *address,
@@ -163,6 +170,35 @@ static void start_controller(struct node *node)
     node->fetches = hive_calloc(1, sizeof *node->fetches);
 }
 
+/* True if the node with this id still runs at its former address. This one then has a copy of its data. */
+static bool still_runs_at(const struct node *node, const char *former, const char *id)
+{
+    if (strcmp(former, node->address) == 0)
+        return false;
+    struct survey survey = {.timeout_ms = FORMER_MS};
+    const struct survey_node *other = survey_add(&survey, former);
+    survey_wait(&survey);
+    bool is_same = other->is_answered && strcmp(other->health.id, id) == 0;
+    survey_finish(&survey);
+    return is_same;
+}
+
+/* Two queens with one id could vote twice in a term. Call it before the loop runs. */
+static int check_is_no_copy(const struct node *node, struct hive_error *error)
+{
+    struct raft_configuration members;
+    char id[HIVE_NAME_BYTES];
+    queen_members(node->queen, &members, NULL);
+    snprintf(id, sizeof id, "%" PRIu64, queen_id(node->queen));
+    const struct raft_member *own = raft_configuration_find(&members, queen_id(node->queen));
+    if (!own || !still_runs_at(node, own->address, id))
+        return 0;
+    return hive_error_set(error, -EEXIST,
+                          "%s is a copy of the data of the queen that runs at %s: a new queen needs an empty "
+                          "--data-dir",
+                          node->config->data_directory, own->address);
+}
+
 static int start_queen(struct node *node, struct hive_error *error)
 {
     const struct node_config *config = node->config;
@@ -204,8 +240,11 @@ static int start_queen(struct node *node, struct hive_error *error)
                                            : 0;
     if (!code)
         code = queen_start(&queen, &node->queen, error);
+    if (!code)
+        code = check_is_no_copy(node, error);
     if (code)
         return code;
+    node->addresses = addresses_start(node->queen, &queen);
     start_controller(node);
     node->name_keeper = name_keeper_start(node->loop, node->queen);
     return config->state_machine ? start_state_program(node, error) : 0;
@@ -269,6 +308,19 @@ void node_create_drone(struct node *node, const char *name, const char *key)
     node->drone = drone_create(&drone);
 }
 
+/* A drone keeps the name under which it has registered, unless the user had chosen that. */
+static void find_default_name(const struct node *node, char name[HIVE_NAME_BYTES])
+{
+    struct drone_record record;
+    drone_record_load(node->config->data_directory, &node->config->queens, &record);
+    bool is_default = *record.name && hive_drone_label(record.name, record.address) == record.address;
+    if (is_default && !still_runs_at(node, record.address, record.name))
+        memcpy(name, record.name, HIVE_NAME_BYTES);
+    else
+        hive_drone_name(node->address, name);
+    drone_record_finish(&record);
+}
+
 static int create_drone(struct node *node, struct hive_error *error)
 {
     const struct node_config *config = node->config;
@@ -278,7 +330,7 @@ static int create_drone(struct node *node, struct hive_error *error)
     if (config->name)
         snprintf(name, sizeof name, "%s", config->name);
     else if (!config->token || !hive_drone_key_name(config->token, name))
-        hive_drone_name(node->address, name);
+        find_default_name(node, name);
     int code = take_drone_key(config, name, error);
     if (!code)
         node_create_drone(node, name, config->token);
@@ -329,6 +381,7 @@ void node_stop(struct node *node)
         identity_stop(node->config->identity);
     node_usage_stop(node);
     name_keeper_stop(node->name_keeper);
+    addresses_stop(node->addresses);
     controller_stop(node->controller);
     sweeper_stop(node->sweeper);
     forward_stop(node);

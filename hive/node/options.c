@@ -2,7 +2,6 @@
  * here, and errors say what to type instead. */
 #include "node/options.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <sys/stat.h>
 
@@ -15,6 +14,7 @@
 #include "hive/memory.h"
 #include "hive/options.h"
 #include "hive/process.h"
+#include "node/default_directory.h"
 #include "security/token.h"
 #include "supervisor/cgroup.h"
 
@@ -296,7 +296,7 @@ static int configure_address(const struct cli_node *node, struct node_config *co
     if (address.port == 0) {
         if (node->queen)
             return hive_error_set(error, -EINVAL,
-                                  "a queen is identified by its address, so it needs a fixed port, not 0");
+                                  "others must know where to find a queen, so it needs a fixed port, not 0");
         return 0; /* the port is known once it is bound */
     }
     hive_address_format(&address, config->address);
@@ -460,30 +460,6 @@ static int check_exposure(struct cli_node *node, struct node_config *config, str
     return 0;
 }
 
-/* Default directories are named after the address. So if the machine has a new one, the queen would begin a
- * new cluster without a word, and seem to have lost everything. */
-static void warn_of_other_data(const char *nodes, const char *own)
-{
-    const char *port = strrchr(own, '_');
-    DIR *directory = access(own, F_OK) ? opendir(nodes) : NULL;
-    const struct dirent *entry;
-    while (directory && (entry = readdir(directory))) {
-        const char *its_port = strrchr(entry->d_name, '_');
-        char *other = hive_format("%s/%s", nodes, entry->d_name),
-             *identity = hive_format("%s/identity", other);
-        if (its_port && strcmp(its_port, port) == 0 && strncmp(entry->d_name, "127.", 4) != 0 &&
-            access(identity, F_OK) == 0)
-            hive_log_warning("a new cluster begins, but there is data of a queen at another address",
-                             LOG_S("directory", other),
-                             LOG_S("advice", "if this machine had that address, stop this queen, and add "
-                                             "--data-dir with that directory, and --force-new-cluster"));
-        free(identity);
-        free(other);
-    }
-    if (directory)
-        closedir(directory);
-}
-
 static int configure_data_directory(struct cli_node *node, struct node_config *config,
                                     struct hive_error *error)
 {
@@ -497,24 +473,9 @@ static int configure_data_directory(struct cli_node *node, struct node_config *c
         return hive_error_set(
             error, -EINVAL,
             "with --port 0, this node needs --data-dir: by default, the directory is named after the port");
-    char *state = hive_file_state_directory(error);
-    if (!state)
-        return hive_error_prefix(error, -ENOENT, "no directory for the log (choose one with --data-dir)");
-    char place[HIVE_ADDRESS_BYTES];
-    snprintf(place, sizeof place, "%s", config->address);
-    char *colon = strrchr(place, ':');
-    *colon = '_';
-    char *nodes = hive_format("%s/nodes", state);
-    int result = hive_file_make_directories(nodes, 0700, error);
-    if (result)
-        hive_error_prefix(error, result, "no directory for this node (choose one with --data-dir)");
-    node->default_data_directory = hive_format("%s/%s", nodes, place);
+    bool is_address_chosen = node->listen || node->interface || node->advertise;
+    int result = default_directory_find(config, is_address_chosen, &node->default_data_directory, error);
     config->data_directory = node->default_data_directory;
-    if (!result && node->queen && config->identity && !node->has_join_token && !node->join.count &&
-        !node->queen_list.count && !node->restore)
-        warn_of_other_data(nodes, node->default_data_directory);
-    free(nodes);
-    free(state);
     return result;
 }
 
@@ -619,7 +580,7 @@ const struct hive_option cli_node_options[] = {
      .help = "The address that others use to reach this node (default: the one it listens on)"},
     {OPTION("data-dir", STRING, data_directory, "DIR"),
      .help = "Directory for a queen's log and snapshots, or for the output of a drone's programs (default: "
-             "nodes/HOST_PORT in $XDG_STATE_HOME/hive)",
+             "nodes/HOST_PORT in $XDG_STATE_HOME/hive, with the address of the first start)",
      .completion = "directory"},
     {OPTION("token-file", STRING, token_file, "FILE"),
      .help = "File with the cluster's token, a long secret; for a drone, also with its own key (default: "
@@ -721,7 +682,7 @@ const struct hive_option cli_node_options[] = {
      .max = 90},
 
     {OPTION("name", STRING, name, "NAME"), .group = DRONES,
-     .help = "The drone's name (default: made from its address)"},
+     .help = "The drone's name (default: made from its first address)"},
     {OPTION("hollow", INT, hollow, "N"), .group = DRONES,
      .help = "Play N drones in this one process, to test a large cluster: they take all tasks and run none. "
              "They use the ports from --port on",

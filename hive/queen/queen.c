@@ -1407,6 +1407,11 @@ raft_id queen_id(const struct queen *queen)
     return queen->id;
 }
 
+struct peers *queen_peers(struct queen *queen)
+{
+    return queen->peers;
+}
+
 struct watch_hub *queen_watch_hub(struct queen *queen)
 {
     return queen->watch_hub;

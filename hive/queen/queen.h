@@ -143,6 +143,10 @@ void queen_removed(struct queen *queen);
  * queen_read first to include everything that was acknowledged; on others, queen_read_after.) */
 void queen_snapshot(struct queen *queen, snapshot_open_done *done, void *context);
 
+/* The connections to the other queens (io/peers.h), until queen_stop. */
+struct peers;
+struct peers *queen_peers(struct queen *queen);
+
 /* Publishes changes of keys (watch.h). */
 struct watch_hub;
 struct watch_hub *queen_watch_hub(struct queen *queen);

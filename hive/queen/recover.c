@@ -173,23 +173,6 @@ static struct replica *create_replica(const struct queen_config *config, const s
     return replica_create(&replica, &recovered, fsm, hive_clock_monotonic_ms());
 }
 
-/* Other queens reach this one at the address in the member list, so it must not change. */
-static int check_address(const struct queen_config *config, const struct recovered *recovered,
-                         struct hive_error *error)
-{
-    const struct raft_member *own =
-        raft_configuration_find(raft_configuration(replica_raft(recovered->replica)), recovered->id);
-    if (!own || !strcmp(own->address, config->address))
-        return 0;
-    return hive_error_set(
-        error, -EINVAL,
-        "%s holds the data of the queen at %s: start it with that address (--listen, or "
-        "--advertise if others use another one). A queen that joins others needs an empty "
-        "--data-dir. 'Replace a machine' in docs/operations.md shows how one keeps its data at "
-        "a new address",
-        config->data_directory, own->address);
-}
-
 /* Terms and indexes rise in bounded steps (raft.h), so they cannot get near the end of their range. If one
  * has, the log was written by version 0.3.0 or older, which accepted any term from other processes. */
 static int check_numbers(const struct queen_config *config, const struct store_recovery *recovery,
@@ -235,12 +218,9 @@ int queen_recover(const struct queen_config *config, const struct replica_io *io
         if (recovery.bootstrap)
             recovered->bootstrap = *recovery.bootstrap;
         recovered->replica = create_replica(config, io, context, &recovery, lost, fsm);
-        code = check_address(config, recovered, error);
     }
     store_recovery_finish(&recovery);
-    if (code) {
-        replica_destroy(recovered->replica);
+    if (code)
         store_close(recovered->store);
-    }
     return code;
 }

@@ -114,6 +114,24 @@ static enum raft_status remove_member(struct raft_configuration *configuration, 
     return raft_configuration_voters(configuration) == 0 ? RAFT_LAST_VOTER : RAFT_OK;
 }
 
+static enum raft_status move(struct raft_configuration *configuration, struct raft_member moved)
+{
+    moved.address[sizeof moved.address - 1] = '\0';
+    const struct raft_member *member = raft_configuration_find(configuration, moved.id),
+                             *former = raft_configuration_find_address(configuration, moved.address);
+    if (!member)
+        return RAFT_UNKNOWN_MEMBER;
+    moved.kind = member->kind;
+    if (former) {
+        struct raft_member displaced = *member;
+        displaced.id = former->id;
+        displaced.kind = former->kind;
+        raft_configuration_put(configuration, &displaced);
+    }
+    raft_configuration_put(configuration, &moved);
+    return RAFT_OK;
+}
+
 static enum raft_status change_of(const struct raft *raft, const struct raft_change *change,
                                   struct raft_configuration *configuration)
 {
@@ -124,6 +142,8 @@ static enum raft_status change_of(const struct raft *raft, const struct raft_cha
         return promote(raft, configuration, change->member.id);
     case RAFT_CHANGE_REMOVE:
         return remove_member(configuration, change->member.id);
+    case RAFT_CHANGE_MOVE:
+        return move(configuration, change->member);
     }
     return RAFT_UNKNOWN_MEMBER;
 }

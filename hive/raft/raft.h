@@ -120,6 +120,9 @@ enum raft_change_type {
     RAFT_CHANGE_PROMOTE = 2,
     /* `member.id`. A leader that removes itself steps down once that is committed (§4.2.2). */
     RAFT_CHANGE_REMOVE = 3,
+    /* `member.id` gets `member.address`. A member that had this address gets the old one of `member.id`, so
+     * that addresses stay unique. No vote changes. */
+    RAFT_CHANGE_MOVE = 4,
 };
 struct raft_change {
     enum raft_change_type type;

@@ -290,6 +290,10 @@ static void take_drone_command(struct controller *controller, const struct fsm *
                                const struct fsm_command *command)
 {
     char address[HIVE_ADDRESS_BYTES];
+    if (command->former.size) {
+        snprintf(address, sizeof address, "%.*s", (int)command->former.size, command->former.data);
+        take_drone(controller, fsm, address);
+    }
     snprintf(address, sizeof address, "%.*s", (int)command->drone.size, command->drone.data);
     take_drone(controller, fsm, address);
     struct live_drone *drone = drone_health_find(&controller->drone_health, address);

@@ -3,6 +3,7 @@
  * that could be this owner's, and after a restore only once a user has confirmed that the drones are back. */
 #include "scheduler/data_places.h"
 
+#include "base/drone_label.h"
 #include "state/bytes.h"
 
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
@@ -215,7 +216,7 @@ bool data_place_describe_loss(const struct scheduler *scheduler, char *text, siz
         char label[FSM_FULL_NAME_BYTES];
         fsm_data_label(fsm, &data->owner, label);
         snprintf(text, bytes, "the data %s on %s is %s: bring it back, or use 'hive data restore'", label,
-                 drone->name, data_condition_names[condition]);
+                 drone->label, data_condition_names[condition]);
         return true;
     }
     return false;
@@ -244,33 +245,38 @@ bool data_place_describe_stray(const struct scheduler *scheduler, char *text, si
             fsm_data_label(scheduler->fsm, &owner, label);
             snprintf(text, bytes,
                      "a copy of %s on %s is %s: see 'hive data', and 'hive data discard' to delete it", label,
-                     drone->name, data_condition_names[data_condition_of_copy(scheduler->fsm, copy)]);
+                     drone->label, data_condition_names[data_condition_of_copy(scheduler->fsm, copy)]);
             return true;
         }
     }
     return false;
 }
 
-static void append_obstacle(const struct data_place *place, struct hive_buffer *text)
+static const char *home_of(const struct fsm *fsm, const struct fsm_data *data)
+{
+    return drone_label(data->drone_name, fsm_drone_hostname(fsm, data->drone), data->drone);
+}
+
+static void append_obstacle(const struct fsm *fsm, const struct data_place *place, struct hive_buffer *text)
 {
     if (place->orphan)
         hive_buffer_format(text, "%s has data of this name, whose application is not known",
-                           place->orphan->drone_name);
+                           home_of(fsm, place->orphan));
     else if (!place->data && !place->other)
         hive_buffer_append_text(text,
                                 "the cluster was restored from a backup that has no record of its data");
     else if (!place->data)
         hive_buffer_append_text(text, "the cluster has no record of its data");
     else if (!place->drone)
-        hive_buffer_format(text, "its data is on %s, which is away", place->data->drone_name);
+        hive_buffer_format(text, "its data is on %s, which is away", home_of(fsm, place->data));
     else if (place->is_open)
         hive_buffer_format(text, "its data is on %s, which is drained, full or cannot run it",
-                           place->drone->name);
+                           place->drone->label);
     else if (place->condition == DATA_UNKNOWN)
         hive_buffer_format(text, "%s cannot check its data: see that drone's version and log",
-                           place->drone->name);
+                           place->drone->label);
     else
-        hive_buffer_format(text, "its data on %s is %s", place->drone->name,
+        hive_buffer_format(text, "its data on %s is %s", place->drone->label,
                            data_condition_names[place->condition]);
 }
 
@@ -286,14 +292,14 @@ void data_place_explain(const struct fsm *fsm, const struct fsm_data_owner *owne
     fsm_data_label(fsm, owner, label);
     if (fsm_data_resolve(fsm, fsm_bytes_of(label), &(struct fsm_data_owner){.name = ""}) > 1)
         fsm_data_key(fsm, owner, label); /* another application waits for its first data, too */
-    append_obstacle(place, &line);
-    const char *candidate = place->orphan ? place->orphan->drone_name : NULL;
+    append_obstacle(fsm, place, &line);
+    const char *candidate = place->orphan ? home_of(fsm, place->orphan) : NULL;
     if (place->other && !place->is_open && !place->orphan) {
-        candidate = place->other_drone->name;
+        candidate = place->other_drone->label;
         hive_buffer_format(&line, ", and the copy on %s is %s", candidate,
                            data_condition_names[data_condition_of_copy(fsm, place->other)]);
     } else if (place->drone && place->condition > DATA_EMPTIED) {
-        candidate = place->drone->name;
+        candidate = place->drone->label;
     }
     bool is_unused = place->orphan && !*place->orphan->owner.application;
     if (place->is_open)
@@ -314,7 +320,7 @@ void data_place_explain(const struct fsm *fsm, const struct fsm_data_owner *owne
     if (place->drone && place->condition == DATA_EMPTIED)
         hive_buffer_format(&line,
                            "; if the program removes all its files itself, run 'hive data adopt %s %s'",
-                           label, place->drone->name);
+                           label, place->drone->label);
     snprintf(text, HIVE_ERROR_BYTES, "%s", line.data);
     hive_buffer_finish(&line);
 }

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "base/drone_label.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
@@ -149,6 +150,9 @@ struct live_drone *drone_health_register(struct drone_health *health, const stru
         set_heartbeat(health, drone, now_ms);
         free(drone->name);
         drone->name = hive_strdup(registered->name);
+        free(drone->label);
+        drone->label = hive_strdup(
+            drone_label(drone->name, registered->hostname ? registered->hostname : "", drone->address));
         drone->registered_index = registered->registered_index;
     }
     bool has_more = registered->capacity > drone->capacity;
@@ -172,6 +176,7 @@ static void free_drone(struct live_drone *drone)
 {
     free(drone->address);
     free(drone->name);
+    free(drone->label);
     free(drone->warnings);
     hive_usage_finish(&drone->usage);
     drone_copies_clear(&drone->copies);

@@ -72,6 +72,8 @@ struct live_drone {
 
     /* Owned. */
     char *address, *name;
+    /* Owned. For messages: see base/drone_label.h. */
+    char *label;
     uint32_t capacity;
     uint64_t registered_index;
     /* It has answered this leader. */

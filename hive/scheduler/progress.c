@@ -105,7 +105,7 @@ static bool describe_unopened(const struct drone_health *health, const struct fs
             const struct live_drone *drone = health->drones[i];
             is_found = !drone->is_suspect && has_word(drone->table.unopened, port->valuestring);
             if (is_found)
-                hive_buffer_format(text, "; %s cannot open the published port %s", drone->name,
+                hive_buffer_format(text, "; %s cannot open the published port %s", drone->label,
                                    port->valuestring);
         }
     cJSON_Delete(publish);

@@ -55,6 +55,7 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_DATA_MARKED] = data_marked,
     [FSM_DATA_HOLD] = data_hold,
     [FSM_DATA_ADOPT] = data_adopt,
+    [FSM_DRONE_ARRIVE] = drones_register,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {

@@ -56,9 +56,11 @@
  *     DATA_MARKED     key generation
  *     DATA_HOLD       key condition ttl_ms
  *     DATA_ADOPT      key condition drone store value generation
+ *     DRONE_ARRIVE    drone name version capacity hostname former
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
  *     drone, name, version, store, cron, zone,
+ *     hostname, former,
  *     kind, detail, ports    the same, without NUL
  *     unused                 the same, written empty and ignored: the drone's secret, up to version 0.3
  *     condition              1 byte: enum fsm_condition; FSM_IF_INDEX alone is followed by 8: the index
@@ -238,6 +240,12 @@ static const struct field fields[][FIELDS_MAX] = {
                         {FIELD(KIND_TEXT, store), 1, FSM_STORE_BYTES - 1},
                         {FIELD(KIND_TEXT, value), 1, FSM_DIRECTORY_BYTES - 1},
                         {FIELD(KIND_U64, generation), 0, 0}},
+    [FSM_DRONE_ARRIVE] = {{FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
+                          {FIELD(KIND_TEXT, name), 1, HIVE_NAME_BYTES - 1},
+                          {FIELD(KIND_TEXT, version), 0, HIVE_NAME_BYTES - 1},
+                          {FIELD(KIND_U32, capacity), 0, 0},
+                          {FIELD(KIND_TEXT, hostname), 0, HIVE_NAME_BYTES - 1},
+                          {FIELD(KIND_TEXT, former), 0, HIVE_ADDRESS_BYTES - 1}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)
@@ -388,6 +396,8 @@ int fsm_command_decode(const void *data, size_t bytes, struct fsm_command *comma
 unsigned fsm_command_format(const void *data, size_t bytes)
 {
     unsigned type = bytes > 1 ? ((const unsigned char *)data)[1] : 0;
+    if (type > FSM_DATA_ADOPT)
+        return 6;
     if (type > FSM_KV_DELETE_PREFIX)
         return 5;
     return type >= FSM_SERVICE_STEP   ? 4
@@ -401,7 +411,7 @@ bool fsm_is_for_scheduler(enum fsm_command_type type)
 {
     return (type >= FSM_DRONE_REGISTER && type <= FSM_TASK_RESTART) ||
            (type >= FSM_SERVICE_STEP && type <= FSM_SCHEDULE_STEP) ||
-           (type >= FSM_DATA_START && type <= FSM_DATA_ADOPT);
+           (type >= FSM_DATA_START && type <= FSM_DRONE_ARRIVE);
 }
 
 uint64_t fsm_command_fingerprint(const void *data, size_t bytes)

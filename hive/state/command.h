@@ -59,6 +59,7 @@ enum fsm_command_type {
     FSM_DATA_MARKED = 43,      /* that drone has the issued generation on disk */
     FSM_DATA_HOLD = 44,        /* stops its instance, and starts nothing on it for `ttl_ms` */
     FSM_DATA_ADOPT = 45,       /* the directory `value` on `drone` is its current copy from now on */
+    FSM_DRONE_ARRIVE = 46,     /* like FSM_DRONE_REGISTER, with a host name and a former address */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 
@@ -117,6 +118,9 @@ struct fsm_command {
     struct fsm_bytes name;
     /* DRONE_REGISTER: up to HIVE_NAME_BYTES - 1. */
     struct fsm_bytes version;
+    /* DRONE_ARRIVE, both may be empty: see struct fsm_drone; and the address at which the drone of this name
+     * was registered. It keeps the tasks, data and drain that it had there. */
+    struct fsm_bytes hostname, former;
     /* DRONE_REGISTER: tasks at once. */
     uint32_t capacity;
     /* TASK_CREATE, TASK_CHANGE: which driver runs it, 1 to HIVE_TASK_KIND_BYTES - 1; and what that needs to

@@ -171,6 +171,19 @@ void data_put(struct fsm *fsm, const struct fsm_data *data)
     table->count++;
 }
 
+void data_on_drone_moved(struct fsm *fsm, const struct fsm_drone *former, const char *drone)
+{
+    struct fsm_data data;
+    for (const struct fsm_data *old = fsm_data_after(fsm, NULL); old;
+         old = fsm_data_after(fsm, &data.owner)) {
+        data = *old;
+        if (strcmp(data.drone, former->address) != 0 || strcmp(data.drone_name, former->name) != 0)
+            continue;
+        snprintf(data.drone, sizeof data.drone, "%s", drone);
+        data_put(fsm, &data);
+    }
+}
+
 /* ---- reading ---- */
 
 const struct fsm_data *fsm_data_find(const struct fsm *fsm, const struct fsm_data_owner *owner)
@@ -184,10 +197,15 @@ bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *o
     return is_given_up(row_find(fsm, owner));
 }
 
+bool fsm_is_restored(const struct fsm *fsm)
+{
+    return fsm->log_hash.index >= RESTORED_INDEX;
+}
+
 bool fsm_data_is_complete(const struct fsm *fsm)
 {
     const struct fsm_data_owner unrecorded = fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
-    return fsm->log_hash.index < RESTORED_INDEX || fsm_data_was_given_up(fsm, &unrecorded);
+    return !fsm_is_restored(fsm) || fsm_data_was_given_up(fsm, &unrecorded);
 }
 
 bool fsm_data_knows_name(const struct fsm *fsm, const char *name)

@@ -58,6 +58,7 @@ static void row_remove(struct drones *drones, struct drone_row *row)
     free((void *)row->drone.address);
     free((void *)row->drone.name);
     free((void *)row->drone.version);
+    free((void *)row->drone.hostname);
     free(row);
 }
 
@@ -120,7 +121,7 @@ static void row_encode(const struct drone_row *row, unsigned format, struct hive
     bytes_put_string(out, row->address);
     bytes_put_string(out, fsm_bytes_of(row->drone.name));
     bytes_put_string(out, fsm_bytes_of(row->drone.version));
-    bytes_put_string(out, (struct fsm_bytes){0}); /* unused */
+    bytes_put_string(out, fsm_bytes_of(row->drone.hostname));
     if (row->is_lost) {
         assert(format >= 5);
         bytes_put_number(out, LOST_MARK, 1);
@@ -161,6 +162,41 @@ static size_t limit_of(const struct fsm *fsm)
     return fsm->format < 2 ? 4096 : HIVE_DRONES;
 }
 
+/* The row that this drone had at its former address, or NULL. */
+static struct drone_row *find_former(const struct fsm *fsm, const struct fsm_command *registration)
+{
+    if (!registration->former.size || fsm_bytes_compare(registration->former, registration->drone) == 0)
+        return NULL;
+    struct drone_row *row = row_find_any(fsm->drones, registration->former);
+    return row && fsm_bytes_compare(fsm_bytes_of(row->drone.name), registration->name) == 0 ? row : NULL;
+}
+
+/* Gives the tasks and data of the row to the new address, and removes the row. */
+static void move_away(struct fsm *fsm, struct drone_row *former, struct fsm_bytes to)
+{
+    char address[HIVE_ADDRESS_BYTES];
+    snprintf(address, sizeof address, "%.*s", (int)to.size, to.data);
+    tasks_on_drone_moved(fsm, former->drone.address, address);
+    data_on_drone_moved(fsm, &former->drone, address);
+    row_forget(fsm, former);
+}
+
+/* A host name stands for one drone. A machine that replaces a lost one may have its name. */
+static void set_hostname(struct fsm *fsm, struct drone_row *row, struct fsm_bytes hostname)
+{
+    fsm_text_replace(&row->drone.hostname, hostname);
+    if (fsm->format < 6 ||
+        (hostname.size && !fsm_drone_may_use_hostname(fsm, row->drone.address, row->drone.hostname)))
+        fsm_text_replace(&row->drone.hostname, fsm_bytes_of(""));
+    for (size_t i = 0; i < fsm->drones->lost_count && *row->drone.hostname; i++) {
+        struct drone_row *lost = fsm->drones->lost[i];
+        if (strcmp(lost->drone.hostname, row->drone.hostname) != 0)
+            continue;
+        row_save(fsm, lost);
+        fsm_text_replace(&lost->drone.hostname, fsm_bytes_of(""));
+    }
+}
+
 void drones_register(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                      struct fsm_result *result)
 {
@@ -171,14 +207,25 @@ void drones_register(struct fsm *fsm, uint64_t index, const struct fsm_command *
         result->status = FSM_FULL;
         return;
     }
+    struct drone_row *former = find_former(fsm, command);
+    const struct fsm_drone before = former ? former->drone : (struct fsm_drone){0};
+    bool has_moved = former != NULL;
+    if (has_moved)
+        move_away(fsm, former, command->drone);
     forget_loss(fsm, command);
     if (!row) {
         result->created = true;
         row = row_add(drones, command->drone);
         row->dump = fsm->dump.number;
-        row->drone.task_count = tasks_on_drone_added(fsm, row->drone.address);
     } else
         row_save(fsm, row);
+    if (result->created || has_moved)
+        row->drone.task_count = tasks_on_drone_added(fsm, row->drone.address);
+    if (has_moved) {
+        row->drone.is_draining = before.is_draining;
+        row->drone.is_forced = before.is_forced;
+    }
+    set_hostname(fsm, row, command->hostname);
     fsm_text_replace(&row->drone.name, command->name);
     fsm_text_replace(&row->drone.version, command->version);
     row->drone.capacity = command->capacity;
@@ -299,6 +346,25 @@ void fsm_drone_each_lost(const struct fsm *fsm, void (*visit)(const struct fsm_d
         visit(&fsm->drones->lost[i]->drone, context);
 }
 
+const char *fsm_drone_hostname(const struct fsm *fsm, const char *address)
+{
+    const struct drone_row *row = row_find_any(fsm->drones, fsm_bytes_of(address));
+    return row ? row->drone.hostname : "";
+}
+
+bool fsm_drone_may_use_hostname(const struct fsm *fsm, const char *address, const char *hostname)
+{
+    struct drone_row *row;
+
+    RB_FOREACH(row, drone_tree, &fsm->drones->rows) {
+        const struct fsm_drone *other = &row->drone;
+        if (!row->is_lost && strcmp(other->address, address) != 0 &&
+            (strcmp(other->hostname, hostname) == 0 || strcmp(other->name, hostname) == 0))
+            return false;
+    }
+    return true;
+}
+
 size_t fsm_drone_count(const struct fsm *fsm)
 {
     return fsm->drones->count - fsm->drones->lost_count;
@@ -324,7 +390,7 @@ static void dump_next(struct fsm *fsm, struct hive_buffer *out)
 
 static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
-    struct fsm_bytes address, name, version, unused;
+    struct fsm_bytes address, name, version, hostname;
 
     uint64_t registered_index = bytes_get_number(reader, 8);
     int64_t registered_at_ms = (int64_t)bytes_get_number(reader, 8);
@@ -332,7 +398,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     if (!bytes_get_text(reader, 1, HIVE_ADDRESS_BYTES - 1, &address) ||
         !bytes_get_text(reader, 1, HIVE_NAME_BYTES - 1, &name) ||
         !bytes_get_text(reader, 0, HIVE_NAME_BYTES - 1, &version) ||
-        !bytes_get_text(reader, 0, HIVE_TOKEN_BYTES - 1, &unused))
+        !bytes_get_text(reader, 0, fsm->format >= 6 ? HIVE_NAME_BYTES - 1 : HIVE_TOKEN_BYTES - 1, &hostname))
         return "one of its texts is too long, too short or not valid text";
     uint64_t is_draining = fsm->format >= 2 ? bytes_get_number(reader, 1) : 0;
     bool is_lost = fsm->format >= 5 && is_draining == LOST_MARK;
@@ -353,6 +419,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     struct drone_row *row = row_add(fsm->drones, address);
     fsm_text_replace(&row->drone.name, name);
     fsm_text_replace(&row->drone.version, version);
+    fsm_text_replace(&row->drone.hostname, fsm->format >= 6 ? hostname : fsm_bytes_of(""));
     row->drone.capacity = capacity;
     row->drone.registered_at_ms = registered_at_ms;
     row->drone.registered_index = registered_index;

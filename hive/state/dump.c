@@ -33,7 +33,8 @@
  *     keys      created_index 8, modified_index 8, version 8, key, value; and from the cluster's format 2 on:
  *               lease 8
  *     drones    registered_index 8, registered_at_ms 8 signed, capacity 4, address, name, version,
- *               unused (empty; a secret up to version 0.3); and from the cluster's format 2 on: is_draining 1
+ *               hostname (from version 6 on; before, it is empty, or a secret of release 0.3 that is ignored);
+ *               and from the cluster's format 2 on: is_draining 1
  *               (enum fsm_drain; from version 5 on, 255: it is lost, and lost_at_ms 8 follows)
  *     tasks     number 8, state 1 (enum fsm_task_state), attempt 4, submitted_at_ms 8, assigned_at_ms 8,
  *               finished_at_ms 8 (all signed), end 8 (its position among all tasks that finished, from 1;

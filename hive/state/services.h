@@ -128,6 +128,8 @@ const struct fsm_data *fsm_data_next_deleting(const struct fsm *fsm, const struc
 bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *owner);
 /* False after a restore, until a user abandons FSM_UNRECORDED_DATA: data may have begun after the backup. */
 bool fsm_data_is_complete(const struct fsm *fsm);
+/* True if this cluster began with a backup, or with --force-new-cluster. */
+bool fsm_is_restored(const struct fsm *fsm);
 /* True if any application has data of this name, or has given it up. */
 bool fsm_data_knows_name(const struct fsm *fsm, const char *name);
 /* True if no task can get it now: another one has not ended, or it is being deleted. */

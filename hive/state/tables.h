@@ -184,6 +184,9 @@ void tasks_on_drone_removed(struct fsm *fsm, const char *drone, int64_t time_ms)
 uint32_t tasks_on_drone_added(struct fsm *fsm, const char *drone);
 /* The drain of the drone begins. Before format 4, its tasks that can be restarted move at once. */
 void tasks_on_drone_drained(struct fsm *fsm, const char *drone);
+/* The drone has a new address. Its number of tasks must be counted again. */
+void tasks_on_drone_moved(struct fsm *fsm, const char *former, const char *drone);
+void data_on_drone_moved(struct fsm *fsm, const struct fsm_drone *former, const char *drone);
 /* For format 5: schedules get the results of their runs that are still kept. */
 void tasks_upgrade_schedules(struct fsm *fsm);
 /* For a restored cluster; see fsm_begin_at. */

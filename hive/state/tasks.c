@@ -147,6 +147,17 @@ static bool get_event(struct bytes_reader *reader, struct fsm_task_event *event)
            event->state >= FSM_TASK_PENDING && event->state <= FSM_TASK_HELD;
 }
 
+static void put_event(struct hive_buffer *bytes, const struct fsm_task_event *event)
+{
+    bytes_put_number(bytes, (uint64_t)event->time_ms, 8);
+    bytes_put_number(bytes, event->state, 1);
+    bytes_put_number(bytes, event->attempt, 4);
+    bytes_put_number(bytes, event->exit_code, 4);
+    bytes_put_number(bytes, event->signal, 4);
+    bytes_put_string(bytes, event->drone);
+    bytes_put_string(bytes, event->detail);
+}
+
 struct bytes_reader task_events_of(const struct fsm_task *task)
 {
     return (struct bytes_reader){.data = (const unsigned char *)task->events.data, .left = task->events.size};
@@ -185,13 +196,13 @@ static void add_event(const struct fsm *fsm, struct task_row *row, enum fsm_task
     for (int count = task_count_events(events); count >= HIVE_TASK_EVENTS; count--)
         get_event(&events, &oldest);
     hive_buffer_append(&bytes, events.data, events.left);
-    bytes_put_number(&bytes, (uint64_t)time_ms, 8);
-    bytes_put_number(&bytes, state, 1);
-    bytes_put_number(&bytes, task->attempt, 4);
-    bytes_put_number(&bytes, task->exit_code, 4);
-    bytes_put_number(&bytes, task->signal, 4);
-    bytes_put_string(&bytes, fsm_bytes_of(task->drone));
-    bytes_put_string(&bytes, detail);
+    put_event(&bytes, &(struct fsm_task_event){.time_ms = time_ms,
+                                               .state = state,
+                                               .attempt = task->attempt,
+                                               .exit_code = task->exit_code,
+                                               .signal = task->signal,
+                                               .drone = fsm_bytes_of(task->drone),
+                                               .detail = detail});
     fsm_bytes_replace(&task->events, (struct fsm_bytes){bytes.data, bytes.size});
     hive_buffer_finish(&bytes);
 }
@@ -872,6 +883,49 @@ uint32_t tasks_on_drone_added(struct fsm *fsm, const char *drone)
         row->task.is_unreachable = false;
     }
     return count;
+}
+
+/* Clients fetch the output of earlier attempts from the addresses in the events. */
+static void move_events(struct fsm *fsm, struct task_row *row, const char *former, const char *drone)
+{
+    struct bytes_reader events = task_events_of(&row->task);
+    struct hive_buffer bytes = {0};
+    struct fsm_task_event event;
+    bool has_changed = false;
+    while (events.left && get_event(&events, &event)) {
+        if (fsm_bytes_compare(event.drone, fsm_bytes_of(former)) == 0) {
+            event.drone = fsm_bytes_of(drone);
+            has_changed = true;
+        }
+        put_event(&bytes, &event);
+    }
+    if (has_changed) {
+        task_row_save(fsm, row);
+        fsm_bytes_replace(&row->task.events, (struct fsm_bytes){bytes.data, bytes.size});
+    }
+    hive_buffer_finish(&bytes);
+}
+
+void tasks_on_drone_moved(struct fsm *fsm, const char *former, const char *drone)
+{
+    struct task_row *row;
+
+    RB_FOREACH(row, task_tree, &fsm->tasks->rows) {
+        move_events(fsm, row, former, drone);
+        if (strcmp(row->task.drained_from, former) == 0) {
+            task_row_save(fsm, row);
+            fsm_text_replace(&row->task.drained_from, fsm_bytes_of(drone));
+        }
+        if (strcmp(row->task.drone, former) != 0)
+            continue;
+        bool is_on_drone = task_state_is_on_drone(row->task.state);
+        task_row_save(fsm, row);
+        if (is_on_drone)
+            RB_REMOVE(drone_tasks, &fsm->tasks->on_drones, row);
+        fsm_text_replace(&row->task.drone, fsm_bytes_of(drone));
+        if (is_on_drone)
+            RB_INSERT(drone_tasks, &fsm->tasks->on_drones, row);
+    }
 }
 
 void tasks_give_up(struct fsm *fsm, uint64_t index, const struct fsm_command *command,

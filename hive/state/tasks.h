@@ -61,6 +61,8 @@ enum fsm_restart {
 struct fsm_drone {
     /* Never NULL. */
     const char *address, *name, *version;
+    /* That of its machine; empty if it has sent none, or another drone has it (fsm_drone_may_use_hostname). */
+    const char *hostname;
     uint32_t capacity;
     int64_t registered_at_ms;
     /* Log index of its last registration. */
@@ -202,6 +204,10 @@ bool fsm_drone_get(const struct fsm *fsm, const char *address, struct fsm_drone 
 /* Those after this address ("": all), in byte order. */
 void fsm_drone_each(const struct fsm *fsm, const char *after,
                     bool (*visit)(const struct fsm_drone *drone, void *context), void *context);
+/* The host name of the drone at this address, also of a lost one; or "". */
+const char *fsm_drone_hostname(const struct fsm *fsm, const char *address);
+/* False if another registered drone than that at `address` has this word as its name or host name. */
+bool fsm_drone_may_use_hostname(const struct fsm *fsm, const char *address, const char *hostname);
 size_t fsm_drone_count(const struct fsm *fsm);
 /* From format 5 on: the last drones that were removed without a drain and have not returned, oldest first. */
 #define FSM_LOST_DRONES 100

@@ -1,6 +1,7 @@
 /* hive data: its actions, and those of them that take one request: list, delete, abandon, adopt, confirm. */
 #include <errno.h>
 
+#include "base/drone_label.h"
 #include "base/usage.h"
 #include "cli/cli.h"
 #include "cli/tasks/data_transfers.h"
@@ -36,6 +37,11 @@ static const char *text_of(const cJSON *entry, const char *name)
     return text;
 }
 
+static const char *drone_of(const cJSON *json)
+{
+    return drone_label(text_of(json, "drone_name"), text_of(json, "drone_hostname"), text_of(json, "drone"));
+}
+
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
     (void)json;
@@ -47,7 +53,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     int result = hive_json_bool(entry, "deleting", &is_deleting, error);
     cli_table_add(table, "%s", text_of(entry, "name"));
     cli_table_add(table, "%s", is_deleting ? "(deleting)" : text_of(entry, "task"));
-    cli_table_add(table, "%s", hive_drone_label(text_of(entry, "drone_name"), text_of(entry, "drone")));
+    cli_table_add(table, "%s", drone_of(entry));
     cli_table_add(table, DRONE_STORE_FOLDER "/%s/files", text_of(entry, "directory"));
     cli_table_add(table, "%s", size);
     cli_table_add(table, "%s%s", text_of(entry, "condition"),
@@ -99,8 +105,7 @@ static enum hive_exit print_adopted(const cJSON *json)
 {
     struct hive_buffer shown = {0};
     char *line = hive_format("%s is now " DRONE_STORE_FOLDER "/%s/files on %s", text_of(json, "name"),
-                             text_of(json, "directory"),
-                             hive_drone_label(text_of(json, "drone_name"), text_of(json, "drone")));
+                             text_of(json, "directory"), drone_of(json));
     hive_terminal_escape(&shown, line, strlen(line));
     puts(shown.data);
     hive_buffer_finish(&shown);

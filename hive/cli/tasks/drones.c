@@ -3,6 +3,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/drone_label.h"
 #include "cli/tasks/drones.h"
 #include "cli/tasks/task.h"
 #include "client/survey.h"
@@ -51,7 +52,7 @@ const struct hive_option cli_drain_options[] = {
 
 struct drone_row {
     char address[HIVE_ADDRESS_BYTES];
-    char name[HIVE_NAME_BYTES];
+    char name[HIVE_NAME_BYTES], hostname[HIVE_NAME_BYTES];
     char state[16];
     char version[32];
     int64_t last_seen_ms, registered_at_ms; /* unix */
@@ -64,6 +65,7 @@ static const struct hive_json_field row_fields[] = {
     {"draining", HIVE_JSON_FLAG, HIVE_JSON_AT(struct drone_row, is_draining)},
     {"address", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_row, address), .is_required = true},
     {"name", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_row, name)},
+    {"hostname", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_row, hostname)},
     {"state", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_row, state), .is_required = true},
     {"version", HIVE_JSON_TEXT, HIVE_JSON_AT(struct drone_row, version)},
     {"last_seen_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct drone_row, last_seen_ms)},
@@ -96,7 +98,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%d", row.capacity);
     cli_table_add_age(table, cli_table_age_ms(now_ms, row.registered_at_ms));
     cli_table_add(table, "%s", *row.version ? row.version : "-");
-    cli_table_add(table, "%s", hive_drone_label(row.name, row.address));
+    cli_table_add(table, "%s", drone_label(row.name, row.hostname, row.address));
     cli_add_drone_note(table, entry);
     return result;
 }
@@ -176,7 +178,8 @@ int cli_drones(const struct hive_command *command, int argc, char **argv)
 
 /* ---- drain ---- */
 
-/* Finds the drone with this address, or the only one with this name. NOT_FOUND has no message. */
+/* Finds the drone with this address, the only one with this name, or else that with this host name.
+ * NOT_FOUND has no message. */
 static enum hive_exit find_drone(const struct cli *cli, const char *word, struct drone_row *found)
 {
     enum hive_exit exit_status;
@@ -204,6 +207,14 @@ static enum hive_exit find_drone(const struct cli *cli, const char *word, struct
         if (is_address)
             break;
         hive_buffer_format(&addresses, "%s%s", count > 1 ? ", " : "", row.address);
+    }
+    cJSON_ArrayForEach(entry, entries) {
+        struct drone_row row = {0};
+        if (!count && *word && !hive_json_read(entry, row_fields, &row, NULL) &&
+            !strcasecmp(row.hostname, word)) {
+            *found = row;
+            count = 1;
+        }
     }
     if (json && count == 0)
         exit_status = HIVE_EXIT_NOT_FOUND;
@@ -309,7 +320,7 @@ static void print_changes(const struct cli *cli, const char *label, const struct
 static enum hive_exit wait_until_drained(struct drones *drones, const struct drone_row *drone)
 {
     struct cli *cli = &drones->cli;
-    const char *label = hive_drone_label(drone->name, drone->address);
+    const char *label = drone_label(drone->name, drone->hostname, drone->address);
     struct drain now, before = {.is_registered = true, .left = -1}, failure = {0};
     for (int pause_ms = 0;; cli_pause(pause_ms = cli_longer_pause(pause_ms)), before = now) {
         enum hive_exit exit_status = get_drain(cli, drone->address, &now);

@@ -86,11 +86,11 @@ static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
     if (protocol < DRONE_PROTOCOL_1_2)
         return (int)cli_fail(CLI_NO_RESULT,
                              "%s runs on %s, whose release has no 'hive exec': upgrade that drone", task.id,
-                             task.drone_name);
+                             cli_task_drone(&task));
     hive_json_string(json, "cluster", &cluster, NULL);
     char *url = hive_format("http://%s/tasks/%s/commands/%016" PRIx64 "?attempt=%d&cluster=%s", task.drone,
                             task.id, hive_random_below(UINT64_MAX), task.attempt, cluster);
-    char *label = hive_format("%s on %s", task.id, task.drone_name);
+    char *label = hive_format("%s on %s", task.id, cli_task_drone(&task));
     char line[DRONE_PASS_LINE_BYTES];
     const char *const headers[] = {drone_pass_line(exec->cli.target.token, task.drone, line), NULL};
     int exit_status = exec_session_run(&(struct exec_target){.url = url,

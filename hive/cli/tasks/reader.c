@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/drone_label.h"
 #include "cli/tasks/attachment.h"
 #include "hive/encoding.h"
 #include "hive/http_client.h"
@@ -36,7 +37,7 @@ static void write_labelled(const struct reader *reader, const struct hive_buffer
     if (label->attempt != reader->attempt)
         reader_end_line(label);
     label->attempt = reader->attempt;
-    snprintf(label->drone, sizeof label->drone, "%s", hive_drone_label(reader->drone_name, reader->drone));
+    snprintf(label->drone, sizeof label->drone, "%s", reader->drone_label);
     for (size_t at = 0, bytes; at < output->size; at += bytes) {
         const char *start = output->data + at, *end = memchr(start, '\n', output->size - at);
         bytes = end ? (size_t)(end - start) + 1 : output->size - at;
@@ -226,6 +227,8 @@ bool reader_find_attempt(const cJSON *json, struct reader *reader)
             continue;
         snprintf(reader->drone, sizeof reader->drone, "%s", event.drone);
         snprintf(reader->drone_name, sizeof reader->drone_name, "%s", event.drone_name);
+        snprintf(reader->drone_label, sizeof reader->drone_label, "%s",
+                 drone_label(event.drone_name, event.drone_hostname, event.drone));
         has_run |= strcmp(event.state, "assigned") != 0 && strcmp(event.state, "pending") != 0;
     }
     return has_run || !*reader->drone;
@@ -249,6 +252,7 @@ static bool print_earlier_attempts(const struct cli *cli, const struct hive_task
             reader.errors_from = last->errors_from;
             memcpy(reader.drone, last->drone, sizeof reader.drone);
             memcpy(reader.drone_name, last->drone_name, sizeof reader.drone_name);
+            memcpy(reader.drone_label, last->drone_label, sizeof reader.drone_label);
         }
         if (!(is_last && last->has_begun) && !reader_find_attempt(json, &reader))
             continue;
@@ -289,6 +293,7 @@ int reader_print(const struct cli *cli, const struct hive_task *task, const cJSO
                                   .lines = reader->lines};
         snprintf(reader->drone, sizeof reader->drone, "%s", task->drone);
         snprintf(reader->drone_name, sizeof reader->drone_name, "%s", task->drone_name);
+        snprintf(reader->drone_label, sizeof reader->drone_label, "%s", cli_task_drone(task));
     }
     reader_take_cluster(reader, json);
     if (reader->attachment)

@@ -18,6 +18,7 @@ void reader_end_line(struct reader_label *label);
 struct reader {
     int attempt;
     char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES]; /* of the attempt */
+    char drone_label[HIVE_ADDRESS_BYTES];
     char cluster[HIVE_CLUSTER_ID_BYTES]; /* of the task: its drone may have joined another one */
     uint64_t from;
     uint64_t end;      /* of the output when it was read first */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/drone_label.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
@@ -290,7 +291,7 @@ const char *cli_or_dash(const char *text)
 
 const char *cli_task_drone(const struct hive_task *task)
 {
-    return cli_or_dash(hive_drone_label(task->drone_name, task->drone));
+    return cli_or_dash(drone_label(task->drone_name, task->drone_hostname, task->drone));
 }
 
 const char *cli_task_state(const struct hive_task *task)

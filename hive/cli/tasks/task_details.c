@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "base/drone_label.h"
 #include "base/usage.h"
 #include "cli/tasks/schedule.h"
 #include "cli/tasks/task.h"
@@ -56,7 +57,7 @@ static int add_event(struct cli_table *table, const cJSON *json, const cJSON *en
         return -EINVAL;
     cli_table_add_age(table, cli_table_age_ms(cli_now_ms(json), event.time_ms));
     cli_table_add(table, "%d", event.attempt);
-    cli_table_add(table, "%s", cli_or_dash(hive_drone_label(event.drone_name, event.drone)));
+    cli_table_add(table, "%s", cli_or_dash(drone_label(event.drone_name, event.drone_hostname, event.drone)));
     cli_table_add(table, "%s", event.state);
     cli_table_add(table, "%s", cli_or_dash(event.detail));
     return 0;

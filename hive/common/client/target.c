@@ -7,6 +7,7 @@
 
 #include "base/parse.h"
 #include "base/text.h"
+#include "client/known_queens.h"
 #include "hive/address.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
@@ -214,6 +215,8 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
     }
     if (!is_local && !result)
         result = take_credentials(target, is_joined, error);
+    if (!result && !is_local && !is_joined && !(connect && connect->count))
+        known_queens_add(target);
     if (!result)
         result = check_encryption(connect, is_named ? NULL : environment, error);
     if (result)

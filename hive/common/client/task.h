@@ -11,7 +11,7 @@
 /* The table explains the members. They own nothing: texts and objects belong to the document that was read,
  * or to the writer. After reading, no text is NULL. Times are Unix times. */
 struct hive_task {
-    const char *id, *name, *kind, *text, *state, *drone, *drone_name, *detail;
+    const char *id, *name, *kind, *text, *state, *drone, *drone_name, *drone_hostname, *detail;
     int attempt;
     int64_t submitted_at_ms, assigned_at_ms, finished_at_ms;
 
@@ -61,7 +61,7 @@ struct hive_task {
 /* An entry of "events". */
 struct hive_task_event {
     int64_t time_ms;
-    const char *state, *drone, *drone_name, *detail;
+    const char *state, *drone, *drone_name, *drone_hostname, *detail;
     int attempt, exit_code, signal;
 };
 

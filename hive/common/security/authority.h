@@ -52,6 +52,10 @@ struct identity {
     uv_work_t work;
     /* The queen that this drone is registered with, or "": those of its options may have been replaced. */
     char queen[HIVE_ADDRESS_BYTES];
+    /* When the present attempt to renew the certificate began (monotonic). */
+    int64_t attempt_ms;
+    /* Keeps the file `connect` up to date. */
+    uv_timer_t connect_timer;
     /* The node does not wait for a renewal when it stops. */
     atomic_bool is_stopping;
     /* The result of the last renewal: see node/identity.c. */

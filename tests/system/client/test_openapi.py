@@ -405,7 +405,7 @@ def drones(api, cluster, queen):
     await_(lambda: queen.health()["drones"].get(unwell.address, {}).get("warnings"), "a drone warns")
     api.call(queen, "GET", "/healthz")
     api.call(queen, "DELETE", f"/drones/{address}/drain")
-    by_hand = {"address": f"127.0.0.1:{free_port()}", "name": "by-hand", "capacity": 1, "version": "1"}
+    by_hand = {"hostname": "m1", "address": f"127.0.0.1:{free_port()}", "name": "by-hand", "capacity": 1, "version": "1"}
     api.call(queen, "POST", "/register", by_hand)
 
 

@@ -155,7 +155,6 @@ def test_a_stale_backup_reports_what_it_lacks(start_cluster, tmp_path):
 
 
 def test_a_single_queen_moves_to_another_address(start_cluster):
-    """As docs/operations.md advises if all queens get new addresses."""
     cluster = start_cluster(queens=1)
     cluster.await_leader()
     cluster.put("k", b"1")
@@ -163,8 +162,6 @@ def test_a_single_queen_moves_to_another_address(start_cluster):
     queen.kill()
     old, queen.address = queen.address, f"127.0.0.1:{free_port()}"
     queen.arguments = [queen.address if argument == old else argument for argument in queen.arguments]
-    refused = run(queen, *queen.arguments)
-    assert refused.returncode == 1 and old in refused.stderr.decode()
     force(queen)
     assert call(queen.address, "GET", "/kv/k").body == b"1"
     queen.kill()

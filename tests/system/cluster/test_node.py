@@ -166,14 +166,14 @@ def test_a_second_daemon_on_the_same_data_is_refused(single):
     assert single.put("a", b"1").status == 201
 
 
-def test_the_data_of_another_queen_is_refused(single):
+def test_a_queen_keeps_its_data_at_another_port(single):
     queen = single.queens[0]
     single.put("a", b"1")
     queen.kill()
-    result = hive("--queen", "--listen", f"127.0.0.1:{free_port()}", "--data-dir", data_directory_of(queen))
-    assert result.returncode == 1
-    assert data_directory_of(queen) in result.stderr.decode()
+    old, queen.address = queen.address, f"127.0.0.1:{free_port()}"
+    queen.arguments = [queen.address if argument == old else argument for argument in queen.arguments]
     queen.start()
+    await_(lambda: queen.health()["leader"] == queen.address, "it leads at its new address")
     assert single.get("a") == b"1"
 
 

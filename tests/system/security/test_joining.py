@@ -6,7 +6,6 @@ import http.server
 import os
 import pathlib
 import pty
-import select
 import shutil
 import signal
 import ssl
@@ -17,6 +16,7 @@ import pytest
 from certificates import Authority
 from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, free_port
 from hosts import Network, needs_hosts
+from machines import Machine, commands, read_commands
 from wrong_clock import wrong_clock
 
 HOUR_S = 3600
@@ -34,48 +34,9 @@ def network():
     made.close()
 
 
-class Machine:
-    """A host of a network with a home directory of its own."""
-
-    def __init__(self, host, directory):
-        self.host, self.directory = host, directory
-        directory.mkdir()
-        self.environment = {name: value for name, value in os.environ.items() if name == "HIVE_TEST" or not name.startswith("HIVE_")}
-        self.environment["XDG_STATE_HOME"] = str(directory)
-        self.nodes = 0
-
-    def hive(self, *words, program=HIVE):
-        return subprocess.run([*self.host.enter, program, *words], env=self.environment, capture_output=True, text=True,
-                              timeout=PATIENCE_S, check=False)  # fmt: skip
-
-    def start(self, *words, stdout=subprocess.DEVNULL):
-        """Starts a node, and returns its process and log."""
-        self.nodes += 1
-        log = self.directory / f"log{self.nodes}"
-        with open(log, "wb") as file:
-            process = subprocess.Popen([*self.host.enter, HIVE, *words], env=self.environment, stderr=file,
-                                       stdout=stdout, stdin=subprocess.DEVNULL)  # fmt: skip
-        return process, log
-
-
-def commands(machine, *words):
-    """The words after `hive` in the commands for a queen and a drone."""
-    printed = await_(lambda: machine.hive("token", *words).stdout, "there are tokens")
-    return [line.split()[1:] for line in printed.splitlines() if line.startswith("  hive ")]
-
-
 @pytest.fixture
 def machines(network, tmp_path):
     return [Machine(host, tmp_path / host.name) for host in network.hosts]
-
-
-def read_commands(terminal):
-    """What the first queen prints on its terminal."""
-    shown = ""
-    while "hive-drone-" not in shown or not shown.endswith("\n"):
-        assert select.select([terminal], [], [], PATIENCE_S)[0], "the commands for other machines are missing"
-        shown += os.read(terminal, 4096).decode()
-    return shown
 
 
 @needs_hosts

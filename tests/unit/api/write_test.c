@@ -85,6 +85,13 @@ uint64_t queen_leader_changes(const struct queen *queen)
     return 0;
 }
 
+void queen_members(struct queen *queen, struct raft_configuration *members,
+                   struct raft_configuration *bootstrap)
+{
+    (void)queen, (void)bootstrap;
+    members->count = 0;
+}
+
 bool queen_was_removed(const struct queen *queen)
 {
     (void)queen;
@@ -153,6 +160,12 @@ int64_t controller_lost_ms(struct controller *controller)
 {
     (void)controller;
     return 0;
+}
+
+const struct scheduler *controller_scheduler(const struct controller *controller)
+{
+    (void)controller;
+    return NULL;
 }
 
 bool controller_find_drone(struct controller *controller, const char *address, struct drone_status *drone)

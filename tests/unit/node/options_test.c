@@ -419,7 +419,7 @@ static void an_even_group_is_warned_of(void **state)
     assert_int_equal(warnings.size, 0);
 }
 
-static void a_new_address_does_not_silently_begin_a_new_cluster(void **state)
+static void a_queen_with_a_new_address_finds_its_directory(void **state)
 {
     (void)state;
     char *folder = hive_format("%s/hive/nodes/192.0.2.1_8080", directory);
@@ -427,13 +427,25 @@ static void a_new_address_does_not_silently_begin_a_new_cluster(void **state)
     assert_int_equal(hive_file_make_directories(folder, 0700, NULL), 0);
     assert_int_equal(hive_file_write(identity, "", 0, 0600, NULL), 0);
     configure_well("hive --queen --listen 192.0.2.2:8080");
-    assert_non_null(strstr(warnings.data, folder));
-    configure_well("hive --queen --listen 192.0.2.2:8081");
-    assert_int_equal(warnings.size, 0);
-    configure_well("hive --queen --listen 192.0.2.1:8080");
-    assert_int_equal(warnings.size, 0);
+    assert_string_equal(config.data_directory, folder);
     configure_well("hive --queen --listen 192.0.2.2:8080 --join 192.0.2.3:8080");
-    assert_int_equal(warnings.size, 0);
+    assert_string_equal(config.data_directory, folder);
+    static const char *const others[] = {
+        "hive --queen --listen 192.0.2.2:8081",
+        "hive --queen",
+        "hive --queen --listen 192.0.2.2:8080 --restore backup",
+        "hive --queen-host 192.0.2.3:8080 --listen 192.0.2.2:8080",
+    };
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        configure_well(others[i]);
+        assert_string_not_equal(config.data_directory, folder);
+    }
+    char *path = hive_format("%s/lock", folder);
+    int lock = hive_file_lock(path, NULL);
+    configure_well("hive --queen --listen 192.0.2.2:8080");
+    assert_string_not_equal(config.data_directory, folder);
+    close(lock);
+    free(path);
     free(identity);
     free(folder);
 }
@@ -479,7 +491,7 @@ int main(void)
         TEST(a_token_file_that_others_can_read_is_warned_of),
         TEST(a_token_that_others_can_guess_is_warned_of),
         TEST(an_even_group_is_warned_of),
-        TEST(a_new_address_does_not_silently_begin_a_new_cluster),
+        TEST(a_queen_with_a_new_address_finds_its_directory),
         TEST(a_place_for_the_log_is_demanded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

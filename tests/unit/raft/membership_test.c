@@ -171,6 +171,31 @@ TEST(a_new_leader_removes_nobody_before_it_knows_who_is_down)
     assert_int_equal(change(2, REMOVE, 1, VOTER), RAFT_NO_MAJORITY);
 }
 
+static enum raft_status move(raft_id id, const char *address)
+{
+    struct raft_change change = {.type = RAFT_CHANGE_MOVE, .member = {.id = id, .kind = LEARNER}};
+    snprintf(change.member.address, sizeof change.member.address, "%s", address);
+    raft_network_step(network, 1, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &change});
+    enum raft_status status = node(1)->status;
+    settle();
+    return status;
+}
+
+TEST(a_member_keeps_its_vote_at_a_new_address_and_no_address_is_listed_twice)
+{
+    begin_cluster(3, 0);
+    assert_int_equal(move(2, "a:1"), RAFT_OK);
+    assert_int_equal(move(3, "b:1"), RAFT_OK);
+    assert_int_equal(move(2, "b:1"), RAFT_OK);
+    assert_int_equal(move(7, "c:1"), RAFT_UNKNOWN_MEMBER);
+    const struct raft_configuration *members = raft_configuration(node(3)->raft);
+    assert_int_equal(members->count, 3);
+    for (raft_id id = 2; id <= 3; id++) {
+        assert_string_equal(raft_configuration_find(members, id)->address, id == 2 ? "b:1" : "a:1");
+        assert_int_equal(raft_configuration_find(members, id)->kind, VOTER);
+    }
+}
+
 TEST(the_number_of_members_is_limited)
 {
     begin_cluster(1, 0);

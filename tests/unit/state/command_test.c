@@ -63,6 +63,10 @@ static struct fsm_command random_command(enum fsm_command_type type)
         c.condition = (enum fsm_condition)(random_bits() % 4);
         c.condition_index = c.condition == FSM_IF_INDEX ? random_bits() : 0;
         break;
+    case FSM_DRONE_ARRIVE:
+        c.hostname = random_text(0, HIVE_NAME_BYTES - 1);
+        c.former = random_text(0, HIVE_ADDRESS_BYTES - 1);
+        /* fall through */
     case FSM_DRONE_REGISTER:
         c.name = random_text(1, HIVE_NAME_BYTES - 1);
         c.version = random_text(0, HIVE_NAME_BYTES - 1);
@@ -207,14 +211,14 @@ static struct fsm_bytes random_list(bool is_comparison)
     return (struct fsm_bytes){hive_buffer_take(&list), size};
 }
 
-enum { STRINGS = 17 };
+enum { STRINGS = 19 };
 
 static struct fsm_bytes *string_of(struct fsm_command *c, size_t i)
 {
     return (struct fsm_bytes *[STRINGS]){
         &c->key,  &c->value,           &c->drone, &c->name,    &c->version, &c->text,    &c->detail, &c->kind,
         &c->spec, &c->idempotency_key, &c->ports, &c->compare, &c->success, &c->failure, &c->store,  &c->cron,
-        &c->zone}[i];
+        &c->zone, &c->hostname,        &c->former}[i];
 }
 
 static void finish(struct fsm_command *command)
