@@ -16,6 +16,7 @@
 #include "model/model.h"
 #include "model/summary.h"
 #include "recording/recording.h"
+#include "screens/screens.h"
 #include "source/poller.h"
 #include "ui/messages.h"
 #include "ui/playback.h"
@@ -55,9 +56,9 @@ static void init_screens(struct app *app)
  * more. */
 static void set_rights(struct app *app, const struct hive_system *sys)
 {
-    app->ui.needs_permission = !app->is_readonly && !app->allows_changes && !app->source.cluster[0] &&
-                               !hive_system_has(sys, SYSTEM_TOKEN);
-    app->ui.is_readonly = app->is_readonly || app->ui.needs_permission;
+    app->ui.rights.needs_permission = !app->is_readonly && !app->allows_changes && !app->source.cluster[0] &&
+                                      !hive_system_has(sys, SYSTEM_TOKEN);
+    app->ui.rights.is_readonly = app->is_readonly || app->ui.rights.needs_permission;
 }
 
 static void record_update(void *context, const struct model *model, const struct update *update)
@@ -143,7 +144,7 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
     if (result)
         return result;
     hive_process_raise_descriptor_limit(); /* a connection to each node */
-    ui_init(&app->ui, interval_ms);
+    ui_init(&app->ui, all_screens, interval_ms);
     app->is_readonly = options->is_readonly || options->replay;
     app->allows_changes = options->allows_changes;
     set_rights(app, model_system(&app->model));
@@ -171,9 +172,10 @@ void app_apply_config(struct app *app, const struct app_options *options)
     else
         poller_set_interval(&app->poller, config->settings.interval_ms, 0);
     app->ui.interval_ms = config->settings.interval_ms;
-    app->ui.sort = config->settings.sort;
-    app->ui.is_sort_reversed = config->settings.is_sort_reversed;
-    app->ui.has_details = config->settings.has_details;
+    app->ui.lists.sort = config->settings.sort;
+    app->ui.lists.is_sort_reversed = config->settings.is_sort_reversed;
+    if (config->settings.has_details)
+        ui_open(&app->ui, &details_screen);
     memcpy(app->ui.theme, config->settings.theme, sizeof app->ui.theme);
 }
 
@@ -191,6 +193,7 @@ int app_close(struct app *app, struct hive_error *error)
     record_logs(app);
     stop_polling(app);
     playback_finish(&app->playback);
+    ui_finish(&app->ui);
     config_finish(&app->config);
     int result = recorder_close(app->recorder, error);
     app->recorder = NULL;
@@ -226,7 +229,7 @@ void app_switch(struct app *app, const char *cluster)
  * mixed with the old ones. Without a leader, it is still being started. */
 static void follow_replacement(struct app *app)
 {
-    bool is_idle = app->ui.mode == UI_TABLES && !app->ui.shown_ms && !app->ui.is_frozen;
+    bool is_idle = app->ui.top->screen->kind == SCREEN_FULL && ui_is_now(&app->ui);
     if (!app->source.is_replaced || !app->model.has_launcher || !is_idle)
         return;
     struct summary summary;
@@ -256,7 +259,7 @@ static int turn_screens(struct app *app, int wait_ms)
 {
     tasks_report_services(&app->ui, &app->model);
     /* Before the screen that reads its file. */
-    int output_ms = output_turn(&app->output, app->ui.screen == UI_SCREEN_MESSAGES);
+    int output_ms = output_turn(&app->output, ui_shows(&app->ui, SHOWS_LOGS));
     int waits_ms[] = {output_ms,
                       raft_log_turn(&app->raft_log, &app->ui),
                       messages_turn(&app->messages, &app->ui, &app->model, &app->source),
@@ -304,7 +307,7 @@ int app_turn(struct app *app)
     poller_turn(&app->poller, now_ms);
     follow_replacement(app);
     flush_record(app, now_ms);
-    app->ui.no_actions = source_no_actions(&app->source, &app->model);
+    app->ui.rights.no_actions = source_no_actions(&app->source, &app->model);
     int wait_ms = poller_wait_ms(&app->poller, now_ms);
     if (app->recorder && wait_ms > FLUSH_MS && recorder_has_lines(app->recorder))
         wait_ms = FLUSH_MS;

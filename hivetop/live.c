@@ -10,10 +10,10 @@
 #include "hive/process.h"
 #include "model/diagnosis.h"
 #include "model/summary.h"
+#include "screens/screens.h"
 #include "terminal/keyboard.h"
 #include "terminal/palette.h"
 #include "terminal/screen.h"
-#include "ui/dialog.h"
 #include "ui/input.h"
 #include "ui/save.h"
 #include "views/layout.h"
@@ -43,6 +43,8 @@ struct live {
     bool is_blocked;
     /* A key was pressed, so the next frame must not wait. */
     bool is_urgent;
+    /* Something moved in the last frame. */
+    bool is_moving;
     /* 0: nothing new to show. */
     int64_t news_since_ms;
     /* The end of a status that is shown in the past, where the model's time stands still. */
@@ -64,7 +66,7 @@ static void drop_early_keys(struct live *live)
 {
     struct ui *ui = &live->app->ui;
     int key = KEYS_NONE;
-    while (ui->is_unseen && ui->mode != UI_INPUT && (key = screen_key()) != KEYS_NONE)
+    while (ui->top->is_unseen && ui->top->screen->kind != SCREEN_PROMPT && (key = screen_key()) != KEYS_NONE)
         live->is_urgent |= key == KEYS_RESIZE;
 }
 
@@ -77,7 +79,7 @@ static void send_frame(struct live *live)
         drop_early_keys(live);
     live->is_blocked = !screen_send();
     if (is_current && !live->is_blocked)
-        live->app->ui.is_unseen = false;
+        live->app->ui.top->is_unseen = false;
 }
 
 static void show(struct live *live)
@@ -85,23 +87,20 @@ static void show(struct live *live)
     struct app *app = live->app;
     int columns, rows;
     screen_size(&columns, &rows);
-    messages_resize(&app->messages, columns, rows);
-    tasks_resize(&app->tasks, columns, rows);
-    app->tasks.details_last = view_task_last(&app->tasks, app->tasks.columns, app->tasks.rows + 1);
     app->tail.is_wanted =
-        app->ui.screen == UI_SCREEN_MAIN && columns >= MESSAGES_TAIL_COLUMNS && rows >= MESSAGES_TAIL_ROWS;
+        ui_shows(&app->ui, SHOWS_OVERVIEW) && columns >= MESSAGES_TAIL_COLUMNS && rows >= MESSAGES_TAIL_ROWS;
     app->newest.is_shown = columns >= UI_WIDE_COLUMNS && rows >= TASKS_TAIL_ROWS;
     cells_finish(&live->shown);
-    app->ui.live_ms = app->model.unix_ms;
+    app->ui.moment.live_ms = app->model.unix_ms;
     if (app->playback.shown && !app->playback.replay) {
         struct summary summary;
         summary_of(&app->model, &summary);
-        diagnosis_make(&app->model, &summary, &app->ui.live);
+        diagnosis_make(&app->model, &summary, &app->ui.moment.live);
     }
-    ui_select_first_leader(&app->ui, playback_model(&app->playback));
-    app->ui.player.unfolds = !app->playback.is_past || app->playback.is_running;
-    player_set_time(&app->ui.player, app->model.now_ms);
-    render(playback_model(&app->playback), &app->ui, columns, rows, screen_is_unicode(), &live->shown);
+    app->ui.moment.is_animated = !app->playback.is_past || app->playback.is_running;
+    app->ui.moment.now_ms = app->model.now_ms;
+    live->is_moving =
+        render(playback_model(&app->playback), &app->ui, columns, rows, screen_is_unicode(), &live->shown);
     screen_show(&live->shown);
 }
 
@@ -128,10 +127,11 @@ static int show_when_due(struct live *live)
 }
 
 /* Until the next frame of an election that moves. */
-static int motion_wait_ms(const struct app *app)
+static int motion_wait_ms(const struct live *live)
 {
-    int64_t left_ms = app->ui.player.drawn_ms + PLAYER_FRAME_MS - app->model.now_ms;
-    if (!app->ui.player.is_moving || app->ui.screen != UI_SCREEN_MAIN)
+    const struct app *app = live->app;
+    int64_t left_ms = app->ui.moment.now_ms + PLAYER_FRAME_MS - app->model.now_ms;
+    if (!live->is_moving)
         return INT_MAX;
     return left_ms > 0 ? (int)left_ms : 0;
 }
@@ -139,7 +139,7 @@ static int motion_wait_ms(const struct app *app)
 static void offer_clusters(struct app *app)
 {
     char names[MENU_CLUSTERS][HIVE_NAME_BYTES];
-    ui_offer_clusters(&app->ui, &app->model, names, source_clusters(names, MENU_CLUSTERS));
+    menu_offer_clusters(&app->ui, &app->model, names, source_clusters(names, MENU_CLUSTERS));
 }
 
 static unsigned take_mouse(struct live *live)
@@ -154,7 +154,7 @@ static unsigned take_mouse(struct live *live)
     if (!cell || (is_second && !wheel))
         return REACTION_NONE;
     unsigned reactions = input_mouse(ui, playback_model(&live->app->playback), cell->tag, wheel);
-    if (ui->is_unseen) {
+    if (ui->top->is_unseen) {
         live->click_ms = now_ms;
         live->click_column = column;
         live->click_row = row;
@@ -170,31 +170,15 @@ static bool is_accident(struct live *live, int key)
     bool is_repeated = key == live->last_key && now_ms - live->last_key_ms < REPEAT_MS;
     live->last_key = key;
     live->last_key_ms = now_ms;
-    if (ui->is_unseen && ui->mode != UI_INPUT)
+    if (ui->top->is_unseen && ui->top->screen->kind != SCREEN_PROMPT)
         return true;
-    if (!input_is_answer(ui, key) || !(ui->is_unseen || is_repeated || screen_has_input(ALONE_MS)))
+    if (!input_is_answer(ui, key) || !(ui->top->is_unseen || is_repeated || screen_has_input(ALONE_MS)))
         return false;
-    while (ui->mode != UI_INPUT && screen_key() != KEYS_NONE)
+    while (ui->top->screen->kind != SCREEN_PROMPT && screen_key() != KEYS_NONE)
         continue;
     live->last_key = KEYS_NONE;
     ui_set_status(ui, playback_model(&live->app->playback), EVENT_WARNING,
                   "too many keys at once: press the last one again");
-    return true;
-}
-
-/* Keys with another meaning while a recording is played, on every screen unless text is being typed. */
-static bool take_replay_key(struct app *app, int key)
-{
-    bool is_typing =
-        app->ui.mode != UI_TABLES || app->messages.typing != MESSAGES_NOT_TYPING || app->tasks.is_typing;
-    if (!app->playback.replay || is_typing)
-        return false;
-    if (key == '+' || key == '=' || key == '-')
-        playback_change_speed(&app->playback, &app->ui, key != '-');
-    else if (key == ' ' && app->ui.screen == UI_SCREEN_MAIN && app->ui.player.state == PLAYER_OFF)
-        playback_seek(&app->playback, &app->ui, SEEK_FREEZE, app->model.now_ms);
-    else
-        return false;
     return true;
 }
 
@@ -206,8 +190,8 @@ static void save_config(struct live *live)
     struct hive_error error;
     memcpy(settings.theme, app->ui.theme, sizeof settings.theme);
     settings.interval_ms = app->ui.interval_ms;
-    settings.sort = app->ui.sort;
-    settings.is_sort_reversed = app->ui.is_sort_reversed;
+    settings.sort = app->ui.lists.sort;
+    settings.is_sort_reversed = app->ui.lists.is_sort_reversed;
     if (config_save(&app->config, &settings, &error))
         ui_set_status(&app->ui, &app->model, EVENT_BAD, "%s", error.message);
 }
@@ -226,13 +210,13 @@ static void expire_status(struct live *live)
 {
     struct app *app = live->app;
     int64_t now_ms = app->model.now_ms;
-    if (!app->ui.status[0] || !app->ui.shown_ms || app->ui.status_level == EVENT_BAD) {
+    if (!app->ui.status.text[0] || !app->ui.moment.shown_ms || app->ui.status.level == EVENT_BAD) {
         live->status_until_ms = 0;
     } else if (live->status_until_ms == 0) {
         live->status_until_ms = now_ms + UI_STATUS_SHOW_MS;
-        app->ui.status_until_ms = INT64_MAX;
+        app->ui.status.until_ms = INT64_MAX;
     } else if (now_ms >= live->status_until_ms) {
-        app->ui.status[0] = '\0';
+        app->ui.status.text[0] = '\0';
         live->is_urgent = true;
     }
 }
@@ -241,7 +225,7 @@ static void add_note(struct app *app)
 {
     struct hive_error error;
     struct ui *ui = &app->ui;
-    if (playback_add_note(&app->playback, &app->model, ui, ui->note_ms, ui->input, &error) ||
+    if (playback_add_note(&app->playback, &app->model, ui, ui->request.time_ms, ui->request.text, &error) ||
         (app->recorder && (recorder_flush(app->recorder, &error) || recorder_check(app->recorder, &error))))
         ui_set_status(ui, &app->model, EVENT_BAD, "%s", error.message);
     else
@@ -255,7 +239,7 @@ static void save_history(struct app *app)
 {
     struct hive_error error;
     struct hive_buffer text = {0};
-    const char *path = app->ui.input;
+    const char *path = app->ui.request.text;
     history_write(&app->playback.history, &text);
     struct log_copier copier = {0};
     int64_t end_ms = app->model.now_ms - app->playback.history.segments[0].writer.start_ms;
@@ -277,7 +261,7 @@ static void take_key(struct live *live, int key)
     model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
     live->is_urgent = true;
     live->status_until_ms = 0;
-    if (is_accident(live, key) || take_replay_key(app, key))
+    if (is_accident(live, key))
         return;
     const struct model *shown = playback_model(&app->playback);
     unsigned reactions = key == KEYS_MOUSE   ? take_mouse(live)
@@ -288,13 +272,12 @@ static void take_key(struct live *live, int key)
     if (reactions & (REACTION_ACT | REACTION_SUBMIT))
         app->ui.has_tip = false;
     if (reactions & REACTION_ACT) {
-        app->ui.player.state = PLAYER_OFF; /* a replay would hide the effect */
         size_t count;
-        const struct action *actions = dialog_actions(&app->ui, &count);
+        const struct action *actions = question_actions(&app->ui, &count);
         action_client_act(&app->action_client, actions, count);
     }
     if (reactions & REACTION_SUBMIT)
-        action_client_submit(&app->action_client, app->ui.input);
+        action_client_submit(&app->action_client, app->ui.request.text);
     if (reactions & REACTION_NOTE)
         add_note(app);
     if (reactions & REACTION_SAVE)
@@ -304,11 +287,11 @@ static void take_key(struct live *live, int key)
     if (reactions & REACTION_REPAINT)
         screen_repaint();
     if (reactions & REACTION_COPY)
-        screen_copy(app->ui.copy);
+        screen_copy(app->ui.request.text);
     if (reactions & REACTION_THEME && palette_choose(app->ui.theme))
         screen_recolour();
     if (reactions & REACTION_SEEK)
-        playback_seek(&app->playback, &app->ui, app->ui.seek, app->model.now_ms);
+        playback_seek(&app->playback, &app->ui, app->ui.request.seek, app->model.now_ms);
     if (live->save_at_ms || reactions & REACTION_CONFIG)
         live->save_at_ms = app->model.now_ms + SAVE_MS;
     if (reactions & REACTION_CLUSTERS && app->playback.replay)
@@ -316,7 +299,7 @@ static void take_key(struct live *live, int key)
     else if (reactions & REACTION_CLUSTERS)
         offer_clusters(app);
     if (reactions & REACTION_CLUSTER)
-        app_switch(app, app->ui.cluster);
+        app_switch(app, app->ui.request.text);
 }
 
 static void wait_for_anything(struct live *live, int timeout_ms)
@@ -334,10 +317,10 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
 {
     struct live live = {.app = app, .is_urgent = true};
     use_config(app, options);
-    app->ui.has_tip = app->ui.awaits_leader = !app->playback.replay;
+    app->ui.has_tip = app->ui.selection.awaits_leader = !app->playback.replay;
     if (options->ends_cluster) {
-        snprintf(app->ui.own_cluster, sizeof app->ui.own_cluster, "%s", app->model.cluster);
-        app->ui.keeps_own_data = app->model.is_kept;
+        snprintf(app->ui.rights.own_cluster, sizeof app->ui.rights.own_cluster, "%s", app->model.cluster);
+        app->ui.rights.keeps_own_data = app->model.is_kept;
     }
     if (screen_open(error))
         return HIVE_EXIT_FAILED;
@@ -359,12 +342,12 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
         if (options->count > 0 && frames > options->count)
             break;
         expire_status(&live);
-        live.is_urgent |= motion_wait_ms(app) == 0;
+        live.is_urgent |= motion_wait_ms(&live) == 0;
         int frame_ms = show_when_due(&live);
         if (frame_ms >= 0 && frame_ms < wait_ms)
             wait_ms = frame_ms;
-        if (!live.is_blocked && motion_wait_ms(app) < wait_ms)
-            wait_ms = motion_wait_ms(app);
+        if (!live.is_blocked && motion_wait_ms(&live) < wait_ms)
+            wait_ms = motion_wait_ms(&live);
         int64_t save_ms = live.save_at_ms - app->model.now_ms;
         if (live.save_at_ms && save_ms <= 0)
             save_config(&live);
@@ -381,5 +364,5 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
     cells_finish(&live.shown);
     if (app->playback.replay && app_check_damage(app->playback.replay, error))
         return HIVE_EXIT_FAILED;
-    return options->ends_cluster && !app->ui.is_cluster_ended ? APP_EXIT_LEFT : HIVE_EXIT_OK;
+    return options->ends_cluster && !app->ui.request.is_cluster_ended ? APP_EXIT_LEFT : HIVE_EXIT_OK;
 }

@@ -13,7 +13,7 @@
 #include "model/format.h"
 #include "options/programs.h"
 #include "overviews.h"
-#include "ui/keys.h"
+#include "screens/screens.h"
 
 #define OPTION(field) offsetof(struct app_options, field)
 #define SIZE_MIN      8 /* columns and rows of an exported frame */
@@ -344,7 +344,7 @@ int main(int argc, char **argv)
     int status = HIVE_EXIT_OK;
     struct hive_buffer manual = {0};
     hive_buffer_append_text(&manual, description);
-    keys_append_manual(&manual);
+    help_append_manual(&manual);
     command.description = manual.data;
 
     int result = hive_options_parse(&command, argc, argv, &app_options, &arguments, &error);

@@ -218,7 +218,7 @@ static void add_frames(struct animation *animation, const struct export_format *
     int64_t interval_ms = options->interval_ms, length_ms = (int64_t)((double)interval_ms / options->speed);
     int64_t quiet_frames = QUIET_MS / interval_ms + 1, count = options->count ? options->count : INT64_MAX;
     int64_t at_ms = options->from_ms;
-    ui->player.unfolds = true;
+    ui->moment.is_animated = true;
     while (at_ms < end_ms && (int64_t)animation->count < count - 1) {
         int64_t until_ms = quiet_until(animation, at_ms, end_ms), step_ms = (until_ms - at_ms) / quiet_frames;
         if (step_ms < interval_ms)
@@ -228,7 +228,7 @@ static void add_frames(struct animation *animation, const struct export_format *
             at_ms += step_ms;
         } while (at_ms < until_ms && (int64_t)animation->count < count - 1);
     }
-    ui->player.unfolds = false;
+    ui->moment.is_animated = false;
     add_frame(animation, format, playback, ui, at_ms < end_ms ? at_ms : end_ms, END_MS);
 }
 

@@ -48,7 +48,7 @@ struct cell {
     /* The combining characters that belong to it, up to the first 0. */
     wchar_t accents[CELL_ACCENTS];
     uint8_t style;
-    /* What a click means: see ui/ui.h; 0: nothing. */
+    /* What a click means: see ui/screen.h; 0: nothing. */
     uint32_t tag;
     /* In the selected row. */
     bool is_marked;
@@ -113,7 +113,7 @@ void cells_highlight(struct cells *cells, const char *text, enum style style);
 /* Marks a part of a row as selected. */
 void cells_mark(struct cells *cells, int column, int row, int width);
 
-/* Sets what a click on a part of a row means: see ui/ui.h. */
+/* Sets what a click on a part of a row means: see ui/screen.h. */
 void cells_tag(struct cells *cells, int column, int row, int width, uint32_t tag);
 
 /* The columns that `text` takes. */

@@ -12,9 +12,9 @@ void player_set_time(struct election_player *player, int64_t now_ms)
     player->drawn_ms = now_ms;
 }
 
-double player_unfolded(const struct election_player *player, const struct election *election, int64_t unix_ms)
+double player_unfolded(const struct election *election, int64_t unix_ms)
 {
-    if (!player->unfolds || !election->count)
+    if (!election->count)
         return election->count;
     int64_t step_ms = UNFOLD_MS / election->count + 1, start_ms = INT64_MIN;
     if (step_ms > UNFOLD_STEP_MS)
@@ -46,11 +46,6 @@ double player_follow(struct election_player *player, const struct election *elec
     if (!player->steps || position >= player->steps + REST_STEPS)
         player->state = PLAYER_OFF;
     return player->state == PLAYER_OFF || position > player->steps ? player->steps : position;
-}
-
-void player_reset(struct election_player *player)
-{
-    *player = (struct election_player){.unfolds = player->unfolds, .drawn_ms = player->drawn_ms};
 }
 
 void player_toggle(struct election_player *player)

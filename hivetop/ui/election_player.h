@@ -9,16 +9,10 @@
 
 enum player_state { PLAYER_OFF, PLAYER_PLAYING, PLAYER_PAUSED };
 
-/* Starts zeroed. */
+/* The slow replay. Starts zeroed. */
 struct election_player {
-    /* The time of the model runs, so a new election unfolds on the main screen. Else it is shown whole. */
-    bool unfolds;
-    /* The last frame had something that moves, so the next one is due after PLAYER_FRAME_MS. */
-    bool is_moving;
     /* Of the last frame; monotonic. */
     int64_t drawn_ms;
-
-    /* The slow replay. */
     enum player_state state;
     int64_t position_ms;
     int steps;
@@ -31,14 +25,11 @@ struct election_player {
 void player_set_time(struct election_player *player, int64_t now_ms);
 
 /* The position on the main screen. No step appears before its time, or sooner than one can follow. */
-double player_unfolded(const struct election_player *player, const struct election *election,
-                       int64_t unix_ms);
+double player_unfolded(const struct election *election, int64_t unix_ms);
 
 /* The position of the slow replay, which begins again with each new election if it `starts_itself`. */
 double player_follow(struct election_player *player, const struct election *election, bool starts_itself);
 
-/* The next election that it gets counts as new. */
-void player_reset(struct election_player *player);
 void player_toggle(struct election_player *player);
 
 /* Pauses after the next step, or the previous one (-1). The present lies between the last and the first. */

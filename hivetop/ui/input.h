@@ -1,4 +1,4 @@
-/* Passes keys, pasted text and clicks on to whatever is open. Pure; one thread. */
+/* Passes keys, pasted text and clicks on to the top of the stack. Pure; one thread. */
 #ifndef UI_INPUT_H
 #define UI_INPUT_H
 
@@ -7,13 +7,16 @@
 
 #include "ui/ui.h"
 
+#define INPUT_WHEEL_ROWS 3
+
 /* Takes a key. Returns reactions. */
 unsigned input_key(struct ui *ui, const struct model *model, int key);
 
 /* Takes pasted text, which is dropped if no text field is open. Returns reactions. */
 unsigned input_paste(struct ui *ui, const struct model *model, const char *text);
 
-/* Takes a click (`wheel` 0) or a turn of the wheel (1 is down) on a cell with that tag. Returns reactions. */
+/* Takes a click (`wheel` 0) or a turn of the wheel (1 is down) on a cell with that tag. If the screen has no
+ * use for the wheel, it gets arrow keys. Returns reactions. */
 unsigned input_mouse(struct ui *ui, const struct model *model, uint32_t tag, int wheel);
 
 /* The key would change something in the cluster, as the answer to an open question. It must only count if
@@ -21,6 +24,6 @@ unsigned input_mouse(struct ui *ui, const struct model *model, uint32_t tag, int
 bool input_is_answer(const struct ui *ui, int key);
 
 /* True if Ctrl-C is a key instead of a signal: it then cancels the open prompt, or opens the quit menu. */
-bool input_wants_interrupt_key(struct ui *ui);
+bool input_wants_interrupt_key(const struct ui *ui);
 
 #endif

@@ -1,81 +1,58 @@
-/* The table of all keys, from which the help, the palette, the last line of the screen and the manual are
- * made. Pure. */
+/* The rows of keys. They handle the keys, and footer, help, palette and manual are made from them. A key is
+ * offered to the rows of the screen, then to those of its base, then to those that work everywhere. Pure. */
 #ifndef UI_KEYS_H
 #define UI_KEYS_H
 
-#include <stdbool.h>
-
-#include "hive/buffer.h"
 #include "terminal/keyboard.h"
 #include "ui/ui.h"
 
-/* The sections of the help, in order. Many keys of the last three belong to their screens; the table only
- * explains those. */
-enum key_group {
-    KEYS_CHANGE,
-    KEYS_LOOK,
-    KEYS_TIME,
-    KEYS_MOVE,
-    KEYS_PROGRAM,
-    KEYS_MESSAGES,
-    KEYS_TASKS,
-    KEYS_STORE,
-    KEYS_GROUPS
-};
+#define KEYS_F(number) (KEYS_F1 + (number)-1)
+#define KEYS_FAR       (INT32_MAX / 2) /* the distance to the end of any list */
 
+/* The sections of the help, in order. Each screen has a section for its own keys. */
+enum key_group { KEYS_OWN, KEYS_CHANGE, KEYS_LOOK, KEYS_TIME, KEYS_MOVE, KEYS_PROGRAM, KEYS_GROUPS };
+
+/* A row; one without `act` ends the table. */
 struct key {
     /* All codes with this meaning; 0 ends them early. */
     int codes[4];
-    /* As shown to the user: "j Down". */
+    /* As shown to the user: "j Down". NULL: the row only adds a case to a later one, which describes it. */
     const char *name;
-    /* What the key does: in a word or two, and in one line. */
-    const char *word;
-    const char *help;
+    /* What the key does: in a word or two, and in one line. Without `help`, the row is not listed. */
+    const char *word, *help;
     enum key_group group;
     /* It changes the cluster. Such keys are never lower-case letters. */
     bool changes;
-    /* It works on every screen, not only on its own: the main one, unless its section names another. */
     bool is_everywhere;
-    /* NULL: handled by its screen. */
-    unsigned (*act)(struct ui *ui, const struct model *model, int argument);
+    unsigned (*act)(const struct press *press);
     int argument;
     /* The features of the system, beside those that its screen needs. */
     unsigned needs;
+    /* The row exists only while this is true; NULL: always. */
+    bool (*applies)(const struct ui *ui);
 };
 
-/* Ends with a zeroed entry. */
-extern const struct key keys_table[];
+/* The section, whether the key changes the cluster, and whether it works on every screen. */
+#define KEY_OWN        .group = KEYS_OWN, false, false
+#define KEY_OWN_CHANGE .group = KEYS_OWN, true, false
+#define KEY_OPENS      .group = KEYS_LOOK, false, true
 
-/* The entry of this key for that screen, else for another one; or NULL. */
-const struct key *keys_find(enum ui_screen screen, int code);
+/* A key of the footer, in order of importance; one without `code` ends the list. */
+struct shown_key {
+    int code;
+    /* NULL: always. */
+    bool (*is_shown)(const struct ui *ui);
+    /* Instead of those in its row; NULL: these. */
+    const char *name, *word;
+};
 
-/* The system has what the key needs. NULL: the default. */
-bool keys_is_offered(const struct hive_system *sys, const struct key *key);
+/* The row that describes what the key does on that screen, or NULL. */
+const struct key *keys_find(const struct ui *ui, const struct screen *screen, int code);
 
-/* The key works on the screen that is open. */
-bool keys_is_valid(const struct ui *ui, const struct key *key);
-
-/* Does what the key does, unless it changes the cluster and that is not allowed now. Returns reactions. */
+/* Does what the key does on the topmost full screen, or reports why not. Returns reactions. */
 unsigned keys_press(struct ui *ui, const struct model *model, int code);
 
-#define KEYS_HELP_LINES 160 /* more than there are */
-
-/* What the key does instead while a recording is played; NULL: the same as always, or none is played. */
-const char *keys_replay_help(const struct ui *ui, const struct key *key);
-
-struct help_line {
-    /* NULL: a heading, a line of the legend, or an empty line. */
-    const struct key *key;
-    const char *text;
-    bool is_heading;
-};
-
-/* The lines of the help, or those that match `ui->help_find`: first the keys of the screen that is open, then
- * the signs, then the other keys. Other screens than the main one have only the keys that work there, and no
- * signs. Returns their number. */
-int keys_help(const struct ui *ui, struct help_line lines[KEYS_HELP_LINES]);
-
-/* Appends the keys as paragraphs of the manual page. */
-void keys_append_manual(struct hive_buffer *text);
+/* The rows by which the key moves in a list with pages of that many rows; 0: it does not move. */
+int keys_distance(int code, int page);
 
 #endif

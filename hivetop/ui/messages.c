@@ -1,12 +1,9 @@
-/* Reads the log files of the chosen nodes, keeps the position while lines come and go, and handles the
- * keys. */
+/* Reads the log files of the chosen nodes, and keeps the position while lines come and go. */
 #include "ui/messages.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <string.h>
-#include <time.h>
 
 #include "hive/clock.h"
 #include "hive/log.h"
@@ -14,13 +11,10 @@
 #include "logs/message_list.h"
 #include "source/source.h"
 #include "terminal/cells.h"
-#include "terminal/keyboard.h"
-#include "ui/save.h"
 #include "ui/ui.h"
 
-#define SLICE_MS      8    /* of work per turn, so that keys are handled in between */
-#define SLICE_LINES   2000 /* filtered between two looks at the clock */
-#define SHIFT_COLUMNS 16
+#define SLICE_MS    8    /* of work per turn, so that keys are handled in between */
+#define SLICE_LINES 2000 /* filtered between two looks at the clock */
 
 /* Widths: of a node's name, also on a narrow screen; and of screens without milliseconds, and without
  * times. */
@@ -59,25 +53,13 @@ void messages_finish(struct messages *messages)
     *messages = (struct messages){0};
 }
 
-static void set_status(struct messages *messages, enum event_level level, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void set_status(struct messages *messages, enum event_level level, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(messages->status, sizeof messages->status, format, arguments);
-    va_end(arguments);
-    messages->status_level = level;
-}
-
 static struct message_filter current_filter(const struct messages *messages)
 {
     int level = messages_is_output(messages) ? HIVE_LOG_DEBUG : messages->level;
     return (struct message_filter){&messages->filter, level, messages->filter_serial};
 }
 
-static void restart_filter(struct messages *messages)
+void messages_refilter(struct messages *messages)
 {
     messages->filter_serial++;
     message_list_restart(&messages->list);
@@ -92,14 +74,14 @@ static void open_logs(struct messages *messages, const struct ui *ui, const stru
     const struct node *selected = ui_selected(ui, model, NULL);
     messages->is_open = true;
     messages->is_chosen = false;
-    snprintf(messages->selected, sizeof messages->selected, "%s", ui->selected);
+    snprintf(messages->selected, sizeof messages->selected, "%s", ui->selection.node);
     messages->is_following = true;
     messages->has_found = messages->is_at_top = messages->is_going_first = false;
     messages->shift = 0;
     messages->steps = 0;
-    memcpy(messages->marked, ui->marked, sizeof messages->marked);
+    memcpy(messages->marked, ui->selection.marked, sizeof messages->marked);
     messages->node[0] = '\0';
-    if ((messages->is_tail || !ui->marked[0][0]) && selected)
+    if ((messages->is_tail || !ui->selection.marked[0][0]) && selected)
         snprintf(messages->node, sizeof messages->node, "%s", selected->address);
 }
 
@@ -107,8 +89,6 @@ static void close_logs(struct messages *messages)
 {
     close_files(messages);
     messages->is_open = false;
-    messages->typing = MESSAGES_NOT_TYPING;
-    messages->status[0] = '\0';
 }
 
 /* Goes to the next or previous node. */
@@ -276,6 +256,11 @@ static struct message_file *shortest(const struct messages *messages)
     return found;
 }
 
+bool messages_has_older(const struct messages *messages)
+{
+    return shortest(messages) != NULL;
+}
+
 void messages_range(const struct messages *messages, size_t *begin, size_t *end)
 {
     const struct message_list *list = &messages->list;
@@ -320,9 +305,7 @@ static bool work(struct messages *messages)
     }
 }
 
-/* The patterns and the position in the messages of nodes do not apply to an output, nor those in one output
- * to anything else. */
-static void reset_if_switched(struct messages *messages)
+void messages_reset_if_switched(struct messages *messages)
 {
     const char *task = messages_is_output(messages) ? messages->output->task
                        : messages->is_network       ? "network"
@@ -333,7 +316,7 @@ static void reset_if_switched(struct messages *messages)
     messages->filter.source[0] = messages->find.source[0] = '\0';
     pattern_compile(&messages->filter);
     pattern_compile(&messages->find);
-    restart_filter(messages);
+    messages_refilter(messages);
     if (messages->is_open)
         close_logs(messages);
 }
@@ -348,24 +331,24 @@ static void take_names(struct messages *messages, const struct model *model)
 int messages_turn(struct messages *messages, const struct ui *ui, const struct model *model,
                   const struct source *source)
 {
-    bool is_wanted = messages->is_tail ? messages->is_wanted : ui->screen == UI_SCREEN_MESSAGES;
+    bool is_wanted = messages->is_tail ? messages->is_wanted : ui_shows(ui, SHOWS_LOGS);
     if (!is_wanted) {
         if (messages->is_open)
             close_logs(messages);
         return -1;
     }
-    reset_if_switched(messages);
+    messages_reset_if_switched(messages);
     int64_t now_ms =
         messages->recorded ? hive_clock_monotonic_ms() : model->now_ms; /* a replay can stand still */
     /* With a thousand nodes, there are thousands of turns per second, so the expensive steps are done less
      * often. */
     bool is_due = messages->read_ms == 0 || now_ms - messages->read_ms >= MESSAGES_READ_MS;
-    bool is_elsewhere = messages->is_tail && strcmp(messages->selected, ui->selected) != 0;
+    bool is_elsewhere = messages->is_tail && strcmp(messages->selected, ui->selection.node) != 0;
     if (!messages->is_open || (messages->is_tail && (is_due || is_elsewhere)))
         open_logs(messages, ui, model);
-    messages->is_past = ui->shown_ms != 0;
-    messages->has_news |= ui->shown_ms && messages->unix_ms != ui->shown_ms;
-    messages->unix_ms = ui->shown_ms ? ui->shown_ms : model->unix_ms;
+    messages->is_past = ui->moment.shown_ms != 0;
+    messages->has_news |= ui->moment.shown_ms && messages->unix_ms != ui->moment.shown_ms;
+    messages->unix_ms = ui->moment.shown_ms ? ui->moment.shown_ms : model->unix_ms;
     snprintf(messages->cluster, sizeof messages->cluster, "%s", source->cluster);
     step(messages, model);
     if (is_due || !messages->is_chosen)
@@ -423,19 +406,6 @@ int messages_line_rows(const struct messages *messages, struct message *line, in
         line->wrap_rows = row_of(line->text, SIZE_MAX, width) + 1;
     line->wrap_columns = width;
     return line->wrap_rows;
-}
-
-void messages_resize(struct messages *messages, int columns, int rows)
-{
-    struct area area = messages_area(columns, rows);
-    messages->columns = area.columns;
-    messages->rows = area.rows;
-}
-
-struct area messages_area(int columns, int rows)
-{
-    int above = 1 + (columns >= UI_PANELS_COLUMNS_MIN && rows >= UI_PANELS_ROWS_MIN ? 2 : 0);
-    return (struct area){0, above, columns, rows > above + 1 ? rows - above - 1 : 0};
 }
 
 static int compare(const struct message *line, const struct messages_place *place)
@@ -550,13 +520,13 @@ bool messages_top(const struct messages *messages, int columns, int rows, size_t
     return true;
 }
 
-static void follow(struct messages *messages)
+void messages_follow(struct messages *messages)
 {
     messages->is_following = true;
     messages->is_at_top = messages->is_going_first = false;
 }
 
-static void scroll_by(struct messages *messages, long rows)
+void messages_scroll(struct messages *messages, long rows)
 {
     size_t begin, end;
     int width = messages_layout_make(messages, messages->columns).width;
@@ -578,7 +548,7 @@ static void scroll_by(struct messages *messages, long rows)
     messages->bottom = place_of(messages->list.shown[cursor.index], cursor.below);
 }
 
-static void go_first(struct messages *messages)
+void messages_go_first(struct messages *messages)
 {
     messages->bottom = (struct messages_place){.order_ms = INT64_MIN};
     messages->is_following = false;
@@ -594,7 +564,7 @@ static void shift_to_match(struct messages *messages, const struct message *line
     int all = cells_width(line->text), width = messages_layout_make(messages, messages->columns).width;
     int first = all - cells_width(line->text + start), last = all - cells_width(line->text + end);
     if (first < messages->shift || last >= messages->shift + width)
-        messages->shift = last < width ? 0 : first / SHIFT_COLUMNS * SHIFT_COLUMNS;
+        messages->shift = last < width ? 0 : first / MESSAGES_SHIFT_COLUMNS * MESSAGES_SHIFT_COLUMNS;
 }
 
 /* Scrolls the match in this line to the middle of the screen, as far as possible. */
@@ -615,14 +585,14 @@ static void go_to(struct messages *messages, struct message *line)
     shift_to_match(messages, line);
     go_down(messages, &cursor, end, width, messages->rows / 2);
     messages->bottom = place_of(messages->list.shown[cursor.index], cursor.below);
-    scroll_by(messages, 0);
+    messages_scroll(messages, 0);
 }
 
 void messages_click(struct messages *messages, size_t index)
 {
     if (index < messages->list.first || index >= messages->list.last)
         return;
-    scroll_by(messages, 0); /* stays there */
+    messages_scroll(messages, 0); /* stays there */
     messages->found = place_of(messages->list.shown[index], 0);
     messages->found_start = messages->found_end = 0;
     messages->has_found = true;
@@ -647,7 +617,7 @@ static bool find_further(struct messages *messages, struct message *line)
     return true;
 }
 
-static bool find_line(struct messages *messages, int direction, bool is_next)
+bool messages_find(struct messages *messages, int direction, bool is_next)
 {
     size_t begin, end;
     messages_range(messages, &begin, &end);
@@ -680,9 +650,7 @@ static bool find_line(struct messages *messages, int direction, bool is_next)
     }
 }
 
-/* ---- saving ---- */
-
-static size_t append_lines(struct messages *messages, struct hive_buffer *text)
+size_t messages_append_lines(struct messages *messages, struct hive_buffer *text)
 {
     struct message_filter filter = current_filter(messages);
     size_t begin, end;
@@ -704,274 +672,4 @@ static size_t append_lines(struct messages *messages, struct hive_buffer *text)
         hive_buffer_append_text(text, "\n");
     }
     return end - begin;
-}
-
-static void save_lines(struct messages *messages)
-{
-    struct hive_buffer text = {0};
-    struct hive_error error = {0};
-    size_t lines = append_lines(messages, &text);
-    if (save_text(messages->path, &text, &error))
-        set_status(messages, EVENT_BAD, "nothing was saved: %s", error.message);
-    else
-        set_status(messages, EVENT_GOOD, "%zu line%s saved to %s", lines, lines == 1 ? "" : "s",
-                   messages->path);
-    hive_buffer_finish(&text);
-}
-
-/* ---- keys ---- */
-
-static struct pattern *typed_pattern(struct messages *messages)
-{
-    return messages->typing == MESSAGES_TYPING_FILTER ? &messages->filter : &messages->find;
-}
-
-/* Filters or searches after each typed character, from the last visible line upwards. */
-static void apply_typed(struct messages *messages)
-{
-    if (messages->typing == MESSAGES_TYPING_PATH)
-        return;
-    pattern_compile(typed_pattern(messages));
-    if (messages->typing == MESSAGES_TYPING_FILTER) {
-        restart_filter(messages);
-        return;
-    }
-    messages->has_found = false;
-    messages->bottom = messages->bottom_before;
-    messages->shift = messages->shift_before;
-    messages->is_following = messages->was_following;
-    if (!find_line(messages, 1, false))
-        find_line(messages, -1, false);
-}
-
-static void begin_typing(struct messages *messages, enum messages_typing typing)
-{
-    messages->typing = typing;
-    if (typing == MESSAGES_TYPING_PATH) {
-        time_t seconds = (time_t)(messages->unix_ms / 1000);
-        struct tm now;
-        char text[32] = "";
-        if (localtime_r(&seconds, &now))
-            strftime(text, sizeof text, "%Y%m%d-%H%M%S", &now);
-        snprintf(messages->path, sizeof messages->path, "%s-%s.log",
-                 messages->cluster[0] ? messages->cluster : "hive", text);
-        return;
-    }
-    struct pattern *pattern = typed_pattern(messages);
-    memcpy(messages->before, pattern->source, sizeof messages->before);
-    messages->bottom_before = messages->bottom;
-    messages->shift_before = messages->shift;
-    messages->was_following = messages->is_following;
-    if (typing == MESSAGES_TYPING_FIND) {
-        pattern->source[0] = '\0';
-        apply_typed(messages);
-    }
-}
-
-static void find_next(struct messages *messages, int direction)
-{
-    if (!messages->find.source[0])
-        set_status(messages, EVENT_INFO, "press / and type a text to find");
-    else if (!find_line(messages, direction, true))
-        set_status(messages, EVENT_WARNING, "no line %s has \"%s\"%s", direction > 0 ? "above" : "below",
-                   messages->find.source, direction > 0 && shortest(messages) ? "; g loads older lines" : "");
-}
-
-/* Without a new text, the last search goes on, as in less. */
-static void search_again(struct messages *messages)
-{
-    memcpy(messages->find.source, messages->before, sizeof messages->before);
-    pattern_compile(&messages->find);
-    messages->has_found = true; /* `found` is still the last match */
-    find_next(messages, 1);
-}
-
-static void end_typing(struct messages *messages)
-{
-    enum messages_typing typing = messages->typing;
-    messages->typing = MESSAGES_NOT_TYPING;
-    if (typing == MESSAGES_TYPING_PATH && messages->path[0])
-        save_lines(messages);
-    else if (typing == MESSAGES_TYPING_FIND && !messages->find.source[0] && messages->before[0])
-        search_again(messages);
-    else if (typing == MESSAGES_TYPING_FIND && messages->find.source[0] && !messages->has_found)
-        set_status(messages, EVENT_WARNING, "\"%s\" was not found%s", messages->find.source,
-                   shortest(messages) ? "; g loads older lines" : "");
-}
-
-static void cancel_typing(struct messages *messages)
-{
-    if (messages->typing == MESSAGES_TYPING_PATH)
-        set_status(messages, EVENT_INFO, "nothing was saved");
-    else
-        memcpy(typed_pattern(messages)->source, messages->before, sizeof messages->before);
-    if (messages->typing == MESSAGES_TYPING_FIND)
-        messages->find.source[0] = '\0';
-    apply_typed(messages);
-    messages->typing = MESSAGES_NOT_TYPING;
-}
-
-char *messages_field(struct messages *messages, size_t *capacity)
-{
-    *capacity = messages->typing == MESSAGES_TYPING_PATH ? sizeof messages->path : PATTERN_BYTES;
-    if (messages->typing == MESSAGES_NOT_TYPING)
-        return NULL;
-    return messages->typing == MESSAGES_TYPING_PATH ? messages->path : typed_pattern(messages)->source;
-}
-
-static unsigned typing_key(struct messages *messages, int key)
-{
-    if (key == KEYS_ENTER)
-        end_typing(messages);
-    else if (key == KEYS_ESCAPE)
-        cancel_typing(messages);
-    else if (key == KEYS_UP)
-        scroll_by(messages, -1);
-    else if (key == KEYS_DOWN)
-        scroll_by(messages, 1);
-    else if (key == KEYS_F1 + 2 && messages->typing == MESSAGES_TYPING_FIND) /* as in htop */
-        find_next(messages, 1);
-    else if (key == KEYS_EDITED)
-        apply_typed(messages);
-    return REACTION_NONE;
-}
-
-/* Clears the search, then the filter, then closes the screen. */
-static unsigned go_back(struct messages *messages)
-{
-    size_t begin, end;
-    messages_range(messages, &begin, &end);
-    bool has_lines = begin < end;
-    /* If the filter leaves no line, the screen says that Esc clears it. */
-    if (messages->find.source[0] && (has_lines || !messages->filter.source[0])) {
-        messages->find.source[0] = '\0';
-        pattern_compile(&messages->find);
-        messages->has_found = false;
-    } else if (messages->filter.source[0]) {
-        messages->filter.source[0] = '\0';
-        pattern_compile(&messages->filter);
-        restart_filter(messages);
-    } else {
-        return REACTION_BACK;
-    }
-    return REACTION_NONE;
-}
-
-static bool move_key(struct messages *messages, int key)
-{
-    int page = messages->rows > 1 ? messages->rows - 1 : 1;
-    switch (key) {
-    case 'j':
-    case KEYS_DOWN:
-        scroll_by(messages, 1);
-        return true;
-    case 'k':
-    case KEYS_UP:
-        scroll_by(messages, -1);
-        return true;
-    case KEYS_PAGE_DOWN:
-    case KEYS_CONTROL_D:
-    case ' ':
-    case 'd': /* d, u and b: as in less */
-        scroll_by(messages, page);
-        return true;
-    case KEYS_PAGE_UP:
-    case KEYS_CONTROL_U:
-    case 'u':
-    case 'b':
-        scroll_by(messages, -page);
-        return true;
-    case 'g':
-    case KEYS_HOME:
-        go_first(messages);
-        return true;
-    case 'G':
-    case KEYS_END:
-        follow(messages);
-        return true;
-    case KEYS_LEFT:
-        messages->shift -= messages->shift > 0 ? SHIFT_COLUMNS : 0;
-        return true;
-    case KEYS_RIGHT:
-        messages->shift +=
-            !messages->is_wrapped && messages->shift < MESSAGE_FILE_LINE_BYTES ? SHIFT_COLUMNS : 0;
-        return true;
-    default:
-        return false;
-    }
-}
-
-static void change_time(struct messages *messages)
-{
-    static const char *const words[] = {"time of day", "age", "none"};
-    messages->time = (messages->time + 1) % MESSAGES_TIMES;
-    set_status(messages, EVENT_INFO, "time in each line: %s", words[messages->time]);
-}
-
-bool messages_lacks_key(const struct messages *messages, int key)
-{
-    return messages_is_output(messages) &&
-           (key == 'a' || key == KEYS_TAB || key == KEYS_BACK_TAB || (key >= '1' && key <= '4'));
-}
-
-unsigned messages_key(struct messages *messages, int key)
-{
-    messages->status[0] = '\0';
-    reset_if_switched(messages); /* keys can arrive before the first turn */
-    if (messages->typing != MESSAGES_NOT_TYPING)
-        return typing_key(messages, key);
-    if (messages_lacks_key(messages, key)) {
-        set_status(messages, EVENT_INFO, "this is the output of one task; l shows the logs of nodes");
-        return REACTION_NONE;
-    }
-    if (move_key(messages, key))
-        return REACTION_NONE;
-    switch (key) {
-    case 'F':
-        if (messages->is_following)
-            scroll_by(messages, 0);
-        else
-            follow(messages);
-        return REACTION_NONE;
-    case 'w':
-        messages->is_wrapped = !messages->is_wrapped;
-        messages->shift = 0;
-        return REACTION_NONE;
-    case 'T':
-        change_time(messages);
-        return REACTION_NONE;
-    case 'f':
-    case '&':
-        begin_typing(messages, MESSAGES_TYPING_FILTER);
-        return REACTION_NONE;
-    case '/':
-        begin_typing(messages, MESSAGES_TYPING_FIND);
-        return REACTION_NONE;
-    case 'n':
-    case 'N':
-        find_next(messages, key == 'n' ? 1 : -1);
-        return REACTION_NONE;
-    case '1':
-    case '2':
-    case '3':
-    case '4':
-        messages->level = HIVE_LOG_DEBUG + key - '1';
-        restart_filter(messages);
-        return REACTION_NONE;
-    case 'a':
-        messages->is_all = !messages->is_all;
-        messages->is_chosen = false;
-        return REACTION_NONE;
-    case KEYS_TAB:
-    case KEYS_BACK_TAB:
-        messages->steps += key == KEYS_TAB ? 1 : -1;
-        return REACTION_NONE;
-    case 's':
-        begin_typing(messages, MESSAGES_TYPING_PATH);
-        return REACTION_NONE;
-    case KEYS_ESCAPE:
-        return go_back(messages);
-    default:
-        return REACTION_NOT_MINE;
-    }
 }

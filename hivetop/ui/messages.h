@@ -1,4 +1,4 @@
-/* The screen with the messages of one node or several: which nodes, which lines, and the position. There
+/* The messages of one node or several: which nodes, which lines, and the position. There
  * is a second one without keys, for the last messages of the selected node on a large main screen. Never
  * blocks; one thread. */
 #ifndef UI_MESSAGES_H
@@ -15,21 +15,16 @@
 #include "ui/program_output.h"
 #include "ui/ui.h"
 
-#define MESSAGES_BYTES      (32 * 1024 * 1024) /* that are kept of all files together */
-#define MESSAGES_READ_MS    200                /* between two looks at the files */
-#define MESSAGES_PATH_BYTES 1024
+#define MESSAGES_BYTES         (32 * 1024 * 1024) /* that are kept of all files together */
+#define MESSAGES_READ_MS       200                /* between two looks at the files */
+#define MESSAGES_PATH_BYTES    1024
+#define MESSAGES_SHIFT_COLUMNS 16 /* of one step sideways */
 
 /* From this size on, the main screen shows the last messages of the selected node. */
 #define MESSAGES_TAIL_COLUMNS 160
 #define MESSAGES_TAIL_ROWS    45
 
 enum messages_time { MESSAGES_TIME_OF_DAY, MESSAGES_AGE, MESSAGES_NO_TIME, MESSAGES_TIMES };
-enum messages_typing {
-    MESSAGES_NOT_TYPING,
-    MESSAGES_TYPING_FILTER,
-    MESSAGES_TYPING_FIND,
-    MESSAGES_TYPING_PATH
-};
 
 /* A line, identified by what does not change while others are added and removed. */
 struct messages_place {
@@ -100,19 +95,8 @@ struct messages {
     struct messages_place found;
     /* Its bytes in the line. */
     size_t found_start, found_end;
-    /* The size of the lines on the screen, when it was drawn last. */
+    /* The size of the lines on the screen, from the last layout. */
     int columns, rows;
-
-    enum messages_typing typing;
-    /* The state before typing, to which Escape returns. */
-    char before[PATTERN_BYTES];
-    struct messages_place bottom_before;
-    int shift_before;
-    bool was_following;
-    /* The file to save to. */
-    char path[MESSAGES_PATH_BYTES];
-    char status[HIVE_ERROR_BYTES + MESSAGES_PATH_BYTES];
-    enum event_level status_level;
 };
 
 void messages_init(struct messages *messages, bool is_tail);
@@ -123,14 +107,29 @@ void messages_finish(struct messages *messages);
 int messages_turn(struct messages *messages, const struct ui *ui, const struct model *model,
                   const struct source *source);
 
-/* Takes a key of this screen. Returns reactions. */
-unsigned messages_key(struct messages *messages, int key);
+/* Clears the patterns and the position if another output, or the logs of nodes again, are to be shown. */
+void messages_reset_if_switched(struct messages *messages);
+
+/* Call after a change of `filter` or `level`. */
+void messages_refilter(struct messages *messages);
+
+/* Scrolling by any number of rows, also by 0, ends following the last line. */
+void messages_scroll(struct messages *messages, long rows);
+void messages_follow(struct messages *messages);
+void messages_go_first(struct messages *messages);
+
+/* Goes to the nearest match above (1) or below (-1): from the bottom of the screen or, if `is_next`, from the
+ * last match. False: there is none. */
+bool messages_find(struct messages *messages, int direction, bool is_next);
+
+/* A file has earlier lines that were not read yet. */
+bool messages_has_older(const struct messages *messages);
+
+/* Appends all lines that can be shown. Returns their number. */
+size_t messages_append_lines(struct messages *messages, struct hive_buffer *text);
 
 /* A click on the line with that index in list.shown: marks it like a match. */
 void messages_click(struct messages *messages, size_t index);
-
-/* The text field that is open, or NULL. */
-char *messages_field(struct messages *messages, size_t *capacity);
 
 /* The lines that can be shown: [*begin, *end) of list.shown. */
 void messages_range(const struct messages *messages, size_t *begin, size_t *end);
@@ -151,15 +150,8 @@ int messages_line_rows(const struct messages *messages, struct message *line, in
  * are no lines. */
 bool messages_top(const struct messages *messages, int columns, int rows, size_t *index, int *above);
 
-/* The place of the lines on their screen: below the header and a heading, above the keys. */
-struct area messages_area(int columns, int rows);
-void messages_resize(struct messages *messages, int columns, int rows);
-
 /* The output of a task is shown. */
 bool messages_is_output(const struct messages *messages);
-
-/* True for a key that applies only to the messages of nodes, while an output is shown. */
-bool messages_lacks_key(const struct messages *messages, int key);
 
 /* The line is the last match. */
 bool messages_is_found(const struct messages *messages, const struct message *line);

@@ -74,7 +74,7 @@ static void show_position(const struct playback *playback, struct ui *ui)
     if (playback->speed != 1)
         snprintf(speed, sizeof speed, playback->speed < 1 ? " /%.3g" : " x%.3g",
                  playback->speed < 1 ? 1 / playback->speed : playback->speed);
-    snprintf(ui->replay, sizeof ui->replay, "%s %s/%s%s",
+    snprintf(ui->moment.replay, sizeof ui->moment.replay, "%s %s/%s%s",
              playback->is_running || ui->is_print_out ? "REPLAY" : "FROZEN", at, end, speed);
 }
 
@@ -84,8 +84,8 @@ static void update(struct playback *playback, struct ui *ui)
     if (!playback->is_past) {
         history_cursor_finish(&playback->cursor);
         playback->shown = NULL;
-        ui->is_frozen = false;
-        ui->shown_ms = 0;
+        ui->moment.is_frozen = false;
+        ui->moment.shown_ms = 0;
         return;
     }
     if (playback->replay) {
@@ -94,8 +94,8 @@ static void update(struct playback *playback, struct ui *ui)
     } else {
         playback->shown = history_seek(&playback->history, &playback->cursor, playback->at_ms);
     }
-    ui->is_frozen = !playback->is_running;
-    ui->shown_ms = playback->shown->unix_ms;
+    ui->moment.is_frozen = !playback->is_running;
+    ui->moment.shown_ms = playback->shown->unix_ms;
 }
 
 void playback_start(struct playback *playback, struct ui *ui)
@@ -240,7 +240,7 @@ static void seek_election(struct playback *playback, struct ui *ui, bool is_befo
 /* Timelines also show what was before the history. */
 static void seek_by(struct playback *playback, struct ui *ui)
 {
-    int64_t to_ms = playback_model(playback)->now_ms - ui->seek_ms;
+    int64_t to_ms = playback_model(playback)->now_ms - ui->request.time_ms;
     if (to_ms < first_ms(playback))
         report_limit(playback, ui);
     playback->is_running = false;
@@ -265,6 +265,14 @@ static void freeze(struct playback *playback, struct ui *ui, int64_t now_ms)
     }
 }
 
+static void change_speed(struct playback *playback, struct ui *ui, bool is_faster)
+{
+    double speed = is_faster ? playback->speed * 2 : playback->speed / 2;
+    if (speed >= PLAYBACK_SPEED_MIN && speed <= PLAYBACK_SPEED_MAX)
+        playback->speed = speed;
+    update(playback, ui);
+}
+
 void playback_seek(struct playback *playback, struct ui *ui, enum seek_kind kind, int64_t now_ms)
 {
     switch (kind) {
@@ -285,6 +293,10 @@ void playback_seek(struct playback *playback, struct ui *ui, enum seek_kind kind
     case SEEK_BY:
         seek_by(playback, ui);
         break;
+    case SEEK_FASTER:
+    case SEEK_SLOWER:
+        change_speed(playback, ui, kind == SEEK_FASTER);
+        break;
     }
 }
 
@@ -299,14 +311,6 @@ int playback_add_note(struct playback *playback, struct model *live, struct ui *
     int result = replay_add_note(&playback->replay, noted_ms, text, error);
     playback_go(playback, ui, playback->at_ms);
     return result;
-}
-
-void playback_change_speed(struct playback *playback, struct ui *ui, bool is_faster)
-{
-    double speed = is_faster ? playback->speed * 2 : playback->speed / 2;
-    if (speed >= PLAYBACK_SPEED_MIN && speed <= PLAYBACK_SPEED_MAX)
-        playback->speed = speed;
-    update(playback, ui);
 }
 
 /* ---- time ---- */

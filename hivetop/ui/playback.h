@@ -68,9 +68,6 @@ void playback_go(struct playback *playback, struct ui *ui, int64_t at_ms);
 int playback_add_note(struct playback *playback, struct model *live, struct ui *ui, int64_t unix_ms,
                       const char *text, struct hive_error *error);
 
-/* Doubles or halves the speed of a replay. */
-void playback_change_speed(struct playback *playback, struct ui *ui, bool is_faster);
-
 /* Lets time pass. True: there is something new to show. Lowers `*wait_ms` to the time of the next call. */
 bool playback_turn(struct playback *playback, struct ui *ui, int64_t now_ms, int *wait_ms);
 

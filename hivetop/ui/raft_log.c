@@ -156,21 +156,12 @@ void raft_log_focus(struct raft_log *log)
         log->focus = 0;
 }
 
-bool raft_log_wants_motion(const struct ui *ui, const struct model *model)
-{
-    if (!hive_system_has(model_system(model), SYSTEM_MOTION) || ui->screen != UI_SCREEN_MAIN)
-        return false;
-    if (ui->picture)
-        return ui->picture == UI_PICTURE_MESSAGES && ui->player.state == PLAYER_OFF;
-    return ui->has_cluster_panel && model->slow;
-}
-
 int raft_log_turn(struct raft_log *log, const struct ui *ui)
 {
     int64_t now_ms = log->model->now_ms;
-    bool is_motion = raft_log_wants_motion(ui, log->model);
-    bool is_log = ui->picture == UI_PICTURE_LOG && hive_system_has(model_system(log->model), SYSTEM_LOG_VIEW);
-    if (!is_log && (!is_motion || ui->shown_ms))
+    bool is_motion = log->wants_motion;
+    bool is_log = ui_shows(ui, SHOWS_RAFT_LOG) && hive_system_has(model_system(log->model), SYSTEM_LOG_VIEW);
+    if (!is_log && (!is_motion || ui->moment.shown_ms))
         return -1;
     if (is_motion && now_ms >= log->drawn_ms + MOTION_FRAME_MS) {
         log->drawn_ms = now_ms;

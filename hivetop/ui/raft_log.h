@@ -10,6 +10,7 @@
 #include "hive/api.h"
 #include "hive/http_client.h"
 #include "source/source.h"
+#include "ui/election_player.h"
 #include "ui/ui.h"
 
 #define RAFT_LOG_POLL_MS 200
@@ -52,6 +53,8 @@ struct raft_log {
      * And when there was a reason for it last (monotonic). */
     uint64_t focus;
     int64_t focus_ms;
+    /* The last frame had a picture with timers and messages. */
+    bool wants_motion;
     /* Something has changed; cleared when it was drawn. */
     bool has_news;
 };
@@ -65,9 +68,6 @@ void raft_log_finish(struct raft_log *log);
 /* Sends the requests that are due. Returns when to call again, in milliseconds; -1: the picture is closed, or
  * the messages are frozen. */
 int raft_log_turn(struct raft_log *log, const struct ui *ui);
-
-/* A picture with timers and messages is on the screen. */
-bool raft_log_wants_motion(const struct ui *ui, const struct model *model);
 
 /* Sets `focus` from the model and the last answers. Pure. */
 void raft_log_focus(struct raft_log *log);

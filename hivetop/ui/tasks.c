@@ -17,8 +17,6 @@
 #include "model/summary.h"
 #include "model/tasks.h"
 #include "source/source.h"
-#include "terminal/cells.h"
-#include "terminal/keyboard.h"
 #include "ui/program_output.h"
 #include "ui/ui.h"
 
@@ -41,19 +39,6 @@ void tasks_finish(struct tasks *tasks)
     service_events_finish(&tasks->services);
     free(tasks->shown);
     *tasks = (struct tasks){0};
-}
-
-struct area tasks_area(int columns, int rows)
-{
-    int above = 2 + (columns >= UI_PANELS_COLUMNS_MIN && rows >= UI_PANELS_ROWS_MIN ? 2 : 0);
-    return (struct area){0, above, columns, rows > above + 1 ? rows - above - 1 : 0};
-}
-
-void tasks_resize(struct tasks *tasks, int columns, int rows)
-{
-    struct area area = tasks_area(columns, rows);
-    tasks->columns = area.columns;
-    tasks->rows = area.rows > 0 ? area.rows : 1;
 }
 
 void tasks_update(struct tasks *tasks)
@@ -149,13 +134,6 @@ void tasks_scroll(struct tasks *tasks, int height)
     if (tasks->scroll.first == 0) /* it stays at the top, where new tasks appear */
         tasks->scroll.selected = 0;
     ui_scroll(&tasks->scroll, tasks->selected, (int)tasks_selected(tasks), (int)tasks->shown_count, height);
-}
-
-static void select_row(struct tasks *tasks, long row)
-{
-    long last = (long)tasks->shown_count - 1;
-    row = row > last ? last : row;
-    tasks->selected = last < 0 ? 0 : tasks->shown[row > 0 ? row : 0]->number;
 }
 
 /* ---- requests ---- */
@@ -331,9 +309,9 @@ void tasks_report_services(const struct ui *ui, struct model *model)
 
 static bool is_needed(const struct tasks *tasks, const struct ui *ui)
 {
-    bool has_service_output = ui->screen == UI_SCREEN_MESSAGES && ui->output && ui->output->instances;
-    bool needs_all = !ui->shown_ms && (ui->screen == UI_SCREEN_TASKS || has_service_output);
-    bool is_main = !ui->shown_ms && ui->screen == UI_SCREEN_MAIN;
+    bool has_service_output = ui_shows(ui, SHOWS_LOGS) && ui->output && ui->output->instances;
+    bool needs_all = !ui->moment.shown_ms && (ui_shows(ui, SHOWS_TASKS) || has_service_output);
+    bool is_main = !ui->moment.shown_ms && ui_shows(ui, SHOWS_OVERVIEW);
     if (tasks->is_unfinished) /* services have events whatever is shown */
         return is_main || (tasks->services.count && !needs_all);
     return tasks->is_tail ? is_main && tasks->is_shown : needs_all;
@@ -347,7 +325,7 @@ int tasks_turn(struct tasks *tasks, const struct ui *ui)
     tasks->pause_ms = tasks->is_tail && ui->interval_ms < TAIL_PAUSE_MS ? TAIL_PAUSE_MS : ui->interval_ms;
     if (!tasks->is_wanted)
         return -1;
-    if (ui->screen == UI_SCREEN_TASKS && now_ms - tasks->measured_ms >= HIVE_USAGE_MS / 2)
+    if (ui_shows(ui, SHOWS_TASKS) && now_ms - tasks->measured_ms >= HIVE_USAGE_MS / 2)
         tasks_update(tasks);
     bool has_leader = find_leader(tasks);
     if (!tasks->is_under_way && (!has_leader || tasks->problem[0]))
@@ -375,107 +353,9 @@ int tasks_turn(struct tasks *tasks, const struct ui *ui)
     return -1;
 }
 
-/* ---- search ---- */
+/* ---- selection ---- */
 
-/* Goes to the nearest match that is at least `first` steps away, past the end if necessary. */
-static bool jump(struct tasks *tasks, int direction, size_t first)
-{
-    size_t count = tasks->shown_count, from = tasks_selected(tasks);
-    for (size_t i = first; i < count + first && tasks->find[0]; i++) {
-        size_t at = (from + (direction > 0 ? i : 2 * count - i)) % count;
-        if (tasks_has_text(tasks, tasks->shown[at], tasks->find)) {
-            tasks->selected = tasks->shown[at]->number;
-            return true;
-        }
-    }
-    return false;
-}
-
-static void report_no_match(struct tasks *tasks)
-{
-    snprintf(tasks->status, sizeof tasks->status, "no task has \"%s\"", tasks->find);
-}
-
-static unsigned typing_key(struct tasks *tasks, int key)
-{
-    if (key == KEYS_ENTER || key == KEYS_ESCAPE) {
-        tasks->is_typing = false;
-        if (key == KEYS_ESCAPE) {
-            tasks->find[0] = '\0';
-            tasks->selected = tasks->found_from;
-        } else if (tasks->find[0] && !jump(tasks, 1, 0)) {
-            report_no_match(tasks);
-        }
-    } else if (key == KEYS_F1 + 2 && tasks->find[0]) { /* as in htop */
-        jump(tasks, 1, 1);
-    } else if (key == KEYS_EDITED) {
-        tasks->selected = tasks->found_from;
-        bool is_found = jump(tasks, 1, 0);
-        snprintf(tasks->status, sizeof tasks->status, "%s", tasks->find[0] && !is_found ? "not found" : "");
-    }
-    return REACTION_NONE;
-}
-
-static void find_next(struct tasks *tasks, int direction)
-{
-    if (!tasks->find[0])
-        snprintf(tasks->status, sizeof tasks->status, "press / and type a text to find");
-    else if (!jump(tasks, direction, 1))
-        report_no_match(tasks);
-}
-
-/* ---- keys ---- */
-
-/* How far the key moves. False: it does not move. */
-static bool read_move(const struct tasks *tasks, int key, long *rows)
-{
-    long page = tasks->rows > 1 ? tasks->rows - 1 : 1;
-    switch (key) {
-    case 'j':
-    case KEYS_DOWN:
-        *rows = 1;
-        return true;
-    case 'k':
-    case KEYS_UP:
-        *rows = -1;
-        return true;
-    case ' ':
-    case KEYS_CONTROL_D:
-    case KEYS_PAGE_DOWN:
-        *rows = page;
-        return true;
-    case KEYS_CONTROL_U:
-    case KEYS_PAGE_UP:
-        *rows = -page;
-        return true;
-    case 'g':
-    case KEYS_HOME:
-        *rows = -(long)TASK_LIST_MOST - HIVE_TASK_TEXT_BYTES;
-        return true;
-    case 'G':
-    case KEYS_END:
-        *rows = (long)TASK_LIST_MOST + HIVE_TASK_TEXT_BYTES;
-        return true;
-    default:
-        return false;
-    }
-}
-
-static unsigned details_key(struct tasks *tasks, int key)
-{
-    long rows;
-    if (read_move(tasks, key, &rows)) {
-        rows += tasks->details_first;
-        tasks->details_first = rows < 0 ? 0 : rows > tasks->details_last ? tasks->details_last : (int)rows;
-    } else if (key == KEYS_ENTER || key == KEYS_ESCAPE || key == 'q') {
-        tasks_close_details(tasks);
-    } else {
-        return REACTION_NOT_MINE;
-    }
-    return REACTION_NONE;
-}
-
-static void change_filter(struct tasks *tasks, enum task_filter filter)
+void tasks_set_filter(struct tasks *tasks, enum task_filter filter)
 {
     const struct task *selected = task_list_find(&tasks->list, tasks->selected);
     if (selected && !task_filter_fits(filter, selected->state))
@@ -486,7 +366,7 @@ static void change_filter(struct tasks *tasks, enum task_filter filter)
 
 void tasks_go_to(struct tasks *tasks, const struct task *task)
 {
-    change_filter(tasks, TASKS_ALL);
+    tasks_set_filter(tasks, TASKS_ALL);
     tasks->selected = task->service ? task->service : task->number;
 }
 
@@ -500,99 +380,5 @@ void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished)
             tasks_go_to(tasks, task);
             return;
         }
-    }
-}
-
-static unsigned go_back(struct tasks *tasks)
-{
-    if (tasks->find[0] && (tasks->shown_count || tasks->filter == TASKS_ALL)) /* else "Esc shows all" */
-        tasks->find[0] = '\0';
-    else if (tasks->filter != TASKS_ALL)
-        change_filter(tasks, TASKS_ALL);
-    else
-        return REACTION_BACK;
-    return REACTION_NONE;
-}
-
-static void open_details(struct tasks *tasks)
-{
-    if (!tasks->shown_count)
-        return;
-    tasks_keep_selected(tasks);
-    task_finish(&tasks->details);
-    tasks->has_details = true;
-    tasks->details_first = 0;
-    tasks->next_ms = 0;
-}
-
-void tasks_click(struct tasks *tasks, size_t index)
-{
-    if (index >= tasks->shown_count)
-        return;
-    if (tasks->selected && index == tasks_selected(tasks))
-        open_details(tasks);
-    tasks->selected = tasks->shown[index]->number;
-}
-
-/* From the details, these keys go back to the list: otherwise, the text that is typed after / would be
- * keys. */
-static bool is_for_list(int key)
-{
-    return key < 0x80 && strchr("/nNf12345<>", key);
-}
-
-unsigned tasks_key(struct tasks *tasks, int key)
-{
-    long rows;
-    tasks->status[0] = '\0';
-    if (tasks->is_typing)
-        return typing_key(tasks, key);
-    if (tasks->has_details) {
-        unsigned reactions = details_key(tasks, key);
-        if (reactions != REACTION_NOT_MINE || !is_for_list(key))
-            return reactions;
-        tasks_close_details(tasks);
-    }
-    if (read_move(tasks, key, &rows)) {
-        if (key == 'g' || key == KEYS_HOME)
-            tasks->selected = 0; /* the first one that is drawn */
-        else
-            select_row(tasks, (long)tasks_selected(tasks) + rows);
-        return REACTION_NONE;
-    }
-    switch (key) {
-    case KEYS_ENTER:
-        open_details(tasks);
-        return REACTION_NONE;
-    case '>':
-    case '<':
-    case KEYS_F1 + 5:
-        tasks->order = (tasks->order + (key == '<' ? TASK_ORDERS - 1 : 1)) % TASK_ORDERS;
-        tasks->selected = 0;
-        tasks_update(tasks);
-        return REACTION_NONE;
-    case 'f':
-        change_filter(tasks, (tasks->filter + 1) % TASK_FILTERS);
-        return REACTION_NONE;
-    case '1':
-    case '2':
-    case '3':
-    case '4':
-    case '5':
-        change_filter(tasks, (enum task_filter)(key - '1'));
-        return REACTION_NONE;
-    case '/':
-        tasks->is_typing = true;
-        tasks->find[0] = '\0';
-        tasks->found_from = tasks->selected;
-        return REACTION_NONE;
-    case 'n':
-    case 'N':
-        find_next(tasks, key == 'n' ? 1 : -1);
-        return REACTION_NONE;
-    case KEYS_ESCAPE:
-        return go_back(tasks);
-    default:
-        return REACTION_NOT_MINE;
     }
 }

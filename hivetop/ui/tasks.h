@@ -1,4 +1,4 @@
-/* The screen with the tasks: polling the leader for them, filter, search and selection. The leader is only
+/* The tasks: polling the leader for them, filter, search and selection. The leader is only
  * polled while the screen is open. There are two more without keys, for the main screen: the newest tasks, if
  * it is large, and those that the drones have. Never blocks; one thread. */
 #ifndef UI_TASKS_H
@@ -13,7 +13,6 @@
 #include "model/task_order.h"
 #include "model/tasks.h"
 #include "source/source.h"
-#include "terminal/cells.h"
 #include "ui/ui.h"
 
 #define TASKS_PAGE       500   /* tasks per request */
@@ -72,15 +71,12 @@ struct tasks {
     enum task_order order;
     enum task_filter filter;
     char find[UI_FIND_BYTES];
-    bool is_typing;
     /* The number of the selected task; 0: the first row. */
     uint64_t selected;
     /* A task that had ended, and the one that it was restarted as, until that is listed; else 0. */
     uint64_t restarted, successor;
-    /* The selection before typing. */
-    uint64_t found_from;
-    /* The size of the rows on the screen, when it was drawn last. */
-    int columns, rows;
+    /* The rows on the screen, from the last layout. */
+    int rows;
     struct scroll scroll;
 
     /* The details of the selected task are open. `details` has its whole text; number 0: not received yet. */
@@ -88,7 +84,6 @@ struct tasks {
     struct task details;
     /* The first line of the details that is shown, and the last one that can be. */
     int details_first, details_last;
-    char status[HIVE_ERROR_BYTES];
 };
 
 void tasks_init(struct tasks *tasks, struct hive_http_client *client, const struct source *source,
@@ -104,11 +99,8 @@ int tasks_turn(struct tasks *tasks, const struct ui *ui);
 /* Adds the events of services, from whichever list has been fetched. */
 void tasks_report_services(const struct ui *ui, struct model *model);
 
-/* Takes a key of this screen. Returns reactions. */
-unsigned tasks_key(struct tasks *tasks, int key);
-
-/* A click on the task with that index in `shown`: selects it, or opens its details if it is selected. */
-void tasks_click(struct tasks *tasks, size_t index);
+/* The selected task stays only if it fits. */
+void tasks_set_filter(struct tasks *tasks, enum task_filter filter);
 
 /* Selects this task, or the service that it is an instance of, also before it is listed. */
 void tasks_go_to(struct tasks *tasks, const struct task *task);
@@ -148,9 +140,5 @@ bool tasks_is_stale(const struct tasks *tasks);
 
 /* The unix time of the list, by the leader's clock. It stands still while the list is stale. */
 int64_t tasks_now_ms(const struct tasks *tasks);
-
-/* The place of the tasks on their screen: below the header, a heading and titles, above the keys. */
-struct area tasks_area(int columns, int rows);
-void tasks_resize(struct tasks *tasks, int columns, int rows);
 
 #endif

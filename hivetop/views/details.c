@@ -313,7 +313,7 @@ int view_details_lines(const struct view *view, int columns)
     return page.row;
 }
 
-void view_details(const struct view *view, struct cells *cells, struct area area)
+void view_details(const struct view *view, struct cells *cells, struct area area, int first, bool is_paged)
 {
     const struct node *node = view->selected;
     if (area.rows < 1)
@@ -321,9 +321,8 @@ void view_details(const struct view *view, struct cells *cells, struct area area
     for (int row = area.row; row < area.row + area.rows; row++)
         cells_tag(cells, area.column, row, area.columns, TAG(TAG_DETAILS, 0));
     char title[2 * HIVE_ADDRESS_BYTES + 16], tail[48] = "";
-    struct page page = {.cells = cells,
-                        .area = {area.column, area.row + 1, area.columns, area.rows - 1},
-                        .row = -view->ui->details_first};
+    struct page page = {
+        .cells = cells, .area = {area.column, area.row + 1, area.columns, area.rows - 1}, .row = -first};
     snprintf(title, sizeof title, "DETAILS%s%s", node ? " " : "", node ? node->name : "");
     if (node && strcmp(node->name, node->address) != 0)
         snprintf(title, sizeof title, "DETAILS %s %s", node->name, node->address);
@@ -332,8 +331,8 @@ void view_details(const struct view *view, struct cells *cells, struct area area
     int below = page.row - page.area.rows;
     if (below > 0)
         snprintf(tail, sizeof tail, "%d more line%s%s", below, below > 1 ? "s" : "",
-                 view->ui->details_first_max ? ": PgDn" : "");
-    else if (view->ui->details_first > 0)
+                 is_paged ? ": PgDn" : "");
+    else if (first > 0)
         snprintf(tail, sizeof tail, "more above: PgUp");
     view_heading(cells, area, &(struct heading){.title = title, .tail = tail, .tail_style = STYLE_DIM});
 }

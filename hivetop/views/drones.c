@@ -137,8 +137,8 @@ bool view_drones_fit_in_line(const struct view *view, int width)
 {
     const struct model *model = view->model;
     const struct summary *summary = &view->summary;
-    if (summary->done || summary->failed || view->ui->find[0] || view->ui->is_filtered ||
-        view->ui->sort != SORT_NAME)
+    if (summary->done || summary->failed || view->ui->lists.find[0] || view->ui->lists.is_filtered ||
+        view->ui->lists.sort != SORT_NAME)
         return false;
     for (size_t i = model->queen_count; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];

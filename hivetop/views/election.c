@@ -3,6 +3,7 @@
 
 #include <math.h>
 
+#include "ui/raft_log.h"
 #include "views/ring.h"
 
 #define ARRIVAL            0.7 /* the part of a step in which its arrows move */
@@ -15,30 +16,27 @@ static const enum style tone_styles[] = {
     [LANES_GOOD] = STYLE_GOOD,    [LANES_BAD] = STYLE_BAD,        [LANES_LEADING] = STYLE_LEADER,
     [LANES_ASLEEP] = STYLE_PAUSED};
 
-struct election_view election_view_make(struct election *election, const struct model *model, struct ui *ui,
-                                        int rows)
+void view_show_election(struct ui *ui, struct view *view, double position, bool wants_motion)
 {
-    struct election_player *player = &ui->player;
-    struct election_view shown = {.election = election};
-    bool has_screen = ui->picture == UI_PICTURE_MESSAGES,
-         is_live = ring_travel_ms(model) > 0 && !ui->replay[0];
-    double position = 0;
-    if (has_screen) {
-        if (ui->mode == UI_DIALOG) /* an action applies to the present */
-            player->state = PLAYER_OFF;
-        position = player_follow(player, election, !is_live);
-        shown.is_replay = player->state != PLAYER_OFF;
-        player->is_moving = player->state == PLAYER_PLAYING;
-    } else {
-        player_reset(player);
-        election_condense(election, rows > ELECTION_HEAD_ROWS ? rows - ELECTION_HEAD_ROWS : 0);
-        position = model->slow ? election->count : player_unfolded(player, election, model->unix_ms);
-        shown.is_replay = player->is_moving = position < election->count;
-    }
-    election_draw(election);
-    shown.begun = (int)fmin(fmax(ceil(position), 1), election->count);
-    shown.progress = fmin((position - shown.begun + 1) / ARRIVAL, 1);
-    return shown;
+    struct election_view *shown = &view->election;
+    election_draw(shown->election);
+    shown->begun = (int)fmin(fmax(ceil(position), 1), shown->election->count);
+    shown->progress = fmin((position - shown->begun + 1) / ARRIVAL, 1);
+    if (ui->raft_log)
+        ui->raft_log->wants_motion =
+            wants_motion && hive_system_has(model_system(view->model), SYSTEM_MOTION);
+}
+
+void view_unfold_election(struct ui *ui, struct view *view)
+{
+    struct election *election = view->election.election;
+    election_condense(election, view_below(view->panels.election, ELECTION_HEAD_ROWS).rows);
+    double position = election->count;
+    if (ui->moment.is_animated && !view->model->slow)
+        position = player_unfolded(election, view->model->unix_ms);
+    view->election.is_replay = view->is_moving = position < election->count;
+    bool has_cluster = view->panels.cluster.rows > 0 && !ui_is_picture(ui);
+    view_show_election(ui, view, position, has_cluster && view->model->slow);
 }
 
 /* ---- lanes ---- */
@@ -64,7 +62,7 @@ static void draw_names(const struct sheet *sheet, const struct view *view, const
                                         [LANES_LINE_PAUSED] = STYLE_PAUSED,
                                         [LANES_LINE_DOWN] = STYLE_BAD};
     const struct lanes_layout *layout = &sheet->layout;
-    const struct election *election = view->election->election;
+    const struct election *election = view->election.election;
     int end = 0, hidden = election->lanes.count - lanes_size(layout->shown);
     for (int lane = 0; lane < election->lanes.count; lane++) {
         if (!(layout->shown & LANES_BIT(lane)))
@@ -141,7 +139,7 @@ static bool has_gap_before(const struct election *election, int step, int room)
 /* The names, and as many rows up to the present step as fit. */
 static void draw_lanes(const struct view *view, struct cells *cells, struct area area)
 {
-    const struct election_view *shown = view->election;
+    const struct election_view *shown = &view->election;
     const struct lanes *lanes = &shown->election->lanes;
     struct sheet sheet = {cells, area, lanes_fit(lanes, area.columns)};
     int room = area.rows - 1, last = shown->begun - 1, at = 1;
@@ -159,21 +157,21 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
                          enum style style)
 {
     char result[LANES_TEXT_BYTES], title[sizeof result + 16];
-    election_title(view->election->election, result, sizeof result);
+    election_title(view->election.election, result, sizeof result);
     snprintf(title, sizeof title, "ELECTION %s", result);
     view_heading(cells, area, &(struct heading){title, false, tail, style});
 }
 
 void view_election(const struct view *view, struct cells *cells, struct area area)
 {
-    const struct election *election = view->election->election;
+    const struct election *election = view->election.election;
     if (area.rows <= ELECTION_HEAD_ROWS || !election->count)
         return;
     char age[FORMAT_BYTES], tail[FORMAT_BYTES + 16];
     int64_t age_ms = view->model->unix_ms - (election->is_won ? election->won_us : election->begin_us) / 1000;
     format_age(age_ms > 0 ? age_ms : 0, age);
     snprintf(tail, sizeof tail, election->is_won ? "%s ago" : "for %s", age);
-    if (view->election->is_replay)
+    if (view->election.is_replay)
         draw_heading(view, cells, area, " REPLAY ", STYLE_TITLE_NOTE);
     else
         draw_heading(view, cells, area, tail, STYLE_DIM);
@@ -188,7 +186,7 @@ static void draw_picture(const struct view *view, struct cells *cells, struct ar
                          const struct heading *heading)
 {
     struct ring ring = {0};
-    if (view->election->is_replay)
+    if (view->election.is_replay)
         ring_of_step(&ring, view);
     else
         ring_of_present(&ring, view);
@@ -198,7 +196,7 @@ static void draw_picture(const struct view *view, struct cells *cells, struct ar
 
 void view_cluster(const struct view *view, struct cells *cells, struct area area)
 {
-    struct heading heading = {"CLUSTER", false, view->election->is_replay ? " REPLAY " : NULL,
+    struct heading heading = {"CLUSTER", false, view->election.is_replay ? " REPLAY " : NULL,
                               STYLE_TITLE_NOTE};
     if (area.rows > 1)
         draw_picture(view, cells, area, &heading);
@@ -207,11 +205,12 @@ void view_cluster(const struct view *view, struct cells *cells, struct area area
 static const char *note_of_present(const struct view *view)
 {
     if (!ring_has_motion(view))
-        return view->is_past || view->ui->replay[0] ? "the past has no timers" : NULL;
+        return view->is_past || view->ui->moment.replay[0] ? "the past has no timers" : NULL;
     if (ring_travel_ms(view->model))
         return "live";
-    return view->ui->no_actions || view->ui->is_readonly ? "live; messages are too fast to be seen"
-                                                         : "live; W shows messages in slow motion";
+    return view->ui->rights.no_actions || view->ui->rights.is_readonly
+               ? "live; messages are too fast to be seen"
+               : "live; W shows messages in slow motion";
 }
 
 static int narration_rows(const struct election *election, int rows)
@@ -226,12 +225,9 @@ static int narration_rows(const struct election *election, int rows)
     return wanted < most ? wanted : most;
 }
 
-void view_election_screen(const struct view *view, struct cells *cells, struct area area)
+void view_election_screen(const struct view *view, struct cells *cells, struct area area, const char *keys)
 {
-    static const char *const keys[] = {[PLAYER_OFF] = ", . replay",
-                                       [PLAYER_PLAYING] = "Space hold  , . step",
-                                       [PLAYER_PAUSED] = "Space play  , . step"};
-    const struct election_view *shown = view->election;
+    const struct election_view *shown = &view->election;
     struct heading heading = {"CLUSTER", true, note_of_present(view), STYLE_DIM};
     char place[64];
     if (area.rows < 2)
@@ -247,7 +243,7 @@ void view_election_screen(const struct view *view, struct cells *cells, struct a
     if (!rows)
         return;
     struct area below = {area.column, area.row + area.rows, area.columns, rows};
-    draw_heading(view, cells, below, keys[view->ui->player.state], STYLE_KEY);
+    draw_heading(view, cells, below, keys, STYLE_KEY);
     int margin = (area.columns - NARRATION_COLUMNS - 2 * shown->election->lanes.count) / 2;
     if (margin < 0)
         margin = 0;

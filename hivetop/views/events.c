@@ -46,7 +46,7 @@ void view_event_text(const struct events *events, const struct event *event, cha
 static int write_time(const struct view *view, const struct event *event, int columns,
                       char text[FORMAT_BYTES])
 {
-    if (!view->ui->has_all_events) {
+    if (!ui_shows(view->ui, SHOWS_ALL_EVENTS)) {
         int64_t age_ms = view->model->unix_ms - event->time_ms;
         format_age(age_ms > 0 ? age_ms : 0, text);
         return AGE_WIDTH;
@@ -65,7 +65,7 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
         return;
     int count = (int)ui_events(ui, view->model, list), height = area.rows - 1;
     int selected = (int)ui_selected_event(ui, list, (size_t)count),
-        first = ui->scrolls[UI_PANEL_EVENTS].first;
+        first = ui->lists.scrolls[UI_PANEL_EVENTS].first;
 
     char tail[CHECKS_TEXT_BYTES + 64] = "";
     struct heading heading = {"WHAT HAPPENED", view_is_focused(view, UI_PANEL_EVENTS), tail, STYLE_DIM};
@@ -123,24 +123,21 @@ static int draw_causes(const struct hive_story *story, const struct hive_event *
 }
 
 /* The causes of the selected event, in the order of time, with the time since the first one. */
-void view_why(const struct view *view, struct cells *cells, struct area area)
+void view_why(const struct view *view, const void *state, struct cells *cells)
 {
+    struct area area = view->all;
     const struct event *list[EVENT_CAPACITY];
     const struct hive_story *story = &view->model->story;
     const struct hive_event *event = NULL;
     size_t count = ui_events(view->ui, view->model, list), at = ui_selected_event(view->ui, list, count);
-    cells_wipe(cells, area, STYLE_NORMAL);
+    (void)state;
     if (at < count && list[at]->has_causes)
         event = hive_story_find(story, list[at]->order_us, list[at]->story_kind, list[at]->story_node);
     char text[EVENT_TEXT_BYTES + 64];
     snprintf(text, sizeof text, "hivetop: why? %s", at < count ? list[at]->text : "");
-    cells_put(cells, area.column, area.row, area.columns, STYLE_TITLE, text);
-    cells_paint(cells, area.column, area.row, area.columns, STYLE_TITLE);
-    if (area.rows > 1)
-        cells_put(cells, area.column, area.row + area.rows - 1, area.columns, STYLE_DIM, "any key goes back");
+    view_page(view, cells, text, event && area.rows >= 7, "any key goes back");
     if (!event || area.rows < 7)
         return;
-    view_alert(view, cells, (struct area){area.column, area.row + 1, area.columns, 1});
     struct area page = {area.column, area.row + 3, area.columns - 1, area.rows - 5};
     /* First behind the page, only to count the rows. If there are too many, the last ones are drawn. */
     int rows = draw_causes(story, event, cells, page, page.rows) - page.rows;
@@ -166,18 +163,15 @@ static int draw_findings(struct cells *cells, struct area area, int row, const s
     return row;
 }
 
-void view_evidence(const struct view *view, struct cells *cells, struct area area)
+void view_evidence(const struct view *view, const void *state, struct cells *cells)
 {
+    struct area area = view->all;
     const struct checks *checks = &view->model->checks;
     char text[CHECKS_TEXT_BYTES];
     int top = area.rows < 8 ? 1 : 2; /* with the second line of the main screen */
     struct area page = {area.column, area.row + top, area.columns - 1, area.rows - top - 1};
-    cells_wipe(cells, area, STYLE_NORMAL);
-    cells_put(cells, area.column, area.row, area.columns, STYLE_TITLE, "hivetop: safety checks");
-    cells_paint(cells, area.column, area.row, area.columns, STYLE_TITLE);
-    if (area.rows < 2)
-        return;
-    view_alert(view, cells, (struct area){area.column, area.row + 1, area.columns, top - 1});
+    (void)state;
+    view_page(view, cells, "hivetop: safety checks", top > 1, "any key goes back");
     checks_line(checks, text, sizeof text);
     int row = view_paragraph(cells, page, 0, "", 0, view->is_broken ? STYLE_BAD : STYLE_NORMAL,
                              view->is_broken ? "SAFETY VIOLATION" : text);
@@ -201,5 +195,4 @@ void view_evidence(const struct view *view, struct cells *cells, struct area are
     row++;
     for (const char *const *rule = checks->lacks_hashes ? without_hashes : checked; *rule; rule++)
         row = view_paragraph(cells, page, row, "-", 1, STYLE_NORMAL, *rule);
-    cells_put(cells, area.column, area.row + area.rows - 1, area.columns, STYLE_DIM, "any key goes back");
 }

@@ -4,7 +4,6 @@
 
 #include "model/crowding.h"
 #include "model/format.h"
-#include "ui/dialog.h"
 #include "ui/keys.h"
 #include "ui/program_output.h"
 #include "ui/tasks.h"
@@ -76,12 +75,13 @@ static void write_time(const struct view *view, struct part *part)
     hive_clock_format_local(view->model->unix_ms, time);
     time[8] = '\0';
     part->style = STYLE_TITLE_NOTE;
-    if (ui->replay[0]) {
-        WRITE(*part, "%s", ui->replay);
-    } else if (ui->shown_ms || ui->is_frozen) {
-        if (ui->live_ms > view->model->unix_ms)
-            format_age(ui->live_ms - view->model->unix_ms, behind);
-        WRITE(*part, "%s %s%s%s", ui->is_frozen ? "FROZEN" : "PAST", time, behind[0] ? " -" : "", behind);
+    if (ui->moment.replay[0]) {
+        WRITE(*part, "%s", ui->moment.replay);
+    } else if (ui->moment.shown_ms || ui->moment.is_frozen) {
+        if (ui->moment.live_ms > view->model->unix_ms)
+            format_age(ui->moment.live_ms - view->model->unix_ms, behind);
+        WRITE(*part, "%s %s%s%s", ui->moment.is_frozen ? "FROZEN" : "PAST", time, behind[0] ? " -" : "",
+              behind);
     } else if (!ui->is_print_out) {
         WRITE(*part, "LIVE %s", interval);
         part->style = STYLE_TITLE;
@@ -143,13 +143,9 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
 void view_line(const struct view *view, struct cells *cells, struct area area)
 {
     const struct summary *summary = &view->summary;
-    if (view->ui->mode == UI_INPUT || view->ui->mode == UI_FIND) {
-        view_footer(view, cells, area);
-        return;
-    }
     if (ui_has_status(view->ui, view->model)) {
-        cells_put(cells, area.column, area.row, area.columns, view_event_styles[view->ui->status_level],
-                  view->ui->status);
+        cells_put(cells, area.column, area.row, area.columns, view_event_styles[view->ui->status.level],
+                  view->ui->status.text);
         return;
     }
     const char *old = summary->is_old ? "~" : "";
@@ -177,16 +173,16 @@ struct hint {
     const char *next_word;
 };
 
-/* The key does here what it does on the main screen: R restarts a task in the list of tasks, and in the help,
- * any key goes back. */
-static bool is_main_key(const struct ui *ui, int code)
+/* The key does here what it does on the main screen: R restarts a task in the list of tasks. */
+static bool is_main_key(const struct view *view, int code)
 {
-    const struct key *key = keys_find(ui->screen, code);
-    bool is_covered = ui->mode == UI_HELP || ui->mode == UI_EVIDENCE || ui->mode == UI_WHY;
-    bool is_output = ui->screen == UI_SCREEN_MESSAGES && ui->output && ui->output->task[0];
-    bool is_here = (code == 'l' && ui->screen == UI_SCREEN_MESSAGES) ||
-                   (code == 't' && (ui->screen == UI_SCREEN_TASKS || is_output));
-    return !is_covered && !is_here && key == keys_find(UI_SCREEN_MAIN, code) && keys_is_valid(ui, key);
+    const struct ui *ui = view->ui;
+    const struct key *key = keys_find(ui, ui_screen(ui), code);
+    bool is_output = ui_shows(ui, SHOWS_LOGS) && ui->output && ui->output->task[0];
+    bool is_here = (code == 'l' && ui_shows(ui, SHOWS_LOGS)) ||
+                   (code == 't' && (ui_shows(ui, SHOWS_TASKS) || is_output));
+    return !view->is_covered && !is_here && key == keys_find(ui, ui->screens[0], code) &&
+           hive_system_has(model_system(view->model), key->needs);
 }
 
 /* A key for the node, which may have to be selected first. */
@@ -217,7 +213,7 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
         selected->role == node->role)
         node = selected; /* it needs the same, and is nearer */
     bool is_launchers = node && node->is_supervised, is_selected = node && node == selected;
-    bool can_act = !ui->no_actions && !ui->is_readonly;
+    bool can_act = !ui->rights.no_actions && !ui->rights.is_readonly;
     *hint = (struct hint){0};
     if (ui->is_print_out)
         return;
@@ -228,9 +224,9 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
     } else if (view->model->cluster[0] && !view->model->has_launcher) {
         *hint = (struct hint){.code = 'q', .word = "quit"};
     } else if (node && can_act && diagnosis->remedy == ACTION_HEAL) {
-        if (dialog_link_action(ui, view->model) == ACTION_HEAL) /* and does not cut the marked one */
+        if (ui_link_action(ui, view->model) == ACTION_HEAL) /* and does not cut the marked one */
             *hint = (struct hint){.code = 'X', .word = "heal the links"};
-    } else if (is_launchers && can_act && diagnosis->remedy && ui->marked[0][0]) {
+    } else if (is_launchers && can_act && diagnosis->remedy && ui->selection.marked[0][0]) {
         if (ui_is_marked(ui, node)) { /* otherwise, the key would not reach it */
             hint->code = remedies[diagnosis->remedy].code;
             snprintf(hint->word, sizeof hint->word, "%s the marked", remedies[diagnosis->remedy].word);
@@ -238,19 +234,19 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
     } else if (is_launchers && can_act && diagnosis->remedy) {
         offer(hint, node, is_selected, remedies[diagnosis->remedy].code, remedies[diagnosis->remedy].word,
               "");
-    } else if (is_launchers && !ui->replay[0]) { /* a recording has no logs */
+    } else if (is_launchers && !ui->moment.replay[0]) { /* a recording has no logs */
         offer(hint, node, is_selected, 'l', "log", " of");
     } else if (node && !is_selected) {
         offer(hint, node, false, 0, "", "");
-    } else if (!node && !ui->is_readonly && ui->unfinished && ui->screen == UI_SCREEN_MAIN &&
+    } else if (!node && !ui->rights.is_readonly && ui->unfinished && ui_shows(ui, SHOWS_OVERVIEW) &&
                crowding_find(&view->summary, &ui->unfinished->list)) {
         *hint = (struct hint){.code = 'B', .word = "spread"};
-    } else if (!node && diagnosis->has_task_problem && !ui->replay[0]) {
+    } else if (!node && diagnosis->has_task_problem && !ui->moment.replay[0]) {
         *hint = (struct hint){.code = 't', .word = "tasks"};
     }
     bool leads_elsewhere =
         hint->code == 'p' && ui_problem_ahead(ui, view->model, &view->summary, diagnosis) != node;
-    if (leads_elsewhere || (hint->code && !is_main_key(ui, hint->code)))
+    if (leads_elsewhere || (hint->code && !is_main_key(view, hint->code)))
         *hint = (struct hint){0};
 }
 
@@ -326,7 +322,7 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
                  [SEVERITY_WELL] = {" ", STYLE_HEADING},
                  [SEVERITY_WARNING] = {" ! ", STYLE_WARNING_BLOCK},
                  [SEVERITY_BAD] = {" x ", STYLE_BAD_BLOCK}};
-    const struct diagnosis *diagnosis = view->is_past ? &view->ui->live : &view->diagnosis;
+    const struct diagnosis *diagnosis = view->is_past ? &view->ui->moment.live : &view->diagnosis;
     struct hint hint;
     char label[64] = "";
     find_hint(view, diagnosis, &hint);

@@ -1,4 +1,4 @@
-/* Finds what the screen has to show, lets views/panels.c place it, and draws each part. */
+/* Finds what the main screen has to show, lets views/panels.c place it, and draws each part. */
 #include "views/layout.h"
 
 #include <stdbool.h>
@@ -6,16 +6,13 @@
 
 #include "hive/memory.h"
 #include "model/diagnosis.h"
-#include "model/last_election.h"
 #include "model/model.h"
 #include "terminal/cells.h"
 #include "ui/messages.h"
-#include "ui/store.h"
 #include "ui/tasks.h"
 #include "ui/ui.h"
 #include "views/databases.h"
 #include "views/election.h"
-#include "views/notice.h"
 #include "views/view.h"
 
 #define NEW_ELECTION_MS 30000
@@ -31,7 +28,7 @@ static void make_rows(struct view *view)
     }
 }
 
-static void scroll_lists(const struct view *view, struct ui *ui, struct rows *panels, struct area screen)
+static void scroll_lists(const struct view *view, struct ui *ui, struct rows *panels)
 {
     for (int panel = UI_PANEL_QUEENS; panel <= UI_PANEL_DRONES; panel++) {
         struct rows *rows = &panels[panel];
@@ -39,34 +36,14 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
         while (at < rows->count && rows->nodes[at] != view->selected)
             at++;
         bool has_selected = at < rows->count; /* otherwise, the first rows are the most interesting */
-        rows->shown = rows->count > ui->room[panel] ? MAX(ui->room[panel] - 1, 0) : rows->count;
-        if (ui->scrolls[panel].first == 0) /* it stays at the top, where failed nodes appear */
-            ui->scrolls[panel].selected = 0;
-        ui_scroll(&ui->scrolls[panel], has_selected ? (uintptr_t)view->selected : 0, has_selected ? at : 0,
-                  rows->count, rows->shown);
-        rows->first = ui->scrolls[panel].first;
+        rows->shown = rows->count > ui->lists.room[panel] ? MAX(ui->lists.room[panel] - 1, 0) : rows->count;
+        if (ui->lists.scrolls[panel].first == 0) /* it stays at the top, where failed nodes appear */
+            ui->lists.scrolls[panel].selected = 0;
+        ui_scroll(&ui->lists.scrolls[panel], has_selected ? (uintptr_t)view->selected : 0,
+                  has_selected ? at : 0, rows->count, rows->shown);
+        rows->first = ui->lists.scrolls[panel].first;
     }
     ui_scroll_events(ui, view->model);
-    if (ui->store)
-        store_resize(ui->store, screen.columns, messages_area(screen.columns, screen.rows).rows);
-    if (ui->tasks && ui->screen == UI_SCREEN_TASKS)
-        tasks_scroll(ui->tasks, tasks_area(screen.columns, screen.rows).rows);
-}
-
-/* The page keys scroll details that are cut off. But if these are only beside a list that is cut off too, or
- * beside the events that have the focus, the keys are for that list. */
-static void scroll_details(const struct view *view, struct ui *ui, struct area area)
-{
-    bool are_shown = area.rows > 1 && !ui->picture && ui->screen == UI_SCREEN_MAIN;
-    bool is_for_list =
-        ui->panel == UI_PANEL_EVENTS || (ui->is_wide && view->rows[ui->panel].count > ui->room[ui->panel]);
-    if (strcmp(ui->details_of, ui->selected) != 0)
-        ui->details_first = 0;
-    memcpy(ui->details_of, ui->selected, sizeof ui->details_of);
-    ui->details_rows = area.rows - 1;
-    ui->details_first_max =
-        are_shown && !is_for_list ? MAX(view_details_lines(view, area.columns) - ui->details_rows, 0) : 0;
-    ui->details_first = MAX(MIN(ui->details_first, ui->details_first_max), 0);
 }
 
 /* Scripts read that frame, so it has only tables and lists. */
@@ -91,7 +68,7 @@ static bool may_have_tasks(const struct view *view)
         newest->is_complete ||
         (view->summary.leader && !memcmp(&view->summary.leader->health.tasks, &(struct hive_task_counts){0},
                                          sizeof(struct hive_task_counts)));
-    return !view->ui->shown_ms && (newest->shown_count || !is_known_empty);
+    return !view->ui->moment.shown_ms && (newest->shown_count || !is_known_empty);
 }
 
 static void measure_election(const struct model *model, const struct election *election,
@@ -110,16 +87,12 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
 {
     const struct model *model = view->model;
     const struct node *selected = ui_selected(ui, model, NULL);
-    if (selected) /* stays selected when other nodes come first */
-        memcpy(ui->selected, selected->address, sizeof ui->selected);
-    ui_unmark_removed(ui, model);
-    ui->sys = model_system(model);
-    ui->is_wide = columns >= UI_WIDE_COLUMNS;
+    const struct hive_system *sys = model_system(model);
     struct panels_content content = {
         .queens = (int)model->queen_count,
         .drones = (int)(model->node_count - model->queen_count),
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
-        .lacks_drones = !hive_system_has(ui->sys, SYSTEM_TASKS) ||
+        .lacks_drones = !hive_system_has(sys, SYSTEM_TASKS) ||
                         (model->node_count == model->queen_count && !is_for_scripts(ui)),
         .has_commits = has_commits(model),
         .has_cluster = !is_for_scripts(ui),
@@ -127,48 +100,43 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         .has_load = model->load.rate > 0,
         .notice_rows = notice_rows,
         .has_footer = !ui->is_print_out,
-        .has_details = ui->has_details && !ui->is_print_out,
-        .has_all_events = ui->has_all_events,
+        .has_details = ui_shows(ui, SHOWS_DETAILS) && !ui->is_print_out,
+        .has_all_events = ui_shows(ui, SHOWS_ALL_EVENTS),
         .has_messages = ui->tail && ui->tail->is_wanted && ui->tail->file_count > 0,
-        .has_tasks = hive_system_has(ui->sys, SYSTEM_TASKS) && ui->newest && ui->newest->is_shown &&
-                     may_have_tasks(view) && !ui->is_print_out && !ui->replay[0],
+        .has_tasks = hive_system_has(sys, SYSTEM_TASKS) && ui->newest && ui->newest->is_shown &&
+                     may_have_tasks(view) && !ui->is_print_out && !ui->moment.replay[0],
     };
-    if (hive_system_has(ui->sys, SYSTEM_QUOTA)) { /* the databases have that panel */
+    if (hive_system_has(sys, SYSTEM_QUOTA)) { /* the databases have that panel */
         content.drones = content.queens;
         content.lacks_drones = false;
     }
-    measure_election(model, view->election->election, &content);
+    measure_election(model, view->election.election, &content);
     panels_make(columns, rows, &content, panels);
-    ui->has_cluster_panel = panels->cluster.rows > 0;
-    ui->help_rows = MAX(rows - 3, 1);
-    ui->room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
-    ui->room[UI_PANEL_DRONES] = panels->has_drones_in_line ? content.drones : panels->drones.rows - 1;
-    ui->room[UI_PANEL_EVENTS] = panels->events.rows - 1;
-    if (ui->repeated_move && ui->panel != UI_PANEL_EVENTS)
-        ui_move(ui, model, ui->repeated_move);
-    ui->repeated_move = 0;
+    ui->lists.room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
+    ui->lists.room[UI_PANEL_DRONES] = panels->has_drones_in_line ? content.drones : panels->drones.rows - 1;
+    ui->lists.room[UI_PANEL_EVENTS] = panels->events.rows - 1;
+    if (ui->selection.repeated_move && ui->selection.panel != UI_PANEL_EVENTS)
+        ui_move(ui, model, ui->selection.repeated_move);
+    ui->selection.repeated_move = 0;
 }
 
-static void draw_panels(const struct view *view, struct cells *cells, const struct panels *panels)
+void view_layout_panels(struct ui *ui, void *state, struct view *view)
 {
-    if (panels->is_line)
-        view_line(view, cells, panels->header);
-    else
-        view_header(view, cells, panels->header);
-    view_alert(view, cells, panels->alert);
-    view_load(view, cells, panels->load);
-    if (view->ui->picture && !panels->is_line) {
-        int row = panels->alert.row + panels->alert.rows;
-        struct area body = {0, row, cells->columns, panels->notice.row - row};
-        if (view->ui->picture == UI_PICTURE_LOG)
-            view_raft_log(view, cells, body);
-        else
-            view_election_screen(view, cells, body);
-        view_footer(view, cells, panels->footer);
-        return;
-    }
+    (void)state;
+    place_panels(view, ui, view->all.columns, view->all.rows, view->panels.notice.rows, &view->panels);
+    view->selected = ui_selected(ui, view->model, NULL); /* a move to the end depends on the panels */
+    make_rows(view);
+    scroll_lists(view, ui, view->rows);
+    if (!ui_shows(ui, SHOWS_RING))
+        view_unfold_election(ui, view);
+}
+
+void view_panels(const struct view *view, const void *state, struct cells *cells)
+{
+    const struct panels *panels = &view->panels;
+    (void)state;
     view_queens(view, cells, panels->queens);
-    if (hive_system_has(view->ui->sys, SYSTEM_QUOTA))
+    if (hive_system_has(model_system(view->model), SYSTEM_QUOTA))
         view_databases(view, cells, panels->drones);
     else if (panels->has_drones_in_line)
         view_drones_in_line(view, cells, panels->drones);
@@ -179,60 +147,5 @@ static void draw_panels(const struct view *view, struct cells *cells, const stru
     view_cluster(view, cells, panels->cluster);
     view_events(view, cells, panels->events);
     view_newest_tasks(view, cells, panels->tasks);
-    view_details(view, cells, panels->details);
     view_messages_tail(view, cells, panels->messages);
-    view_footer(view, cells, panels->footer);
-}
-
-void render(const struct model *model, struct ui *ui, int columns, int rows, bool unicode,
-            struct cells *cells)
-{
-    struct last_election last = {0};
-    struct election_view election = {.election = &last.election};
-    struct view view = {.model = model, .ui = ui, .election = &election};
-    struct panels panels;
-    struct notice notice;
-    summary_of(model, &view.summary);
-    diagnosis_make(model, &view.summary, &view.diagnosis);
-    view.selected = ui_selected(ui, model, NULL);
-    view.is_broken = checks_is_broken(&model->checks);
-    view.is_past = (ui->shown_ms || ui->is_frozen) && !ui->replay[0];
-    notice_make(&view, columns, rows, &notice);
-    if (!is_for_scripts(ui))
-        last_election_init(&last, model);
-    place_panels(&view, ui, columns, rows, notice.rows, &panels);
-    election = election_view_make(&last.election, model, ui, panels.election.rows);
-    view.selected = ui_selected(ui, model, NULL); /* a move to the end depends on the panels */
-    make_rows(&view);
-    struct area all = {0, 0, columns, rows}, page = {0, 0, columns, rows - notice.rows};
-    if (ui->screen != UI_SCREEN_MAIN)
-        panels.notice = (struct area){0, page.rows - 1, columns, notice.rows};
-    scroll_lists(&view, ui, view.rows, page);
-    scroll_details(&view, ui, panels.details);
-
-    cells_init(cells, columns, rows, unicode);
-    if (ui->screen == UI_SCREEN_MESSAGES && ui->messages)
-        view_messages(&view, cells, page);
-    else if (ui->screen == UI_SCREEN_TASKS && ui->tasks)
-        view_tasks(&view, cells, page);
-    else if (ui->screen == UI_SCREEN_STORE)
-        view_store(&view, cells, page);
-    else
-        draw_panels(&view, cells, &panels);
-    notice_draw(&notice, cells, panels.notice);
-    if (model->highlight[0] && !ui->shown_ms)
-        cells_highlight(cells, model->highlight, STYLE_FOUND);
-    if (ui->mode == UI_HELP)
-        view_help(&view, cells, all);
-    else if (ui->mode == UI_EVIDENCE)
-        view_evidence(&view, cells, all);
-    else if (ui->mode == UI_WHY)
-        view_why(&view, cells, all);
-    else if (ui->mode == UI_DIALOG)
-        view_dialog(&view, cells, all);
-    else if (ui->mode == UI_MENU)
-        view_menu(&view, cells, all);
-    last_election_finish(&last);
-    free(view.rows[UI_PANEL_QUEENS].nodes);
-    free(view.rows[UI_PANEL_DRONES].nodes);
 }

@@ -15,6 +15,8 @@ struct panels {
     struct area header;
     /* How the cluster is. */
     struct area alert;
+    /* For the screen itself. Those that are based on the main screen divide it into the following. */
+    struct area body;
     struct area queens;
     struct area drones;
     bool has_drones_in_line;
@@ -30,8 +32,8 @@ struct panels {
     struct area notice;
     /* What a client sees. */
     struct area load;
-    /* The keys. */
-    struct area footer;
+    /* The keys, and the line that a prompt covers. */
+    struct area footer, prompt;
 };
 
 /* Everything that places depend on. A panel without content gets no place. */
@@ -57,8 +59,9 @@ struct panels_content {
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels);
 
-/* Draws the screen into a new grid; release with cells_finish. Tells `ui` how many rows there are. */
-void render(const struct model *model, struct ui *ui, int columns, int rows, bool unicode,
+/* Draws the screen into a new grid; release with cells_finish. The layout, which comes first, changes
+ * `ui`. True: something moves, so the next frame is due after PLAYER_FRAME_MS. */
+bool render(const struct model *model, struct ui *ui, int columns, int rows, bool unicode,
             struct cells *cells);
 
 #endif

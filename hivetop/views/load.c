@@ -14,7 +14,7 @@ void view_load(const struct view *view, struct cells *cells, struct area area)
     hive_buffer_finish(&text);
     const char *next = load->rate < LOAD_HEAVY ? " heavy " : " off ";
     int at = area.columns - cells_width(next) - 1;
-    if (at < used + 2 || view->is_past || view->ui->is_readonly || view->ui->is_print_out)
+    if (at < used + 2 || view->is_past || view->ui->rights.is_readonly || view->ui->is_print_out)
         return;
     cells_put(cells, area.column + at, area.row, 1, STYLE_KEY, "O");
     cells_put(cells, area.column + at + 1, area.row, area.columns - at - 1, STYLE_NORMAL, next);

@@ -144,7 +144,7 @@ static void draw_nothing(const struct view *view, const struct messages *message
 {
     char text[MESSAGES_PATH_BYTES + 256];
     area.columns--;
-    if (view->ui->replay[0] && !messages->file_count)
+    if (view->ui->moment.replay[0] && !messages->file_count)
         snprintf(text, sizeof text, "A recording has no logs of the nodes.");
     else if (messages_is_output(messages) && messages->output->problem[0])
         snprintf(text, sizeof text, "%s", messages->output->problem);
@@ -214,8 +214,8 @@ static size_t count_newer(const struct messages *messages, struct area area)
     return end - index + (rows > area.rows);
 }
 
-/* The nodes, level and filter. */
-static void describe(const struct messages *messages, char *text, size_t bytes)
+/* The nodes, the level and, unless it is being typed, the filter. */
+static void describe(const struct messages *messages, const char *typed, char *text, size_t bytes)
 {
     bool is_all = messages->is_all && messages->file_count > 1;
     const struct output *output = messages_is_output(messages) ? messages->output : NULL;
@@ -246,15 +246,16 @@ static void describe(const struct messages *messages, char *text, size_t bytes)
                       messages->level < HIVE_LOG_ERROR ? "+" : "");
     if (messages->shift > 0 && !messages->is_wrapped)
         format_append(text, bytes, " from column %d", messages->shift + 1);
-    if (messages->filter.source[0] && messages->typing != MESSAGES_TYPING_FILTER)
+    if (messages->filter.source[0] && strcmp(messages->filter.source, typed) != 0)
         format_append(text, bytes, " filter: %s", messages->filter.source);
 }
 
-static void draw_heading(const struct messages *messages, struct cells *cells, struct area area, size_t newer)
+static void draw_heading(const struct view *view, const struct messages *messages, struct cells *cells,
+                         struct area area, size_t newer)
 {
     char title[512], tail[FORMAT_BYTES] = "following";
     struct heading heading = {title, !messages->is_tail, tail, STYLE_NORMAL};
-    describe(messages, title, sizeof title);
+    describe(messages, view->ui->top->text, title, sizeof title);
     if (!messages->is_following) {
         if (newer)
             snprintf(tail, sizeof tail, "%zu newer", newer);
@@ -271,40 +272,13 @@ static void draw_heading(const struct messages *messages, struct cells *cells, s
     view_heading(cells, area, &heading);
 }
 
-static void draw_footer(const struct view *view, struct cells *cells, struct area area)
+void view_messages(const struct view *view, const void *state, struct cells *cells)
 {
     const struct messages *messages = view->ui->messages;
-    if (view->ui->mode == UI_INPUT) {
-        view_footer(view, cells, area);
-    } else if (messages->typing == MESSAGES_TYPING_PATH) {
-        view_input(view->ui, "save to: ", messages->path, cells, area);
-    } else if (messages->typing != MESSAGES_NOT_TYPING) {
-        bool is_filter = messages->typing == MESSAGES_TYPING_FILTER;
-        const struct pattern *pattern = is_filter ? &messages->filter : &messages->find;
-        char prompt[128];
-        snprintf(prompt, sizeof prompt, "%s%s%s%s", is_filter ? "filter" : "find",
-                 area.columns >= 60 ? " (~ expression, ! not)" : "", pattern->problem ? ", " : "",
-                 pattern->problem ? pattern->problem : "");
-        snprintf(prompt + strlen(prompt), sizeof prompt - strlen(prompt), ": ");
-        view_input(view->ui, prompt, pattern->source, cells, area);
-    } else {
-        view_screen_keys(view, KEYS_MESSAGES, messages_is_output(messages) ? "a1\t" : "", cells, area);
-    }
-}
-
-void view_messages(const struct view *view, struct cells *cells, struct area area)
-{
-    const struct messages *messages = view->ui->messages;
-    struct area lines = messages_area(area.columns, area.rows);
-    struct area heading = {0, lines.row - 1, area.columns, 1}, top = {0, 0, area.columns, lines.row - 1};
-    if (top.rows > 0)
-        view_header(view, cells, (struct area){0, 0, area.columns, 1});
-    if (top.rows > 1)
-        view_alert(view, cells, (struct area){0, 1, area.columns, 1});
-    draw_heading(messages, cells, heading, count_newer(messages, lines));
+    struct area lines = view_below(view->panels.body, 1);
+    (void)state;
+    draw_heading(view, messages, cells, view->panels.body, count_newer(messages, lines));
     draw_lines(view, messages, cells, lines);
-    if (area.rows > lines.row)
-        draw_footer(view, cells, (struct area){0, cells->rows - 1, area.columns, 1});
 }
 
 void view_messages_tail(const struct view *view, struct cells *cells, struct area area)
@@ -312,7 +286,7 @@ void view_messages_tail(const struct view *view, struct cells *cells, struct are
     const struct messages *messages = view->ui->tail;
     if (area.rows < 2)
         return;
-    draw_heading(messages, cells, area, 0);
+    draw_heading(view, messages, cells, area, 0);
     draw_lines(view, messages, cells,
                (struct area){area.column + 1, area.row + 1, area.columns - 1, area.rows - 1});
 }

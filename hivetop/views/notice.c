@@ -1,9 +1,6 @@
 /* One notice is shown at a time: the most urgent. Marks are also named behind advice. */
 #include "views/notice.h"
 
-#include "ui/messages.h"
-#include "ui/tasks.h"
-
 #define KEPT_ROWS  5  /* for the first two lines, a heading, one row and the footer */
 #define ROOMY_ROWS 12 /* a lower screen has notices only in reply to a key */
 
@@ -17,11 +14,8 @@ static bool set(struct notice *notice, enum style style, const char *text)
 static bool write_status(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;
-    if (ui->screen == UI_SCREEN_MESSAGES && ui->messages && ui->messages->status[0])
-        return set(notice, view_event_styles[ui->messages->status_level], ui->messages->status);
-    if (ui->screen == UI_SCREEN_TASKS && ui->tasks && ui->tasks->status[0] && !ui->tasks->is_typing)
-        return set(notice, STYLE_WARNING, ui->tasks->status);
-    return ui_has_status(ui, view->model) && set(notice, view_event_styles[ui->status_level], ui->status);
+    return ui_has_status(ui, view->model) &&
+           set(notice, view_event_styles[ui->status.level], ui->status.text);
 }
 
 static bool write_advice(const struct view *view, int columns, struct notice *notice)
@@ -33,8 +27,8 @@ static bool write_advice(const struct view *view, int columns, struct notice *no
 static bool can_act(const struct view *view)
 {
     const struct ui *ui = view->ui;
-    return ui->screen == UI_SCREEN_MAIN && !ui->no_actions && !ui->is_readonly && !ui->is_print_out &&
-           !view->is_past;
+    return ui_shows(ui, SHOWS_OVERVIEW) && !ui->rights.no_actions && !ui->rights.is_readonly &&
+           !ui->is_print_out && !view->is_past;
 }
 
 static bool write_marks(const struct view *view, struct notice *notice)

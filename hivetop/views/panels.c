@@ -226,12 +226,13 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     *panels = (struct panels){0};
     if (columns < UI_PANELS_COLUMNS_MIN || rows < UI_PANELS_ROWS_MIN) {
         panels->is_line = true;
-        panels->header = (struct area){0, 0, columns, MIN(rows, 1)};
+        panels->header = panels->prompt = (struct area){0, 0, columns, MIN(rows, 1)};
         return;
     }
     panels->header = (struct area){0, 0, columns, 1};
     panels->alert = (struct area){0, 1, columns, 1};
-    panels->footer = (struct area){0, rows - content->has_footer, columns, content->has_footer};
+    panels->footer = panels->prompt =
+        (struct area){0, rows - content->has_footer, columns, content->has_footer};
     struct area body = {0, 2, columns, rows - 2 - content->has_footer};
     if (content->has_load && body.rows - content->notice_rows > 2 * PANEL_ROWS) {
         body.rows--;
@@ -239,6 +240,7 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     }
     body.rows -= content->notice_rows;
     panels->notice = (struct area){0, body.row + body.rows, columns, content->notice_rows};
+    panels->body = body;
     bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
     if (content->has_all_events)
         panels->events = body;

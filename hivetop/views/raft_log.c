@@ -176,13 +176,15 @@ static void draw_queen(const struct view *view, const struct node *node, const s
         draw_absence(node, window, cells, area);
 }
 
-void view_raft_log(const struct view *view, struct cells *cells, struct area area)
+void view_raft_log(const struct view *view, const void *state, struct cells *cells)
 {
+    struct area area = view->panels.body;
     const struct rows *rows = &view->rows[UI_PANEL_QUEENS];
     struct heading heading = {"RAFT LOG", true,
                               view->is_past ? "as of now: the past has no log" : "? not committed yet",
                               STYLE_DIM};
     int room = area.rows - 2;
+    (void)state;
     if (area.rows < 3 || !view->ui->raft_log)
         return;
     if (view->ui->raft_log->focus && !view->is_past)

@@ -50,7 +50,7 @@ static void connect_to_keys(struct ring *ring, const struct view *view, int at)
 bool ring_has_motion(const struct view *view)
 {
     const struct raft_log *log = view->ui->raft_log;
-    return log && raft_log_wants_motion(view->ui, view->model) && !view->ui->replay[0] &&
+    return log && log->wants_motion && !view->ui->moment.replay[0] &&
            (!view->is_past || llabs(view->model->now_ms - log->drawn_ms) < MOTION_KNOWN_MS);
 }
 
@@ -212,7 +212,7 @@ void ring_of_step(struct ring *ring, const struct view *view)
         [ELECTION_VOTE] = &looks[HIVE_MESSAGE_YES],
         [ELECTION_REFUSAL] = &looks[HIVE_MESSAGE_NO],
         [ELECTION_LEADER] = &looks[HIVE_MESSAGE_HEARTBEAT]};
-    const struct election_view *shown = view->election;
+    const struct election_view *shown = &view->election;
     const struct election *election = shown->election;
     const struct election_step *last = &election->steps[shown->begun - 1];
     ring->count = election->lanes.count;

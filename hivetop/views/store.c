@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "ui/messages.h"
 #include "views/view.h"
 
 #define LINE_BYTES 2048
@@ -186,7 +185,8 @@ static void draw_list(const struct view *view, struct cells *cells, struct area 
     else if (window->prefix.size)
         snprintf(text, sizeof text, "No key starts with this prefix. / changes it, Esc clears it.");
     else
-        snprintf(text, sizeof text, "There are no keys yet.%s", view->ui->is_readonly ? "" : " P puts one.");
+        snprintf(text, sizeof text, "There are no keys yet.%s",
+                 view->ui->rights.is_readonly ? "" : " P puts one.");
     view_paragraph(cells, area, 0, "", 0, STYLE_DIM, text);
 }
 
@@ -238,24 +238,8 @@ static void draw_key(const struct view *view, struct cells *cells, struct area a
                    (struct area){0, area.row + 1 + store->copy_rows, area.columns, store->height + 1});
 }
 
-void view_store(const struct view *view, struct cells *cells, struct area area)
+void view_store(const struct view *view, const void *state, struct cells *cells)
 {
-    static const char *const prompts[] = {[STORE_TYPING_PREFIX] = "prefix: ",
-                                          [STORE_TYPING_KEY] = "put the key: ",
-                                          [STORE_TYPING_VALUE] = "with the value: "};
-    const struct store *store = view->ui->store;
-    struct area body = messages_area(area.columns, area.rows), last = {0, cells->rows - 1, area.columns, 1};
-    if (body.row > 1) {
-        view_header(view, cells, (struct area){0, 0, area.columns, 1});
-        view_alert(view, cells, (struct area){0, 1, area.columns, 1});
-    }
-    (store->browser.key.size ? draw_key : draw_list)(view, cells, body);
-    if (last.row < body.row)
-        return;
-    if (store->typing)
-        view_input(view->ui, prompts[store->typing], store->input, cells, last);
-    else if (view->ui->mode == UI_INPUT)
-        view_footer(view, cells, last);
-    else
-        view_screen_keys(view, KEYS_STORE, store->browser.key.size ? "\rgG" : "xgG", cells, last);
+    (void)state;
+    (view->ui->store->browser.key.size ? draw_key : draw_list)(view, cells, view_below(view->panels.body, 1));
 }

@@ -340,9 +340,9 @@ static void draw_row(const struct tasks *tasks, const struct task *task, bool is
 /* Why the table is empty, or NULL. */
 static const char *find_reason(const struct view *view, const struct tasks *tasks)
 {
-    if (view->ui->replay[0])
+    if (view->ui->moment.replay[0])
         return "A recording has no list of tasks.";
-    if (view->ui->shown_ms)
+    if (view->ui->moment.shown_ms)
         return "Only the present tasks can be shown. Press 0 to return to now.";
     if (tasks->shown_count)
         return NULL;
@@ -429,10 +429,10 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     struct heading heading = {title, true, tail, STYLE_BAD};
     if (tasks->has_details && tasks->shown_count)
         snprintf(title, sizeof title, "TASK %s", tasks->shown[tasks_selected(tasks)]->id);
-    else if (!view->ui->shown_ms && !tasks->is_complete && tasks->filter == TASKS_ALL && !tasks->address[0] &&
-             tasks->listed_ms)
+    else if (!view->ui->moment.shown_ms && !tasks->is_complete && tasks->filter == TASKS_ALL &&
+             !tasks->address[0] && tasks->listed_ms)
         snprintf(title, sizeof title, "TASKS, as far as known");
-    else if (view->ui->shown_ms || (!tasks->is_complete && tasks->filter == TASKS_ALL))
+    else if (view->ui->moment.shown_ms || (!tasks->is_complete && tasks->filter == TASKS_ALL))
         snprintf(title, sizeof title, "TASKS");
     else if (!tasks->is_complete)
         snprintf(title, sizeof title, "TASKS %s, as far as known", task_filter_names[tasks->filter]);
@@ -445,7 +445,7 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
     if (tasks->order && !tasks->has_details)
         format_append(title, sizeof title, ", by %s", task_order_names[tasks->order]);
     format_age(tasks->listed_ms ? view->model->now_ms - tasks->listed_ms : -1, age);
-    if (view->ui->shown_ms)
+    if (view->ui->moment.shown_ms)
         snprintf(tail, sizeof tail, "live only");
     else if (!tasks->address[0])
         snprintf(tail, sizeof tail, "NO LEADER%s%s%s", tasks->listed_ms ? ", list is from " : "",
@@ -456,50 +456,22 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
         snprintf(tail, sizeof tail, "from %s ago", age);
     /* A longer title must not displace the warning at the right end. */
     bool has_room = !tail[0] || cells_width(title) + ABOVE_COLUMNS + cells_width(tail) < area.columns;
-    if (tasks->scroll.first > 0 && !tasks->has_details && !view->ui->shown_ms && has_room)
+    if (tasks->scroll.first > 0 && !tasks->has_details && !view->ui->moment.shown_ms && has_room)
         format_append(title, sizeof title, ", %d %s above", tasks->scroll.first,
                       tasks->order ? "more" : "newer");
     view_heading(cells, area, &heading);
 }
 
-static const char *useless_keys(const struct tasks *tasks)
+void view_tasks(const struct view *view, const void *state, struct cells *cells)
 {
-    const struct task *task = tasks_find_selected(tasks);
-    if (task && (task->is_service || task->service))
-        return "\rgG";
-    return tasks->has_details ? "\rgG>#U" : "#U";
-}
-
-static void draw_footer(const struct view *view, struct cells *cells, struct area area)
-{
-    const struct tasks *tasks = view->ui->tasks;
-    if (view->ui->mode == UI_INPUT)
-        view_footer(view, cells, area);
-    else if (tasks->is_typing)
-        view_input(view->ui, tasks->status[0] ? "find (not found): " : "find: ", tasks->find, cells, area);
-    else if (view->ui->shown_ms) /* the past has no tasks */
-        view_screen_keys(view, KEYS_TIME, "z[]{}", cells, area);
-    else
-        view_screen_keys(view, KEYS_TASKS, useless_keys(tasks), cells, area);
-}
-
-void view_tasks(const struct view *view, struct cells *cells, struct area area)
-{
-    const struct tasks *tasks = view->ui->tasks;
-    struct area rows = tasks_area(area.columns, area.rows);
-    struct area titles = {0, rows.row - 1, area.columns, 1}, heading = {0, rows.row - 2, area.columns, 1};
-    struct area top = {0, 0, area.columns, heading.row};
-    if (top.rows > 0)
-        view_header(view, cells, (struct area){0, 0, area.columns, 1});
-    if (top.rows > 1)
-        view_alert(view, cells, (struct area){0, 1, area.columns, 1});
-    draw_heading(view, cells, heading);
-    if (tasks->has_details && !view->ui->shown_ms)
-        draw_details(view, cells, (struct area){0, titles.row, area.columns, rows.rows + 1});
+    struct area body = view->panels.body, rows = view_below(body, 2),
+                titles = {0, body.row + 1, body.columns, 1};
+    (void)state;
+    draw_heading(view, cells, body);
+    if (view->ui->tasks->has_details && !view->ui->moment.shown_ms)
+        draw_details(view, cells, (struct area){0, titles.row, body.columns, rows.rows + 1});
     else
         draw_table(view, cells, titles, rows);
-    if (area.rows > rows.row)
-        draw_footer(view, cells, (struct area){0, cells->rows - 1, area.columns, 1});
 }
 
 /* ---- on the main screen ---- */
@@ -618,7 +590,7 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
             format_append(title, sizeof title, ", %lld lost", (long long)counts->lost);
     }
     char age[FORMAT_BYTES], tail[FORMAT_BYTES + 16] = "t all";
-    bool is_stale = !view->ui->shown_ms && tasks_is_stale(tasks);
+    bool is_stale = !view->ui->moment.shown_ms && tasks_is_stale(tasks);
     if (is_stale) {
         format_age(view->model->now_ms - tasks->listed_ms, age);
         snprintf(tail, sizeof tail, "from %s ago", age);
@@ -626,14 +598,14 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     view_heading(cells, area, &(struct heading){title, false, tail, is_stale ? STYLE_BAD : STYLE_DIM});
     for (int i = 0; i < area.rows; i++) /* a click opens the list */
         cells_tag(cells, area.column, area.row + i, area.columns, TAG(TAG_KEY, 't'));
-    if (view->ui->shown_ms)
+    if (view->ui->moment.shown_ms)
         cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
                   "not recorded for the past");
     else if (!tasks->is_complete && !tasks->shown_count && area.rows > 1)
         cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
                   find_reason(view, tasks));
     struct newest_row rows[NEWEST_ROWS];
-    int count = view->ui->shown_ms ? 0 : list_newest(view, area.rows - 1, rows), width = NAME_COLUMNS;
+    int count = view->ui->moment.shown_ms ? 0 : list_newest(view, area.rows - 1, rows), width = NAME_COLUMNS;
     for (int i = 0; i < count; i++) {
         int own = cells_width(drone_of(tasks, rows[i].task));
         width = own > width ? own : width;

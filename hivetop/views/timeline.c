@@ -85,13 +85,13 @@ void view_timeline_heading(const struct view *view, struct cells *cells, struct 
 {
     struct line line = {cells, area.row};
     char title[32], end[FORMAT_BYTES] = "now";
-    if (view->ui->shown_ms) {
+    if (view->ui->moment.shown_ms) {
         hive_clock_format_local(view->model->unix_ms, end);
         end[8] = '\0';
     }
     int width = cells_width(end);
     snprintf(title, sizeof title, "last %d s", area.columns);
-    if (view->ui->shown_ms) /* otherwise, a term that has just begun is more interesting */
+    if (view->ui->moment.shown_ms) /* otherwise, a term that has just begun is more interesting */
         put_where_free(&line, area.column + area.columns - width, STYLE_HEADING, end);
     draw_terms(view, &line, area.column, area.columns, width);
     if (is_free(&line, area.column + area.columns - width - 1, 1))

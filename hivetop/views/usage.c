@@ -43,7 +43,7 @@ void view_choose_columns(const struct view *view, enum ui_panel panel, struct co
         if (column->sort >= SORT_CPU && column->sort <= SORT_SYNC &&
             !is_reported(&view->rows[panel], column->sort))
             column->min = column->max = 0;
-        else if (column->sort == view->ui->sort && column->rank)
+        else if (column->sort == view->ui->lists.sort && column->rank)
             column->rank = 1;
     }
 }

@@ -2,7 +2,7 @@
  * so that no colour is needed to recognize it. */
 #include "views/view.h"
 
-#include <stdint.h>
+#include <sys/param.h>
 
 #include "hive/memory.h"
 #include "model/format.h"
@@ -140,7 +140,7 @@ const struct node *view_row(const struct view *view, enum ui_panel panel, int ro
 
 bool view_is_focused(const struct view *view, enum ui_panel panel)
 {
-    return !view->ui->is_print_out && view->ui->panel == panel;
+    return !view->ui->is_print_out && view->ui->selection.panel == panel;
 }
 
 /* The node's index in the model, for clicks. */
@@ -221,7 +221,7 @@ void view_table(const struct view *view, struct cells *cells, struct area area, 
             cells_mark(cells, area.column, row, area.columns);
         }
     }
-    if (view->ui->is_filtered)
+    if (view->ui->lists.is_filtered)
         draw_hidden(view, cells, area, panel);
     if (view->rows[panel].count > height && height > 0)
         draw_rest(view, cells, (struct area){area.column, area.row + height, area.columns, 1},
@@ -261,6 +261,34 @@ void view_heading(struct cells *cells, struct area area, const struct heading *h
         cells_put(cells, area.column + area.columns - tail - 2, area.row, tail, heading->tail_style,
                   heading->tail);
     view_rule(cells, area, heading->is_focused);
+}
+
+struct area view_below(struct area area, int rows)
+{
+    return (struct area){area.column, area.row + rows, area.columns, area.rows > rows ? area.rows - rows : 0};
+}
+
+struct area view_box(const struct view *view, struct cells *cells, int columns, int rows)
+{
+    struct area box = {.columns = MIN(columns, view->all.columns), .rows = MIN(rows, view->all.rows)};
+    box.column = (view->all.columns - box.columns) / 2;
+    box.row = (view->all.rows - box.rows) / 2;
+    cells_wipe(cells, box, STYLE_DIALOG);
+    return box;
+}
+
+void view_page(const struct view *view, struct cells *cells, const char *title, bool has_alert,
+               const char *last)
+{
+    struct view covered = *view;
+    struct area all = view->all;
+    covered.is_covered = true;
+    cells_wipe(cells, all, STYLE_NORMAL);
+    cells_put(cells, 0, 0, all.columns, STYLE_TITLE, title);
+    cells_paint(cells, 0, 0, all.columns, STYLE_TITLE);
+    view_alert(&covered, cells, (struct area){0, 1, all.columns, has_alert});
+    if (all.rows > 1)
+        cells_put(cells, 0, all.rows - 1, all.columns, STYLE_DIM, last);
 }
 
 int view_paragraph(struct cells *cells, struct area area, int row, const char *label, int label_columns,
@@ -335,7 +363,7 @@ static void put(struct cells *cells, const struct column *column, const struct p
 
 static wchar_t arrow(const struct cells *cells, const struct ui *ui)
 {
-    bool is_descending = ui->is_sort_reversed != (ui->sort >= SORT_LAG);
+    bool is_descending = ui->lists.is_sort_reversed != (ui->lists.sort >= SORT_LAG);
     if (cells->unicode)
         return is_descending ? UNICODE_DOWN : UNICODE_UP;
     return is_descending ? L'v' : L'^';
@@ -348,7 +376,7 @@ void table_titles(struct cells *cells, const struct column *columns, const struc
         int width = places[i].width, title = cells_width(columns[i].title);
         int left = column + places[i].start;
         /* The title of the panel covers most of the states, which have no title of their own. */
-        if (width && columns[i].sort == SORT_STATE && ui->sort == SORT_STATE && !ui->is_print_out)
+        if (width && columns[i].sort == SORT_STATE && ui->lists.sort == SORT_STATE && !ui->is_print_out)
             cells_draw(cells, left + width - 1, row, style, arrow(cells, ui));
         if (!width || !title)
             continue;
@@ -356,7 +384,7 @@ void table_titles(struct cells *cells, const struct column *columns, const struc
         if (columns[i].sort == SORT_COUNT || ui->is_print_out)
             continue;
         cells_tag(cells, left, row, width, TAG(TAG_TITLE, columns[i].sort));
-        if (columns[i].sort == ui->sort && (ui->sort != SORT_NAME || ui->is_sort_reversed))
+        if (columns[i].sort == ui->lists.sort && (ui->lists.sort != SORT_NAME || ui->lists.is_sort_reversed))
             cells_draw(cells, left + (columns[i].is_right || title > width ? width : title), row, style,
                        arrow(cells, ui));
     }

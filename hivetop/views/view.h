@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "diagram/election.h"
 #include "model/diagnosis.h"
 #include "model/format.h"
 #include "model/model.h"
@@ -14,6 +15,7 @@
 #include "terminal/cells.h"
 #include "ui/keys.h"
 #include "ui/ui.h"
+#include "views/layout.h"
 
 /* The nodes of a panel, in the order in which they are shown. */
 struct rows {
@@ -24,6 +26,17 @@ struct rows {
     int first, shown;
 };
 
+/* What is shown of the last election in this frame. */
+struct election_view {
+    struct election *election;
+    /* The steps that have begun, and how far the last of them is, from 0 to 1. */
+    int begun;
+    double progress;
+    /* The picture shows that step, and not the present. */
+    bool is_replay;
+};
+
+/* All that a frame is drawn from. */
 struct view {
     const struct model *model;
     const struct ui *ui;
@@ -33,8 +46,14 @@ struct view {
     /* NULL: there are no nodes. */
     const struct node *selected;
     struct diagnosis diagnosis;
-    /* See views/election.h. */
-    const struct election_view *election;
+    /* From the layout: the whole terminal, the places in it, and what is shown of the election. */
+    struct area all;
+    struct panels panels;
+    struct election_view election;
+    /* Something moves, so the next frame is due after PLAYER_FRAME_MS. */
+    bool is_moving;
+    /* A page covers the screen, so the second line offers no keys. */
+    bool is_covered;
     /* There is a safety violation. */
     bool is_broken;
     /* A moment of the last hour is shown; then the second line is about the present. */
@@ -42,6 +61,10 @@ struct view {
 };
 
 /* ---- the panels of the main screen ---- */
+
+/* Places and scrolls the panels, as the `layout` of a screen; and draws all but the details. */
+void view_layout_panels(struct ui *ui, void *state, struct view *view);
+void view_panels(const struct view *view, const void *state, struct cells *cells);
 
 void view_header(const struct view *view, struct cells *cells, struct area area);
 /* How the cluster is, and which keys help. */
@@ -55,30 +78,36 @@ void view_drones(const struct view *view, struct cells *cells, struct area area)
 bool view_drones_fit_in_line(const struct view *view, int columns);
 void view_drones_in_line(const struct view *view, struct cells *cells, struct area area);
 void view_events(const struct view *view, struct cells *cells, struct area area);
-void view_details(const struct view *view, struct cells *cells, struct area area);
+/* From the line `first` on; `is_paged`: the page keys scroll them. */
+void view_details(const struct view *view, struct cells *cells, struct area area, int first, bool is_paged);
 /* How many lines they have at this width, without the heading. */
 int view_details_lines(const struct view *view, int columns);
 void view_newest_tasks(const struct view *view, struct cells *cells, struct area area);
 void view_messages_tail(const struct view *view, struct cells *cells, struct area area);
 void view_load(const struct view *view, struct cells *cells, struct area area);
-void view_footer(const struct view *view, struct cells *cells, struct area area);
 /* Replaces all panels on a very small screen. */
 void view_line(const struct view *view, struct cells *cells, struct area area);
 
-/* ---- screens of their own, and what is drawn above the rest ---- */
+/* ---- screens of their own ---- */
 
-void view_messages(const struct view *view, struct cells *cells, struct area area);
-void view_store(const struct view *view, struct cells *cells, struct area area);
-void view_tasks(const struct view *view, struct cells *cells, struct area area);
+void view_messages(const struct view *view, const void *state, struct cells *cells);
+void view_store(const struct view *view, const void *state, struct cells *cells);
+void view_tasks(const struct view *view, const void *state, struct cells *cells);
 /* The last line of the selected task's details that can be the first one on a screen of that size. */
 int view_task_last(const struct tasks *tasks, int columns, int rows);
+void view_raft_log(const struct view *view, const void *state, struct cells *cells);
+void view_evidence(const struct view *view, const void *state, struct cells *cells);
+void view_why(const struct view *view, const void *state, struct cells *cells);
 
-void view_evidence(const struct view *view, struct cells *cells, struct area area);
-void view_why(const struct view *view, struct cells *cells, struct area area);
-void view_raft_log(const struct view *view, struct cells *cells, struct area area);
-void view_help(const struct view *view, struct cells *cells, struct area area);
-void view_dialog(const struct view *view, struct cells *cells, struct area area);
-void view_menu(const struct view *view, struct cells *cells, struct area area);
+/* The area without its first rows. */
+struct area view_below(struct area area, int rows);
+
+/* Clears a box of at most that size in the middle of the screen, and returns it. */
+struct area view_box(const struct view *view, struct cells *cells, int columns, int rows);
+
+/* Covers the screen with an empty page: its title, the second line if `has_alert`, and a last line. */
+void view_page(const struct view *view, struct cells *cells, const char *title, bool has_alert,
+               const char *last);
 
 /* ---- words and styles ---- */
 
@@ -185,10 +214,10 @@ bool view_is_focused(const struct view *view, enum ui_panel panel);
 int view_paragraph(struct cells *cells, struct area area, int row, const char *label, int label_columns,
                    enum style style, const char *text);
 
-/* The last line: a text field, or the keys of a screen. */
-void view_input(const struct ui *ui, const char *prompt, const char *text, struct cells *cells,
-                struct area area);
-void view_screen_keys(const struct view *view, enum key_group group, const char *left_out,
-                      struct cells *cells, struct area area);
+/* The last line: the keys of the screen, or the text field of the top layer behind a label. view_prompt is a
+ * `draw` that takes the label from the title. */
+void view_footer(const struct view *view, struct cells *cells, struct area area);
+void view_input(const struct view *view, struct cells *cells, struct area area, const char *label);
+void view_prompt(const struct view *view, const void *state, struct cells *cells);
 
 #endif

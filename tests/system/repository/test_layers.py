@@ -54,6 +54,7 @@ FOLDERS_BELOW = {
         "store": {"terminal", "model"},
         "ui": {"terminal", "store", "logs", "model", "recording", "source"},
         "views": {"terminal", "model", "ui"},
+        "screens": {"terminal", "model", "ui", "views"},
         "export": {"terminal", "model", "recording", "ui", "views"},
     },
     "launcher": {

@@ -213,7 +213,7 @@ TEST(a_finding_stays_and_is_shown_everywhere)
     for (int i = 0; i < 2; i++) { /* on the main screen, and with the evidence */
         assert_shows_at(scene, 160, 40, "SAFETY VIOLATION");
         assert_shows_at(scene, 160, 40, "q1 and q2 disagree at index 100: term 3 " SAME " / term 3 " OTHER);
-        expect_mode(scene, "c", i ? UI_TABLES : UI_EVIDENCE);
+        expect_mode(scene, "c", i ? NO_OVERLAY : IN_CHECKS);
     }
     summary_json(&scene->model, &json);
     assert_non_null(strstr(json.data, "\"holds\":false"));

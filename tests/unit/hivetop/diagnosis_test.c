@@ -413,9 +413,10 @@ TEST(queens_that_the_leader_does_not_reach_are_still_up)
 TEST(a_frozen_picture_names_the_leader_of_now)
 {
     struct model *model = calm_model(scene, 3, 0);
-    scene->ui.is_frozen = true;
-    scene->ui.live = (struct diagnosis){.severity = SEVERITY_WARNING, .label = "AT RISK", .leader = "q2"};
-    snprintf(scene->ui.live.text, sizeof scene->ui.live.text, "q1 is down");
+    scene->ui.moment.is_frozen = true;
+    scene->ui.moment.live =
+        (struct diagnosis){.severity = SEVERITY_WARNING, .label = "AT RISK", .leader = "q2"};
+    snprintf(scene->ui.moment.live.text, sizeof scene->ui.moment.live.text, "q1 is down");
     assert_shows(scene, "now:  ! AT RISK  q1 is down; q2 leads now");
     assert_string_equal(model->nodes[0]->name, "q1");
 }
@@ -432,9 +433,10 @@ TEST(the_second_line_offers_only_keys_that_help)
     assert_null(strstr(screen_text(scene, 80, 24, false), "p select q2"));
     assert_shows(scene, "DEGRADED");
     press(scene, "\033");
-    scene->ui.is_readonly = true;
+    scene->ui.rights.is_readonly = true;
     assert_shows_at(scene, 120, 40, "p select q2, then l log");
-    snprintf(scene->ui.replay, sizeof scene->ui.replay, "0:01/0:02"); /* which has no messages */
+    snprintf(scene->ui.moment.replay, sizeof scene->ui.moment.replay,
+             "0:01/0:02"); /* which has no messages */
     assert_shows(scene, "p select q2");
     assert_null(strstr(screen_text(scene, 120, 40, false), ", then"));
 }
@@ -492,10 +494,10 @@ TEST(p_leaves_the_events_to_show_the_node_that_it_selects)
     calm_model(scene, 3, 1);
     model_take_stopped(&scene->model, fixture_node(&scene->model, "q2"), true);
     press(scene, "e");
-    assert_true(scene->ui.has_all_events);
+    assert_true(ui_shows(&scene->ui, SHOWS_ALL_EVENTS));
     press(scene, "p");
     assert_string_equal(ui_selected(&scene->ui, &scene->model, NULL)->name, "q2");
-    assert_false(scene->ui.has_all_events);
+    assert_false(ui_shows(&scene->ui, SHOWS_ALL_EVENTS));
 }
 
 TEST(warnings_of_queens_are_problems)
@@ -749,7 +751,7 @@ TEST(an_election_is_not_explained_by_the_loss_of_an_earlier_leader)
 
 TEST(a_pre_vote_has_the_same_name_in_the_details)
 {
-    scene->ui.has_details = true;
+    ui_open(&scene->ui, &details_screen);
     struct hive_health *health = &fixture_node(calm_model(scene, 3, 0), "q2")->health;
     free(health->transitions);
     health->transitions = hive_calloc(2, sizeof *health->transitions);

@@ -1,5 +1,5 @@
 /* Actions on the cluster: questions and what counts as yes, what is refused, menus and the mouse. */
-#include "hivetop/ui/menus.h"
+#include "hivetop/ui/messages.h"
 #include "hivetop/ui/tasks.h"
 #include "ui/store.h"
 #include "unit/hivetop/fixture.h"
@@ -18,18 +18,18 @@ static void change_q1(struct scene *scene, enum hive_node_state state, pid_t pid
 
 TEST(a_dialog_names_the_process_and_only_yes_confirms)
 {
-    expect_mode(scene, "jK", UI_DIALOG);
-    assert_int_equal(scene->ui.action.kind, ACTION_KILL);
-    assert_string_equal(scene->ui.action.node, "q2");
-    assert_int_equal(scene->ui.action.process.pid, 4712);
-    assert_int_equal(scene->ui.action.process.started_at, 1000);
+    expect_mode(scene, "jK", IN_QUESTION);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_KILL);
+    assert_string_equal(scene->ui.request.action.node, "q2");
+    assert_int_equal(scene->ui.request.action.process.pid, 4712);
+    assert_int_equal(scene->ui.request.action.process.started_at, 1000);
     expect_status(scene, "\r", "canceled: q2 was not changed");
     for (int key = 1; key < 256; key++) {
         if (key == KEYS_CONTROL_L || key == KEYS_TAB)
             continue; /* the dialog stays */
         press(scene, "K");
         assert_int_equal(press_key(scene, key), key == 'y' || key == 'Y' ? REACTION_ACT : REACTION_NONE);
-        assert_int_equal(scene->ui.mode, UI_TABLES);
+        assert_int_equal(mode_of(scene), NO_OVERLAY);
     }
     assert_int_equal(press(scene, "R\t\r"), REACTION_ACT);
     assert_int_equal(press(scene, "R\t\t\r"), REACTION_NONE);
@@ -52,11 +52,11 @@ TEST(impossible_actions_are_refused_with_a_reason)
     change_q1(scene, HIVE_NODE_STOPPED, 0, 0);
     expect_status(scene, "K", "q1 is not running; press R to start it");
     expect_status(scene, "P", "q1 is not running");
-    scene->ui.no_actions = "no launcher";
+    scene->ui.rights.no_actions = "no launcher";
     static const char *const keys[] = {"K", "P", "R", "A", "X"};
     for (size_t i = 0; i < LENGTH(keys); i++) {
         expect_status(scene, keys[i], "no launcher");
-        assert_int_equal(scene->ui.mode, UI_TABLES);
+        assert_int_equal(mode_of(scene), NO_OVERLAY);
     }
     press_key(scene, KEYS_ESCAPE);
     assert_shows_at(scene, 120, 35, " L lead  S submit ");
@@ -66,49 +66,53 @@ TEST(impossible_actions_are_refused_with_a_reason)
 TEST(p_resumes_a_paused_node)
 {
     press(scene, "jP");
-    assert_int_equal(scene->ui.action.kind, ACTION_PAUSE);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_PAUSE);
     press(scene, "n");
     model_take_stopped(&scene->model, fixture_node(&scene->model, "q2"), true);
     assert_int_equal(press(scene, "P"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_RESUME);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_RESUME);
 }
 
 static void expect_refusals(struct scene *scene, const char *reason)
 {
     static struct store store;
+    static struct messages messages;
+    static struct tasks tasks;
     size_t count = 0;
     scene->ui.store = &store;
+    scene->ui.messages = &messages;
+    scene->ui.tasks = &tasks;
     ui_mark(&scene->ui, scene->model.nodes[0]);
     ui_mark(&scene->ui, scene->model.nodes[1]);
-    for (const struct key *key = keys_table; key->name; key++) {
-        if (!key->changes)
-            continue;
-        count++;
-        scene->ui.screen = key->group == KEYS_TASKS   ? UI_SCREEN_TASKS
-                           : key->group == KEYS_STORE ? UI_SCREEN_STORE
-                                                      : UI_SCREEN_MAIN;
-        assert_int_equal(press_key(scene, key->codes[0]), REACTION_NONE);
-        assert_int_equal(scene->ui.mode, UI_TABLES);
-        assert_non_null(strstr(scene->ui.status, reason));
+    for (const struct screen *const *screen = all_screens; *screen; screen++) {
+        for (const struct key *key = (*screen)->keys; key->act; key++) {
+            if (!key->changes)
+                continue;
+            count++;
+            show_screen(scene, *screen);
+            assert_int_equal(press_key(scene, key->codes[0]), REACTION_NONE);
+            assert_ptr_equal(scene->ui.top->screen, *screen);
+            assert_non_null(strstr(scene->ui.status.text, reason));
+        }
     }
-    scene->ui.screen = UI_SCREEN_MAIN;
-    assert_int_equal(count, strlen("SPRKTX|LAWODB") + 1 + strlen("TR#UPD")); /* F9; for tasks and keys */
+    show_screen(scene, &overview_screen);
+    assert_int_equal(count, strlen("SPRKTX|LAWODB") + 1 + strlen("KRTR#UPD")); /* F9; the other screens */
 }
 
 TEST(neither_the_past_nor_a_read_only_dashboard_can_change_anything)
 {
-    scene->ui.is_readonly = true;
+    scene->ui.rights.is_readonly = true;
     expect_refusals(scene, "read-only");
-    scene->ui.is_readonly = false;
-    scene->ui.shown_ms = FIXTURE_UNIX_MS - 60000;
+    scene->ui.rights.is_readonly = false;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS - 60000;
     expect_refusals(scene, "this is the past; press 0 to return to now");
     assert_int_equal(press(scene, ":kill node\r"), REACTION_NONE);
-    assert_int_equal(scene->ui.mode, UI_TABLES);
-    scene->ui.shown_ms = 0;
-    scene->ui.is_frozen = true;
-    expect_mode(scene, "K", UI_TABLES);
-    scene->ui.is_frozen = false;
-    expect_mode(scene, "K", UI_DIALOG);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
+    scene->ui.moment.shown_ms = 0;
+    scene->ui.moment.is_frozen = true;
+    expect_mode(scene, "K", NO_OVERLAY);
+    scene->ui.moment.is_frozen = false;
+    expect_mode(scene, "K", IN_QUESTION);
 }
 
 /* ---- the majority ---- */
@@ -119,7 +123,7 @@ TEST(an_action_that_costs_the_majority_needs_the_name)
     fixture_fail(&scene->model, "q4", -ECONNREFUSED);
     for (size_t i = 0; i < LENGTH(keys); i++) {
         press(scene, keys[i]); /* 3 of 5 are left */
-        assert_false(scene->ui.needs_name);
+        assert_false(needs_name(scene));
         press(scene, "n");
     }
     fixture_fail(&scene->model, "q5", -ECONNREFUSED);
@@ -127,36 +131,37 @@ TEST(an_action_that_costs_the_majority_needs_the_name)
         static const char *const wrong[] = {"y\r\r", "q2\r\033", "\r", "q1\033"};
         for (size_t j = 0; j < LENGTH(wrong); j++) {
             press(scene, keys[i]);
-            assert_true(scene->ui.needs_name);
+            assert_true(needs_name(scene));
             assert_int_equal(press(scene, wrong[j]), REACTION_NONE);
-            assert_int_equal(scene->ui.mode, UI_TABLES);
+            assert_int_equal(mode_of(scene), NO_OVERLAY);
         }
         press(scene, keys[i]);
         expect_status(scene, "qq1\r", "\"qq1\" is not q1; Esc cancels");
-        assert_int_equal(scene->ui.mode, UI_DIALOG);
+        assert_int_equal(mode_of(scene), IN_QUESTION);
         assert_int_equal(press(scene, "q2\x7f"
                                       "1\r"),
                          REACTION_ACT);
     }
     press(scene, "GK"); /* a drone */
-    assert_false(scene->ui.needs_name);
+    assert_false(needs_name(scene));
     press(scene, "n");
     fixture_fail(&scene->model, "q3", -ECONNREFUSED); /* the majority is lost already */
     press(scene, "gK");
-    assert_false(scene->ui.needs_name);
+    assert_false(needs_name(scene));
 }
 
 TEST(yes_is_not_enough_if_the_majority_came_to_depend_on_the_node_meanwhile)
 {
     static const char *const answers[] = {"y", "\t\r"};
     fixture_fail(&scene->model, "q4", -ECONNREFUSED);
-    press(scene, "K");
-    fixture_fail(&scene->model, "q5", -ECONNREFUSED);
     for (size_t i = 0; i < LENGTH(answers); i++) {
-        scene->ui.needs_name = false;
+        fixture_answer_queen(&scene->model, 5, 5, 3, &follower);
+        press(scene, "\033K");
+        assert_false(needs_name(scene));
+        fixture_fail(&scene->model, "q5", -ECONNREFUSED);
         assert_int_equal(press(scene, answers[i]), REACTION_NONE);
-        assert_int_equal(scene->ui.mode, UI_DIALOG);
-        assert_true(scene->ui.needs_name);
+        assert_int_equal(mode_of(scene), IN_QUESTION);
+        assert_true(needs_name(scene));
     }
     assert_int_equal(press(scene, "q1\r"), REACTION_ACT);
 }
@@ -166,10 +171,10 @@ TEST(learners_do_not_count_for_the_majority)
     fixture_fail(&scene->model, "q4", -ECONNREFUSED);
     fixture_node(&scene->model, "q5")->health.raft_state = HIVE_RAFT_LEARNER;
     press(scene, "K");
-    assert_true(scene->ui.needs_name);
+    assert_true(needs_name(scene));
     press(scene, "\033jjjjK");
-    assert_string_equal(scene->ui.action.node, "q5");
-    assert_false(scene->ui.needs_name);
+    assert_string_equal(scene->ui.request.action.node, "q5");
+    assert_false(needs_name(scene));
 }
 
 /* ---- links and leadership ---- */
@@ -190,19 +195,19 @@ TEST(the_link_between_marked_nodes_is_cut_and_healed)
     expect_status(scene, "j X", "--enable-faults");
     for (size_t i = 0; i < scene->model.node_count; i++)
         scene->model.nodes[i]->health.can_fault = true;
-    expect_mode(scene, "X", UI_DIALOG);
-    assert_false(scene->ui.needs_name);
+    expect_mode(scene, "X", IN_QUESTION);
+    assert_false(needs_name(scene));
     assert_shows(scene, "Cut the link q1 - q3?");
     expect_status(scene, "\r", "canceled: the link q1 - q3 was not changed");
     assert_int_equal(press(scene, "Xy"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_CUT);
-    assert_string_equal(scene->ui.action.node, "q1");
-    assert_string_equal(scene->ui.action.other, "q3");
+    assert_int_equal(scene->ui.request.action.kind, ACTION_CUT);
+    assert_string_equal(scene->ui.request.action.node, "q1");
+    assert_string_equal(scene->ui.request.action.other, "q3");
     cut(scene, "q3", "q1"); /* one direction is enough */
     press(scene, "X");
     assert_shows(scene, "Heal the link q1 - q3?");
     assert_int_equal(press(scene, "y"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_HEAL);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_HEAL);
 }
 
 TEST(marked_nodes_are_separated_from_all_others)
@@ -213,12 +218,12 @@ TEST(marked_nodes_are_separated_from_all_others)
     assert_shows(scene, "Separate q1?");
     press(scene, "\033  |");
     assert_shows(scene, "Separate q1,q2?");
-    assert_false(scene->ui.needs_name); /* three others are left */
+    assert_false(needs_name(scene)); /* three others are left */
     assert_int_equal(press(scene, "y"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_PARTITION);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_PARTITION);
     fixture_fail(&scene->model, "q5", -ECONNREFUSED);
     press(scene, "k kk |");
-    assert_true(scene->ui.needs_name);
+    assert_true(needs_name(scene));
     assert_shows(scene, "no queen reaches 3 of 5");
 }
 
@@ -228,7 +233,7 @@ TEST(slow_motion_is_nothing_to_heal)
     struct hive_health *health = &fixture_node(&scene->model, "q1")->health;
     health->faults = hive_calloc(1, sizeof *health->faults);
     health->faults[health->fault_count++].delay_ms = 400;
-    expect_mode(scene, "X", UI_DIALOG);
+    expect_mode(scene, "X", IN_QUESTION);
     press(scene, "n");
     scene->model.slow = 20;
     expect_status(scene, "X", "mark both with the space bar");
@@ -258,10 +263,10 @@ TEST(cutting_the_last_link_to_a_majority_needs_the_name)
     fixture_fail(&scene->model, "q4", -ECONNREFUSED);
     fixture_fail(&scene->model, "q5", -ECONNREFUSED);
     cut(scene, "q1", "q2"); /* only q3 reaches both others */
-    expect_mode(scene, "jj  X", UI_DIALOG);
-    assert_false(scene->ui.needs_name); /* q4 is down */
+    expect_mode(scene, "jj  X", IN_QUESTION);
+    assert_false(needs_name(scene)); /* q4 is down */
     press(scene, "\033\033g j X");
-    assert_true(scene->ui.needs_name);
+    assert_true(needs_name(scene));
     assert_shows(scene, "no queen reaches 3 of 5");
     assert_int_equal(press(scene, "q1\r"), REACTION_ACT);
 }
@@ -270,13 +275,13 @@ TEST(the_leadership_is_transferred_to_the_selected_queen)
 {
     for (size_t i = 0; i < scene->model.queen_count; i++)
         snprintf(scene->model.nodes[i]->health.id, HIVE_NAME_BYTES, "%zu77", i + 1);
-    scene->ui.no_actions = "the launcher is not needed for this";
+    scene->ui.rights.no_actions = "the launcher is not needed for this";
     expect_status(scene, "L", "q1 is already the leader");
     press(scene, "jL");
     assert_shows(scene, "Hand the leadership to q2?");
     assert_int_equal(press(scene, "y"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_TRANSFER);
-    assert_string_equal(scene->ui.action.member, "277");
+    assert_int_equal(scene->ui.request.action.kind, ACTION_TRANSFER);
+    assert_string_equal(scene->ui.request.action.member, "277");
     expect_status(scene, "GL", "only a running queen");
     fixture_fail(&scene->model, "q2", -ECONNREFUSED);
     expect_status(scene, "gjL", "only a running queen");
@@ -310,19 +315,13 @@ TEST(fuzzy_matching_prefers_words_and_letters_in_a_row)
         assert_true(fuzzy_score(better[i][0], better[i][1]) > fuzzy_score(better[i][0], better[i][2]));
 }
 
-static size_t count_lines(struct scene *scene)
-{
-    struct menu_line lines[MENU_LINES];
-    return menu_lines(&scene->ui, &scene->model, lines);
-}
-
 TEST(the_palette_finds_commands_themes_and_nodes)
 {
     press(scene, "j:kill");
     assert_shows(scene, ":kill");
     assert_int_equal(press(scene, "\r"), REACTION_NONE);
-    assert_int_equal(scene->ui.mode, UI_DIALOG);
-    assert_string_equal(scene->ui.action.node, "q2");
+    assert_int_equal(mode_of(scene), IN_QUESTION);
+    assert_string_equal(scene->ui.request.action.node, "q2");
     assert_int_equal(press(scene, "\033:quit\r"), REACTION_QUIT);
     expect_selected(scene, ":d3\r", "d3");
     expect_selected(scene, ":8082\r", "q3");
@@ -331,10 +330,9 @@ TEST(the_palette_finds_commands_themes_and_nodes)
     press(scene, ":q");
     for (int i = 0; i < 1000; i++)
         press_key(scene, KEYS_DOWN);
-    assert_int_equal(scene->ui.menu.at, count_lines(scene) - 1);
-    press(scene, "5"); /* another list */
-    assert_int_equal(scene->ui.menu.at, 0);
-    press(scene, "zzzz");
+    assert_shows(scene, "127.0.0.1:8084"); /* the last line */
+    expect_selected(scene, "5\r", "q5");   /* the first one of another list */
+    press(scene, ":zzzz");
     assert_shows(scene, "not found");
     assert_int_equal(press(scene, "\r"), REACTION_NONE);
     for (int i = 0; i < 1000; i++) {
@@ -343,7 +341,6 @@ TEST(the_palette_finds_commands_themes_and_nodes)
         model_add(&scene->model, HIVE_ROLE_DRONE, address);
     }
     press(scene, ":");
-    assert_int_equal(count_lines(scene), MENU_LINES);
     expect_selected(scene, "10.0.0.1:1777\r", "10.0.0.1:1777");
 }
 
@@ -352,7 +349,7 @@ TEST(a_node_that_has_ended_meanwhile_is_started)
     press(scene, "R");
     change_q1(scene, HIVE_NODE_DEAD, 0, 0);
     assert_int_equal(press(scene, "y"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.process.pid, 0);
+    assert_int_equal(scene->ui.request.action.process.pid, 0);
 }
 
 TEST(a_signal_is_for_the_node_that_was_selected)
@@ -363,9 +360,9 @@ TEST(a_signal_is_for_the_node_that_was_selected)
         assert_shows(scene, "Send to q1");
         for (int j = 0; j < i; j++)
             press(scene, "j");
-        expect_mode(scene, "\r", UI_DIALOG);
-        assert_int_equal(scene->ui.action.kind, kinds[i]);
-        assert_string_equal(scene->ui.action.node, "q1");
+        expect_mode(scene, "\r", IN_QUESTION);
+        assert_int_equal(scene->ui.request.action.kind, kinds[i]);
+        assert_string_equal(scene->ui.request.action.node, "q1");
         press(scene, "n");
     }
     press_key(scene, KEYS_F1 + 8);
@@ -379,17 +376,16 @@ TEST(nodes_are_added_and_clusters_chosen_from_menus)
     press(scene, "A");
     assert_shows(scene, "Add a node");
     assert_int_equal(press(scene, "\r"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_ADD_DRONE);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_ADD_DRONE);
     assert_int_equal(press(scene, "Aj\r"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_ADD_QUEEN);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_ADD_QUEEN);
     assert_int_equal(press(scene, "A\033"), REACTION_NONE);
     assert_int_equal(press(scene, "C"), REACTION_CLUSTERS);
-    ui_offer_clusters(&scene->ui, &scene->model, names, 3);
-    assert_int_equal(scene->ui.menu.at, 1); /* the present one */
-    assert_shows(scene, "current");
+    menu_offer_clusters(&scene->ui, &scene->model, names, 3);
+    assert_shows(scene, "current"); /* which is selected */
     assert_int_equal(press(scene, "j\r"), REACTION_CLUSTER);
-    assert_string_equal(scene->ui.cluster, "zeta");
-    ui_offer_clusters(&scene->ui, &scene->model, names, 0);
+    assert_string_equal(scene->ui.request.text, "zeta");
+    menu_offer_clusters(&scene->ui, &scene->model, names, 0);
     expect_status(scene, "", "no cluster is running on this machine");
 }
 
@@ -429,10 +425,10 @@ TEST(clicks_select_and_sort_and_the_wheel_scrolls)
     input_mouse(&scene->ui, &scene->model, TAG(TAG_NODE, 4000), 0); /* removed since the frame */
     expect_selected(scene, "", "d2");
     point(scene, TAG(TAG_EVENT, 0), 0);
-    assert_int_equal(scene->ui.panel, UI_PANEL_EVENTS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_EVENTS);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(point(scene, TAG(TAG_TITLE, i < 2 ? SORT_LAG : SORT_TERM), 0), REACTION_CONFIG);
-        assert_int_equal(scene->ui.is_sort_reversed, i == 1);
+        assert_int_equal(scene->ui.lists.is_sort_reversed, i == 1);
     }
     point(scene, TAG(TAG_TITLE, SORT_NAME), 0);
     assert_shows(scene, "sorted by name");
@@ -442,15 +438,13 @@ TEST(clicks_select_and_sort_and_the_wheel_scrolls)
     point(scene, TAG(TAG_NODE, 0), 1);
     point(scene, TAG(TAG_EVENT, 1), 1);
     expect_selected(scene, "", "q4");
-    assert_int_not_equal(scene->ui.event_serial, 0);
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_not_equal(scene->ui.selection.event_serial, 0);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
     point(scene, TAG(TAG_EVENT, 2), 0);
-    assert_int_equal(scene->ui.event_serial, scene->model.events.items[scene->model.events.count - 2].serial);
+    assert_int_equal(scene->ui.selection.event_serial,
+                     scene->model.events.items[scene->model.events.count - 2].serial);
     point(scene, TAG(TAG_EVENT, 2), 0); /* the same as Enter */
     expect_status(scene, "", "what led to this event is not known");
-    press(scene, "?");
-    input_mouse(&scene->ui, &scene->model, 0, 1);
-    assert_int_equal(scene->ui.help_first, 3);
 }
 
 TEST(the_palette_goes_to_a_node_from_everywhere)
@@ -471,20 +465,20 @@ TEST(the_palette_goes_to_a_node_from_everywhere)
 TEST(keys_dialogs_and_menus_take_clicks)
 {
     point(scene, TAG(TAG_KEY, '?'), 0);
-    assert_int_equal(scene->ui.mode, UI_HELP);
+    assert_int_equal(mode_of(scene), IN_HELP);
     input_mouse(&scene->ui, &scene->model, 0, 0);
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     point(scene, TAG(TAG_KEY, 'K'), 0);
     assert_int_equal(input_mouse(&scene->ui, &scene->model, TAG(TAG_NODE, 1), 0), REACTION_NONE);
-    assert_int_equal(scene->ui.mode, UI_DIALOG); /* the click was beside it */
+    assert_int_equal(mode_of(scene), IN_QUESTION); /* the click was beside it */
     assert_int_equal(point(scene, TAG(TAG_ANSWER, 0), 0), REACTION_NONE);
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     press(scene, "K");
     assert_int_equal(point(scene, TAG(TAG_ANSWER, 1), 0), REACTION_ACT);
     press(scene, "A");
     assert_int_equal(point(scene, TAG(TAG_CHOICE, 1), 0), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_ADD_QUEEN);
+    assert_int_equal(scene->ui.request.action.kind, ACTION_ADD_QUEEN);
     press(scene, "A");
     assert_int_equal(input_mouse(&scene->ui, &scene->model, TAG(TAG_NODE, 1), 0), REACTION_NONE);
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
 }

@@ -1,4 +1,5 @@
 /* The election on the main screen and in the picture of the cluster, in virtual time. */
+#include "hivetop/ui/election_player.h"
 #include "unit/hivetop/fixture.h"
 
 #include "hivetop/model/last_election.h"
@@ -27,7 +28,15 @@ static void elect(struct scene *scene)
 static void go_to(struct scene *scene, int ms)
 {
     model_set_time(&scene->model, FIXTURE_NOW_MS + ms, FIXTURE_UNIX_MS + ms);
-    player_set_time(&scene->ui.player, FIXTURE_NOW_MS + ms);
+    scene->ui.moment.now_ms = FIXTURE_NOW_MS + ms;
+}
+
+static bool is_moving(struct scene *scene)
+{
+    struct cells cells;
+    bool moves = render(&scene->model, &scene->ui, 80, 24, false, &cells);
+    cells_finish(&cells);
+    return moves;
 }
 
 static void assert_lacks(struct scene *scene, const char *text)
@@ -38,7 +47,7 @@ static void assert_lacks(struct scene *scene, const char *text)
 TEST(an_election_unfolds_within_three_seconds_below_live_tables)
 {
     elect(scene);
-    scene->ui.player.unfolds = true;
+    scene->ui.moment.is_animated = true;
     go_to(scene, 100);
     assert_shows(scene, "q1 LEADER");
     assert_shows(scene, "q2, the leader, is killed");
@@ -47,11 +56,11 @@ TEST(an_election_unfolds_within_three_seconds_below_live_tables)
     assert_shows(scene, "REPLAY");
     assert_shows(scene, "**o q3 votes for q1");
     assert_lacks(scene, "q1 wins");
-    assert_true(scene->ui.player.is_moving);
+    assert_true(is_moving(scene));
     go_to(scene, 3000);
     assert_shows(scene, "q1 wins and leads term 3");
     assert_lacks(scene, "REPLAY");
-    assert_false(scene->ui.player.is_moving);
+    assert_false(is_moving(scene));
 }
 
 TEST(the_replay_can_be_held_and_stepped_and_ends_in_the_present)
@@ -98,14 +107,15 @@ TEST(nothing_overlaps_at_any_size_and_moment)
 {
     static const int counts[] = {1, 2, 3, 5, 8, 15, HIVE_QUEENS};
     setlocale(LC_CTYPE, "C.UTF-8");
-    scene->ui.player.unfolds = true;
+    scene->ui.moment.is_animated = true;
     for (size_t i = 0; i < LENGTH(counts); i++) {
         calm_model(scene, counts[i], 3);
         elect(scene);
         for (int frame = 0; frame < 120; frame++) {
             struct cells cells;
             int columns = 40 + frame * 37 % 190, rows = 8 + frame * 11 % 53;
-            scene->ui.picture = frame < 40 ? UI_PICTURE_NONE : UI_PICTURE_MESSAGES;
+            if (frame % 40 == 0 && frame < 80)
+                show_screen(scene, frame ? &election_screen : &overview_screen);
             go_to(scene, frame * 130);
             render(&scene->model, &scene->ui, columns, rows, frame % 2, &cells);
             check_cells(&cells, columns, rows);

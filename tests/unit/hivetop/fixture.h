@@ -18,6 +18,7 @@
 #include "hive/memory.h"
 #include "hivetop/model/model.h"
 #include "hivetop/model/summary.h"
+#include "hivetop/screens/screens.h"
 #include "hivetop/ui/input.h"
 #include "hivetop/ui/keys.h"
 #include "hivetop/views/layout.h"
@@ -319,16 +320,16 @@ static int open_scene(void **state)
 {
     struct scene *scene = *state = hive_calloc(1, sizeof *scene);
     calm_model(scene, 5, 3);
-    ui_init(&scene->ui, 500);
-    scene->ui.help_rows = 4;
+    ui_init(&scene->ui, all_screens, 500);
     for (int panel = 0; panel < UI_PANELS; panel++)
-        scene->ui.room[panel] = 5;
+        scene->ui.lists.room[panel] = 5;
     return 0;
 }
 
 static int close_scene(void **state)
 {
     struct scene *scene = *state;
+    ui_finish(&scene->ui);
     model_finish(&scene->model);
     free(scene);
     return 0;
@@ -366,6 +367,39 @@ static inline unsigned press(struct scene *scene, const char *keys)
     return reactions;
 }
 
+static inline void reset_ui(struct scene *scene, int64_t interval_ms)
+{
+    ui_finish(&scene->ui);
+    ui_init(&scene->ui, all_screens, interval_ms);
+}
+
+/* Closes everything above the main screen, and opens that one. */
+static inline void show_screen(struct scene *scene, const struct screen *screen)
+{
+    while (scene->ui.top->below)
+        ui_close(&scene->ui, scene->ui.top->screen);
+    if (screen != &overview_screen)
+        ui_open(&scene->ui, screen);
+}
+
+/* What is on top of the stack. */
+enum mode { NO_OVERLAY, IN_PROMPT, IN_HELP, IN_CHECKS, IN_WHY, IN_QUESTION, IN_MENU };
+
+static inline enum mode mode_of(const struct scene *scene)
+{
+    const struct screen *top = scene->ui.top->screen;
+    if (top->kind != SCREEN_OVERLAY)
+        return top->kind == SCREEN_PROMPT ? IN_PROMPT : NO_OVERLAY;
+    if (top->title)
+        return strcmp(top->title, "menu") == 0 ? IN_MENU : IN_QUESTION;
+    return top == &help_screen ? IN_HELP : top == &why_screen ? IN_WHY : IN_CHECKS;
+}
+
+static inline bool needs_name(const struct scene *scene)
+{
+    return mode_of(scene) == IN_QUESTION && scene->ui.top->screen->text_bytes > 0;
+}
+
 /* Presses the keys, and checks which node is selected then, what is open, or the status line. */
 static inline void expect_selected(struct scene *scene, const char *keys, const char *name)
 {
@@ -373,17 +407,17 @@ static inline void expect_selected(struct scene *scene, const char *keys, const 
     assert_string_equal(ui_selected(&scene->ui, &scene->model, NULL)->name, name);
 }
 
-static inline void expect_mode(struct scene *scene, const char *keys, enum ui_mode mode)
+static inline void expect_mode(struct scene *scene, const char *keys, enum mode mode)
 {
     press(scene, keys);
-    assert_int_equal(scene->ui.mode, mode);
+    assert_int_equal(mode_of(scene), mode);
 }
 
 static inline void expect_status(struct scene *scene, const char *keys, const char *text)
 {
     press(scene, keys);
-    if (!strstr(scene->ui.status, text))
-        fail_msg("the status is \"%s\", not \"%s\"", scene->ui.status, text);
+    if (!strstr(scene->ui.status.text, text))
+        fail_msg("the status is \"%s\", not \"%s\"", scene->ui.status.text, text);
 }
 
 /* ---- the screen ---- */

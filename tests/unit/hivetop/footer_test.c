@@ -16,7 +16,7 @@ TEST(kill_restart_help_and_quit_are_there_at_every_width)
     assert_shows(scene, " ? help  q back\n");
     assert_shows(scene, "\nK kill  R restart  Enter why");
     press(scene, "e");
-    scene->ui.is_frozen = true;
+    scene->ui.moment.is_frozen = true;
     assert_shows(scene, "\nK kill  R restart  0 now  [ ] step  { } election  z go on");
 }
 

@@ -36,9 +36,11 @@ static char *picture_of(const struct model *model)
     struct hive_buffer picture = {0};
     for (int i = 0; i < 2; i++) {
         struct cells cells;
-        ui_init(&ui, STEP_MS);
-        ui.has_details = i == 1;
+        ui_init(&ui, all_screens, STEP_MS);
+        if (i == 1)
+            ui_open(&ui, &details_screen);
         render(model, &ui, i ? 170 : 80, i ? 60 : 24, true, &cells);
+        ui_finish(&ui);
         cells_print(&cells, &picture);
         cells_finish(&cells);
     }
@@ -398,7 +400,7 @@ TEST(each_election_is_shown_once)
     struct playback playback;
     struct ui ui;
     int wait_ms = 0;
-    ui_init(&ui, STEP_MS);
+    ui_init(&ui, all_screens, STEP_MS);
     playback_init(&playback, &past->model, NULL);
     playback_start(&playback, &ui);
     past->model.listener = history_take;
@@ -431,6 +433,7 @@ TEST(each_election_is_shown_once)
     }
     playback_finish(&playback);
     finish_past(past);
+    ui_finish(&ui);
 }
 
 /* A timeline begins long before hivetop was started. */
@@ -441,7 +444,7 @@ TEST(a_click_on_a_time_before_the_history_shows_its_first_answers)
     struct summary summary;
     struct ui ui;
     int wait_ms = 0;
-    ui_init(&ui, STEP_MS);
+    ui_init(&ui, all_screens, STEP_MS);
     playback_init(&playback, &past->model, NULL);
     playback_start(&playback, &ui);
     past->model.listener = history_take;
@@ -450,14 +453,15 @@ TEST(a_click_on_a_time_before_the_history_shows_its_first_answers)
         playback_turn(&playback, &ui, past->model.now_ms, &wait_ms);
         step(past);
     }
-    ui.seek_ms = 20000;
+    ui.request.time_ms = 20000;
     playback_seek(&playback, &ui, SEEK_BY, past->model.now_ms);
-    assert_string_equal(ui.status, "the history goes back only 4s");
+    assert_string_equal(ui.status.text, "the history goes back only 4s");
     summary_of(playback_model(&playback), &summary);
     assert_non_null(summary.leader);
     assert_int_equal(summary.queens_up, QUEENS);
     playback_finish(&playback);
     finish_past(past);
+    ui_finish(&ui);
 }
 
 /* ---- damaged files ---- */

@@ -158,39 +158,38 @@ TEST(the_terminal_reports_its_background)
 
 /* ---- the table of keys ---- */
 
-TEST(every_key_has_one_entry_which_help_and_manual_show)
+TEST(every_key_has_one_row_which_help_and_manual_show)
 {
-    struct help_line lines[KEYS_HELP_LINES];
+    struct help_line lines[HELP_LINES];
     struct hive_buffer manual = {0};
-    int count = keys_help(&scene->ui, lines), at = 0;
-    keys_append_manual(&manual);
-    for (const struct key *key = keys_table; key->name; key++) {
-        assert_in_range(strlen(key->name), 1, 9); /* the width of the column */
-        for (size_t i = 0; key->act && i < 4 && key->codes[i]; i++)
-            assert_ptr_equal(keys_find(key->group == KEYS_TASKS   ? UI_SCREEN_TASKS
-                                       : key->group == KEYS_STORE ? UI_SCREEN_STORE
-                                                                  : UI_SCREEN_MAIN,
-                                       key->codes[i]),
-                             key);
-        assert_true(key == keys_table || key->group >= key[-1].group); /* each section once */
-        if (!keys_is_offered(scene->ui.sys, key))
-            continue;
-        at = 0;
-        while (at < count && lines[at].key != key)
-            at++;
-        assert_true(at < count);
-        assert_non_null(strstr(manual.data, key->help));
+    int count = help_lines(&scene->ui, &scene->model, "", lines);
+    help_append_manual(&manual);
+    for (const struct screen *const *screen = all_screens; *screen; screen++) {
+        for (const struct key *key = (*screen)->keys; key->act; key++) {
+            if (!key->help)
+                continue;
+            assert_in_range(strlen(key->name), 1, 9); /* the width of the column */
+            assert_non_null(strstr(manual.data, key->help));
+            if ((key->applies && !key->applies(&scene->ui)) || !hive_system_has(hive_systems[0], key->needs))
+                continue;
+            for (size_t i = 0; i < 4 && key->codes[i]; i++)
+                assert_ptr_equal(keys_find(&scene->ui, *screen, key->codes[i]), key);
+            int at = 0;
+            while (at < count && lines[at].key != key)
+                at++;
+            assert_true(at < count);
+        }
     }
-    assert_null(keys_find(UI_SCREEN_MAIN, KEYS_OTHER));
-    assert_null(keys_find(UI_SCREEN_MAIN, 0));
+    assert_null(keys_find(&scene->ui, &overview_screen, KEYS_OTHER));
+    assert_null(keys_find(&scene->ui, &overview_screen, 0));
     hive_buffer_finish(&manual);
 }
 
 /* The help has two columns from 120 columns on. */
 TEST(no_line_of_the_help_is_cut_off)
 {
-    struct help_line lines[KEYS_HELP_LINES];
-    for (int i = keys_help(&scene->ui, lines); i-- > 0;) {
+    struct help_line lines[HELP_LINES];
+    for (int i = help_lines(&scene->ui, &scene->model, "", lines); i-- > 0;) {
         if (strlen(lines[i].text) > (lines[i].key ? 49 : 59))
             fail_msg("%s", lines[i].text);
     }
@@ -200,63 +199,67 @@ TEST(no_lower_case_letter_changes_the_cluster)
 {
     for (int key = 'a'; key <= 'z'; key++) {
         unsigned reactions = press_key(scene, key);
-        for (enum ui_screen screen = UI_SCREEN_MAIN; screen <= UI_SCREEN_TASKS; screen++)
-            assert_false(keys_find(screen, key) && keys_find(screen, key)->changes);
+        for (const struct screen *const *screen = all_screens; *screen; screen++) {
+            const struct key *row = keys_find(&scene->ui, *screen, key);
+            assert_false(row && row->changes);
+        }
         assert_int_equal(reactions & (REACTION_ACT | REACTION_SUBMIT | REACTION_CLUSTER), REACTION_NONE);
-        bool is_task = scene->ui.mode == UI_INPUT && scene->ui.purpose == UI_TASK;
-        assert_false(scene->ui.mode == UI_DIALOG || is_task || scene->ui.mode == UI_MENU);
-        scene->ui.mode = UI_TABLES;
+        assert_true(mode_of(scene) != IN_QUESTION && mode_of(scene) != IN_MENU);
+        assert_int_equal(press(scene, mode_of(scene) == IN_PROMPT ? "a\r" : "") & REACTION_SUBMIT, 0);
+        show_screen(scene, &overview_screen);
     }
+}
+
+/* The first row below the two lines at the top. */
+static void expect_help_from(struct scene *scene, const char *keys, const struct help_line *line)
+{
+    char row[128];
+    press(scene, keys);
+    const char *text = strchr(strchr(screen_text(scene, 80, 7, false), '\n') + 1, '\n') + 1;
+    snprintf(row, sizeof row, "%.*s", (int)strcspn(text, "\n"), text);
+    assert_non_null(strstr(row, line->text));
 }
 
 TEST(the_help_scrolls_within_its_lines)
 {
-    struct help_line lines[KEYS_HELP_LINES];
-    press(scene, "?kkk");
-    assert_int_equal(scene->ui.help_first, 0);
-    for (int i = 0; i < 1000; i++)
-        press(scene, "j");
-    assert_int_equal(scene->ui.help_first, keys_help(&scene->ui, lines) - scene->ui.help_rows);
-    press(scene, "g ");
-    assert_int_equal(scene->ui.help_first, scene->ui.help_rows);
-    expect_mode(scene, "x", UI_TABLES);
+    struct help_line lines[HELP_LINES];
+    int count = help_lines(&scene->ui, &scene->model, "", lines);
+    expect_help_from(scene, "?kkk", &lines[0]);
+    expect_help_from(scene, "j", &lines[1]);
+    expect_help_from(scene, "Gjjjk", &lines[count - 5]);
+    expect_help_from(scene, "g ", &lines[4]);
+    input_mouse(&scene->ui, &scene->model, 0, -1);
+    expect_help_from(scene, "", &lines[1]);
+    expect_mode(scene, "x", NO_OVERLAY);
 }
 
 TEST(the_help_begins_with_the_open_screen_and_is_searched)
 {
-    static const struct {
-        enum ui_screen screen;
-        const char *first;
-    } cases[] = {{UI_SCREEN_MAIN, "First steps"},
-                 {UI_SCREEN_MESSAGES, "In the logs"},
-                 {UI_SCREEN_TASKS, "In the tasks"}};
-    struct help_line lines[KEYS_HELP_LINES];
-    for (size_t i = 0; i < LENGTH(cases); i++) {
-        scene->ui.screen = cases[i].screen;
-        keys_help(&scene->ui, lines);
-        assert_ptr_equal(strstr(lines[0].text, cases[i].first), lines[0].text);
+    struct help_line lines[HELP_LINES];
+    for (const struct screen *const *screen = all_screens; *screen; screen++) {
+        show_screen(scene, *screen);
+        help_lines(&scene->ui, &scene->model, "", lines);
+        assert_string_equal(lines[0].text, *screen == &overview_screen ? "First steps" : (*screen)->title);
     }
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     press(scene, "?/sigkill");
-    assert_int_equal(keys_help(&scene->ui, lines), 1);
-    assert_int_equal(lines[0].key->codes[0], 'K');
-    expect_mode(scene, "\033", UI_HELP); /* ends the search */
-    assert_string_equal(scene->ui.help_find, "");
+    assert_shows(scene, "failures\n K         kill the node, as in a crash (SIGKILL)\n\n");
+    expect_mode(scene, "\033", IN_HELP); /* ends the search */
+    assert_shows(scene, "First steps");
 }
 
 TEST(the_help_of_tasks_and_messages_has_only_keys_that_work_there)
 {
-    struct help_line lines[KEYS_HELP_LINES];
-    for (enum ui_screen screen = UI_SCREEN_MESSAGES; screen <= UI_SCREEN_TASKS; screen++) {
-        int listed[KEYS_HELP_LINES], count = 0;
-        scene->ui.screen = screen;
-        for (int i = keys_help(&scene->ui, lines); i-- > 0;) {
+    struct help_line lines[HELP_LINES];
+    for (const struct screen *const *screen = all_screens + 1; *screen; screen++) {
+        int listed[HELP_LINES], count = 0;
+        show_screen(scene, *screen);
+        for (int i = help_lines(&scene->ui, &scene->model, "", lines); i-- > 0;) {
             const struct key *key = lines[i].key;
             assert_true(strlen(lines[i].text) <= 59);
             if (!key)
                 continue;
-            assert_true(key->is_everywhere ||
-                        key->group == (screen == UI_SCREEN_TASKS ? KEYS_TASKS : KEYS_MESSAGES));
+            assert_true(key->is_everywhere || key->group == KEYS_OWN);
             for (int j = 0; j < count; j++)
                 assert_int_not_equal(listed[j], key->codes[0]);
             listed[count++] = key->codes[0];
@@ -269,22 +272,22 @@ TEST(the_help_of_tasks_and_messages_has_only_keys_that_work_there)
 TEST(keys_that_fingers_try_are_answered)
 {
     press_key(scene, KEYS_RIGHT);
-    assert_int_equal(scene->ui.panel, UI_PANEL_DRONES);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_DRONES);
     press_key(scene, KEYS_LEFT);
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
     press_key(scene, KEYS_CONTROL_D);
     expect_selected(scene, "", "q5");
     press_key(scene, KEYS_CONTROL_U);
     expect_selected(scene, "", "q1");
     for (int key = KEYS_F1 + 6; key <= KEYS_F1 + 7; key++) {
-        scene->ui.status[0] = '\0';
+        scene->ui.status.text[0] = '\0';
         press_key(scene, key);
         expect_status(scene, "", "no meaning here");
     }
-    scene->ui.is_frozen = true;
-    scene->ui.shown_ms = FIXTURE_UNIX_MS;
+    scene->ui.moment.is_frozen = true;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS;
     assert_int_equal(press(scene, "\033"), REACTION_SEEK);
-    assert_int_equal(scene->ui.seek, SEEK_LIVE);
+    assert_int_equal(scene->ui.request.seek, SEEK_LIVE);
 }
 
 /* ---- quitting ---- */
@@ -303,13 +306,13 @@ TEST(q_closes_one_thing_at_a_time_then_quits)
     for (size_t i = 0; i < LENGTH(opens); i++) {
         press(scene, opens[i]);
         assert_int_equal(press(scene, "q"), REACTION_NONE);
-        assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
-        assert_int_equal(scene->ui.mode, UI_TABLES);
-        assert_false(scene->ui.has_all_events || scene->ui.has_details);
+        assert_ptr_equal(ui_screen(&scene->ui), &overview_screen);
+        assert_int_equal(mode_of(scene), NO_OVERLAY);
+        assert_false(ui_shows(&scene->ui, SHOWS_ALL_EVENTS) || ui_shows(&scene->ui, SHOWS_DETAILS));
     }
     assert_int_equal(press(scene, "q"), REACTION_QUIT);
     assert_int_equal(press(scene, "Sq"), REACTION_NONE);
-    assert_string_equal(scene->ui.input, "q");
+    assert_string_equal(scene->ui.top->text, "q");
     tasks_finish(&tasks);
     messages_finish(&messages);
 }
@@ -326,37 +329,38 @@ TEST(quitting_asks_about_a_cluster_that_belongs_to_the_dashboard)
         {'x', REACTION_NONE, false},         {KEYS_CONTROL_C, REACTION_QUIT, true},
     };
     static const char *const opens[] = {"Sa task", "/q2", ":kill", "K", "?"};
-    snprintf(scene->ui.own_cluster, sizeof scene->ui.own_cluster, "hive-a");
+    snprintf(scene->ui.rights.own_cluster, sizeof scene->ui.rights.own_cluster, "hive-a");
     for (size_t i = 0; i < LENGTH(answers); i++) {
-        scene->ui.is_cluster_ended = false;
+        scene->ui.request.is_cluster_ended = false;
         assert_int_equal(press_key(scene, i % 2 ? KEYS_CONTROL_C : 'q'), REACTION_NONE);
         assert_shows(scene, "Stop the cluster hive-a, too?");
         assert_int_equal(press_key(scene, answers[i].key), answers[i].reaction);
-        assert_int_equal(scene->ui.is_cluster_ended, answers[i].ends);
-        assert_int_equal(scene->ui.mode, UI_TABLES);
+        assert_int_equal(scene->ui.request.is_cluster_ended, answers[i].ends);
+        assert_int_equal(mode_of(scene), NO_OVERLAY);
     }
     for (size_t i = 0; i < LENGTH(opens); i++) { /* a second Ctrl-C must not end the cluster */
         press(scene, opens[i]);
         assert_int_equal(press(scene, "\x03"), REACTION_NONE);
-        assert_int_equal(scene->ui.mode, UI_TABLES);
+        assert_int_equal(mode_of(scene), NO_OVERLAY);
     }
     press(scene, "q");
     assert_int_equal(press(scene, "\x03"), REACTION_NONE); /* the first one only cancels the prompt */
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     press(scene, "\x03");
     assert_shows(scene, "Stop the cluster hive-a, too?");
     assert_shows(scene, "y    stop it and delete its data");
-    scene->ui.keeps_own_data = true;
+    scene->ui.rights.keeps_own_data = true;
+    press(scene, "\033q");
     assert_shows(scene, "y    stop it and keep its data");
 }
 
 TEST(escape_clears_one_thing_at_a_time)
 {
     press(scene, " /d\r\r\033");
-    assert_false(scene->ui.has_details);
-    assert_string_equal(scene->ui.find, "d");
+    assert_false(ui_shows(&scene->ui, SHOWS_DETAILS));
+    assert_string_equal(scene->ui.lists.find, "d");
     press(scene, "\033");
-    assert_string_equal(scene->ui.find, "");
+    assert_string_equal(scene->ui.lists.find, "");
     assert_true(ui_is_marked(&scene->ui, fixture_node(&scene->model, "q1")));
     press(scene, "\033");
     assert_false(ui_is_marked(&scene->ui, fixture_node(&scene->model, "q1")));
@@ -383,8 +387,8 @@ TEST(page_keys_skip_no_row)
     expect_selected(scene, "\t", "d1");
     assert_shows(scene, "more: ");
     press_key(scene, KEYS_PAGE_DOWN);
-    assert_in_range(scene->ui.room[UI_PANEL_DRONES], 4, 12);
-    snprintf(name, sizeof name, "d%d", scene->ui.room[UI_PANEL_DRONES]);
+    assert_in_range(scene->ui.lists.room[UI_PANEL_DRONES], 4, 12);
+    snprintf(name, sizeof name, "d%d", scene->ui.lists.room[UI_PANEL_DRONES]);
     expect_selected(scene, "", name);
 }
 
@@ -461,7 +465,7 @@ TEST(nodes_are_found_as_one_types)
     expect_selected(scene, "xy", "q4");
     assert_shows(scene, "not found");
     expect_selected(scene, "\033", "q4");
-    assert_string_equal(scene->ui.find, "");
+    assert_string_equal(scene->ui.lists.find, "");
     expect_status(scene, "n", "press /");
     expect_selected(scene, "/:500\r", "d1");
     expect_selected(scene, "nn", "d3");
@@ -486,12 +490,12 @@ TEST(nodes_and_events_are_found_from_each_other)
     model_take_action(&scene->model, &cut);
     model_take_action_done(&scene->model, &cut);
     press(scene, "/by you");
-    assert_int_equal(scene->ui.panel, UI_PANEL_EVENTS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_EVENTS);
     expect_selected(scene, "\033", "q1");
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
     press(scene, "/by you\r");
     expect_selected(scene, "/q4\r", "q4");
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
 }
 
 /* Otherwise, K would ask about the node that was selected before. */
@@ -500,13 +504,13 @@ TEST(the_name_of_a_node_finds_the_node_and_not_its_events)
     events_add(&scene->model.events, FIXTURE_UNIX_MS, EVENT_INFO, EVENT_OTHER, NULL,
                "q4 and d2 are up again");
     press(scene, "/again\r");
-    assert_int_equal(scene->ui.panel, UI_PANEL_EVENTS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_EVENTS);
     expect_selected(scene, "/q4\r", "q4");
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
     expect_selected(scene, "f/d2\r", "d2"); /* which the filter has hidden */
-    assert_int_equal(scene->ui.panel, UI_PANEL_DRONES);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_DRONES);
     press(scene, "e/q4\r");
-    assert_int_equal(scene->ui.panel, UI_PANEL_EVENTS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_EVENTS);
 }
 
 /* ---- order ---- */
@@ -531,7 +535,7 @@ TEST(details_that_are_cut_off_can_be_scrolled)
     assert_shows_at(scene, 80, 12, "DETAILS q1");
     press(scene, "j");
     assert_shows_at(scene, 80, 12, "more lines: PgDn");
-    assert_int_equal(scene->ui.details_first, 0);
+    assert_shows_at(scene, 80, 12, " state ");
 }
 
 TEST(the_wheel_scrolls_the_details_under_the_pointer)
@@ -541,7 +545,7 @@ TEST(the_wheel_scrolls_the_details_under_the_pointer)
     render(&scene->model, &scene->ui, 80, 16, false, &cells);
     input_mouse(&scene->ui, &scene->model, cells_at(&cells, 5, 14)->tag, 1);
     cells_finish(&cells);
-    assert_true(scene->ui.details_first > 0);
+    assert_null(strstr(screen_text(scene, 80, 16, false), " state "));
     expect_selected(scene, "", "q1");
 }
 
@@ -563,7 +567,7 @@ TEST(the_order_by_state_has_an_arrow)
 
 TEST(the_help_of_a_replay_has_the_keys_of_the_player)
 {
-    snprintf(scene->ui.replay, sizeof scene->ui.replay, "REPLAY 0:01/0:14");
+    snprintf(scene->ui.moment.replay, sizeof scene->ui.moment.replay, "REPLAY 0:01/0:14");
     press(scene, "?/play the\r");
     assert_shows_at(scene, 80, 24, "play the recording at a higher speed");
     assert_shows_at(scene, 80, 24, "play the recording, or stop");
@@ -583,14 +587,14 @@ TEST(tab_skips_the_events_while_the_details_cover_them)
     press(scene, "\r");
     assert_shows_at(scene, 80, 24, "DETAILS q1");
     expect_selected(scene, "\t\t", "q1");
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
 }
 
 TEST(drones_in_the_same_state_are_sorted_together)
 {
     for (size_t i = 0; i < 3; i++)
         fixture_node(&scene->model, (const char *[]){"d1", "d2", "d3"}[i])->health.running = i != 1;
-    scene->ui.sort = SORT_STATE;
+    scene->ui.lists.sort = SORT_STATE;
     expect_order(scene, UI_PANEL_DRONES, "d1 d3 d2");
 }
 
@@ -600,7 +604,7 @@ TEST(rows_are_sorted_by_the_chosen_column)
     fixture_node(&scene->model, "q4")->health.log_commit = 7;
     expect_order(scene, UI_PANEL_QUEENS, "q1 q2 q3 q4 q5");
     assert_int_equal(press(scene, ">>>>"), REACTION_CONFIG);
-    assert_string_equal(scene->ui.status, "sorted by commit");
+    assert_string_equal(scene->ui.status.text, "sorted by commit");
     expect_order(scene, UI_PANEL_QUEENS, "q4 q2 q1 q3 q5"); /* equal ones by name */
     expect_order(scene, UI_PANEL_DRONES, "d1 d2 d3");       /* which have no such column */
     expect_selected(scene, "", "q4");
@@ -609,15 +613,15 @@ TEST(rows_are_sorted_by_the_chosen_column)
     expect_order(scene, UI_PANEL_QUEENS, "q5 q3 q1 q2 q4");
     expect_order(scene, UI_PANEL_DRONES, "d1 d2 d3");
     press(scene, "I<<<<<");
-    assert_int_equal(scene->ui.sort, SORT_RTT); /* past the first column */
+    assert_int_equal(scene->ui.lists.sort, SORT_RTT); /* past the first column */
     expect_selected(scene, "\t", "d1");
-    while (scene->ui.sort != SORT_DONE)
+    while (scene->ui.lists.sort != SORT_DONE)
         press(scene, ">");
     fixture_node(&scene->model, "d1")->health.done = 99;
     expect_order(scene, UI_PANEL_DRONES, "d1 d3 d2"); /* the highest first */
     assert_shows(scene, "ENDEDv");
     press(scene, "\t\t>"); /* queens have no such column */
-    assert_int_equal(scene->ui.sort, SORT_NAME);
+    assert_int_equal(scene->ui.lists.sort, SORT_NAME);
 }
 
 /* The panel with the selection gets more rows, and its nodes are in another order if all of them fit. */
@@ -640,15 +644,15 @@ TEST(tab_goes_through_the_panels)
 {
     expect_selected(scene, "j\t", "d1");
     expect_selected(scene, "j\t", "d2");
-    assert_int_equal(scene->ui.panel, UI_PANEL_EVENTS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_EVENTS);
     expect_selected(scene, "\t", "q2"); /* the last selection there */
     press_key(scene, KEYS_BACK_TAB);
-    assert_int_equal(scene->ui.panel, UI_PANEL_EVENTS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_EVENTS);
     struct hive_cluster_file_node nodes[5];
     struct hive_cluster_file file = fixture_cluster_file(nodes, 5, 0);
     model_take_cluster_file(&scene->model, &file);
     press_key(scene, KEYS_BACK_TAB); /* without drones, their panel is left out */
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
 }
 
 TEST(the_mark_of_a_node_goes_with_the_node)
@@ -659,7 +663,7 @@ TEST(the_mark_of_a_node_goes_with_the_node)
     ui_mark(&scene->ui, fixture_node(&scene->model, "q2"));
     model_take_cluster_file(&scene->model, &file);
     assert_shows_at(scene, 80, 24, "+q2");
-    assert_string_equal(scene->ui.marked[1], "");
+    assert_string_equal(scene->ui.selection.marked[1], "");
 }
 
 /* Otherwise, K would ask about the node that was selected before. */
@@ -706,7 +710,7 @@ TEST(events_scroll_and_are_searched_from_the_newest_on)
 {
     events_finish(&scene->model.events);
     add_events(scene, 40);
-    scene->ui.room[UI_PANEL_EVENTS] = 6;
+    scene->ui.lists.room[UI_PANEL_EVENTS] = 6;
     expect_event(scene, "\t\tjjj", "happening 37 of many");
     add_events(scene, 2); /* inserted before */
     expect_event(scene, "", "happening 37 of many");
@@ -719,13 +723,13 @@ TEST(events_scroll_and_are_searched_from_the_newest_on)
     expect_event(scene, "\rn", "happening 18 of many");
     expect_event(scene, "NN", "happening 1 of many"); /* past the end */
     press(scene, "\033\033");
-    assert_int_equal(scene->ui.event_serial, 0); /* the newest, and later ones */
+    assert_int_equal(scene->ui.selection.event_serial, 0); /* the newest, and later ones */
     press(scene, "e");
-    assert_true(scene->ui.has_all_events);
+    assert_true(ui_shows(&scene->ui, SHOWS_ALL_EVENTS));
     assert_shows(scene, "Enter why");
     press(scene, "e");
-    assert_false(scene->ui.has_all_events);
-    assert_int_equal(scene->ui.panel, UI_PANEL_DRONES); /* that of the selected node */
+    assert_false(ui_shows(&scene->ui, SHOWS_ALL_EVENTS));
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_DRONES); /* that of the selected node */
 }
 
 /* ---- text fields ---- */
@@ -733,30 +737,30 @@ TEST(events_scroll_and_are_searched_from_the_newest_on)
 TEST(a_task_is_typed_corrected_and_submitted)
 {
     press(scene, "Sone two  three\x17");
-    assert_string_equal(scene->ui.input, "one two  ");
+    assert_string_equal(scene->ui.top->text, "one two  ");
     press(scene, "\x17");
     static const int keys[] = {0xe9, 0x20ac, 0x1f41d, KEYS_UP};
     for (size_t i = 0; i < LENGTH(keys); i++)
         press_key(scene, keys[i]);
-    assert_string_equal(scene->ui.input, "one \xc3\xa9\xe2\x82\xac\xf0\x9f\x90\x9d");
+    assert_string_equal(scene->ui.top->text, "one \xc3\xa9\xe2\x82\xac\xf0\x9f\x90\x9d");
     press(scene, "\x7f\x7f");
-    assert_string_equal(scene->ui.input, "one \xc3\xa9");
+    assert_string_equal(scene->ui.top->text, "one \xc3\xa9");
     assert_int_equal(press(scene, "\r"), REACTION_SUBMIT);
     assert_int_equal(press(scene, "Sabc\x15\r"), REACTION_NONE); /* empty */
     assert_int_equal(press(scene, "Sabc\033"), REACTION_NONE);
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     press(scene, "S");
     for (int i = 0; i < 3 * UI_INPUT_BYTES; i++)
         press_key(scene, 0x20ac);
-    assert_int_equal(strlen(scene->ui.input), (UI_INPUT_BYTES - 1) / 3 * 3); /* whole characters */
+    assert_int_equal(strlen(scene->ui.top->text), (UI_INPUT_BYTES - 1) / 3 * 3); /* whole characters */
 }
 
 /* The text with a "|" where the cursor is. */
 static void expect_input(struct scene *scene, const char *wanted)
 {
     char text[128];
-    size_t at = strlen(scene->ui.input) - scene->ui.behind;
-    snprintf(text, sizeof text, "%.*s|%s", (int)at, scene->ui.input, scene->ui.input + at);
+    size_t at = strlen(scene->ui.top->text) - scene->ui.top->behind;
+    snprintf(text, sizeof text, "%.*s|%s", (int)at, scene->ui.top->text, scene->ui.top->text + at);
     assert_string_equal(text, wanted);
 }
 
@@ -795,9 +799,9 @@ TEST(text_fields_are_edited_as_in_a_shell)
     press_key(scene, 0xe9);
     press_key(scene, 0x20ac);
     for (size_t i = 0; i < LENGTH(steps); i++) {
-        struct ui before = scene->ui;
+        struct layer before = *scene->ui.top;
         for (const int *key = steps[i].keys; *key; key++) {
-            scene->ui = before;
+            *scene->ui.top = before;
             press_key(scene, *key);
             expect_input(scene, steps[i].text);
         }
@@ -808,7 +812,7 @@ TEST(escape_and_a_quick_key_are_two_keys)
 {
     press(scene, "?");
     press_key(scene, KEYS_ALT + 'j');
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     expect_selected(scene, "", "q2");
 }
 
@@ -832,7 +836,7 @@ TEST(the_cursor_moves_in_every_text_field)
         assert_int_equal(cells_at(&cells, cells.cursor_column, cells.cursor_row)->rune, 'c');
         cells_finish(&cells);
         press(scene, "\033\033\033\033");
-        assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
+        assert_ptr_equal(ui_screen(&scene->ui), &overview_screen);
     }
     press(scene, "s"); /* a text that is there already begins with the cursor at its end */
     expect_input(scene, "hive-a.jsonl|");
@@ -873,7 +877,7 @@ TEST(keys_return_what_must_be_done)
                  {"}", SEEK_NEXT_ELECTION}, {"0", SEEK_LIVE}};
     for (size_t i = 0; i < LENGTH(seeks); i++) {
         assert_int_equal(press(scene, seeks[i].key), REACTION_SEEK);
-        assert_int_equal(scene->ui.seek, seeks[i].seek);
+        assert_int_equal(scene->ui.request.seek, seeks[i].seek);
     }
     assert_int_equal(press(scene, "+"), REACTION_INTERVAL | REACTION_CONFIG);
     assert_int_equal(scene->ui.interval_ms, 1000);
@@ -882,12 +886,13 @@ TEST(keys_return_what_must_be_done)
     press(scene, "++++++++++++");
     assert_int_equal(scene->ui.interval_ms, 60000);
     assert_int_equal(press(scene, "jy"), REACTION_COPY);
-    assert_string_equal(scene->ui.copy, "127.0.0.1:8081");
+    assert_string_equal(scene->ui.request.text, "127.0.0.1:8081");
     press(scene, "\ry");
-    assert_non_null(strstr(scene->ui.copy, "name: q2\naddress: 127.0.0.1:8081\nstate: up\npid: 4712\n"));
-    assert_non_null(strstr(scene->ui.copy, "\nterm: 3\n"));
+    assert_non_null(
+        strstr(scene->ui.request.text, "name: q2\naddress: 127.0.0.1:8081\nstate: up\npid: 4712\n"));
+    assert_non_null(strstr(scene->ui.request.text, "\nterm: 3\n"));
     press(scene, "Gy");
-    assert_non_null(strstr(scene->ui.copy, "\nrunning: task-300\n"));
+    assert_non_null(strstr(scene->ui.request.text, "\nrunning: task-300\n"));
 }
 
 TEST(a_status_ends_with_the_next_key_or_with_time)

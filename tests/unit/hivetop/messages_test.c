@@ -70,9 +70,10 @@ static void open_messages(struct scene *scene)
         append(model->nodes[i]->name, "");
     }
     messages_init(&messages, false);
-    messages_resize(&messages, 80, 24);
+    messages.columns = 80;
+    messages.rows = 20;
     scene->ui.messages = &messages;
-    scene->ui.screen = UI_SCREEN_MESSAGES;
+    show_screen(scene, &logs_screen);
 }
 
 static void close_messages(void)
@@ -466,12 +467,12 @@ SCREEN_TEST(marked_nodes_are_shown_else_the_selected_one)
     ui_mark(&scene->ui, fixture_node(&scene->model, "q3"));
     ui_mark(&scene->ui, fixture_node(&scene->model, "d1"));
     shows(scene, "= LOGS q3 d1 ==");
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     turn(scene);
     assert_int_equal(messages.file_count, 0); /* no file is open */
-    memset(scene->ui.marked, 0, sizeof scene->ui.marked);
+    memset(scene->ui.selection.marked, 0, sizeof scene->ui.selection.marked);
     ui_select(&scene->ui, fixture_node(&scene->model, "q2"));
-    scene->ui.screen = UI_SCREEN_MESSAGES;
+    show_screen(scene, &logs_screen);
     shows(scene, "= LOGS q2 ==");
     type(scene, "\t");
     shows(scene, "= LOGS q3 ==");
@@ -581,7 +582,7 @@ SCREEN_TEST(matches_are_highlighted_and_selected)
     type(scene, "\033");
     assert_int_equal(messages.find.source[0], 0);
     type(scene, "\033");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
+    assert_ptr_equal(ui_screen(&scene->ui), &overview_screen);
 }
 
 SCREEN_TEST(a_search_also_finds_newer_lines)
@@ -671,10 +672,10 @@ SCREEN_TEST(the_position_in_an_output_does_not_apply_to_messages)
 SCREEN_TEST(the_help_of_an_output_has_no_keys_for_nodes)
 {
     const struct output output = {.task = "task-1"};
-    struct help_line lines[KEYS_HELP_LINES];
-    int for_nodes = keys_help(&scene->ui, lines);
+    struct help_line lines[HELP_LINES];
+    int for_nodes = help_lines(&scene->ui, &scene->model, "", lines);
     messages.output = &output;
-    assert_int_equal(keys_help(&scene->ui, lines), for_nodes - 3);
+    assert_int_equal(help_lines(&scene->ui, &scene->model, "", lines), for_nodes - 3);
     messages.output = NULL;
 }
 
@@ -682,12 +683,14 @@ SCREEN_TEST(a_filter_that_is_typed_before_the_output_is_shown_stays)
 {
     const struct output output = {.task = "task-1"};
     messages.output = &output;
+    ui_open(&scene->ui, &tasks_screen);
+    ui_open(&scene->ui, &logs_screen);
     press(scene, "fab"); /* in one burst with the key that opens it */
     press_key(scene, KEYS_LEFT);
     turn(scene);
     assert_string_equal(messages.filter.source, "ab");
     press(scene, "\rR");
-    assert_non_null(strstr(scene->ui.status, "in the tasks"));
+    assert_non_null(strstr(scene->ui.status.text, "in the tasks"));
     messages.output = NULL;
 }
 
@@ -808,10 +811,10 @@ SCREEN_TEST(times_can_be_ages_or_hidden)
 SCREEN_TEST(the_past_has_no_later_lines)
 {
     log_lines(1, 10);
-    scene->ui.shown_ms = FIXTURE_UNIX_MS + 7000;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS + 7000;
     shows(scene, "line 7.");
     hides(scene, "line 8.");
-    scene->ui.shown_ms = 0;
+    scene->ui.moment.shown_ms = 0;
     shows(scene, "line 10.");
 }
 
@@ -843,9 +846,9 @@ SCREEN_TEST(without_log_files_the_screen_says_why)
 {
     shows(scene, "Nothing was logged yet.");
     unlink(source.logs[0].path);
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     turn(scene);
-    scene->ui.screen = UI_SCREEN_MESSAGES;
+    show_screen(scene, &logs_screen);
     shows(scene, "q1 has no log file: ");
     type(scene, "a");
     shows(scene, "(q1 has no log file)");
@@ -912,7 +915,6 @@ SCREEN_TEST(messages_look_as_approved)
     for (size_t i = 0; i < LENGTH(screens); i++) {
         type(scene, screens[i][0]);
         for (size_t j = 0; j < LENGTH(screen_sizes); j++) {
-            messages_resize(&messages, screen_sizes[j].columns, screen_sizes[j].rows);
             turn(scene);
             compare_screen(scene, screens[i][1], screen_sizes[j].columns, screen_sizes[j].rows, false);
         }
@@ -925,7 +927,6 @@ static void sweep(struct scene *scene, int step, bool is_unicode)
     for (int rows = 5; rows <= 60; rows++) {
         for (int columns = 20 + rows % step; columns <= 200; columns += step) {
             struct cells cells;
-            messages_resize(&messages, columns, rows);
             render(&scene->model, &scene->ui, columns, rows, is_unicode, &cells);
             check_cells(&cells, columns, rows);
             cells_finish(&cells);
@@ -963,7 +964,6 @@ SCREEN_TEST(wide_characters_are_wrapped_as_a_whole)
     for (int columns = 20; columns <= 120; columns++) {
         struct cells cells;
         int bees = 0, width = messages_layout_make(&messages, columns).width;
-        messages_resize(&messages, columns, 60);
         render(&scene->model, &scene->ui, columns, 60, true, &cells);
         for (int i = 0; i < columns * 60; i++)
             bees += cells.grid[i].rune == 0x8702;

@@ -197,12 +197,12 @@ static void close_desk(void)
         int64_t until_ms = hive_clock_monotonic_ms() + TIMEOUT_MS;                                           \
         while (!(condition)) {                                                                               \
             if (hive_clock_monotonic_ms() > until_ms)                                                        \
-                fail_msg("timed out; the status is \"%s\"", app.ui.status);                                  \
+                fail_msg("timed out; the status is \"%s\"", app.ui.status.text);                             \
             hive_http_client_wait(app.client, NULL, 0, app_turn(&app));                                      \
         }                                                                                                    \
     } while (0)
 
-#define UNTIL_STATUS(text) RUN_UNTIL(strstr(app.ui.status, text))
+#define UNTIL_STATUS(part) RUN_UNTIL(strstr(app.ui.status.text, part))
 #define UNTIL_UP(fake)     RUN_UNTIL(model_node(&app.model, (fake)->address)->condition == CONDITION_UP)
 
 /* ---- polls ---- */
@@ -398,7 +398,7 @@ TEST(actions_are_sent_to_the_launcher)
         app.poller.quick_until_ms = 0;
         action_client_act(&app.action_client, &cases[i].action, 1);
         assert_true(app.poller.quick_until_ms > app.model.now_ms);
-        app.ui.status[0] = '\0';
+        app.ui.status.text[0] = '\0';
         UNTIL_STATUS(cases[i].shown);
         assert_post(&launcher, cases[i].target, cases[i].body);
         assert_int_equal(count_events(&app.model, cases[i].shown), 1);
@@ -429,7 +429,7 @@ TEST(tasks_and_transfers_follow_redirects_within_the_cluster)
 {
     open_desk(3, 2, 60000); /* so that no poll changes the leader */
     action_client_submit(&app.action_client, "too early");
-    assert_non_null(strstr(app.ui.status, "there is no leader now"));
+    assert_non_null(strstr(app.ui.status.text, "there is no leader now"));
     assert_int_equal(hive_http_client_pending(app.client), 0);
     UNTIL_UP(&nodes[0]);
     UNTIL_UP(&nodes[1]);
@@ -466,6 +466,6 @@ TEST(the_number_of_pending_actions_is_limited)
     for (int i = 0; i < 2 * ACTION_CLIENT_REQUESTS; i++)
         action_client_act(&app.action_client, &action, 1);
     assert_int_equal(hive_http_client_pending(app.client), ACTION_CLIENT_REQUESTS);
-    assert_non_null(strstr(app.ui.status, "too many requests are pending"));
+    assert_non_null(strstr(app.ui.status.text, "too many requests are pending"));
     close_desk(); /* with all of them */
 }

@@ -32,7 +32,7 @@ TEST(logs_are_below_each_other_with_their_terms)
     assert_shows(scene, "q1            t1              t1              t2?");
     assert_shows(scene, "q2            t1              t1              t3              t3");
     press(scene, "r");
-    assert_int_equal(scene->ui.picture, UI_PICTURE_NONE);
+    assert_false(ui_is_picture(&scene->ui));
     raft_log_finish(&raft_log);
 }
 
@@ -140,7 +140,7 @@ TEST(messages_travel_between_the_queens)
     static const char *const timers[] = {"q1 LEADER", "#....... 1.0s", "q3 follower"};
     open_log(scene);
     press(scene, "v");
-    assert_int_equal(scene->ui.picture, UI_PICTURE_MESSAGES);
+    assert_ptr_equal(ui_screen(&scene->ui), &election_screen);
     assert_shows(scene, "W shows messages in slow motion");
     scene->model.slow = 20;
     for (int i = 1; i <= 5; i++)
@@ -169,8 +169,8 @@ TEST(timers_are_frozen_with_the_picture_and_unknown_further_back)
     answer(scene, 1, "1", 1);
     raft_log.queens[0].timer_end_ms = scene->model.now_ms + 1000;
     raft_log.drawn_ms = scene->model.now_ms;
-    scene->ui.is_frozen = true;
-    scene->ui.shown_ms = FIXTURE_UNIX_MS;
+    scene->ui.moment.is_frozen = true;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS;
     assert_int_equal(raft_log_turn(&raft_log, &scene->ui), -1);
     assert_shows(scene, "# 1.0s");
     model_set_time(&scene->model, scene->model.now_ms - 2000, FIXTURE_UNIX_MS - 2000);
@@ -191,7 +191,7 @@ TEST(enter_and_e_leave_a_picture_and_escape_closes_what_is_seen)
         press(scene, steps[i][0]);
         assert_shows(scene, steps[i][1]);
     }
-    assert_int_equal(scene->ui.panel, UI_PANEL_QUEENS);
+    assert_int_equal(scene->ui.selection.panel, UI_PANEL_QUEENS);
     raft_log_finish(&raft_log);
 }
 
@@ -209,7 +209,7 @@ TEST(keys_select_only_the_queens_that_are_in_the_picture)
     expect_selected(scene, "v", "q4");
     expect_selected(scene, "/d2\r", "q4");
     expect_selected(scene, "\033:d2\r", "d2"); /* which closes the picture */
-    assert_int_equal(scene->ui.picture, UI_PICTURE_NONE);
+    assert_false(ui_is_picture(&scene->ui));
     raft_log_finish(&raft_log);
 }
 
@@ -232,7 +232,7 @@ TEST(a_drone_is_selected_again_after_a_picture)
     expect_selected(scene, "rGk", "d2");
     for (size_t i = 0; i < LENGTH(there_and_back); i++) {
         expect_selected(scene, there_and_back[i], "d2");
-        assert_int_equal(scene->ui.panel, UI_PANEL_DRONES);
+        assert_int_equal(scene->ui.selection.panel, UI_PANEL_DRONES);
     }
     expect_selected(scene, "r\r", "q1"); /* the details are those of the queen */
     expect_selected(scene, "rr", "q1");

@@ -69,7 +69,7 @@ static void act(struct scene *scene, const struct cells *cells)
         "jkgGnNfltervcpezyms/?:hSPRKTXLAWIao1234qF \t\r\r\033\033\x01\x05\x0b\x15\x17\x7f";
     const struct cell *cell = &cells->grid[random_below(cells->columns * cells->rows)];
     int kind = random_below(20);
-    if (scene->ui.messages->typing == MESSAGES_TYPING_PATH && kind >= 7) /* Enter would save a file */
+    if (scene->ui.top->screen->text_bytes == MESSAGES_PATH_BYTES && kind >= 7) /* Enter would save a file */
         press_key(scene, KEYS_ESCAPE);
     if (kind == 0)
         input_paste(&scene->ui, &scene->model, random_below(2) ? "\u8702 q1" : "d2");
@@ -108,8 +108,6 @@ TEST(no_input_breaks_the_screen)
         int columns = random_below(20) ? 80 : 1 + random_below(180),
             rows = random_below(20) ? 24 : 1 + random_below(60);
         struct cells cells;
-        messages_resize(&messages, columns, rows);
-        tasks_resize(&tasks, columns, rows);
         newest.is_shown = columns >= UI_WIDE_COLUMNS && rows >= TASKS_TAIL_ROWS;
         messages_turn(&messages, &scene->ui, &scene->model, &source);
         render(&scene->model, &scene->ui, columns, rows, step % 2, &cells);

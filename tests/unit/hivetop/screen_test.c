@@ -30,10 +30,10 @@ TEST(the_time_and_output_without_a_terminal_show)
     scene->ui.is_print_out = true;
     compare_screen(scene, "print-out", 80, 24, false);
     scene->ui.is_print_out = false;
-    scene->ui.is_frozen = true;
-    scene->ui.shown_ms = FIXTURE_UNIX_MS - 30000;
-    scene->ui.live_ms = FIXTURE_UNIX_MS;
-    model_set_time(&scene->model, FIXTURE_NOW_MS, scene->ui.shown_ms);
+    scene->ui.moment.is_frozen = true;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS - 30000;
+    scene->ui.moment.live_ms = FIXTURE_UNIX_MS;
+    model_set_time(&scene->model, FIXTURE_NOW_MS, scene->ui.moment.shown_ms);
     compare_screen(scene, "past", 80, 24, false);
 }
 
@@ -49,10 +49,10 @@ TEST(a_safety_violation_has_a_line_of_its_own)
 TEST(rows_are_sorted_found_and_marked)
 {
     troubled_model(scene);
-    scene->ui.sort = SORT_COMMIT;
-    scene->ui.is_sort_reversed = true;
+    scene->ui.lists.sort = SORT_COMMIT;
+    scene->ui.lists.is_sort_reversed = true;
     press(scene, "j  k");
-    snprintf(scene->ui.find, sizeof scene->ui.find, "q5");
+    snprintf(scene->ui.lists.find, sizeof scene->ui.lists.find, "q5");
     compare_screen(scene, "sorted", 80, 24, false);
 }
 
@@ -65,8 +65,8 @@ TEST(help_text_fields_and_menus_look_as_approved)
     compare_screen(scene, "input", 40, 10, false);
     compare_screen(scene, "input", 20, 5, false);
     press(scene, "\033");
-    scene->ui.status[0] = '\0';
-    snprintf(scene->ui.own_cluster, sizeof scene->ui.own_cluster, "hive-a");
+    scene->ui.status.text[0] = '\0';
+    snprintf(scene->ui.rights.own_cluster, sizeof scene->ui.rights.own_cluster, "hive-a");
     press(scene, "q");
     compare_screen(scene, "leave", 80, 24, false);
     compare_screen(scene, "leave", 40, 10, false);
@@ -80,7 +80,7 @@ TEST(many_nodes_scroll_and_unknown_ones_show)
     compare_screen(scene, "many", 80, 24, false);
     compare_screen(scene, "many", 60, 15, false);
     struct model *model = empty_model(scene);
-    ui_init(&scene->ui, 500);
+    reset_ui(scene, 500);
     model_add(model, HIVE_ROLE_QUEEN, "10.1.2.3:8080");
     model_add(model, HIVE_ROLE_QUEEN, "queen.example.org:8080");
     model_take_failure(model, model->nodes[0], -ECONNREFUSED, "connection refused");
@@ -95,7 +95,7 @@ TEST(wrong_clocks_of_nodes_change_nothing)
     for (size_t i = 0; i < LENGTH(clocks_ms); i++) {
         fixture_clock_ms = clocks_ms[i];
         troubled_model(scene);
-        ui_init(&scene->ui, 500);
+        reset_ui(scene, 500);
         press(scene, "jj");
         compare_screen(scene, "troubled", 160, 50, false);
         press(scene, "\r");
@@ -120,12 +120,12 @@ TEST(the_header_shows_the_time_and_old_values)
 {
     calm_model(scene, 3, 1);
     assert_shows(scene, "LIVE 500ms");
-    scene->ui.shown_ms = FIXTURE_UNIX_MS;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS;
     assert_shows(scene, "PAST 14:13:20");
-    scene->ui.is_frozen = true;
+    scene->ui.moment.is_frozen = true;
     assert_shows(scene, "FROZEN 14:13:20");
     assert_shows(scene, "t3 14:13:20\n"); /* instead of "now" */
-    ui_init(&scene->ui, 1000);
+    reset_ui(scene, 1000);
     for (int i = 0; i < 3; i++)
         fixture_fail(&scene->model, scene->model.nodes[i]->name, -ECONNREFUSED);
     assert_shows(scene, "no leader, term ~3   commit ~20");
@@ -182,16 +182,16 @@ TEST(focus_order_and_marks_show_without_colour)
     calm_model(scene, 5, 2);
     assert_shows(scene, "\n= QUEENS ");
     assert_shows(scene, "\n- DRONES ");
-    scene->ui.panel = UI_PANEL_DRONES;
+    scene->ui.selection.panel = UI_PANEL_DRONES;
     assert_shows(scene, "\n- QUEENS ");
     assert_shows(scene, "\n= DRONES ");
-    scene->ui.panel = UI_PANEL_EVENTS;
+    scene->ui.selection.panel = UI_PANEL_EVENTS;
     assert_shows(scene, "\n= WHAT HAPPENED =");
-    scene->ui.sort = SORT_COMMIT;
+    scene->ui.lists.sort = SORT_COMMIT;
     assert_shows(scene, " COMMIT^APPLIED");
-    scene->ui.sort = SORT_DONE;
+    scene->ui.lists.sort = SORT_DONE;
     assert_shows(scene, "ENDEDvFAILED");
-    snprintf(scene->ui.marked[0], HIVE_ADDRESS_BYTES, "%s", scene->model.nodes[1]->address);
+    snprintf(scene->ui.selection.marked[0], HIVE_ADDRESS_BYTES, "%s", scene->model.nodes[1]->address);
     assert_shows(scene, " +q2 ");
 }
 
@@ -209,7 +209,8 @@ static void sweep(struct scene *scene, int step, bool is_unicode)
             while (selected < rows && !cells_at(&cells, 0, selected)->is_marked)
                 selected++;
             bool has_panels = columns >= UI_PANELS_COLUMNS_MIN && rows >= UI_PANELS_ROWS_MIN;
-            if (scene->ui.mode == UI_TABLES && !scene->ui.has_all_events && has_panels != (selected < rows))
+            if (mode_of(scene) == NO_OVERLAY && !ui_shows(&scene->ui, SHOWS_ALL_EVENTS) &&
+                has_panels != (selected < rows))
                 fail_msg("at %dx%d, the selected node is %s", columns, rows, has_panels ? "hidden" : "shown");
             cells_finish(&cells);
         }
@@ -222,7 +223,7 @@ TEST(nothing_overlaps_whatever_is_open)
                                           "R", "\r", "e", "Ssome text to submit", "+",   "c"};
     for (size_t i = 0; i < LENGTH(scripts); i++) {
         troubled_model(scene);
-        ui_init(&scene->ui, 500);
+        reset_ui(scene, 500);
         press(scene, scripts[i]);
         sweep(scene, i < 2 ? 7 : 47, false);
         scene->model.checks.finding_count = CHECKS_FINDINGS;
@@ -238,12 +239,12 @@ TEST(nothing_overlaps_with_many_nodes_long_names_and_large_numbers)
     press(scene, "jjjjjjjj");
     sweep(scene, 53, false);
     ui_select(&scene->ui, model->nodes[777]);
-    scene->ui.has_details = true;
-    snprintf(scene->ui.find, sizeof scene->ui.find, "d77");
+    ui_open(&scene->ui, &details_screen);
+    snprintf(scene->ui.lists.find, sizeof scene->ui.lists.find, "d77");
     sweep(scene, 53, false);
 
     model = empty_model(scene);
-    ui_init(&scene->ui, 500);
+    reset_ui(scene, 500);
     model_add(model, HIVE_ROLE_QUEEN, "a-very-long-name-of-a-machine-indeed.of.some.example.org:65535");
     model_add(model, HIVE_ROLE_QUEEN, "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535");
     model_add(model, HIVE_ROLE_DRONE, "short:1");
@@ -274,7 +275,7 @@ TEST(wide_characters_are_never_cut)
     if (!setlocale(LC_CTYPE, "C.UTF-8"))
         SKIP("needs the locale C.UTF-8");
     press(scene, "j kk\r");
-    snprintf(scene->ui.find, sizeof scene->ui.find, "\u8702");
+    snprintf(scene->ui.lists.find, sizeof scene->ui.lists.find, "\u8702");
     for (size_t i = 0; i < model->node_count; i++)
         snprintf(model->nodes[i]->name, sizeof model->nodes[i]->name, "%s", names[i % 5]);
     snprintf(model->nodes[0]->health.reason, sizeof model->nodes[0]->health.reason,

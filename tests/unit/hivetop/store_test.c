@@ -236,7 +236,7 @@ TEST(writes_need_a_yes_and_keep_bytes_that_cannot_be_typed)
     expect_status(scene, "jD\r", "canceled: the key b was not changed");
     press(scene, "P\r");
     assert_shows(scene, "with the value: plain");
-    scene->ui.is_readonly = true;
+    scene->ui.rights.is_readonly = true;
     expect_status(scene, "\033D", "read-only");
     expect_status(scene, "P", "read-only");
     close_store();
@@ -252,7 +252,7 @@ TEST(any_keys_at_any_size_draw_a_clean_screen)
     for (int i = 0; i < 1000; i++) {
         struct cells cells;
         int columns = 1 + (int)below(&seed, 100), rows = 1 + (int)below(&seed, 20);
-        press_key(scene, scene->ui.screen == UI_SCREEN_STORE ? keys[below(&seed, LENGTH(keys))] : 'b');
+        press_key(scene, ui_screen(&scene->ui) == &store_screen ? keys[below(&seed, LENGTH(keys))] : 'b');
         for (size_t turns = below(&seed, 5); turns > 0; turns--)
             store_turn(&store, &scene->ui, &scene->model);
         render(&scene->model, &scene->ui, columns, rows, false, &cells);

@@ -187,7 +187,7 @@ TEST(enter_shows_what_led_to_an_event)
 {
     elect(scene);
     press(scene, "\t\t\r");
-    assert_int_equal(scene->ui.mode, UI_WHY);
+    assert_int_equal(mode_of(scene), IN_WHY);
     assert_shows(scene, "why? q2 became leader of term 4");
     assert_shows(scene, "    0.0 ms  q1 was killed");
     assert_shows(scene, "   30.0 ms  q3 votes for q2 in term 4");
@@ -195,18 +195,18 @@ TEST(enter_shows_what_led_to_an_event)
                     "   30.0 ms  q2 became leader of term 4"); /* causes wrap, and the end stays */
     for (int i = 0; i < 24; i++) {
         struct cells cells;
-        scene->ui.mode = i % 2 ? UI_EVIDENCE : UI_WHY;
+        show_screen(scene, i % 2 ? &checks_screen : &why_screen);
         render(&scene->model, &scene->ui, 80, 1 + i / 2, false, &cells);
         check_cells(&cells, 80, 1 + i / 2);
         cells_finish(&cells);
     }
-    scene->ui.mode = UI_WHY;
+    show_screen(scene, &why_screen);
     events_add(&scene->model.events, FIXTURE_UNIX_MS, EVENT_INFO, EVENT_OTHER, NULL, "something else");
     assert_shows(scene, "why? q2 became leader of term 4");
     press(scene, " ");
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     press(scene, "g\r");
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
 }
 
 TEST(what_the_user_did_here_is_marked)

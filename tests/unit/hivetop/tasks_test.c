@@ -180,9 +180,9 @@ static struct tasks tasks;
     {                                                                                                        \
         calm_model(scene, 3, 1);                                                                             \
         tasks_init(&tasks, NULL, NULL, &scene->model);                                                       \
-        tasks_resize(&tasks, 80, 24);                                                                        \
+        tasks.rows = 19;                                                                                     \
         scene->ui.tasks = &tasks;                                                                            \
-        scene->ui.screen = UI_SCREEN_TASKS;                                                                  \
+        show_screen(scene, &tasks_screen);                                                                   \
         begin(&tasks.list, true);                                                                            \
         take(&tasks.list, 1, 90, TASK_SUCCEEDED, true);                                                      \
         add_tasks(91, 10);                                                                                   \
@@ -267,18 +267,18 @@ SCREEN_TEST(states_filter_and_escape_clears_the_filter)
     }
     press(scene, "\033"); /* ends the search */
     press(scene, "\033");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
+    assert_ptr_equal(ui_screen(&scene->ui), &overview_screen);
 }
 
 SCREEN_TEST(the_key_that_the_past_names_works_here)
 {
-    scene->ui.shown_ms = FIXTURE_UNIX_MS;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS;
     assert_shows(scene, "Press 0 to return to now.");
     assert_shows(scene, "0 live");
     assert_null(strstr(screen_text(scene, 80, 24, false), "TASKS 100"));
     assert_int_equal(press(scene, "0"), REACTION_SEEK);
-    assert_int_equal(scene->ui.seek, SEEK_LIVE);
-    scene->ui.shown_ms = 0;
+    assert_int_equal(scene->ui.request.seek, SEEK_LIVE);
+    scene->ui.moment.shown_ms = 0;
 }
 
 SCREEN_TEST(open_details_stay_when_the_task_leaves_the_filter)
@@ -343,9 +343,9 @@ SCREEN_TEST(the_search_goes_to_older_tasks)
     expect_task(scene, "\x7f\x7f\rnn", 47);
     expect_task(scene, "NNN", 4); /* past the end */
     press(scene, "/absent\r");
-    assert_string_equal(tasks.status, "no task has \"absent\"");
+    assert_string_equal(scene->ui.status.text, "no task has \"absent\"");
     press(scene, "/nowhere\rn");
-    assert_string_equal(tasks.status, "no task has \"nowhere\"");
+    assert_string_equal(scene->ui.status.text, "no task has \"nowhere\"");
 }
 
 SCREEN_TEST(f3_goes_to_the_next_match_while_a_search_is_typed)
@@ -362,7 +362,7 @@ SCREEN_TEST(the_search_finds_what_only_the_line_has)
 
 SCREEN_TEST(a_large_main_screen_has_the_newest_tasks)
 {
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     task_list_trim(&tasks.list, 3);
@@ -380,18 +380,18 @@ SCREEN_TEST(a_large_main_screen_has_the_newest_tasks)
     assert_true(clickable > 5 * 50); /* all of the panel, and not only the key in the last row */
     cells_finish(&cells);
     press(scene, "t5\033");
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     input_mouse(&scene->ui, &scene->model, TAG(TAG_TASK, 1), 0);
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     expect_task(scene, "", 99);
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     tasks.is_shown = false;
     assert_null(strstr(screen_text(scene, 120, 30, false), "text of 98"));
 }
 
 SCREEN_TEST(the_main_screen_says_why_it_has_no_list_of_tasks)
 {
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     task_list_trim(&tasks.list, 0);
@@ -434,7 +434,7 @@ SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
         {"'state':'held','submitted_at_ms':1789999999000,'replicas':2", "1s ! -      job: held"},
         {"'state':'stopped','submitted_at_ms':1789999999000,'signal':15,'detail':'ended by SIGTERM'",
          "1s   -      job: stopped"}};
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     for (size_t i = 0; i < LENGTH(cases); i++) {
@@ -466,7 +466,7 @@ SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
     tasks_update(&tasks);
     assert_shows_at(scene, 120, 40, "web: 4 restarts, the last one 2s ago");
     assert_shows_at(scene, 120, 40, "web: 4 restarts, 1 of 1 instances run");
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = scene->ui.unfinished = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     assert_shows_at(scene, 120, 40, "   -      moved"); /* its drones were drained */
@@ -523,9 +523,9 @@ SCREEN_TEST(panel_list_and_details_colour_only_what_needs_attention)
         assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
         free(json);
         tasks_update(&tasks);
-        scene->ui.screen = UI_SCREEN_MAIN;
+        show_screen(scene, &overview_screen);
         assert_int_equal(style_of(scene, "job"), cases[i].style);
-        scene->ui.screen = UI_SCREEN_TASKS;
+        show_screen(scene, &tasks_screen);
         snprintf(text, sizeof text, "%s %c ", cases[i].state, cases[i].style == STYLE_NORMAL ? ' ' : '!');
         if (strstr(cases[i].fields, "last_run_state"))
             snprintf(text, sizeof text, "failing ! ");
@@ -546,13 +546,13 @@ SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
         "{\"id\":\"task-202\",\"name\":\"web\",\"state\":\"running\",\"service\":\"task-200\"}],\"next\":"
         "null}";
     uint64_t next;
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = scene->ui.unfinished = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     begin(&tasks.list, true);
     assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
     tasks_update(&tasks);
-    scene->ui.screen = UI_SCREEN_TASKS;
+    show_screen(scene, &tasks_screen);
     tasks.selected = 200;
     press(scene, "\r");
     assert_shows(scene, "instances  task-201 running, attempt 0\n            task-202 running, attempt 0\n");
@@ -562,7 +562,7 @@ SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
     snprintf(instance->drone, sizeof instance->drone, "d1"); /* of its last attempt */
     assert_shows(scene, ", last on d1, attempt 0, exit 3");
     *instance = running;
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     const char *row = strstr(screen_text(scene, 120, 40, false), "web: 2 of 2 instances run");
     assert_non_null(row);
     assert_null(strstr(row + 4, "web"));
@@ -586,7 +586,7 @@ SCREEN_TEST(a_stopped_service_is_no_problem_among_the_newest_tasks)
         "\"next\":null}";
     struct tasks unfinished = {0};
     uint64_t next;
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = &tasks;
     scene->ui.unfinished = &unfinished;
     tasks.is_tail = tasks.is_shown = true;
@@ -656,7 +656,7 @@ SCREEN_TEST(details_stay_with_their_task_and_scroll)
     hive_buffer_append_text(&json, "\"}");
     assert_int_equal(task_parse(json.data, json.size, HIVE_TASK_TEXT_BYTES, &tasks.details, NULL), 0);
     hive_buffer_finish(&json);
-    tasks.details_last = view_task_last(&tasks, tasks.columns, tasks.rows + 1);
+    screen_text(scene, 80, 24, false);
     press(scene, "jj");
     assert_shows(scene, "row 16 of it");
     assert_null(strstr(screen_text(scene, 80, 24, false), "\n state "));
@@ -691,10 +691,10 @@ SCREEN_TEST(keys_of_the_list_work_in_the_details)
     expect_task(scene, "n", 98);
     assert_false(tasks.has_details);
     press(scene, "\r/T");
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), IN_PROMPT);
     assert_shows(scene, "find: T");
     press(scene, "\r\rtt"); /* opens the list, and not the details that were open before */
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     assert_false(tasks.has_details);
 }
 
@@ -703,15 +703,15 @@ SCREEN_TEST(a_task_is_stopped_or_restarted_after_a_question)
     fixture_fail(&scene->model, "q2", -ECONNREFUSED); /* R does not restart it here */
     assert_null(strstr(screen_text(scene, 80, 24, false), "restart q2"));
     assert_shows(scene, "q2 is down");
-    scene->ui.no_actions = "no launcher"; /* which tasks do not need */
+    scene->ui.rights.no_actions = "no launcher"; /* which tasks do not need */
     press(scene, "T");
     assert_shows(scene, "Stop task-100 (text)?");
     add_tasks(101, 5); /* the question is still about the same one */
     assert_int_equal(press(scene, "y"), REACTION_ACT);
-    assert_int_equal(scene->ui.action.kind, ACTION_STOP_TASK);
-    assert_string_equal(scene->ui.action.node, "task-100");
+    assert_int_equal(scene->ui.request.action.kind, ACTION_STOP_TASK);
+    assert_string_equal(scene->ui.request.action.node, "task-100");
     press(scene, "GT");
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     assert_shows(scene, "task-1 has already ended; press R to begin it again");
     press(scene, "R");
     assert_shows(scene, "Restart task-1 (text)?");
@@ -724,7 +724,7 @@ SCREEN_TEST(a_task_is_stopped_or_restarted_after_a_question)
     press(scene, "nR");
     assert_shows(scene, "its instances are replaced");
     press(scene, "n");
-    scene->ui.is_readonly = true;
+    scene->ui.rights.is_readonly = true;
     press(scene, "R");
     assert_shows(scene, "Restart: this dashboard is read-only");
 }
@@ -749,11 +749,11 @@ SCREEN_TEST(closing_the_messages_returns_to_where_they_were_opened)
     messages_init(&messages, false);
     scene->ui.messages = &messages;
     press(scene, "l\033");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     press(scene, "ll");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     press(scene, "\033l\033");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
+    assert_ptr_equal(ui_screen(&scene->ui), &overview_screen);
     scene->ui.messages = NULL;
     messages_finish(&messages);
 }
@@ -766,15 +766,15 @@ SCREEN_TEST(f3_finds_and_f4_filters_on_every_screen)
     scene->ui.messages = &messages;
     press_key(scene, KEYS_F1 + 2);
     press(scene, "T\033");
-    assert_int_equal(scene->ui.mode, UI_TABLES);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
     press_key(scene, KEYS_F1 + 3);
     assert_int_equal(tasks.filter, TASKS_WAITING);
     press(scene, "l");
     press_key(scene, KEYS_F1 + 2);
-    assert_int_equal(messages.typing, MESSAGES_TYPING_FIND);
+    assert_string_equal(scene->ui.top->screen->title, "find");
     press(scene, "\033");
     press_key(scene, KEYS_F1 + 3);
-    assert_int_equal(messages.typing, MESSAGES_TYPING_FILTER);
+    assert_string_equal(scene->ui.top->screen->title, "filter");
     messages_finish(&messages);
 }
 
@@ -790,7 +790,7 @@ SCREEN_TEST(a_task_a_note_and_a_file_name_can_be_typed_on_every_screen)
     press(scene, "STR");
     assert_shows(scene, "text task: TR");
     assert_int_equal(press(scene, "\r"), REACTION_SUBMIT);
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
 }
 
 SCREEN_TEST(the_output_of_a_task_is_shown_like_messages)
@@ -815,16 +815,16 @@ SCREEN_TEST(the_output_of_a_task_is_shown_like_messages)
     }
     press(scene, "f\r");
     const char *screen = screen_text(scene, 160, 24, false);
-    assert_non_null(strstr(screen, "w wrap  T time  s save  n next  g first"));
+    assert_non_null(strstr(screen, "w wrap  T time  s save  n next"));
     press(scene, "q");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     press(scene, "ol"); /* the messages of nodes */
-    assert_int_equal(scene->ui.screen, UI_SCREEN_MESSAGES);
+    assert_ptr_equal(ui_screen(&scene->ui), &logs_screen);
     assert_false(messages_is_output(&messages));
     press(scene, "\033");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_TASKS);
+    assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     press(scene, "\033");
-    assert_int_equal(scene->ui.screen, UI_SCREEN_MAIN);
+    assert_ptr_equal(ui_screen(&scene->ui), &overview_screen);
     press(scene, "o");
     assert_shows(scene, "Output: only in the tasks; t opens them");
     messages_finish(&messages);
@@ -843,7 +843,7 @@ SCREEN_TEST(drones_name_what_they_run_and_how_full_they_are)
     begin(&tasks.list, true);
     assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
     free(json);
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.unfinished = &tasks;
     fixture_answer_drone(&scene->model, 1, 2, 0, 0);
     struct hive_health *drone = &fixture_node(&scene->model, "d1")->health;
@@ -877,7 +877,7 @@ SCREEN_TEST(tasks_with_one_name_on_a_drone_have_the_age_of_the_youngest)
     take(&tasks.list, 100, LENGTH(ages_s), TASK_RUNNING, true);
     for (size_t i = 0; i < LENGTH(ages_s); i++)
         tasks.list.items[99 + i]->started_ms = FIXTURE_UNIX_MS - 1000 * ages_s[i];
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.unfinished = &tasks;
     fixture_answer_drone(&scene->model, 1, LENGTH(ages_s), 0, 0);
     assert_shows(scene, "3 x text 3s ");
@@ -906,7 +906,7 @@ SCREEN_TEST(finished_tasks_do_not_push_a_troubled_one_off_the_main_screen)
     tasks_init(&newest, NULL, NULL, &scene->model);
     tasks_init(&unfinished, NULL, NULL, &scene->model);
     newest.is_tail = newest.is_shown = true;
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     scene->ui.newest = &newest;
     scene->ui.unfinished = &unfinished;
     begin(&unfinished.list, true);
@@ -927,7 +927,7 @@ SCREEN_TEST(finished_tasks_do_not_push_a_troubled_one_off_the_main_screen)
     expect_task(scene, "", 40);
     cells_finish(&cells);
 
-    scene->ui.screen = UI_SCREEN_MAIN;
+    show_screen(scene, &overview_screen);
     begin(&unfinished.list, true);
     unfinished.list.from = UINT64_MAX; /* they have ended, and are kept for the past */
     take(&unfinished.list, 1, 0, TASK_PENDING, false);
@@ -1012,9 +1012,9 @@ TEST(tasks_look_as_approved_in_every_size)
 {
     calm_model(scene, 3, 1);
     tasks_init(&tasks, NULL, NULL, &scene->model);
-    tasks_resize(&tasks, 80, 24);
+    tasks.rows = 19;
     scene->ui.tasks = &tasks;
-    scene->ui.screen = UI_SCREEN_TASKS;
+    show_screen(scene, &tasks_screen);
     sweep(scene); /* nothing was received yet */
     list_all_states();
     press(scene, "jj");
@@ -1030,7 +1030,7 @@ TEST(tasks_look_as_approved_in_every_size)
     tasks.address[0] = '\0';
     press(scene, "\033");
     compare_screen(scene, "tasks-leaderless", 80, 24, false);
-    scene->ui.shown_ms = FIXTURE_UNIX_MS - 1000;
+    scene->ui.moment.shown_ms = FIXTURE_UNIX_MS - 1000;
     assert_shows(scene, "Only the present tasks can be shown");
     tasks_finish(&tasks);
 }
@@ -1042,7 +1042,7 @@ TEST(a_new_leader_is_asked_without_waiting_for_the_former_one)
     struct model *model = &scene->model;
     struct hive_http_client *client = hive_http_client_create();
     tasks_init(&tasks, client, &source, model);
-    scene->ui.screen = UI_SCREEN_TASKS;
+    show_screen(scene, &tasks_screen);
     tasks_turn(&tasks, &scene->ui);
     assert_true(tasks.is_under_way);
 

@@ -63,7 +63,7 @@ TEST(nodes_are_sorted_by_a_figure_which_then_has_a_column)
     report(model, "q3", 0, "'cpu_percent':0.2,'memory_bytes':1024,'sync_us':9000");
     assert_shows(scene, " 42% 2.0K ");
     assert_null(strstr(screen_text(scene, 80, 24, false), "SYNC"));
-    scene->ui.sort = SORT_CPU;
+    scene->ui.lists.sort = SORT_CPU;
     expect_selected(scene, "g", "q2");
     expect_selected(scene, ">>>g", "q3");
     assert_shows(scene, "9.0ms");
@@ -72,7 +72,7 @@ TEST(nodes_are_sorted_by_a_figure_which_then_has_a_column)
 
 TEST(the_details_have_a_history_with_its_gaps)
 {
-    scene->ui.has_details = true;
+    ui_open(&scene->ui, &details_screen);
     struct model *model = calm_model(scene, 3, 1);
     report(model, "q1", 0, "'cpu_percent':0");
     report(model, "q1", 2000, "'cpu_percent':80");

@@ -1,0 +1,365 @@
+/* Menus: signals, new nodes, clusters, leaving, and the palette, which finds commands, themes and nodes as
+ * one types. A line does the same as a key would, with the same questions and refusals. */
+#include <ctype.h>
+#include <sys/param.h>
+
+#include "screens/screens.h"
+#include "terminal/palette.h"
+
+#define MENU_LINES   64 /* the palette offers the best matches only */
+#define FILTER_BYTES 64
+#define GAP          2  /* between a line and its hint */
+#define HINT_BESIDE  30 /* the hint is left out if the line would get less than this */
+
+struct menu_line {
+    char text[128];
+    /* At the right: the key, the address. */
+    char hint[HIVE_ADDRESS_BYTES];
+    /* NULL: it only closes the menu. */
+    unsigned (*choose)(const struct press *press, const struct menu_line *line);
+    int value;
+    /* In the palette: how well it matches. */
+    int score;
+};
+
+struct menu {
+    char title[128];
+    struct menu_line lines[MENU_LINES];
+    int count, at;
+    /* The target of a signal: the node and the process that it had when the menu was opened. */
+    struct action target;
+};
+
+static unsigned choose(const struct press *press, int at)
+{
+    const struct menu *menu = press->state;
+    if (at >= menu->count || !menu->lines[at].choose)
+        return REACTION_BACK;
+    return REACTION_BACK | menu->lines[at].choose(press, &menu->lines[at]);
+}
+
+static unsigned menu_key(const struct press *press)
+{
+    struct menu *menu = press->state;
+    int rows = keys_distance(press->code, 10);
+    if (press->code == KEYS_ENTER)
+        return choose(press, menu->at);
+    menu->at = MAX(MIN(menu->at + rows, menu->count - 1), 0);
+    return rows ? REACTION_NONE : REACTION_BACK;
+}
+
+static unsigned mouse(const struct press *press, enum tag_kind tag)
+{
+    if (press->code != KEYS_MOUSE)
+        return menu_key(press);
+    return tag == TAG_CHOICE ? choose(press, press->argument) : REACTION_BACK;
+}
+
+static int width_of(const struct menu *menu)
+{
+    int text = 0, hint = 0;
+    for (int i = 0; i < menu->count; i++) {
+        text = MAX(text, cells_width(menu->lines[i].text));
+        hint = MAX(hint, cells_width(menu->lines[i].hint));
+    }
+    return MAX(text + (hint ? GAP + hint : 0), cells_width(menu->title) + 1);
+}
+
+static void draw_row(struct cells *cells, struct area area, int row, const struct menu_line *line, int at,
+                     bool is_chosen)
+{
+    enum style style = is_chosen ? STYLE_BUTTON : STYLE_DIALOG;
+    int hint = cells_width(line->hint), room = area.columns - (hint ? hint + GAP : 0);
+    if (room < cells_width(line->text) && room < HINT_BESIDE) {
+        room = area.columns;
+        hint = 0;
+    }
+    cells_put(cells, area.column, row, room, style, line->text);
+    if (hint)
+        cells_put(cells, area.column + area.columns - hint, row, hint, style, line->hint);
+    cells_paint(cells, area.column, row, area.columns, style);
+    cells_tag(cells, area.column, row, area.columns, TAG(TAG_CHOICE, at));
+}
+
+/* The selected line is in the middle, if possible. The palette keeps its size while one types. */
+static void draw(const struct view *view, const void *state, struct cells *cells)
+{
+    const struct menu *menu = state;
+    bool is_typed = view->ui->top->screen->text_bytes > 0;
+    struct area box =
+        view_box(view, cells, is_typed ? 76 : width_of(menu) + 4, is_typed ? 17 : menu->count + 3);
+    struct area inner = {box.column + 2, box.row + 2, box.columns - 4, box.rows - 3};
+    if (inner.rows < 1 || inner.columns < 1)
+        return;
+    if (is_typed)
+        question_draw_typed(view, cells, (struct area){inner.column, box.row, inner.columns, 1}, menu->title);
+    else
+        cells_put(cells, inner.column, box.row, inner.columns, STYLE_DIALOG, menu->title);
+    cells_rule(cells, box.column, box.row + 1, box.columns, STYLE_DIALOG);
+    int first = MAX(MIN(menu->at - inner.rows / 2, menu->count - inner.rows), 0);
+    if (menu->count == 0)
+        cells_put(cells, inner.column, inner.row, inner.columns, STYLE_DIALOG, "not found");
+    for (int i = first; i < first + inner.rows && i < menu->count; i++)
+        draw_row(cells, inner, inner.row + i - first, &menu->lines[i], i, i == menu->at);
+}
+
+#define MENU SCREEN_OVERLAY, .title = "menu", .state_bytes = sizeof(struct menu), .mouse = mouse, .draw = draw
+
+static const struct screen plain_menu = {MENU, .answers = "\r", .key = menu_key};
+
+static struct menu *open_menu(struct ui *ui, const struct screen *screen, const char *title,
+                              const struct menu_line *lines, int count)
+{
+    struct menu *menu = ui_open(ui, screen)->state;
+    snprintf(menu->title, sizeof menu->title, "%s", title);
+    for (; menu->count < count; menu->count++)
+        menu->lines[menu->count] = lines[menu->count];
+    return menu;
+}
+
+/* ---- signals, new nodes and clusters ---- */
+
+static unsigned choose_signal(const struct press *press, const struct menu_line *line)
+{
+    const struct action *target = &((const struct menu *)press->state)->target;
+    const struct node *node = model_node_named(press->model, target->node);
+    bool is_same = node && node->process.pid == target->process.pid &&
+                   node->process.started_at == target->process.started_at;
+    if (is_same || press->ui->selection.marked[0][0])
+        return actions_ask_about(press, node, (enum action_kind)line->value);
+    return press_reply(press, EVENT_WARNING, "the process of %s has ended meanwhile; nothing was done",
+                       target->node);
+}
+
+unsigned menu_signals(const struct press *press)
+{
+    static const struct menu_line lines[] = {
+        {"SIGTERM", "terminate", choose_signal, .value = ACTION_STOP},
+        {"SIGKILL", "kill", choose_signal, .value = ACTION_KILL},
+        {"SIGSTOP", "pause", choose_signal, .value = ACTION_PAUSE},
+        {"SIGCONT", "resume", choose_signal, .value = ACTION_RESUME},
+    };
+    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    bool has_marks = press->ui->selection.marked[0][0];
+    if (!has_marks && !actions_is_possible(press, node, ACTION_KILL))
+        return REACTION_NONE;
+    struct menu *menu = open_menu(press->ui, &plain_menu, "Send to the marked nodes", lines, 4);
+    if (!has_marks) {
+        snprintf(menu->target.node, HIVE_NAME_BYTES, "%.*s", HIVE_NAME_BYTES - 1, node->name);
+        snprintf(menu->title, sizeof menu->title, "Send to %s", menu->target.node);
+        menu->target.process = node->process;
+    }
+    return REACTION_NONE;
+}
+
+static unsigned choose_addition(const struct press *press, const struct menu_line *line)
+{
+    press->ui->request.action = (struct action){.kind = (enum action_kind)line->value};
+    press_reply(press, EVENT_INFO, "adding %s", line->text);
+    return REACTION_ACT;
+}
+
+unsigned menu_add(const struct press *press)
+{
+    struct menu_line lines[] = {
+        {"a drone", "it runs tasks", choose_addition, .value = ACTION_ADD_DRONE},
+        {"", "it joins the Raft cluster", choose_addition, .value = ACTION_ADD_QUEEN},
+    };
+    const struct hive_system *sys = model_system(press->model);
+    int first = !hive_system_has(sys, SYSTEM_TASKS);
+    if (press->ui->rights.no_actions)
+        return press_reply(press, EVENT_WARNING, "%s", press->ui->rights.no_actions);
+    snprintf(lines[1].text, sizeof lines[1].text, "a %s", sys->member);
+    open_menu(press->ui, &plain_menu, "Add a node", lines + first, 2 - first);
+    return REACTION_NONE;
+}
+
+static unsigned choose_cluster(const struct press *press, const struct menu_line *line)
+{
+    memcpy(press->ui->request.text, line->text, sizeof line->text);
+    return REACTION_CLUSTER;
+}
+
+void menu_offer_clusters(struct ui *ui, const struct model *model, char (*names)[HIVE_NAME_BYTES],
+                         size_t count)
+{
+    if (count == 0) {
+        ui_set_status(ui, model, EVENT_WARNING, "no cluster is running on this machine");
+        return;
+    }
+    struct menu *menu = open_menu(ui, &plain_menu, "Clusters on this machine", NULL, 0);
+    for (; menu->count < (int)MIN(count, MENU_LINES); menu->count++) {
+        struct menu_line *line = &menu->lines[menu->count];
+        line->choose = choose_cluster;
+        snprintf(line->text, sizeof line->text, "%s", names[menu->count]);
+        if (strcmp(line->text, model->cluster) == 0) {
+            snprintf(line->hint, sizeof line->hint, "current");
+            menu->at = menu->count;
+        }
+    }
+}
+
+/* ---- leaving ---- */
+
+static unsigned choose_end(const struct press *press, const struct menu_line *line)
+{
+    press->ui->request.is_cluster_ended = line->value;
+    return REACTION_QUIT;
+}
+
+static unsigned leave_key(const struct press *press)
+{
+    if (press->code == 'y' || press->code == KEYS_CONTROL_C)
+        return choose(press, 0);
+    return press->code == 'd' ? choose(press, 1) : menu_key(press);
+}
+
+unsigned menu_leave(const struct press *press)
+{
+    /* A second Ctrl-C confirms only if the first one has opened the menu. */
+    static const struct screen after_key = {MENU, .answers = "\ryd", .key = leave_key};
+    static const struct screen after_interrupt = {MENU, .answers = "\ryd\x03", .key = leave_key};
+    static const struct menu_line lines[] = {
+        {"y    stop it and delete its data", "", choose_end, .value = true},
+        {"d    keep it running in the background", "", choose_end, .value = false},
+        {.text = "Esc  back"},
+    };
+    const struct rights *rights = &press->ui->rights;
+    if (!rights->own_cluster[0])
+        return REACTION_QUIT;
+    struct menu *menu =
+        open_menu(press->ui, press->code == KEYS_CONTROL_C ? &after_interrupt : &after_key, "", lines, 3);
+    snprintf(menu->title, sizeof menu->title, "Stop the cluster %s, too?", rights->own_cluster);
+    if (rights->keeps_own_data)
+        snprintf(menu->lines[0].text, sizeof menu->lines[0].text, "y    stop it and keep its data");
+    menu->at = 2;
+    return REACTION_NONE;
+}
+
+/* ---- the palette ---- */
+
+static unsigned choose_key(const struct press *press, const struct menu_line *line)
+{
+    return keys_press(press->ui, press->model, line->value);
+}
+
+static unsigned choose_theme(const struct press *press, const struct menu_line *line)
+{
+    snprintf(press->ui->theme, sizeof press->ui->theme, "%s", palette_names[line->value]);
+    return REACTION_THEME | REACTION_CONFIG;
+}
+
+static unsigned choose_node(const struct press *press, const struct menu_line *line)
+{
+    const struct node *node = model_node(press->model, line->hint);
+    if (node)
+        ui_select(press->ui, node);
+    return REACTION_NONE;
+}
+
+/* Keeps the best lines. Equally good ones keep their order. */
+static void offer(struct menu *menu, int score, const struct menu_line *line)
+{
+    int at = menu->count;
+    while (at > 0 && menu->lines[at - 1].score < score)
+        at--;
+    if (score < 0 || at == MENU_LINES)
+        return;
+    menu->count = MIN(menu->count + 1, MENU_LINES);
+    memmove(&menu->lines[at + 1], &menu->lines[at], (size_t)(menu->count - 1 - at) * sizeof *line);
+    menu->lines[at] = *line;
+    menu->lines[at].score = score;
+}
+
+static void fill_palette(const struct ui *ui, const struct model *model, const char *filter,
+                         struct menu *menu)
+{
+    menu->count = menu->at = 0;
+    snprintf(menu->title, sizeof menu->title, ":%.*s", FILTER_BYTES, filter);
+    for (const struct screen *const *owner = ui->screens; *owner; owner++) {
+        for (const struct key *key = (*owner)->keys; key->act; key++) {
+            if (!key->help || key->group == KEYS_MOVE || key->act == menu_palette ||
+                keys_find(ui, ui_screen(ui), key->codes[0]) != key ||
+                !hive_system_has(model_system(model), key->needs))
+                continue;
+            struct menu_line line = {.choose = choose_key, .value = key->codes[0]};
+            snprintf(line.text, sizeof line.text, "%s: %s", key->word, key->help);
+            snprintf(line.hint, sizeof line.hint, "%s", key->name);
+            offer(menu, fuzzy_score(filter, line.text), &line);
+        }
+    }
+    for (int i = 0; palette_names[i]; i++) {
+        struct menu_line line = {.choose = choose_theme, .value = i};
+        snprintf(line.text, sizeof line.text, "Theme: %s", palette_names[i]);
+        if (strcmp(ui->theme[0] ? ui->theme : palette_names[0], palette_names[i]) == 0)
+            snprintf(line.hint, sizeof line.hint, "current");
+        offer(menu, fuzzy_score(filter, line.text), &line);
+    }
+    for (size_t i = 0; i < model->node_count; i++) {
+        struct menu_line line = {.choose = choose_node};
+        snprintf(line.text, sizeof line.text, "%.*s", HIVE_NAME_BYTES, model->nodes[i]->name);
+        snprintf(line.hint, sizeof line.hint, "%s", model->nodes[i]->address);
+        int by_name = fuzzy_score(filter, line.text), by_address = fuzzy_score(filter, line.hint);
+        offer(menu, by_name > by_address ? by_name : by_address, &line);
+    }
+}
+
+static unsigned palette_key(const struct press *press)
+{
+    if (press->code == KEYS_EDITED)
+        fill_palette(press->ui, press->model, press->text, press->state);
+    return press->code == KEYS_ENTER || keys_distance(press->code, 1) ? menu_key(press) : REACTION_NONE;
+}
+
+unsigned menu_palette(const struct press *press)
+{
+    /* It has no `answers`, since it changes nothing without a further question. */
+    static const struct screen palette = {MENU, .text_bytes = FILTER_BYTES, .key = palette_key};
+    fill_palette(press->ui, press->model, "", ui_open(press->ui, &palette)->state);
+    return REACTION_NONE;
+}
+
+/* ---- fuzzy matching ---- */
+
+#define SCORE_LETTER 1
+#define SCORE_ROW    4 /* right after the previous match */
+#define SCORE_WORD   3 /* at the beginning of a word ... */
+#define SCORE_FIRST  5 /* ... or of the text */
+
+static bool begins_word(const char *text, const char *at)
+{
+    return at == text || (!isalnum((unsigned char)at[-1]) && isalnum((unsigned char)*at));
+}
+
+/* The score if each letter is matched at its first place from `from` on. */
+static int score_from(const char *pattern, const char *text, const char *from)
+{
+    int score = 0;
+    const char *last = NULL, *at = from;
+    for (; *pattern; pattern++) {
+        if (*pattern == ' ')
+            continue;
+        while (*at && tolower((unsigned char)*at) != tolower((unsigned char)*pattern))
+            at++;
+        if (!*at)
+            return -1;
+        score += SCORE_LETTER + (last && at == last + 1 ? SCORE_ROW : 0) +
+                 (begins_word(text, at) ? SCORE_WORD : 0) + (at == text ? SCORE_FIRST : 0);
+        last = at++;
+    }
+    return score;
+}
+
+/* The first match need not be the best ("ill" in "it will kill"), so every start is tried. */
+int fuzzy_score(const char *pattern, const char *text)
+{
+    pattern += strspn(pattern, " ");
+    if (!*pattern)
+        return 0;
+    int best = -1;
+    for (const char *from = text; *from; from++) {
+        int score = score_from(pattern, text, from);
+        best = score > best ? score : best;
+    }
+    return best;
+}

@@ -1,0 +1,136 @@
+/* The two pictures of the queens: the last election, with its slow replay, and the ends of the Raft logs. */
+#include "screens/screens.h"
+#include "ui/election_player.h"
+#include "views/election.h"
+#include "views/ring.h"
+
+/* If a drone was selected, a queen is selected while the picture is open. */
+static unsigned toggle(const struct press *press, const struct screen *picture)
+{
+    struct ui *ui = press->ui;
+    const struct model *model = press->model;
+    if (ui_screen(ui) == picture)
+        return REACTION_BACK;
+    ui_close_showing(ui, SHOWS_RING | SHOWS_RAFT_LOG | SHOWS_ALL_EVENTS);
+    ui_open(ui, picture);
+    ui->selection.panel = UI_PANEL_QUEENS;
+    const struct node *selected = ui_selected(ui, model, NULL),
+                      *queen = model_node(model, ui->selection.left[UI_PANEL_QUEENS]);
+    if (!selected || selected->role == HIVE_ROLE_QUEEN)
+        return REACTION_NONE;
+    struct summary summary;
+    summary_of(model, &summary);
+    queen = queen ? queen : summary.leader;
+    if (queen || model->queen_count)
+        ui_select(ui, queen ? queen : model->nodes[0]);
+    memcpy(ui->selection.covered_drone, selected->address, sizeof ui->selection.covered_drone);
+    return REACTION_NONE;
+}
+
+static void uncover_drone(struct ui *ui)
+{
+    if (!ui->selection.covered_drone[0])
+        return;
+    memcpy(ui->selection.node, ui->selection.covered_drone, sizeof ui->selection.node);
+    ui->selection.panel = UI_PANEL_DRONES;
+    ui->selection.covered_drone[0] = '\0';
+}
+
+static unsigned next_queen(const struct press *press)
+{
+    ui_move(press->ui, press->model, press->code == KEYS_TAB || press->code == KEYS_RIGHT ? 1 : -1);
+    return REACTION_NONE;
+}
+
+static unsigned refuse_filter(const struct press *press)
+{
+    return press_reply(press, EVENT_INFO, "this picture always has all %ss",
+                       model_system(press->model)->member);
+}
+
+static const struct key keys[] = {
+    {{KEYS_TAB, KEYS_RIGHT, KEYS_BACK_TAB, KEYS_LEFT}, .act = next_queen},
+    {{'f', KEYS_F(4)}, .act = refuse_filter},
+    {.act = NULL},
+};
+
+static const struct shown_key footer[] = {{.code = 'K'}, {.code = 'R'}, TIME_FOOTER, NOW('P'),
+                                          NOW('W'),      NOW('v'),      NOW('r'),    {0}};
+
+/* ---- the election ---- */
+
+unsigned election_toggle(const struct press *press)
+{
+    return toggle(press, &election_screen);
+}
+
+static unsigned steer_player(const struct press *press)
+{
+    struct election_player *player = press->state;
+    const struct key *key = keys_find(press->ui, &election_screen, press->code);
+    player_set_time(player, press->ui->moment.now_ms);
+    if (key && key->changes) /* an action applies to the present, and a replay would hide its effect */
+        player->state = PLAYER_OFF;
+    if (press->code == '.' || press->code == ',')
+        player_step(player, press->code == '.' ? 1 : -1);
+    else if (press->code == ' ' && player->state != PLAYER_OFF)
+        player_toggle(player);
+    else
+        return REACTION_NOT_MINE;
+    return REACTION_NONE;
+}
+
+static void layout_election(struct ui *ui, void *state, struct view *view)
+{
+    struct election_player *player = state;
+    bool is_live = ring_travel_ms(view->model) > 0 && !ui_is_replay(ui);
+    bool is_asked = ui->top->screen->answers != NULL;
+    view_layout_panels(ui, NULL, view);
+    player_set_time(player, ui->moment.now_ms);
+    double position = player_follow(player, view->election.election, !is_live && !is_asked);
+    view->election.is_replay = player->state != PLAYER_OFF;
+    view->is_moving = player->state == PLAYER_PLAYING;
+    view_show_election(ui, view, position, player->state == PLAYER_OFF);
+}
+
+static void draw_election(const struct view *view, const void *state, struct cells *cells)
+{
+    static const char *const hints[] = {[PLAYER_OFF] = ", . replay",
+                                        [PLAYER_PLAYING] = "Space hold  , . step",
+                                        [PLAYER_PAUSED] = "Space play  , . step"};
+    const struct election_player *player = state;
+    view_election_screen(view, cells, view->panels.body, hints[player->state]);
+}
+
+const struct screen election_screen = {
+    .shows = SHOWS_OVERVIEW | SHOWS_QUEENS | SHOWS_RING,
+    .state_bytes = sizeof(struct election_player),
+    .keys = keys,
+    .base = &overview_screen,
+    .footer = footer,
+    .key = steer_player,
+    .mouse = overview_mouse,
+    .layout = layout_election,
+    .draw = draw_election,
+    .close = uncover_drone,
+};
+
+/* ---- the Raft logs ---- */
+
+unsigned raft_log_toggle(const struct press *press)
+{
+    if (!press->ui->raft_log || ui_is_replay(press->ui))
+        return press_reply(press, EVENT_INFO, "recordings do not have this picture");
+    return toggle(press, &raft_log_screen);
+}
+
+const struct screen raft_log_screen = {
+    .shows = SHOWS_OVERVIEW | SHOWS_QUEENS | SHOWS_RAFT_LOG,
+    .keys = keys,
+    .base = &overview_screen,
+    .footer = footer,
+    .mouse = overview_mouse,
+    .layout = view_layout_panels,
+    .draw = view_raft_log,
+    .close = uncover_drone,
+};

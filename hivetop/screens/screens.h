@@ -1,0 +1,123 @@
+/* The screens, and the handlers of keys that are in the table of another one. ui/screen.h says what a screen
+ * is. Pure, unless a log is saved; one thread. */
+#ifndef SCREENS_SCREENS_H
+#define SCREENS_SCREENS_H
+
+#include "ui/keys.h"
+#include "views/view.h"
+
+/* The screens that have keys for the help, the main one first: one row for each. */
+/* clang-format off */
+#define SCREENS                                                                                              \
+    &overview_screen,                                                                                        \
+    &logs_screen,                                                                                            \
+    &tasks_screen,                                                                                           \
+    &store_screen
+/* clang-format on */
+
+extern const struct screen *const all_screens[];
+extern const struct screen overview_screen, details_screen, events_screen, election_screen, raft_log_screen,
+    logs_screen, tasks_screen, store_screen, help_screen, why_screen, checks_screen;
+
+/* ---- overview.c, and the screens that are based on it ---- */
+
+/* A key of the footer for the present, and those for the past and for recordings. */
+/* clang-format off */
+#define NOW(code) {code, .is_shown = ui_is_now}
+#define TIME_FOOTER                                                                                          \
+    {'0', ui_is_past, .word = "now"}, {'[', ui_is_past, "[ ]", "step"}, {'{', ui_is_past, "{ }", "election"}, \
+    {'z', ui_is_past, .word = "go on"}, {'z', ui_is_replay, "Space", "play, stop"},                          \
+    {'[', ui_is_replay, "[ ]", "step"}, {'M', .is_shown = ui_is_replay}, {'{', ui_is_replay, "{ }", "election"}, \
+    {'+', ui_is_replay, "+ -", "speed"}, {'0', ui_is_replay, .word = "end"}, {'m', .is_shown = ui_is_replay}
+/* clang-format on */
+
+extern const struct shown_key overview_footer[];
+unsigned overview_mouse(const struct press *press, enum tag_kind tag);
+unsigned details_toggle(const struct press *press);
+unsigned events_toggle(const struct press *press);
+unsigned events_explain(const struct press *press);
+unsigned election_toggle(const struct press *press);
+unsigned raft_log_toggle(const struct press *press);
+/* Opens the prompt (argument 0), or goes to the next (1) or previous match (-1). */
+unsigned search_find(const struct press *press);
+
+/* ---- other screens ---- */
+
+unsigned logs_toggle(const struct press *press);
+unsigned logs_toggle_network(const struct press *press);
+unsigned tasks_toggle(const struct press *press);
+unsigned store_toggle(const struct press *press);
+
+/* ---- actions.c: the argument is an enum action_kind, if the handler has several ---- */
+
+unsigned actions_ask(const struct press *press);
+unsigned actions_ask_pause(const struct press *press);
+unsigned actions_ask_transfer(const struct press *press);
+unsigned actions_ask_drain(const struct press *press);
+unsigned actions_ask_spread(const struct press *press);
+unsigned actions_ask_link(const struct press *press);
+unsigned actions_ask_partition(const struct press *press);
+unsigned actions_toggle_slow(const struct press *press);
+unsigned actions_next_load(const struct press *press);
+
+/* The action is possible on that node; otherwise the status line says why not. */
+bool actions_is_possible(const struct press *press, const struct node *node, enum action_kind kind);
+
+/* Asks about an action on the marked nodes, or else on `node`. A repair needs no question. */
+unsigned actions_ask_about(const struct press *press, const struct node *node, enum action_kind kind);
+
+/* ---- question.c ---- */
+
+/* Asks whether to carry out `ui->request.action`; or does so at once. */
+unsigned question_ask(const struct press *press);
+unsigned question_confirm(const struct press *press);
+
+/* What REACTION_ACT stands for: the action, or its parts. */
+struct action *question_actions(struct ui *ui, size_t *count);
+
+/* Draws a line of a box that ends with the text that is being typed. */
+void question_draw_typed(const struct view *view, struct cells *cells, struct area line, const char *text);
+
+/* ---- prompts.c ---- */
+
+unsigned prompt_task(const struct press *press);
+unsigned prompt_note(const struct press *press);
+unsigned prompt_save(const struct press *press);
+
+/* ---- menus.c ---- */
+
+#define MENU_CLUSTERS 32
+
+unsigned menu_signals(const struct press *press);
+unsigned menu_add(const struct press *press);
+unsigned menu_palette(const struct press *press);
+/* Quits, or asks about the dashboard's own cluster first. */
+unsigned menu_leave(const struct press *press);
+void menu_offer_clusters(struct ui *ui, const struct model *model, char (*names)[HIVE_NAME_BYTES],
+                         size_t count);
+
+/* How well `text` matches: it must contain all letters of `pattern` in their order, in any case; blanks
+ * are ignored. Letters in a row and at the beginning of words count more. -1: no match. An empty pattern
+ * matches everything with 0. */
+int fuzzy_score(const char *pattern, const char *text);
+
+/* ---- help.c ---- */
+
+#define HELP_LINES 160 /* more than there are */
+
+struct help_line {
+    /* NULL: a heading, a line of the legend, or an empty line. */
+    const struct key *key;
+    const char *text;
+    bool is_heading;
+};
+
+/* The lines of the help that have the text `find`. The help of the main screen has the signs and all keys;
+ * that of another screen only the keys that work there. Returns their number. */
+int help_lines(const struct ui *ui, const struct model *model, const char *find,
+               struct help_line lines[HELP_LINES]);
+
+/* Appends the keys as paragraphs of the manual page. */
+void help_append_manual(struct hive_buffer *text);
+
+#endif
