@@ -7,6 +7,7 @@
 #include <bsd/sys/queue.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <unistd.h>
 
 #include "base/parse.h"
@@ -17,6 +18,12 @@
 #define RETRY_MS    50
 #define AVOID_MS    2000
 #define KEEPALIVE_S 60
+/* A connection to a target in doubt is probed at this interval, and reset after this many lost packets and
+ * this time without an acknowledgement. */
+#define DOUBT_KEEPALIVE_S 1
+#define DOUBT_CHECK_MS    500
+#define DOUBT_PACKETS     2
+#define DOUBT_SILENCE_MS  2000
 
 struct target {
     TAILQ_ENTRY(target) link;
@@ -41,7 +48,7 @@ struct connection {
     uv_timer_t timer;
     uint64_t give_up_ms;
     int handles, ended_directions;
-    bool is_closing;
+    bool is_connected, is_closing;
 };
 
 struct pending_write {
@@ -162,9 +169,12 @@ static struct target *find_or_add(struct relay *relay, const char *text)
     return target;
 }
 
+static void watch_silence(struct connection *connection);
+
 void relay_set_targets(struct relay *relay, const struct relay_target *targets, size_t count)
 {
     struct target *target, *next;
+    struct connection *connection;
     TAILQ_FOREACH(target, &relay->targets, link)
         target->is_listed = false;
     for (size_t i = 0; i < count; i++) {
@@ -176,6 +186,9 @@ void relay_set_targets(struct relay *relay, const struct relay_target *targets, 
         next = TAILQ_NEXT(target, link);
         drop_if_unused(target);
     }
+    LIST_FOREACH(connection, &relay->connections, link)
+        if (connection->is_connected && !connection->is_closing)
+            watch_silence(connection);
 }
 
 void relay_each_draining(const struct relay *relay, void (*visit)(const char *address, void *context),
@@ -267,6 +280,35 @@ static void close_connection(struct connection *connection, bool is_reset)
     close_socket(&connection->client, is_reset, on_closed);
     if (connection->target)
         close_socket(&connection->server, is_reset, on_closed);
+}
+
+/* A machine without power sends no reset, and TCP itself gives up only after minutes. A program that is
+ * merely slow is safe from this, since its kernel acknowledges. */
+static void check_silence(uv_timer_t *timer)
+{
+    struct connection *connection = timer->data;
+    struct tcp_info info = {0};
+    socklen_t bytes = sizeof info;
+    int descriptor;
+    if (uv_fileno((uv_handle_t *)&connection->server, &descriptor) ||
+        getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &bytes))
+        return;
+    bool has_lost_packets = info.tcpi_retransmits >= DOUBT_PACKETS || info.tcpi_probes >= DOUBT_PACKETS;
+    if (has_lost_packets && info.tcpi_last_ack_recv >= DOUBT_SILENCE_MS)
+        close_connection(connection, true);
+}
+
+static void watch_silence(struct connection *connection)
+{
+    bool is_in_doubt = !connection->target->is_listed || connection->target->is_backup;
+    bool is_watched = uv_is_active((uv_handle_t *)&connection->timer);
+    if (is_in_doubt == is_watched)
+        return;
+    uv_tcp_keepalive(&connection->server, true, is_in_doubt ? DOUBT_KEEPALIVE_S : KEEPALIVE_S);
+    if (is_in_doubt)
+        uv_timer_start(&connection->timer, check_silence, DOUBT_CHECK_MS, DOUBT_CHECK_MS);
+    else
+        uv_timer_stop(&connection->timer);
 }
 
 /* ---- forwarding ---- */
@@ -362,6 +404,8 @@ static void on_connected(uv_connect_t *request, int status)
     connection->relay->is_failing = false;
     uv_tcp_nodelay(&connection->server, true);
     uv_tcp_keepalive(&connection->server, true, KEEPALIVE_S);
+    connection->is_connected = true;
+    watch_silence(connection);
     if (uv_read_start((uv_stream_t *)&connection->client, lend_buffer, on_read) ||
         uv_read_start((uv_stream_t *)&connection->server, lend_buffer, on_read))
         close_connection(connection, true);

@@ -37,7 +37,8 @@ int relay_listen(struct relay *relay, int descriptor);
 /* Open connections continue. */
 void relay_stop_listening(struct relay *relay);
 
-/* Replaces the targets, and copies them. Connections to former targets continue. */
+/* Replaces the targets, and copies them. Connections to former targets and to backups continue while
+ * their machine acknowledges packets. */
 void relay_set_targets(struct relay *relay, const struct relay_target *targets, size_t count);
 /* Visits the former targets that still have connections. */
 void relay_each_draining(const struct relay *relay, void (*visit)(const char *address, void *context),
