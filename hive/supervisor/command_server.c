@@ -348,11 +348,15 @@ _Noreturn void command_server_main(const struct launch *launch, const char *fold
         hive_buffer_format(&server.buffers[STDERR_FILENO], "hive: cannot start the command: %s\n",
                            strerror(-result));
     }
+    char memory[PATH_MAX] = "";
+    bool is_in_memory = readlink(folder, memory, sizeof memory - 1) > 0;
     if (chdir(folder) == 0) {
         serve(&server);
         unlink(COMMANDS_TAKEN);
         unlink(COMMANDS_SOCKET);
     }
+    if (is_in_memory)
+        rmdir(memory);
     command_process_signal(&server.process, SIGKILL);
     _exit(EXIT_SUCCESS);
 }

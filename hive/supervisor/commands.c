@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "hive/clock.h"
+#include "hive/file.h"
 #include "hive/memory.h"
 #include "supervisor/command_server.h"
 
@@ -21,6 +22,19 @@ static bool is_running(const char *directory, struct task_status *status)
     return task_status_read(directory, status, NULL) == 0 && status->state == FSM_TASK_RUNNING;
 }
 
+/* On a full disk, a user needs a command to delete something. A short link takes no block. */
+static bool submit_in_memory(const char *folder, const char *text)
+{
+    char memory[] = "/dev/shm/hive-command-XXXXXX";
+    hive_file_remove_tree(folder, NULL);
+    if (!mkdtemp(memory))
+        return false;
+    if (task_directory_write(memory, REQUEST, text, strlen(text)) == 0 && symlink(memory, folder) == 0)
+        return true;
+    hive_file_remove_tree(memory, NULL);
+    return false;
+}
+
 int commands_submit(const char *directory, const char *name, const cJSON *request)
 {
     struct task_status status;
@@ -28,6 +42,8 @@ int commands_submit(const char *directory, const char *name, const cJSON *reques
         return -ESRCH;
     char *folder = hive_format("%s/" FOLDER "/%s", directory, name), *text = cJSON_PrintUnformatted(request);
     int result = mkdir(folder, 0700) < 0 ? -errno : task_directory_write(folder, REQUEST, text, strlen(text));
+    if ((result == -ENOSPC || result == -EDQUOT) && submit_in_memory(folder, text))
+        result = 0;
     free(text);
     free(folder);
     if (!result || result == -EEXIST)
@@ -78,8 +94,9 @@ static void visit(struct commands *commands, const struct launch *launch, const 
             add_server(commands, pid);
         else
             unlink(taken);
-    } else if (stat(folder, &status) == 0 && hive_clock_unix_ms() / 1000 - status.st_mtime > REMEMBER_S) {
-        rmdir(folder); /* fails while it runs */
+    } else if (lstat(folder, &status) == 0 && hive_clock_unix_ms() / 1000 - status.st_mtime > REMEMBER_S &&
+               access(taken, F_OK) != 0) {
+        remove(folder);
     }
     free(request);
     free(taken);

@@ -6,7 +6,9 @@
  *     commands/NAME/           stays for a while after the end, so that a repeated request starts nothing
  *     commands/NAME/request    from the drone, which then sends COMMANDS_SIGNAL
  *     commands/NAME/taken      the same file, while its server runs
- *     commands/NAME/socket     of that server */
+ *     commands/NAME/socket     of that server
+ *
+ * If the disk is full, commands/NAME is a link to a folder in memory, which its server removes. */
 #ifndef SUPERVISOR_COMMANDS_H
 #define SUPERVISOR_COMMANDS_H
 

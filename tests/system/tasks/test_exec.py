@@ -152,3 +152,16 @@ def test_requests_need_the_token_and_can_be_repeated(web):
     del web.environment["HIVE_TOKEN"]
     refused = web.exec("true")
     assert refused.returncode == 125 and b"token" in refused.stderr
+
+
+def test_a_command_can_make_room_on_a_full_disk(start_cluster, mount_disk, tmp_path):
+    cluster = start_cluster(queens=1)
+    disk = mount_disk(tmp_path / "disk", "size=64m,mode=700")
+    cluster.add_drone("--allow=exec", f"--data-dir={disk}/drone")
+    service, _ = run(cluster, "--name=db", "--data", "--replicas=1", "--", "sleep", "600")
+    await_(lambda: instances_of(cluster, service), "it runs")
+    assert b"No space" in verb(cluster, "exec", "db", "sh", "-c", 'cat /dev/zero > "$HIVE_DATA/large"').stderr
+    assert verb(cluster, "exec", "db", "sh", "-c", 'ls "$HIVE_DATA"').stdout == b"large\n"
+    assert verb(cluster, "exec", "db", "sh", "-c", 'rm "$HIVE_DATA/large"').returncode == 0
+    links = [path for path in disk.glob("drone/tasks/*/commands/*") if path.is_symlink()]
+    await_(lambda: links and not any(link.exists() for link in links), "nothing stays in memory")
