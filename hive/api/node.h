@@ -110,6 +110,8 @@ struct node_config {
     bool keep_programs;
     /* The longest grace period that programs get then. */
     int64_t max_grace_ms;
+    /* "FIRST-LAST"; NULL: the default. */
+    const char *task_ports;
     /* What tasks can reserve on this drone. */
     int cpus;
     int64_t memory_mb;

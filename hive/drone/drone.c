@@ -34,6 +34,7 @@ struct drone {
     char *engine, *run_arguments;
     bool keep_programs;
     int64_t max_grace_ms;
+    const char *task_ports;
     bool is_stopping;
     int cpus;
     int64_t memory_mb;
@@ -77,6 +78,7 @@ struct drone *drone_create(const struct drone_config *config)
     drone->program_directory = hive_strdup(config->program_directory);
     drone->keep_programs = config->keep_programs;
     drone->max_grace_ms = config->max_grace_ms;
+    drone->task_ports = config->task_ports;
     drone->allow_exec = config->allow_exec;
     drone->allow_container = config->allow_container;
     drone->engine = hive_strdup(config->engine);
@@ -122,7 +124,8 @@ int drone_start(struct drone *drone, struct hive_error *error)
                                                 .engine = drone->engine,
                                                 .run_arguments = drone->run_arguments,
                                                 .keep = drone->keep_programs,
-                                                .max_grace_ms = drone->max_grace_ms},
+                                                .max_grace_ms = drone->max_grace_ms,
+                                                .task_ports = drone->task_ports},
                           &drone->exec, error);
     if (!code && drone->exec)
         drone->published = published_create(drone->program_directory);

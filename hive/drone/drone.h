@@ -45,6 +45,8 @@ struct drone_config {
     /* Programs continue when the drone stops; see exec.h. */
     bool keep_programs;
     int64_t max_grace_ms;
+    /* See exec.h. */
+    const char *task_ports;
     /* NULL: this is a real drone. Otherwise it only simulates its tasks, on this loop (hollow.h). */
     uv_loop_t *hollow;
     /* Or NULL. Must outlive the drone. */

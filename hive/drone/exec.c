@@ -40,6 +40,7 @@ struct exec {
     char *directory;                 /* of the tasks */
     bool keep, is_stopping;
     int64_t max_grace_ms;
+    const char *task_ports;
     int64_t end_again_ms; /* monotonic: when to tell the programs to end again; 0: they were not told yet */
     int drone_lock;       /* no two drones use the same directory */
     struct archive *archive;
@@ -180,8 +181,9 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
 {
     char text[96];
     struct hive_process self = hive_process_of(getpid());
-    int used = snprintf(text, sizeof text, "%d %llu %lld", (int)self.pid, (unsigned long long)self.started_at,
-                        (long long)exec->max_grace_ms);
+    int used =
+        snprintf(text, sizeof text, "%d %llu %lld %.16s", (int)self.pid, (unsigned long long)self.started_at,
+                 (long long)exec->max_grace_ms, exec->task_ports ? exec->task_ports : "");
     memset(text + used, ' ', sizeof text - (size_t)used);
     text[sizeof text - 1] = '\n';
     int result = task_directory_write(exec->directory, SUPERVISOR_DRONE_FILE, text, sizeof text);
@@ -227,6 +229,7 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     exec->directory = hive_format("%s/tasks", config->directory);
     exec->keep = config->keep;
     exec->max_grace_ms = config->max_grace_ms;
+    exec->task_ports = config->task_ports;
     exec->drone_lock = -1;
     int result = prepare(exec, error);
     exec->archive = archive_create(exec->directory, config->capacity);

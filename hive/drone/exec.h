@@ -32,6 +32,8 @@ struct exec_config {
     bool keep;
     /* The longest grace period of programs when the drone stops. */
     int64_t max_grace_ms;
+    /* As for ports_parse_range. It must outlive the driver. NULL: the default. */
+    const char *task_ports;
 };
 
 /* Finds the tasks of an earlier drone, and gives them to the task runner. 0 or a negative errno. */

@@ -83,8 +83,10 @@ static void open_port(struct port *port, struct hive_error *problem)
 {
     const char *target = relay_failing_target(port->relay);
     if (target)
-        hive_error_set(problem, 0, "no instance of %s accepts connections: does it listen at %s?", port->name,
-                       target);
+        hive_error_set(problem, 0,
+                       "no instance of %s accepts connections: check that it listens at %s, and that the "
+                       "firewall there allows the range of --task-ports",
+                       port->name, target);
     int result = shared_port_step(&port->shared);
     if (!result)
         result = relay_listen(port->relay, port->shared.listener);

@@ -17,6 +17,7 @@
 #include "node/default_directory.h"
 #include "security/token.h"
 #include "supervisor/cgroup.h"
+#include "supervisor/ports.h"
 
 #define QUEEN_PORT     8080
 #define DRONE_PORT     5001
@@ -40,6 +41,12 @@ static int configure_allow(const struct cli_node *node, struct node_config *conf
         config->allow_exec |= is_exec;
         config->allow_container |= !is_exec;
     }
+    if (node->task_ports && ports_parse_range(node->task_ports, &(struct port_range){0}))
+        return hive_error_set(
+            error, -EINVAL,
+            "--task-ports %.40s: give the first and last port, from 1024 up, as in 20000-20999",
+            node->task_ports);
+    config->task_ports = node->task_ports;
     config->engine = node->engine;
     config->engine_args = node->engine_args;
     cgroup_capacity(NULL, &config->cpus, &config->memory_mb);
@@ -98,6 +105,7 @@ static int check_mode(const struct cli_node *node, struct hive_error *error)
         {"label", false, node->labels.count > 0},
         {"cpus", false, node->cpus > 0},
         {"memory", false, node->memory_mb > 0},
+        {"task-ports", false, node->task_ports != NULL},
         {"on-exit", false, node->on_exit >= 0},
     };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
@@ -618,9 +626,10 @@ const struct hive_option cli_node_options[] = {
      .completion = "queen-address"},
     {OPTION("standby", FLAG, standby, NULL), .group = QUEENS,
      .help = "Wait until this queen is added to a group with 'hive members add'"},
-    {OPTION("restore", STRING, restore, "FILE"), .group = QUEENS,
-     .help = "Start a new group of one queen from this backup (made with 'hive snapshot save'); --data-dir "
-             "must be empty. Later starts with the same backup continue with the data",
+    {OPTION("restore", STRING, restore, "BACKUP"), .group = QUEENS,
+     .help =
+         "Start a new cluster from a folder of 'hive backup', or a file of 'hive snapshot save'; --data-dir "
+         "must be empty. Later starts with the same backup continue with the data",
      .completion = "file"},
     {OPTION("force-new-cluster", FLAG, force_new_cluster, NULL), .group = QUEENS,
      .help = "If the majority of the group is permanently lost: start a new group of this queen alone, with "
@@ -713,6 +722,9 @@ const struct hive_option cli_node_options[] = {
      .help = "How long programs have to end when the drone is stopped, if their grace period ('hive run "
              "--grace') is longer (no limit)",
      .max = DAY_MS},
+    {OPTION("task-ports", STRING, task_ports, "FIRST-LAST"), .group = DRONES,
+     .help =
+         "The ports that the drone gives to programs, which a firewall must allow (" PORTS_DEFAULT_RANGE ")"},
     {OPTION("register-interval", MS, register_ms, "TIME"), .group = DRONES,
      .help = "How often the drone renews its registration (1s)", .min = 10, .max = DAY_MS},
 

@@ -30,6 +30,7 @@ struct cli_node {
     int64_t cpus, memory_mb; /* 0: all that this process may use */
     int on_exit;             /* -1: not given, 0: kill, 1: keep */
     int64_t max_grace_ms;
+    const char *task_ports;
     /* set by cli_node_configure */
     char token[HIVE_TOKEN_BYTES], second_token[HIVE_TOKEN_BYTES];
     struct hive_join_token joining;

@@ -1,5 +1,5 @@
-/* A program that is no task could take a chosen port before the task does, but the kernel gives out such
- * ports in a random order. */
+/* A program that is no task could take a chosen port before the task does, but that is unlikely, since
+ * the search begins at a random one. */
 #include "supervisor/ports.h"
 
 #include <errno.h>
@@ -10,7 +10,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define PORT_ATTEMPTS 20
+#include "base/parse.h"
+#include "hive/memory.h"
+#include "hive/random.h"
 
 /* A program may bind its port late, or only for UDP. So that no other task gets it meanwhile, this process
  * keeps a Unix socket with a name for it until its end. Returns false if another one has that name. */
@@ -22,8 +24,9 @@ static bool reserve_port(int port)
     if (bind(holder, (struct sockaddr *)&name,
              (socklen_t)offsetof(struct sockaddr_un, sun_path) + 1 + (socklen_t)bytes) == 0)
         return true;
+    bool is_reserved = errno == EADDRINUSE;
     close(holder);
-    return false;
+    return !is_reserved;
 }
 
 static bool is_taken(int family, int type, uint16_t port)
@@ -41,44 +44,53 @@ static bool is_taken(int family, int type, uint16_t port)
     return is_in_use;
 }
 
-/* A port that is free, or a negative errno. `*bound` is a socket that has it, or -1. Anybody can take the
- * names of reservations, so after some attempts, it does without one. */
-static int choose_port(int *bound)
+static bool is_free(uint16_t port)
 {
-    for (int attempt = 1;; attempt++) {
-        struct sockaddr_in address = {.sin_family = AF_INET};
-        socklen_t bytes = sizeof address;
-        *bound = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (bind(*bound, (struct sockaddr *)&address, bytes) < 0 ||
-            getsockname(*bound, (struct sockaddr *)&address, &bytes) < 0)
-            return -errno;
-        uint16_t port = ntohs(address.sin_port);
-        bool is_free = !is_taken(AF_INET, SOCK_DGRAM, port) && !is_taken(AF_INET6, SOCK_DGRAM, port) &&
-                       !is_taken(AF_INET6, SOCK_STREAM, port);
-        if ((is_free && reserve_port(port)) || attempt == PORT_ATTEMPTS)
-            return port;
-        close(*bound);
-    }
+    return !is_taken(AF_INET, SOCK_STREAM, port) && !is_taken(AF_INET, SOCK_DGRAM, port) &&
+           !is_taken(AF_INET6, SOCK_STREAM, port) && !is_taken(AF_INET6, SOCK_DGRAM, port);
 }
 
-int ports_choose(const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES])
+/* Odd ports come first, since Linux prefers the even ones for outgoing connections. */
+static int choose_port(struct port_range range)
+{
+    int count = range.last - range.first + 1, start = (int)hive_random_below((uint64_t)count);
+    for (int parity = 1; parity >= 0; parity--)
+        for (int i = 0; i < count; i++) {
+            int port = range.first + (start + i) % count;
+            if (port % 2 == parity && is_free((uint16_t)port) && reserve_port(port))
+                return port;
+        }
+    return -EADDRINUSE;
+}
+
+int ports_parse_range(const char *text, struct port_range *range)
+{
+    char *first = hive_memdup(text, strcspn(text, "-"));
+    const char *dash = strchr(text, '-');
+    int64_t low, high;
+    bool is_valid = dash && !hive_parse_int(first, 1024, UINT16_MAX, &low) &&
+                    !hive_parse_int(dash + 1, low, UINT16_MAX, &high);
+    free(first);
+    if (!is_valid)
+        return -EINVAL;
+    *range = (struct port_range){(int)low, (int)high};
+    return 0;
+}
+
+int ports_choose(struct port_range range, const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES])
 {
     const cJSON *name;
-    int sockets[HIVE_TASK_PORTS_BYTES], count = 0, result = 0;
     size_t used = 0;
     cJSON_ArrayForEach(name, names) {
-        int port = choose_port(&sockets[count++]);
-        result = port < 0 ? port : 0;
+        int port = choose_port(range);
+        if (port < 0)
+            return port;
         used += (size_t)snprintf(ports + used, HIVE_TASK_PORTS_BYTES - used, "%s%s=%d", used ? " " : "",
                                  name->valuestring, port);
-        if (result || used >= HIVE_TASK_PORTS_BYTES)
-            break;
+        if (used >= HIVE_TASK_PORTS_BYTES)
+            return -E2BIG;
     }
-    while (count > 0)
-        close(sockets[--count]);
-    if (used >= HIVE_TASK_PORTS_BYTES)
-        result = -E2BIG;
-    return result;
+    return 0;
 }
 
 void ports_reserve(const char *ports)

@@ -247,17 +247,25 @@ static void remove_container(struct supervisor *supervisor)
 }
 
 /* The drone, and the longest grace period that programs get when it stops. */
-static struct hive_process read_drone(const struct supervisor *supervisor, int64_t *max_grace_ms)
+struct drone_file {
+    struct hive_process process;
+    int64_t max_grace_ms;
+    struct port_range ports;
+};
+
+static struct drone_file read_drone(const struct supervisor *supervisor)
 {
     struct hive_buffer text = {0};
-    struct hive_process drone = {0};
+    struct drone_file drone = {.max_grace_ms = INT64_MAX};
     char *path = hive_format("%s/../" SUPERVISOR_DRONE_FILE, supervisor->directory);
-    *max_grace_ms = INT64_MAX;
+    ports_parse_range(PORTS_DEFAULT_RANGE, &drone.ports);
     if (hive_file_read(path, 100, &text, NULL) == 0 && text.size) {
         char *end;
-        drone.pid = (pid_t)strtol(text.data, &end, 10);
-        drone.started_at = strtoull(end, &end, 10);
-        *max_grace_ms = strtoll(end, NULL, 10);
+        drone.process.pid = (pid_t)strtol(text.data, &end, 10);
+        drone.process.started_at = strtoull(end, &end, 10);
+        drone.max_grace_ms = strtoll(end, &end, 10);
+        end += strspn(end, " ");
+        ports_parse_range(strsep(&end, " "), &drone.ports);
     }
     free(path);
     hive_buffer_finish(&text);
@@ -266,8 +274,7 @@ static struct hive_process read_drone(const struct supervisor *supervisor, int64
 
 static bool is_drone_alive(const struct supervisor *supervisor)
 {
-    int64_t max_grace_ms;
-    struct hive_process drone = read_drone(supervisor, &max_grace_ms);
+    struct hive_process drone = read_drone(supervisor).process;
     /* A frozen drone has lost its tasks, too. */
     return hive_process_is_alive(drone) && !hive_process_is_stopped(drone);
 }
@@ -312,7 +319,7 @@ static void take_signal(struct supervisor *supervisor)
     if (info.ssi_signo != SIGUSR2)
         return;
     supervisor->is_drone_stopping = true;
-    read_drone(supervisor, &max_grace_ms);
+    max_grace_ms = read_drone(supervisor).max_grace_ms;
     stop_task(supervisor, REASON_DRONE_STOPPED, grace_ms < max_grace_ms ? grace_ms : max_grace_ms);
 }
 
@@ -569,7 +576,7 @@ static int begin_or_resume(struct supervisor *supervisor)
     struct task_restarts restarts;
     task_restarts_read(supervisor->directory, &restarts);
     if (!restarts.count)
-        return ports_choose(supervisor->spec.ports, status->ports);
+        return ports_choose(read_drone(supervisor).ports, supervisor->spec.ports, status->ports);
     status->restarts = restarts.count;
     snprintf(status->detail, sizeof status->detail, "restarted by its drone, which reached no leader: %.300s",
              *restarts.detail ? restarts.detail : "exit code 0");
@@ -621,7 +628,7 @@ static int run(struct supervisor *supervisor, mode_t mask)
     supervisor->check.launch = &supervisor->launch;
     if (chosen)
         launch_fail(&supervisor->status, FSM_NO_EXIT_CODE, "choose ports for", supervisor->spec.argv[0],
-                    -chosen, "");
+                    -chosen, chosen == -EADDRINUSE ? "; widen the drone's --task-ports" : "");
     else
         start_program(supervisor);
     bool is_running = supervisor->program != 0;

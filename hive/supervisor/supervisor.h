@@ -18,8 +18,9 @@
 #define SUPERVISOR_VERB    "supervise"
 #define SUPERVISOR_STARTED 's'
 
-/* In the parent of the task's directory: pid and start time of the drone, and the longest grace period
- * (in ms) that programs get when it stops. The launcher removes it if no drone is expected back. */
+/* In the parent of the task's directory: pid and start time of the drone, the longest grace period (in ms)
+ * that programs get when it stops, and its range of ports. The launcher removes it if no drone is
+ * expected back. */
 #define SUPERVISOR_DRONE_FILE "drone"
 
 /* In the task's directory, if the program is the client of a container engine: the command that removes the
