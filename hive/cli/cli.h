@@ -222,6 +222,7 @@ void cli_add_bytes(cJSON *object, const char *name, const void *data, size_t byt
 CLI_VERB(append);
 CLI_VERB(apply);
 CLI_VERB(apps);
+CLI_VERB(backup);
 CLI_VERB(data);
 CLI_VERB(del);
 CLI_VERB(down);
@@ -243,6 +244,7 @@ CLI_VERB(snapshot);
 CLI_VERB(status);
 CLI_VERB(stop);
 CLI_VERB(restart);
+CLI_VERB(restore);
 CLI_VERB(submit);
 CLI_VERB(tasks);
 CLI_VERB(token);

@@ -27,6 +27,15 @@ const struct hive_command cli_verbs[] = {
      .description = "Prints one row for each service and job that 'hive apply' has started, of the "
                     "application NAME or of all. 'hive tasks SERVICE' lists the instances.",
      .arguments_max = 1, .examples = "hive apps shop\n    Show how the application shop is doing\n"},
+    {VERB(backup), .completion = "directory -", .summary = "Save keys, tasks, certificates and all data",
+     .synopsis = "FOLDER",
+     .description = "Adds a directory to FOLDER with all that is needed after the loss of every machine: a "
+                    "snapshot, the certificate authority with the token, and the data of all services. One "
+                    "instance after the other is stopped while its data is read. If anything cannot be "
+                    "saved, FOLDER stays as it was. Exit status 8: the backup is complete, but an instance "
+                    "has not started again. See docs/backups.md.",
+     .arguments_min = 1, .arguments_max = 1,
+     .examples = "hive backup /mnt/backups --keep 7\n    Add a backup, and keep the newest seven\n"},
     {VERB(data), .known_as = "volume volumes",
      .completion = "move|save|restore|adopt|delete|abandon|discard|confirm - drone|file drone -",
      .summary = "List and manage the data of services", .synopsis = "[ACTION NAME …]",
@@ -213,6 +222,13 @@ const struct hive_command cli_verbs[] = {
          "object for each.",
      .arguments_min = 1, .arguments_max = -1,
      .examples = "hive restart web\n    Restart the service with this name, or else the newest such task\n"},
+    {VERB(restore), .completion = "directory -",
+     .summary = "Put the data of a backup back, and start its tasks", .synopsis = "FOLDER",
+     .description = "First start a new cluster with 'hive --queen --restore FOLDER' or 'launcher --restore "
+                    "FOLDER', and let its machines join. Then this command copies the data of each service "
+                    "to a drone, unless one still has it, and releases the tasks. It can be repeated. FOLDER "
+                    "is that of 'hive backup', which means its newest backup, or one backup in it.",
+     .arguments_min = 1, .arguments_max = 1},
     {VERB(rollback), .completion = "service", .summary = "Return a service to an earlier revision",
      .synopsis = "ID|NAME",
      .description =
@@ -259,8 +275,8 @@ const struct hive_command cli_verbs[] = {
                     "list from any queen, at /services/traefik and /services/prometheus.",
      .arguments_max = 1,
      .examples = "hive services --port metrics --format prometheus\n    Targets for Prometheus\n"},
-    {VERB(snapshot), .known_as = "backup restore",
-     .summary = "Save or verify a backup of the cluster's state", .synopsis = "save|verify FILE",
+    {VERB(snapshot), .summary = "Save or verify a backup of the cluster's state",
+     .synopsis = "save|verify FILE",
      .description =
          "'save' gets a snapshot from the leader, with every write that was acknowledged before. "
          "FILE appears only once it is complete and its checksums are right. If FILE is \"-\", it is "
@@ -271,7 +287,7 @@ const struct hive_command cli_verbs[] = {
          "be \"-\". They open DIR as a starting queen does, which removes an incomplete last write, and a "
          "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'launcher "
          "--restore FILE' or 'hive --queen --restore FILE'. A snapshot does not contain the data of "
-         "services: 'hive data save' saves that. See docs/backups.md.",
+         "services: 'hive backup' saves everything. See docs/backups.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "
                  "  Check it, and show what it contains\n",

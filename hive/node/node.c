@@ -299,6 +299,7 @@ void node_create_drone(struct node *node, const char *name, const char *key)
         .run_arguments = config->engine_args,
         .keep_programs = config->keep_programs,
         .max_grace_ms = config->max_grace_ms,
+        .task_ports = config->task_ports,
         .cpus = config->cpus,
         .memory_mb = config->memory_mb,
         .labels = config->labels,
@@ -428,6 +429,8 @@ static void warn_if_unreachable(const char *own_address, bool is_loopback)
 int node_prepare(const struct node_config *config, struct hive_error *error)
 {
     int code = config->log_file ? hive_log_to_file(config->log_file, error) : 0;
+    if (!code && config->identity && config->restore)
+        code = node_restore_authority(config->data_directory, config->restore, error);
     return !code && config->identity ? identity_open(config->identity, config, error) : code;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "client/backup_folder.h"
 #include "hive/buffer.h"
 
 #define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
@@ -89,14 +90,26 @@ static int check_answers(const struct startup *startup, int64_t now_ms, struct h
     return 0;
 }
 
+static void report_restored(struct nodes *nodes)
+{
+    char *command = backup_folder_next_command(nodes->command->backup);
+    if (command)
+        report_event(nodes->report, REPORT_GOOD, "cluster",
+                     "restored %s; put its data back and start its tasks with: %s", nodes->command->backup,
+                     command);
+    else
+        report_event(nodes->report, REPORT_GOOD, "cluster", "restored %s%s", nodes->command->backup,
+                     nodes->held_tasks ? "; its tasks are held until 'hive tasks release --all'" : "");
+    free(command);
+}
+
 static void report_ready(struct startup *startup, int64_t took_ms)
 {
     struct nodes *nodes = startup->nodes;
     size_t drones = 0;
     nodes->is_ready = true;
     if (nodes->cluster->is_restoring)
-        report_event(nodes->report, REPORT_GOOD, "cluster", "restored %s%s", nodes->command->backup,
-                     nodes->held_tasks ? "; its tasks are held until 'hive tasks release --all'" : "");
+        report_restored(nodes);
     nodes->cluster->is_restoring = false;
     startup->config->on_ready(startup->config);
     report_reasons(nodes);

@@ -31,8 +31,8 @@ const struct hive_option start_options[] = {
              "continue with them. Options given now win. Default: hive-a, hive-b, …, deleted at the end"},
     {"forget", 0, HIVE_OPTION_LIST, AT(forgotten), .argument = "OPTION", .completion = "all",
      .help = "With --name: drop these kept options, such as env,hive; or all"},
-    {"restore", 0, HIVE_OPTION_STRING, AT(backup), .argument = "FILE", .completion = "file",
-     .help = "Start a new cluster with the data of this backup, made by 'hive snapshot save'"},
+    {"restore", 0, HIVE_OPTION_STRING, AT(backup), .argument = "BACKUP", .completion = "file",
+     .help = "Start a new cluster from a folder of 'hive backup', or a file of 'hive snapshot save'"},
     {"apply", 0, HIVE_OPTION_STRING, AT(application), .argument = "FILE", .completion = "file",
      .help = "Start the application in FILE, as 'hive apply' does. If it fails, the cluster stays in the "
              "background, with the logs"},

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "client/backup_folder.h"
 #include "cluster/cluster.h"
 #include "daemon/event_loop.h"
 #include "hive/clock.h"
@@ -197,9 +198,12 @@ static int run_detached(const struct start *start, const struct host_list *hosts
 }
 
 /* The first queen checks the content. */
-static int check_backup(const char *path, struct hive_error *error)
+static int check_backup(const char *backup, char **snapshot, struct hive_error *error)
 {
     struct stat status;
+    const char *path = *snapshot = backup_folder_snapshot(backup, error);
+    if (!path)
+        return -ENOENT;
     if (access(path, R_OK) < 0 || stat(path, &status) < 0)
         return hive_error_set(error, -errno, "cannot read the backup '%s': %s", path, strerror(errno));
     if (!S_ISREG(status.st_mode))
@@ -214,14 +218,15 @@ int start_cluster(struct start *start, const char *own_name)
         return checked;
     struct node_command_options *node = &start->node;
     struct hive_error error = {0};
-    char *program;
+    char *program, *snapshot = NULL;
     int result = system_options_find_program(start, &program, &error);
     char *hivetop = spawn_path_beside("hivetop");
     node->hive = program;
     node->is_foreign = start->hive || start->sys->program != SYSTEM_PROGRAM_BUNDLED;
     struct host_list hosts = {0};
     if (!result && start->backup)
-        result = check_backup(start->backup, &error);
+        result = check_backup(start->backup, &snapshot, &error);
+    node->backup = snapshot;
     if (!result && start->hosts.count)
         result = host_list_read(&start->hosts, &node->ssh, &hosts, &error);
     if (!result && (start->has_top || start->has_tmux))
@@ -235,6 +240,7 @@ int start_cluster(struct start *start, const char *own_name)
                      ? run_detached(start, &hosts, node, own_name)
                      : run_cluster(start, &hosts, node, own_name, NULL);
     host_list_finish(&hosts);
+    free(snapshot);
     free(program);
     free(hivetop);
     return status;

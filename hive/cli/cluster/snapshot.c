@@ -1,5 +1,7 @@
 /* hive snapshot: backups. A file gets its name only once it is complete, synced and checked, so that an error
  * never damages an older backup. */
+#include "cli/cluster/snapshot.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -7,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/cli.h"
 #include "cli/progress.h"
 #include "cli/seek.h"
 #include "hive/api.h"
@@ -35,7 +36,8 @@
 
 struct snapshot {
     struct cli cli;
-    bool force, stale;
+    bool force, stale, is_silent;
+    uint64_t group; /* of the queen that has sent it */
     struct cli_seek seek;
     const char *data_directory; /* of a stopped queen; NULL: the cluster */
     uint64_t log_last;     /* with `stale`: the last entry in the log of the queen that sends the backup */
@@ -346,7 +348,7 @@ static enum hive_exit keep(struct snapshot *snapshot)
         exit_status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     else
         is_replaced = true;
-    if (is_replaced) {
+    if (is_replaced && !snapshot->is_silent) {
         bool is_complete = snapshot->has_leader || missing_entries(snapshot, content->index) == 0;
         print_file(snapshot, snapshot->path, is_complete ? "saved" : "saved an incomplete backup:", content);
         fflush(stdout);
@@ -409,7 +411,16 @@ static int save(struct snapshot *snapshot, const char *path)
     }
     free(snapshot->temporary);
     free(snapshot->target);
+    snapshot->group = snapshot->seek.group;
     cli_seek_finish(&snapshot->seek);
+    return exit_status;
+}
+
+int cli_snapshot_save(const struct cli *cli, const char *path, uint64_t *group)
+{
+    struct snapshot snapshot = {.cli = *cli, .is_silent = true};
+    int exit_status = save(&snapshot, path);
+    *group = snapshot.group;
     return exit_status;
 }
 

@@ -61,7 +61,8 @@ static char *describe(const struct data_hold *hold, const struct data_link *targ
     return hive_buffer_take(&text);
 }
 
-static enum hive_exit restore(struct data_hold *hold, int file, struct data_link *target)
+static enum hive_exit restore(struct data_hold *hold, const struct data_archive *archive, int file,
+                              struct data_link *target)
 {
     const struct data_record previous = hold->record;
     data_hold_name_copy(hold, "r", &target->site);
@@ -69,46 +70,51 @@ static enum hive_exit restore(struct data_hold *hold, int file, struct data_link
     if (result == -EHOSTUNREACH)
         hive_error_prefix(&hold->error, result, "name a running drone after the file");
     if (!result)
-        result = upload(file, hold->cli->arguments.items[2], target, &hold->error);
+        result = upload(file, archive->path, target, &hold->error);
     if (result)
         return data_hold_status(hive_error_prefix(&hold->error, result, "%s is unchanged", hold->name));
     enum hive_exit status = data_hold_switch(hold, &target->site);
     if (!status)
         status = data_hold_await_start(hold);
     bool has_previous = strcmp(previous.condition, "current") == 0;
-    if (!status)
+    if (!status && !archive->is_silent)
         data_hold_report(hold, target, describe(hold, target, has_previous ? &previous.site : NULL));
     return status;
 }
 
-int cli_data_restore(const struct cli *cli)
+int data_archive_restore(const struct cli *cli, const struct data_archive *archive)
 {
-    const char *name = cli->arguments.items[1], *path = cli->arguments.items[2], *slot = strrchr(name, '.');
     struct data_hold hold;
-    struct data_link target = {.cli = cli};
-    enum hive_exit status = HIVE_EXIT_OK;
-    bool is_file = strcmp(path, "-") != 0;
-    if (!slot || hive_parse_int(slot + 1, 1, INT32_MAX, &(int64_t){0}))
-        return cli_fail(HIVE_EXIT_USAGE, "'%s' is no name of data, such as db.1 or shop/db.1", name);
-    if (!is_file && isatty(STDIN_FILENO))
-        return cli_fail(HIVE_EXIT_USAGE, "with -, the archive comes from standard input: redirect that");
-    if (cli->arguments.count > 3)
-        status = cli_find_open_drone(cli, cli->arguments.items[3], target.site.drone, target.site.drone_name);
-    if (status)
-        return status;
+    struct data_link target = {.cli = cli, .site = archive->site};
     struct hive_error error;
-    if (is_file && hive_file_check_owner(path, &error))
+    bool is_file = strcmp(archive->path, "-") != 0;
+    if (is_file && hive_file_check_owner(archive->path, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
-    int file = is_file ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
+    int file = is_file ? open(archive->path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
     if (file < 0)
-        return cli_fail(HIVE_EXIT_FAILED, "cannot read %s: %s", path, strerror(errno));
-    data_hold_init(&hold, cli, name);
+        return cli_fail(HIVE_EXIT_FAILED, "cannot read %s: %s", archive->path, strerror(errno));
+    data_hold_init(&hold, cli, archive->name);
     target.signals = hold.signals;
-    status = choose_site(&hold, &target.site);
+    enum hive_exit status = choose_site(&hold, &target.site);
     if (!status)
-        status = restore(&hold, file, &target);
+        status = restore(&hold, archive, file, &target);
     data_link_finish(&target);
     if (is_file)
         close(file);
     return data_hold_finish(&hold, status);
+}
+
+int cli_data_restore(const struct cli *cli)
+{
+    struct data_archive archive = {.name = cli->arguments.items[1], .path = cli->arguments.items[2]};
+    const char *slot = strrchr(archive.name, '.');
+    enum hive_exit status = HIVE_EXIT_OK;
+    if (!slot || hive_parse_int(slot + 1, 1, INT32_MAX, &(int64_t){0}))
+        return cli_fail(HIVE_EXIT_USAGE, "'%s' is no name of data, such as db.1 or shop/db.1", archive.name);
+    if (strcmp(archive.path, "-") == 0 && isatty(STDIN_FILENO))
+        return cli_fail(HIVE_EXIT_USAGE, "with -, the archive comes from standard input: redirect that");
+    if (cli->arguments.count > 3)
+        status =
+            cli_find_open_drone(cli, cli->arguments.items[3], archive.site.drone, archive.site.drone_name);
+    return status ? (int)status : data_archive_restore(cli, &archive);
 }

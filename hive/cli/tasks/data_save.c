@@ -7,11 +7,16 @@
 #include <unistd.h>
 
 #include "base/usage.h"
+#include "cli/progress.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
+#include "cli/tasks/failure.h"
+#include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+
+#define POLL_MS 100
 
 struct output {
     const char *path;
@@ -72,7 +77,60 @@ static int keep_file(struct output *output, struct hive_error *error)
     return result ? fail_to_write(output, result, error) : hive_file_sync_parent(output->target, error);
 }
 
-static enum hive_exit save(struct data_hold *hold, struct output *output)
+/* The task that uses the data, or NULL; `task` refers to it. */
+static cJSON *get_user(const struct data_hold *hold, struct hive_task *task)
+{
+    struct cli cli = *hold->cli;
+    cJSON *json = NULL;
+    cli.reports_outage = true;
+    *task = hive_task_of(NULL);
+    if (*hold->record.task)
+        cli_task_get(&cli, hold->record.task, task, &json);
+    return json;
+}
+
+/* True if the save stops an instance that does not keep failing anyway. */
+static bool is_working(const struct data_hold *hold)
+{
+    struct hive_task task;
+    cJSON *json = get_user(hold, &task);
+    bool works = task.is_instance && hive_task_is(&task, "running") && (task.is_up || !task.restarts);
+    cJSON_Delete(json);
+    return works;
+}
+
+/* A program that runs, and only takes long to get ready, is no failure. */
+static enum hive_exit await_restart(struct data_hold *hold)
+{
+    int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
+    for (;;) {
+        struct hive_task task = hive_task_of(NULL);
+        bool is_known = !data_hold_look_up(hold);
+        cJSON *json = is_known ? get_user(hold, &task) : NULL;
+        bool is_unwanted = is_known && !*hold->record.task, runs = hive_task_is(&task, "running");
+        bool has_failed = hive_task_is(&task, "pending") && task.restart_at_ms;
+        bool is_late = hive_clock_monotonic_ms() >= end_ms || data_pause(hold->signals, 0, NULL);
+        bool is_over = is_unwanted || task.is_up || has_failed || is_late;
+        bool is_down = is_over && !is_unwanted && !runs;
+        const char *reason = has_failed ? cli_task_failure(&task) : task.waiting_for;
+        if (is_down)
+            hive_error_set(&hold->error, -EIO,
+                           "%s is saved, but its instance has not started again: %s%ssee 'hive tasks %s'",
+                           hold->record.name, reason, *reason ? "; " : "", hold->record.task);
+        else if (is_over && runs && !task.is_up)
+            cli_fail(HIVE_EXIT_OK, "%s runs again, but is not ready yet", task.id);
+        if (has_failed)
+            cli_failure_print_output(hold->cli, task.id);
+        cJSON_Delete(json);
+        if (is_over)
+            return is_down ? HIVE_EXIT_INCOMPLETE : HIVE_EXIT_OK;
+        cli_progress(hold->cli, "starting %s", hold->record.task);
+        data_pause(hold->signals, POLL_MS, NULL);
+    }
+}
+
+static enum hive_exit save(struct data_hold *hold, struct output *output, struct data_archive *archive,
+                           bool was_working)
 {
     char size[HIVE_USAGE_TEXT_BYTES];
     struct data_link source = {.cli = hold->cli, .signals = hold->signals, .site = hold->record.site};
@@ -85,31 +143,35 @@ static enum hive_exit save(struct data_hold *hold, struct output *output)
     hive_usage_format_bytes((int64_t)source.offset, size);
     if (status)
         hive_error_prefix(&hold->error, -EIO, "%s is not saved", hold->name);
-    else if (output->target)
+    else if (was_working)
+        status = await_restart(hold);
+    archive->site = source.site;
+    archive->bytes = source.offset;
+    if (!status && output->target && !archive->is_silent)
         data_hold_report(hold, &source, hive_format("saved %s to %s (%s)", hold->name, output->path, size));
     data_link_finish(&source);
     return status;
 }
 
-int cli_data_save(const struct cli *cli, bool may_replace)
+int data_archive_save(const struct cli *cli, struct data_archive *archive, bool may_replace)
 {
     struct data_hold hold;
-    struct output output = {
-        .path = cli->arguments.items[2], .may_replace = may_replace, .file = STDOUT_FILENO};
+    struct output output = {.path = archive->path, .may_replace = may_replace, .file = STDOUT_FILENO};
     bool is_file = strcmp(output.path, "-") != 0;
     if (!is_file && (isatty(STDOUT_FILENO) || cli->json || cli->quiet))
         return cli_fail(
             HIVE_EXIT_USAGE,
             "with -, the archive goes to standard output: redirect that, and use neither --json nor --quiet");
-    data_hold_init(&hold, cli, cli->arguments.items[1]);
+    data_hold_init(&hold, cli, archive->name);
     output.signals = hold.signals;
     enum hive_exit status = is_file ? open_file(&output, &hold.error) : HIVE_EXIT_OK;
     if (!status)
         status = data_hold_await_current(&hold);
+    bool was_working = !status && is_working(&hold);
     if (!status)
         status = data_hold_take(&hold, NULL);
     if (!status)
-        status = save(&hold, &output);
+        status = save(&hold, &output, archive, was_working);
     if (output.temporary && output.file >= 0) {
         close(output.file);
         unlink(output.temporary);
@@ -117,4 +179,10 @@ int cli_data_save(const struct cli *cli, bool may_replace)
     free(output.temporary);
     free(output.target);
     return data_hold_finish(&hold, status);
+}
+
+int cli_data_save(const struct cli *cli, bool may_replace)
+{
+    struct data_archive archive = {.name = cli->arguments.items[1], .path = cli->arguments.items[2]};
+    return data_archive_save(cli, &archive, may_replace);
 }

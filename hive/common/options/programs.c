@@ -15,7 +15,8 @@ static const struct overview_row hive_groups[] = {
     {"Services", "services scale update rollback data"},
     {"Keys", "get put del watch txn"},
     {"Coordination", "lock elect lease"},
-    {"Cluster", "status wait members drones drain token snapshot"},
+    {"Cluster", "status wait members drones drain token"},
+    {"Backups", "backup restore snapshot"},
     {"Raft", "append trace replica"},
     {0},
 };

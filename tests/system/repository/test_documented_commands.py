@@ -121,9 +121,6 @@ $ hive --queen --port 8082 --queen-list 127.0.0.1:8080 127.0.0.1:8081 127.0.0.1:
     "docs/state-machine.md": {
         "hive append PUT": "$ launcher stop\n$ launcher --detach --drones 0",
     },
-    "docs/backups.md": {
-        "hive --queen --port 9000": "$ (umask 077; head -c 18 /dev/urandom | base64 >token)",
-    },
     "docs/services.md": {
         "hive update web --": """$ echo '{"exec": {"argv": ["true"]}}' > task.json""",
     },

@@ -1,0 +1,305 @@
+/* hive restore: completes a cluster that was started from a backup. Data that the cluster already has is left
+ * alone, so the command can be repeated, and a drone that has survived keeps its newer files. */
+#include <errno.h>
+#include <inttypes.h>
+#include <sys/stat.h>
+
+#include "cli/seek.h"
+#include "cli/tasks/data_hold.h"
+#include "cli/tasks/data_transfers.h"
+#include "client/backup_folder.h"
+#include "hive/clock.h"
+#include "hive/memory.h"
+
+/* A drone that is healthy now, or the one that had the data of an entry. */
+struct holder {
+    char address[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES], labels[HIVE_LABELS_BYTES];
+    bool allows_exec, allows_container;
+    /* Of a healthy one: how many former drones it replaces. */
+    int replaced;
+};
+
+struct entry {
+    char name[TRANSFER_NAME_BYTES];
+    int64_t archive_bytes;
+    struct holder former;
+    struct holder *target;
+};
+
+struct restore {
+    struct cli cli;
+    char *directory;
+    /* Of contents.json. */
+    char cluster[HIVE_CLUSTER_ID_BYTES];
+    struct entry *entries;
+    size_t count;
+
+    struct holder *drones;
+    size_t drone_count;
+    cJSON *report;
+};
+
+const struct hive_option cli_restore_options[] = {CLI_OPTIONS};
+
+#define AT(member) HIVE_JSON_AT(struct entry, member)
+static const struct hive_json_field entry_fields[] = {
+    {"name", HIVE_JSON_TEXT, AT(name), .is_required = true},
+    {"archive_bytes", HIVE_JSON_NUMBER, AT(archive_bytes), .is_required = true},
+    {"drone", HIVE_JSON_TEXT, AT(former.address)},
+    {"drone_name", HIVE_JSON_TEXT, AT(former.name)},
+    {"labels", HIVE_JSON_TEXT, AT(former.labels)},
+    {"allows_exec", HIVE_JSON_FLAG, AT(former.allows_exec)},
+    {"allows_container", HIVE_JSON_FLAG, AT(former.allows_container)},
+    {0},
+};
+
+static const struct hive_json_field contents_fields[] = {
+    {"cluster", HIVE_JSON_TEXT, HIVE_JSON_AT(struct restore, cluster), .is_required = true},
+    {"data", HIVE_JSON_LIST, HIVE_JSON_LIST_AT(struct restore, entries, count), .is_required = true,
+     .fields = entry_fields},
+    {0},
+};
+
+static const char *label_of(const struct entry *entry)
+{
+    return entry->name + (*entry->name == '/');
+}
+
+/* ---- checks before anything is changed ---- */
+
+static int read_contents(struct restore *restore, struct hive_error *error)
+{
+    cJSON *contents = backup_folder_read(restore->directory, error);
+    int result = contents ? hive_json_read(contents, contents_fields, restore, error) : -EINVAL;
+    cJSON_Delete(contents);
+    if (result)
+        return hive_error_prefix(error, result, "cannot use %s/" BACKUP_CONTENTS, restore->directory);
+    for (size_t i = 0; i < restore->count && !result; i++) {
+        struct stat status;
+        char *path = backup_folder_archive(restore->directory, restore->entries[i].name);
+        if (stat(path, &status) < 0 || status.st_size != restore->entries[i].archive_bytes)
+            result =
+                hive_error_set(error, -EINVAL, "%s is missing or incomplete: copy the backup again", path);
+        free(path);
+    }
+    return result;
+}
+
+/* In the cluster that was saved, a drone that is merely away would get its old data back. */
+static enum hive_exit check_cluster(const struct restore *restore)
+{
+    struct cli_seek seek;
+    char address[HIVE_ADDRESS_BYTES];
+    int64_t until_ms = hive_clock_monotonic_ms() + restore->cli.timeout_ms;
+    enum hive_exit status = HIVE_EXIT_OK;
+    cli_seek_begin(&seek, &restore->cli);
+    while (!status && !cli_seek_round(&seek, CLI_WANTED_LEADER, until_ms, address)) {
+        cli_pause(cli_longer_pause(100));
+        if (hive_clock_monotonic_ms() >= until_ms)
+            status = cli_fail(HIVE_EXIT_UNAVAILABLE, "%s; see 'hive status'", seek.reason);
+    }
+    if (!status && seek.group == strtoull(restore->cluster, NULL, 16))
+        status = cli_fail(HIVE_EXIT_CONFLICT,
+                          "this is the cluster that was saved. Start a new one with --restore first, or put "
+                          "back the data of one service with 'hive data restore NAME %s/FILE.tar'",
+                          restore->directory);
+    cli_seek_finish(&seek);
+    return status;
+}
+
+/* ---- drones ---- */
+
+static enum hive_exit add_drones(cJSON *page, void *context)
+{
+    struct restore *restore = context;
+    const cJSON *row, *rows = hive_json_find(page, "drones");
+    cJSON_ArrayForEach(row, rows) {
+        const char *address = "", *state = "";
+        struct hive_health health = {0};
+        hive_json_string(row, "address", &address, NULL);
+        hive_json_string(row, "state", &state, NULL);
+        if (strcmp(state, "healthy") == 0 && !cJSON_IsTrue(hive_json_find(row, "draining")))
+            cli_get_health(address, restore->cli.timeout_ms, &health);
+        if (health.allows_exec || health.allows_container) {
+            restore->drones =
+                hive_realloc(restore->drones, restore->drone_count + 1, sizeof *restore->drones);
+            struct holder *drone = &restore->drones[restore->drone_count++];
+            *drone = (struct holder){.allows_exec = health.allows_exec,
+                                     .allows_container = health.allows_container};
+            snprintf(drone->address, sizeof drone->address, "%s", address);
+            memcpy(drone->name, health.id, sizeof drone->name);
+            memcpy(drone->labels, health.labels, sizeof drone->labels);
+        }
+        hive_health_finish(&health);
+    }
+    return HIVE_EXIT_OK;
+}
+
+/* Higher is better. Above all, the drone must be able to run what the former one ran. */
+static int likeness(const struct holder *drone, const struct holder *former)
+{
+    bool allows_as_much =
+        drone->allows_exec >= former->allows_exec && drone->allows_container >= former->allows_container;
+    bool has_labels = !*former->labels || strcmp(drone->labels, former->labels) == 0;
+    bool is_namesake = strcmp(drone->name, former->name) == 0 || strcmp(drone->address, former->address) == 0;
+    return 4 * allows_as_much + 2 * has_labels + is_namesake;
+}
+
+/* Data that shared a drone does so again, and other data is spread. Namesakes are assigned first. */
+static void assign(struct restore *restore, int least_likeness)
+{
+    for (struct entry *entry = restore->entries; entry < restore->entries + restore->count; entry++) {
+        struct holder *best = restore->drones;
+        for (struct holder *drone = best; drone < restore->drones + restore->drone_count; drone++) {
+            int gain = likeness(drone, &entry->former) - likeness(best, &entry->former);
+            if (gain > 0 || (gain == 0 && drone->replaced < best->replaced))
+                best = drone;
+        }
+        if (entry->target || likeness(best, &entry->former) < least_likeness)
+            continue;
+        best->replaced++;
+        for (struct entry *other = entry; other < restore->entries + restore->count; other++)
+            if (strcmp(other->former.address, entry->former.address) == 0)
+                other->target = best;
+    }
+}
+
+static enum hive_exit choose_drones(struct restore *restore)
+{
+    const struct holder any = {0};
+    enum hive_exit status = cli_each_page(&restore->cli, "/drones?limit=1000", add_drones, restore);
+    if (status || !restore->count)
+        return status;
+    if (!restore->drone_count)
+        return cli_fail(HIVE_EXIT_CONFLICT, "no drone that runs programs has joined yet: 'hive token' prints "
+                                            "the command, which needs --allow");
+    assign(restore, likeness(&any, &any));
+    assign(restore, 0);
+    return HIVE_EXIT_OK;
+}
+
+/* ---- data ---- */
+
+static bool is_healthy(const struct restore *restore, const char *address)
+{
+    for (size_t i = 0; i < restore->drone_count; i++)
+        if (strcmp(restore->drones[i].address, address) == 0)
+            return true;
+    return false;
+}
+
+/* Waits until the leader has the list of a drone that is back. */
+static enum hive_exit look_up(const struct restore *restore, const struct entry *entry,
+                              struct data_record *record)
+{
+    struct data_hold hold = {.cli = &restore->cli, .name = entry->name};
+    int64_t until_ms = hive_clock_monotonic_ms() + restore->cli.timeout_ms;
+    enum hive_exit status;
+    while (!(status = data_hold_look_up(&hold)) && strcmp(hold.record.condition, "unknown") == 0 &&
+           is_healthy(restore, hold.record.site.drone)) {
+        if (hive_clock_monotonic_ms() >= until_ms)
+            return cli_fail(HIVE_EXIT_UNAVAILABLE, "%s has not reported which data it has: see its log",
+                            data_site_label(&hold.record.site));
+        cli_pause(cli_longer_pause(0));
+    }
+    *record = hold.record;
+    if (status == HIVE_EXIT_NOT_FOUND)
+        return cli_fail(HIVE_EXIT_CONFLICT,
+                        "this cluster has no record of %s: was it started with --restore %s?",
+                        label_of(entry), restore->directory);
+    return status ? cli_fail(status, "%s", hold.error.message) : HIVE_EXIT_OK;
+}
+
+/* The data was moved after the backup, to a drone that has survived. */
+static enum hive_exit refuse_newer(cJSON *page, void *context)
+{
+    const struct data_record *record = context;
+    const cJSON *row, *rows = hive_json_find(page, "copies");
+    cJSON_ArrayForEach(row, rows) {
+        struct data_record copy = {0};
+        hive_json_read(row, data_record_fields, &copy, NULL);
+        if (strcmp(copy.condition, "newer") == 0 && strcmp(copy.name, record->name) == 0)
+            return cli_fail(
+                HIVE_EXIT_CONFLICT,
+                "%s has a newer copy of %s than the backup: use it with 'hive data adopt %s %s %s', "
+                "and repeat this command",
+                data_site_label(&copy.site), copy.name, copy.name, data_site_label(&copy.site),
+                copy.site.directory);
+    }
+    return HIVE_EXIT_OK;
+}
+
+static int put_back(struct restore *restore, const struct entry *entry)
+{
+    struct data_record record = {0};
+    int status = look_up(restore, entry, &record);
+    bool is_there = strcmp(record.condition, "current") == 0;
+    if (!status && !is_there)
+        status = cli_each_page(&restore->cli, "/data?limit=1000", refuse_newer, &record);
+    if (!status && !is_there) {
+        char *path = backup_folder_archive(restore->directory, entry->name);
+        struct data_archive archive = {.name = entry->name, .path = path, .is_silent = true};
+        memcpy(archive.site.drone, entry->target->address, sizeof archive.site.drone);
+        memcpy(archive.site.drone_name, entry->target->name, sizeof archive.site.drone_name);
+        status = data_archive_restore(&restore->cli, &archive);
+        record.site = archive.site;
+        free(path);
+    }
+    if (status)
+        return status;
+    cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(restore->report, is_there ? "kept" : "restored"),
+                         cJSON_CreateString(entry->name));
+    if (!restore->cli.json)
+        printf(is_there ? "kept %s on %s, which is at least as new as the backup\n" : "restored %s on %s\n",
+               label_of(entry), data_site_label(&record.site));
+    fflush(stdout);
+    return HIVE_EXIT_OK;
+}
+
+static enum hive_exit release(struct restore *restore)
+{
+    const struct hive_call confirmation = {.method = "POST", .path = "/data/confirm", .is_idempotent = true};
+    const struct hive_call call = {.method = "POST", .path = "/tasks/all/release", .is_keyed = true};
+    enum hive_exit status;
+    int64_t count = 0;
+    cJSON_Delete(cli_call_json(&restore->cli, confirmation, NULL, &status));
+    cJSON *json = status ? NULL : cli_call_json(&restore->cli, call, NULL, &status);
+    hive_json_int(json, "released", 0, INT64_MAX, &count, NULL);
+    cJSON_Delete(json);
+    cJSON_AddNumberToObject(restore->report, "released", (double)count);
+    if (!status && restore->cli.json)
+        cli_print_json(cJSON_Duplicate(restore->report, true));
+    else if (!status)
+        printf("%" PRId64 " task%s released\n", count, count == 1 ? "" : "s");
+    return status;
+}
+
+static int restore_all(struct restore *restore)
+{
+    struct hive_error error;
+    restore->directory = backup_folder_find(restore->cli.arguments.items[0], &error);
+    if (!restore->directory || read_contents(restore, &error))
+        return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+    int status = check_cluster(restore);
+    if (!status)
+        status = choose_drones(restore);
+    for (size_t i = 0; i < restore->count && !status; i++)
+        status = put_back(restore, &restore->entries[i]);
+    return status ? status : (int)release(restore);
+}
+
+int cli_restore(const struct hive_command *command, int argc, char **argv)
+{
+    struct restore restore = {.cli = {.timeout_ms = CLI_TIMEOUT_MS, .check_with = "hive tasks"}};
+    int status;
+    if (!cli_begin(&restore.cli, command, argc, argv, &status))
+        return status;
+    restore.report = cJSON_Parse("{\"restored\":[],\"kept\":[]}");
+    status = restore_all(&restore);
+    cJSON_Delete(restore.report);
+    hive_json_finish(contents_fields, &restore);
+    free(restore.drones);
+    free(restore.directory);
+    cli_end(&restore.cli);
+    return status;
+}

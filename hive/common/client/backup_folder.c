@@ -1,0 +1,104 @@
+#include "client/backup_folder.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "hive/file.h"
+#include "hive/memory.h"
+#include "options/words.h"
+
+#define CONTENTS_BYTES ((size_t)64 * 1024 * 1024)
+
+static int is_backup(const struct dirent *entry)
+{
+    return fnmatch("[0-9][0-9][0-9][0-9][0-9][0-9]_[0-9]*-[0-9][0-9]-[0-9][0-9]_[0-9][0-9][0-9][0-9]",
+                   entry->d_name, 0) == 0;
+}
+
+long backup_folder_list(const char *folder, struct hive_strings *names)
+{
+    struct dirent **entries = NULL;
+    long number = 0;
+    int count = scandir(folder, &entries, is_backup, versionsort);
+    for (int i = 0; i < count; i++) {
+        hive_strings_append(names, entries[i]->d_name, strlen(entries[i]->d_name));
+        number = strtol(entries[i]->d_name, NULL, 10);
+        free(entries[i]);
+    }
+    free(entries);
+    return number;
+}
+
+static bool has_contents(const char *directory)
+{
+    char *path = hive_format("%s/" BACKUP_CONTENTS, directory);
+    bool exists = access(path, F_OK) == 0;
+    free(path);
+    return exists;
+}
+
+char *backup_folder_find(const char *path, struct hive_error *error)
+{
+    struct hive_strings names = {0};
+    if (access(path, R_OK | X_OK) < 0) {
+        hive_error_set(error, -errno, "cannot read the folder %s: %s", path, strerror(errno));
+        return NULL;
+    }
+    if (has_contents(path))
+        return hive_strdup(path);
+    backup_folder_list(path, &names);
+    char *newest = names.count ? hive_format("%s/%s", path, names.items[names.count - 1]) : NULL;
+    hive_strings_finish(&names);
+    if (newest && has_contents(newest))
+        return newest;
+    hive_error_set(error, -ENOENT, "%s has no complete backup of 'hive backup'", newest ? newest : path);
+    free(newest);
+    return NULL;
+}
+
+char *backup_folder_snapshot(const char *path, struct hive_error *error)
+{
+    struct stat status;
+    if (stat(path, &status) < 0 || !S_ISDIR(status.st_mode))
+        return hive_strdup(path);
+    char *directory = backup_folder_find(path, error);
+    char *snapshot = directory ? hive_format("%s/" BACKUP_SNAPSHOT, directory) : NULL;
+    free(directory);
+    return snapshot;
+}
+
+char *backup_folder_next_command(const char *snapshot)
+{
+    struct hive_buffer command = {0};
+    char *directory = realpath(snapshot, NULL);
+    if (directory)
+        *strrchr(directory, '/') = '\0';
+    if (directory && has_contents(directory)) {
+        hive_buffer_append_text(&command, "hive restore");
+        words_append_quoted(&command, directory);
+    }
+    free(directory);
+    return command.data;
+}
+
+cJSON *backup_folder_read(const char *directory, struct hive_error *error)
+{
+    struct hive_buffer text = {0};
+    char *path = hive_format("%s/" BACKUP_CONTENTS, directory);
+    int result = hive_file_read(path, CONTENTS_BYTES, &text, error);
+    cJSON *contents = result ? NULL : hive_json_parse_object(text.data, text.size, error);
+    hive_buffer_finish(&text);
+    free(path);
+    return contents;
+}
+
+char *backup_folder_archive(const char *directory, const char *name)
+{
+    char *path = hive_format("%s/%s.tar", directory, name + (*name == '/'));
+    for (char *slash = path + strlen(directory) + 1; (slash = strchr(slash, '/'));)
+        *slash = '+';
+    return path;
+}

@@ -1,0 +1,36 @@
+/* The folder of `hive backup`. It has one directory for each backup, such as 000007_2026-12-29_0130, whose
+ * number gives the order even if a clock was wrong. A backup gets that name once it is complete. Thread-safe.
+ *
+ *     contents.json   the entries of GET /data, and the drones that had them; written last
+ *     snapshot        as `hive snapshot save` writes it
+ *     NAME.tar        as `hive data save` writes it, with '+' after the application
+ *     tls/            ca.pem, ca-key.pem and token, if the cluster makes its own certificates */
+#ifndef CLIENT_BACKUP_FOLDER_H
+#define CLIENT_BACKUP_FOLDER_H
+
+#include "hive/json.h"
+#include "hive/options.h"
+
+#define BACKUP_CONTENTS "contents.json"
+#define BACKUP_SNAPSHOT "snapshot"
+
+/* Appends the names of the backups in the folder, oldest first. Returns the number of the newest, or 0. */
+long backup_folder_list(const char *folder, struct hive_strings *names);
+
+/* The directory of one backup: `path` itself, or the newest one in it. The caller frees it. NULL: an error. */
+char *backup_folder_find(const char *path, struct hive_error *error);
+
+/* The snapshot that --restore means: `path` unless that is a directory. Otherwise as above. */
+char *backup_folder_snapshot(const char *path, struct hive_error *error);
+
+/* The command that completes a restore from this snapshot, which the caller frees; NULL if it is not part of
+ * a backup's directory. */
+char *backup_folder_next_command(const char *snapshot);
+
+/* The contents.json of one backup, which the caller deletes. NULL: an error. */
+cJSON *backup_folder_read(const char *directory, struct hive_error *error);
+
+/* The archive of the data with this full name. The caller frees it. */
+char *backup_folder_archive(const char *directory, const char *name);
+
+#endif

@@ -1,0 +1,156 @@
+"""`hive backup` saves a whole cluster into a folder, and `hive restore` puts it back."""
+
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+
+import pytest
+from cluster import HIVE, PATIENCE_S, await_
+from data_apps import do
+from hosts import needs_hosts, open_network
+from programs import start_drone
+
+# Its data has a line for each start. It fails if the data says so.
+DATABASE = ["sh", "-c", 'test -e "$HIVE_DATA/broken" && exit 3; echo start >> "$HIVE_DATA/starts"; exec sleep 600']
+
+
+class Shop:
+    """One queen and two drones. db.1 must run on the second one."""
+
+    def __init__(self, start_cluster, backup=None):
+        self.cluster = start_cluster(queens=1, queen_options=[f"--restore={backup}"] if backup else [])
+        self.root = pathlib.Path(self.cluster.directory)
+        self.plain, self.fast = start_drone(self.cluster), start_drone(self.cluster, "--label=disk=fast")
+        self.cluster.await_drones()
+        if not backup:
+            self.do("put", "colour", "blue")
+            do(self.cluster, "run", "--name=db", "--data", "--replicas=1", "--label=disk=fast", "--", *DATABASE)
+            self.await_starts(1)
+
+    def do(self, verb, *words, status=0):
+        return do(self.cluster, verb, f"--timeout={PATIENCE_S}s", *map(str, words), status=status)
+
+    def files(self):
+        return self.root / "data2" / "service-data" / self.cluster.request("GET", "/data/db.1").json()["directory"] / "files"
+
+    def await_starts(self, count):
+        await_(lambda: [path.read_text().count("start") for path in self.root.glob("data2/*/*/files/starts")] == [count],
+               f"the database has started {count} times")
+
+
+@pytest.fixture
+def shop(start_cluster):
+    return Shop(start_cluster)
+
+
+def backups(folder):
+    return sorted(path for path in folder.iterdir() if path.is_dir())
+
+
+def test_a_cluster_returns_from_one_folder(shop, start_cluster, tmp_path):
+    folder = tmp_path / "backups"
+    (shop.files() / "table").write_text("rows")
+    assert "the backup is complete" in shop.do("backup", folder)
+    assert folder.stat().st_mode & 0o077 == 0
+    assert "this is the cluster that was saved" in shop.do("restore", folder, status=6)
+    shop.cluster.stop()
+    new = Shop(start_cluster, folder)
+    assert f"hive restore {backups(folder)[0]}" in new.cluster.queens[0].log_text()
+    assert json.loads(new.do("restore", "--json", folder)) == {"restored": ["/db.1"], "kept": [], "released": 2}
+    new.await_starts(2)
+    assert (new.files() / "table").read_text() == "rows" and new.do("get", "colour").strip() == "blue"
+    (new.files() / "table").write_text("more rows")
+    assert "kept db.1" in new.do("restore", folder) and (new.files() / "table").read_text() == "more rows"
+    do(new.cluster, "run", "--name=cache", "--data", "--job", "--wait", "--", "true")
+
+
+def test_a_queen_restarts_with_its_command_after_further_backups(start_cluster, tmp_path):
+    old = start_cluster(queens=1)
+    do(old, "backup", str(tmp_path / "backups"))
+    new = start_cluster(queens=1, queen_options=[f"--restore={tmp_path}/backups"])
+    do(new, "backup", str(tmp_path / "backups"))
+    do(new, "put", "later", "yes")
+    new.queens[0].restart()
+    assert do(new, "get", "later").strip() == "yes"
+
+
+def test_a_drone_that_has_survived_keeps_its_newer_data(shop, start_cluster, tmp_path):
+    shop.do("backup", tmp_path / "backups")
+    files = shop.files()
+    (files / "table").write_text("after the backup")
+    shop.cluster.stop()
+    new = start_cluster(queens=1, queen_options=[f"--restore={tmp_path}/backups"])
+    assert "no drone" in do(new, "restore", str(tmp_path / "backups"), status=6)
+    new.add_drone("--allow=exec", "--label=disk=fast", f"--data-dir={shop.root}/data2")
+    new.await_drones()
+    assert "kept db.1" in do(new, "restore", str(tmp_path / "backups"))
+    shop.await_starts(3)
+    assert (files / "table").exists()
+
+
+def test_a_backup_that_fails_adds_nothing_and_deletes_nothing(shop, tmp_path):
+    folder = tmp_path / "backups"
+    shop.do("backup", folder)
+    good = backups(folder)
+    shop.fast.kill()
+    assert "no backup was added" in do(shop.cluster, "backup", "--keep=1", "--timeout=1s", str(folder), status=3)
+    assert backups(folder) == good
+
+
+def test_only_old_backups_of_the_same_cluster_are_deleted(start_cluster, tmp_path):
+    real, mistaken, folder = start_cluster(queens=1), start_cluster(queens=1), tmp_path / "backups"
+    (folder / "notes").mkdir(parents=True)
+    for cluster in (real, real, real, mistaken, mistaken, mistaken):
+        do(cluster, "backup", "--keep=2", str(folder))
+    assert [path.name[:6] for path in backups(folder)] == ["000002", "000003", "000005", "000006", "notes"]
+
+
+def test_a_wrong_cluster_or_a_partial_copy_changes_nothing(shop, start_cluster, tmp_path):
+    shop.do("backup", tmp_path / "backups")
+    other = start_cluster(queens=1)
+    start_drone(other)
+    other.await_drones()
+    assert "no record of db.1" in do(other, "restore", str(tmp_path / "backups"), status=6)
+    os.truncate(backups(tmp_path / "backups")[0] / "db.1.tar", 512)
+    assert "db.1.tar is missing or incomplete" in do(other, "restore", str(tmp_path / "backups"), status=1)
+    assert "no complete backup" in do(other, "restore", str(tmp_path), status=1)
+
+
+def test_an_instance_that_does_not_start_again_is_reported(shop, tmp_path):
+    (shop.files() / "broken").touch()
+    printed = shop.do("data", "save", "db.1", tmp_path / "db.tar", status=8)
+    assert "db.1 is saved, but its instance has not started again" in printed and (tmp_path / "db.tar").exists()
+    (shop.files() / "broken").unlink()
+    shop.do("restart", "--wait", "db")
+    (shop.files() / "broken").touch()
+    assert "the backup is complete" in shop.do("backup", tmp_path / "backups", status=8)
+
+
+@needs_hosts
+def test_the_authority_and_the_token_return(tmp_path):
+    with open_network(2) as network:
+        first, second = network.hosts
+        clean = {name: value for name, value in os.environ.items() if name == "HIVE_TEST" or not name.startswith("HIVE_")}
+
+        def start(host, *words):
+            return subprocess.Popen([*host.enter, HIVE, "--queen", f"--listen={host.ip}:8080", *words],
+                                    env={**clean, "XDG_STATE_HOME": str(tmp_path / host.name)})
+
+        def client(host, *words):
+            """On a third machine, with what it was given by the first cluster."""
+            variables = {"HIVE_TLS_CA": str(tmp_path / "ca.pem"), "HIVE_TOKEN": token, "HIVE_CONNECT": f"{host.ip}:8080"}
+            return subprocess.run([HIVE, *words], env={**clean, **variables}, capture_output=True, text=True, check=True).stdout
+
+        queen, files = start(first), tmp_path / first.name / "hive" / ".joined"
+        token = await_(lambda: (files / "token").read_text(), "the cluster exists")
+        shutil.copy(files / "ca.pem", tmp_path)
+        client(first, "put", "colour", "blue")
+        client(first, "backup", str(tmp_path / "backups"))
+        queen.send_signal(signal.SIGKILL)
+        queen.wait()
+        start(second, f"--restore={tmp_path}/backups")
+        assert client(second, "get", "colour").strip() == "blue"
+        assert "--join" in client(second, "token")
