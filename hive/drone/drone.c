@@ -62,6 +62,12 @@ static void on_joined(void *context, const char *cluster)
         task_runner_stop_other_clusters(drone->task_runner, cluster);
 }
 
+static bool has_programs(void *context)
+{
+    const struct drone *drone = context;
+    return drone->exec && task_runner_is_busy(drone->task_runner);
+}
+
 static void on_task_changed(void *context, const char *id)
 {
     const struct drone *drone = context;
@@ -94,12 +100,14 @@ struct drone *drone_create(const struct drone_config *config)
         .address = config->address,
         .name = drone->name,
         .queens = config->queens,
+        .directory = config->record_directory,
         .capacity = config->capacity,
         .key = config->key,
         .register_ms = config->register_ms,
         .faults = config->faults,
         .refused = give_up_programs,
         .joined = on_joined,
+        .has_programs = has_programs,
         .context = drone,
     });
     if (drone->hollow)

@@ -27,6 +27,8 @@ struct drone_config {
     const char *name;
     /* HOST:PORT of the queens to register with; at least one. */
     const struct hive_strings *queens;
+    /* Where it keeps its record (record.h); or NULL. */
+    const char *record_directory;
     /* Tasks at once; > 0. */
     int capacity;
     /* Signs its requests (hive/signature.h); or NULL. */

@@ -392,8 +392,9 @@ static int find_origin(struct identity *identity, const struct node_config *conf
 {
     bool is_queen = config->mode == HIVE_MODE_QUEEN;
     bool is_alone = is_queen && !config->queens.count && !config->join.count && !config->standby;
+    /* Also with certificates: they are from a backup, or it could not listen when it was started first. */
+    identity->is_first = is_alone && !has_run(config);
     if (access(identity->certificate, F_OK) == 0) {
-        identity->is_first = is_alone && !has_run(config); /* it could not listen when it was started first */
         int result =
             is_queen ? check_queen_files(identity, config, error) : check_drone_files(identity, error);
         return result ? result : check_cluster(identity, config, error);

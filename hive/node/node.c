@@ -282,6 +282,12 @@ static int take_drone_key(const struct node_config *config, const char *name, st
     return 0;
 }
 
+/* Other drones do not lock their directory, or create one, so several of them may have been given the same. */
+static bool keeps_record(const struct node_config *config)
+{
+    return !config->hollow && (config->identity || config->allow_exec || config->allow_container);
+}
+
 void node_create_drone(struct node *node, const char *name, const char *key)
 {
     const struct node_config *config = node->config;
@@ -289,6 +295,7 @@ void node_create_drone(struct node *node, const char *name, const char *key)
         .address = node->address,
         .name = name,
         .queens = &config->queens,
+        .record_directory = keeps_record(config) ? config->data_directory : NULL,
         .capacity = config->capacity,
         .key = key,
         .register_ms = config->register_ms,
@@ -313,7 +320,8 @@ void node_create_drone(struct node *node, const char *name, const char *key)
 static void find_default_name(const struct node *node, char name[HIVE_NAME_BYTES])
 {
     struct drone_record record;
-    drone_record_load(node->config->data_directory, &node->config->queens, &record);
+    const struct node_config *config = node->config;
+    drone_record_load(keeps_record(config) ? config->data_directory : NULL, &config->queens, &record);
     bool is_default = *record.name && hive_drone_label(record.name, record.address) == record.address;
     if (is_default && !still_runs_at(node, record.address, record.name))
         memcpy(name, record.name, HIVE_NAME_BYTES);

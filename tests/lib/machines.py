@@ -28,7 +28,7 @@ class Machine:
     def do(self, *words):
         """The output of a command that must succeed."""
         result = self.hive(*words)
-        assert result.returncode == 0, result
+        assert result.returncode == 0, (result.stderr, result.stdout, words)
         return result.stdout
 
     def start(self, *words, stdout=subprocess.DEVNULL):

@@ -21,8 +21,9 @@ static const char *without_application(const char *name)
 static bool is_wanted(const struct search *search, const struct data_record *copy)
 {
     const struct data_site *site = &copy->site;
-    return fsm_name_matches(search->name, copy->application, without_application(copy->name)) &&
-           (strcmp(search->drone, site->drone) == 0 || strcmp(search->drone, site->drone_name) == 0) &&
+    bool is_there = strcmp(search->drone, site->drone) == 0 || strcmp(search->drone, site->drone_name) == 0 ||
+                    (*search->drone && strcasecmp(search->drone, site->drone_hostname) == 0);
+    return is_there && fsm_name_matches(search->name, copy->application, without_application(copy->name)) &&
            (!*search->directory || strcmp(search->directory, site->directory) == 0);
 }
 

@@ -26,6 +26,7 @@ const struct hive_json_field data_record_fields[] = {
     {"directory", HIVE_JSON_TEXT, AT(site.directory), .is_required = true},
     {"drone", HIVE_JSON_TEXT, AT(site.drone), .is_required = true},
     {"drone_name", HIVE_JSON_TEXT, AT(site.drone_name)},
+    {"drone_hostname", HIVE_JSON_TEXT, AT(site.drone_hostname)},
     {"task", HIVE_JSON_TEXT, AT(task)},
     {"condition", HIVE_JSON_TEXT, AT(condition)},
     {"generation", HIVE_JSON_NUMBER, AT(generation)},

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
+#include "base/drone_label.h"
 #include "base/usage.h"
 #include "cli/progress.h"
 #include "hive/clock.h"
@@ -19,7 +20,7 @@
 
 const char *data_site_label(const struct data_site *site)
 {
-    return hive_drone_label(site->drone_name, site->drone);
+    return drone_label(site->drone_name, site->drone_hostname, site->drone);
 }
 
 int data_pause(int signals, int pause_ms, struct hive_error *error)

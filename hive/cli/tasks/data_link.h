@@ -9,7 +9,7 @@
 
 /* A lasting directory on a drone. */
 struct data_site {
-    char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES];
+    char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES], drone_hostname[HIVE_NAME_BYTES];
     char directory[TRANSFER_NAME_BYTES];
 };
 

@@ -137,8 +137,7 @@ int cli_data_move(const struct cli *cli)
 {
     struct data_hold hold;
     struct data_link target = {.cli = cli};
-    enum hive_exit status =
-        cli_find_open_drone(cli, cli->arguments.items[2], target.site.drone, target.site.drone_name);
+    enum hive_exit status = cli_find_open_drone(cli, cli->arguments.items[2], &target.site);
     if (status)
         return status;
     data_hold_init(&hold, cli, cli->arguments.items[1]);

@@ -114,7 +114,6 @@ int cli_data_restore(const struct cli *cli)
     if (strcmp(archive.path, "-") == 0 && isatty(STDIN_FILENO))
         return cli_fail(HIVE_EXIT_USAGE, "with -, the archive comes from standard input: redirect that");
     if (cli->arguments.count > 3)
-        status =
-            cli_find_open_drone(cli, cli->arguments.items[3], archive.site.drone, archive.site.drone_name);
+        status = cli_find_open_drone(cli, cli->arguments.items[3], &archive.site);
     return status ? (int)status : data_archive_restore(cli, &archive);
 }

@@ -130,10 +130,12 @@ static enum hive_exit find_lost(const struct cli *cli, const char *word, char fo
         return cli_fail(HIVE_EXIT_UNAVAILABLE, "no leader answers: see 'hive status'");
     const cJSON *entry;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(health, "lost_drones")) {
-        const char *address = "", *name = "";
+        const char *address = "", *name = "", *hostname = "";
+        hive_json_string(entry, "hostname", &hostname, NULL);
         hive_json_string(entry, "address", &address, NULL);
         hive_json_string(entry, "name", &name, NULL);
-        if (strcmp(name, word) == 0 || strcmp(address, hive_address_normalize(word, normal)) == 0)
+        if (strcmp(name, word) == 0 || strcmp(address, hive_address_normalize(word, normal)) == 0 ||
+            (!*found && *word && strcasecmp(hostname, word) == 0))
             snprintf(found, HIVE_ADDRESS_BYTES, "%s", address);
     }
     cJSON_Delete(health);
@@ -235,16 +237,16 @@ static enum hive_exit require_drone(const struct cli *cli, const char *word, str
     return exit_status;
 }
 
-enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, char address[HIVE_ADDRESS_BYTES],
-                                   char name[HIVE_NAME_BYTES])
+enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, struct data_site *site)
 {
     struct drone_row drone = {0};
     enum hive_exit exit_status = require_drone(cli, word, &drone);
     if (exit_status == HIVE_EXIT_OK && drone.is_draining)
         return cli_fail(HIVE_EXIT_CONFLICT,
                         "%s is drained: choose another drone, or run 'hive drain --undo %s'", word, word);
-    memcpy(address, drone.address, sizeof drone.address);
-    memcpy(name, drone.name, sizeof drone.name);
+    memcpy(site->drone, drone.address, sizeof drone.address);
+    memcpy(site->drone_name, drone.name, sizeof drone.name);
+    memcpy(site->drone_hostname, drone.hostname, sizeof drone.hostname);
     return exit_status;
 }
 

@@ -3,9 +3,9 @@
 #define CLI_TASKS_DRONES_H
 
 #include "cli/cli.h"
+#include "cli/tasks/data_link.h"
 
-/* The drone with this name or address, unless it is drained. Errors are printed. */
-enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, char address[HIVE_ADDRESS_BYTES],
-                                   char name[HIVE_NAME_BYTES]);
+/* The drone with this name, host name or address, unless it is drained. Errors are printed. */
+enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, struct data_site *site);
 
 #endif

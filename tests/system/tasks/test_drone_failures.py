@@ -231,7 +231,7 @@ def test_a_drone_that_moves_to_another_cluster_stops_its_programs_and_leaves_the
     await_(lambda: not cluster.await_leader().health()["drones"], "the first cluster has given it up")
 
 
-def test_a_drone_that_gets_another_address_is_there_once_and_restarts_its_programs(cluster):
+def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(cluster):
     drone = start_drone(cluster, "--name", "worker", "--label", "a=b")
     cluster.await_drones()
     old = drone.address
@@ -247,7 +247,7 @@ def test_a_drone_that_gets_another_address_is_there_once_and_restarts_its_progra
     for identity, mark in tasks:
         await_(lambda: cluster.task(identity)["drone"] == new, "the task is assigned to the new one")
         await_program(cluster, identity, mark)
-    assert drone.log_text().count(f"stopping task id={tasks[0][0]} attempt=1 reason=") == 1
+    assert cluster.task(tasks[0][0])["attempt"] == 1 and "stopping task" not in drone.log_text()
 
 
 def test_a_drone_ends_when_its_data_directory_is_removed(cluster):
