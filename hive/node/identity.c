@@ -400,8 +400,10 @@ static int find_origin(struct identity *identity, const struct node_config *conf
         return result ? result : check_cluster(identity, config, error);
     }
     /* A member does not join again: without it, the others may have no majority. */
-    if (has_authority(identity, config) && (!identity->joining || has_run(config)))
+    if (has_authority(identity, config) && (!identity->joining || has_run(config))) {
+        identity->is_first = config->restore && !has_run(config);
         return certify_itself(identity, config, error);
+    }
     if (identity->joining && is_queen && identity->joining->is_drone)
         return hive_error_set(
             error, -EINVAL,
