@@ -9,25 +9,24 @@
 static const char *const group_names[KEYS_GROUPS] = {
     [KEYS_CHANGE] = "Changing the cluster; what does harm asks first",
     [KEYS_LOOK] = "Looking closer",
+    [KEYS_FIND] = "Finding, sorting and marking",
     [KEYS_TIME] = "Time",
     [KEYS_MOVE] = "Moving around",
     [KEYS_PROGRAM] = "The dashboard",
 };
 
 static const char *const legend[] = {
-    "In a timeline:  #  leader      -  follower   p  pre-vote",
-    "                C  candidate   x  down       z  paused",
-    "                ?  no answer",
-    "Beside a name:  *  leader      !  not well    .  starting",
-    "                +  marked with Space; others as above",
-    "~       the last known value of a node that is not up",
-    "BEHIND  log entries that the node has not acknowledged",
-    "CPU     100% is one core; a drone includes its programs",
-    "SLOTS   tasks, reserved CPUs or memory: the fullest",
+    "Timeline  #  leader  -  follower  p  pre-vote  z  paused",
+    "          C  candidate  x  down  ?  no answer",
+    "Name      *  leader  !  not well  .  starting  +  marked",
+    "~         the last known value of a node that is not up",
+    "BEHIND    log entries that the node has not acknowledged",
+    "CPU       100% is one core; a drone includes its programs",
+    "SLOTS     tasks, reserved CPUs or memory: the fullest",
 };
 
-/* The keys at the top of the main screen's help, in this order. */
-static const char first_steps[] = "jkKRPv\r q";
+/* With the first three lines of the legend, they fill the first page at 80x24. The tutorial needs no others. */
+static const char first_steps[] = "jkKRP|Xv[0rOt:q";
 
 /* The lines so far, and what they are for. */
 struct listing {
@@ -50,7 +49,7 @@ static bool is_listed(const struct listing *listing, const struct screen *owner,
     if (!listing->ui)
         return true;
     const struct screen *screen = listing->is_main ? owner : ui_screen(listing->ui);
-    bool is_first_step = listing->has_first_steps && owner == &overview_screen && key->codes[0] < 0x80 &&
+    bool is_first_step = listing->has_first_steps && key->group != KEYS_OWN && key->codes[0] < 0x80 &&
                          strchr(first_steps, key->codes[0]);
     return !is_first_step && hive_system_has(listing->sys, owner->needs | key->needs) &&
            keys_find(listing->ui, screen, key->codes[0]) == key;
@@ -89,10 +88,11 @@ static void add_sections(struct listing *listing, enum key_group first)
 
 static void add_first_steps(struct listing *listing)
 {
-    add(listing, NULL, "First steps", true);
+    add(listing, NULL, "First steps; if a key asks, y confirms", true);
     for (const char *code = first_steps; *code; code++) {
         const struct key *key = keys_find(listing->ui, &overview_screen, *code);
-        add(listing, key, key->help, false);
+        if (hive_system_has(listing->sys, key->needs))
+            add(listing, key, key->help, false);
     }
     add(listing, NULL, "", false);
 }
@@ -231,8 +231,7 @@ static void draw(const struct view *view, const void *state, struct cells *cells
     const struct help *help = state;
     int room = help->rows * help->sides, width = view->all.columns / help->sides;
     view_page(view, cells, " hivetop: keys", help->rows > 0,
-              help->count > room ? "j k PgDn PgUp scroll, / finds, any other key goes back"
-                                 : "/ finds, any other key goes back");
+              help->count > room ? "PgDn shows more, / finds, Esc goes back" : "/ finds, Esc goes back");
     for (int i = 0; i < room && help->first + i < help->count; i++)
         draw_help_line(cells, (struct area){i / help->rows * width, 2 + i % help->rows, width, 1},
                        &help->lines[help->first + i]);

@@ -12,7 +12,7 @@ static bool is_of_nodes(const struct ui *ui)
 }
 
 /* From the messages of replicas or an output, it only changes to the logs. */
-unsigned logs_toggle(const struct press *press)
+static unsigned toggle(const struct press *press)
 {
     struct ui *ui = press->ui;
     if (!ui->messages)
@@ -27,7 +27,7 @@ unsigned logs_toggle(const struct press *press)
     return REACTION_NONE;
 }
 
-unsigned logs_toggle_network(const struct press *press)
+static unsigned toggle_network(const struct press *press)
 {
     struct messages *messages = press->ui->messages;
     if (!messages)
@@ -286,6 +286,9 @@ static unsigned clear(const struct press *press)
 
 /* clang-format off */
 static const struct key keys[] = {
+    {{'l'},                     "l",         "Logs",   "the logs of the nodes", KEY_OPENS, toggle},
+    {{'M'},                     "M",         "Messages", "what your replicas send, with the contents", KEY_OPENS, toggle_network,
+                                             .needs = SYSTEM_MESSAGE_LOG},
     {{'f', '&', KEYS_F(4)},     "f &",       "Filter", "matching lines only; ~ expression, ! not", KEY_OWN, open_filter},
     {{'/', KEYS_F(3)},          "/",         "Find",   "highlight a text and go to its last line", KEY_OWN, open_find},
     {{'F'},                     "F",         "Follow", "follow new lines (on/off)", KEY_OWN, toggle_follow},
@@ -313,8 +316,8 @@ static const struct key keys[] = {
 };
 
 static const struct shown_key footer[] = {
-    {.code = 'K'}, {.code = 'R'}, {.code = 'f'}, {.code = '/'}, {.code = 'F'}, {.code = 'a'}, {.code = 'w'}, {.code = 'T'},
-    {.code = '1'}, {.code = 's'}, {.code = 'n'}, {.code = KEYS_TAB}, {0}};
+    {.code = 'K'}, {.code = 'R'}, {.code = 'f'}, {.code = '/'}, {.code = 'F'}, {.code = 'a'}, {.code = 'w'}, {.code = 's'},
+    {.code = 'n'}, {.code = 'T'}, {0}};
 /* clang-format on */
 
 static unsigned mouse(const struct press *press, enum tag_kind tag)

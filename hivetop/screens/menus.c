@@ -87,15 +87,17 @@ static void draw(const struct view *view, const void *state, struct cells *cells
     const struct menu *menu = state;
     bool is_typed = view->ui->top->screen->text_bytes > 0;
     struct area box =
-        view_box(view, cells, is_typed ? 76 : width_of(menu) + 4, is_typed ? 17 : menu->count + 3);
-    struct area inner = {box.column + 2, box.row + 2, box.columns - 4, box.rows - 3};
+        view_box(view, cells, is_typed ? 76 : width_of(menu) + 4, is_typed ? 18 : menu->count + 4);
+    int above = box.rows > MIN(menu->count, 3) + 3 ? 3 : 2; /* the frame, the title, and a gap if it fits */
+    struct area inner = {box.column + 2, box.row + above, box.columns - 4, box.rows - above - 1};
     if (inner.rows < 1 || inner.columns < 1)
         return;
+    cells_frame(cells, box, STYLE_DIALOG);
     if (is_typed)
-        question_draw_typed(view, cells, (struct area){inner.column, box.row, inner.columns, 1}, menu->title);
+        question_draw_typed(view, cells, (struct area){inner.column, box.row + 1, inner.columns, 1},
+                            menu->title);
     else
-        cells_put(cells, inner.column, box.row, inner.columns, STYLE_DIALOG, menu->title);
-    cells_rule(cells, box.column, box.row + 1, box.columns, STYLE_DIALOG);
+        cells_put(cells, inner.column, box.row + 1, inner.columns, STYLE_DIALOG, menu->title);
     int first = MAX(MIN(menu->at - inner.rows / 2, menu->count - inner.rows), 0);
     if (menu->count == 0)
         cells_put(cells, inner.column, inner.row, inner.columns, STYLE_DIALOG, "not found");

@@ -107,7 +107,7 @@ static unsigned sort(const struct press *press)
         return sort_by(press, lists->sort, !lists->is_sort_reversed);
     const enum sort_column *columns =
         ui_sort_columns(press->ui->selection.panel == UI_PANEL_DRONES ? UI_PANEL_DRONES : UI_PANEL_QUEENS);
-    int count = 0, at = 0;
+    int count = 1, at = 0;
     while (columns[count] != SORT_COUNT)
         count++;
     while (at < count && columns[at] != lists->sort)
@@ -182,6 +182,7 @@ static unsigned go_back(const struct press *press)
 #define MOVE       .group = KEYS_MOVE, false, false
 #define MOVE_ALL   .group = KEYS_MOVE, false, true
 #define LOOK       .group = KEYS_LOOK, false, false
+#define FIND       .group = KEYS_FIND, false, false
 #define TIME       .group = KEYS_TIME, false, false
 #define TIME_ALL   .group = KEYS_TIME, false, true
 #define CHANGE     .group = KEYS_CHANGE, true, false
@@ -190,15 +191,13 @@ static unsigned go_back(const struct press *press)
 
 /* clang-format off */
 static const struct key keys[] = {
-    {{'S'},         "S",     "Submit",    "type and submit a text task", CHANGE_ALL, prompt_task,
-                             .needs = SYSTEM_TASKS},
-    {{'P'},         "P",     "Pause",     "pause the node (SIGSTOP), or resume it", CHANGE, actions_ask_pause},
-    {{'R'},         "R",     "Restart",   "restart the node with its data", CHANGE, actions_ask, ACTION_RESTART},
     {{'K'},         "K",     "Kill",      "kill the node, as in a crash (SIGKILL)", CHANGE, actions_ask, ACTION_KILL},
+    {{'R'},         "R",     "Restart",   "restart the node with its data", CHANGE, actions_ask, ACTION_RESTART},
+    {{'P'},         "P",     "Pause",     "pause the node (SIGSTOP), or resume it", CHANGE, actions_ask_pause},
+    {{'|'},         "|",     "Partition", "cut the node, or the marked, off from all others", CHANGE, actions_ask_partition},
+    {{'X'},         "X",     "Cut",       "heal all links, or cut between two marked nodes", CHANGE, actions_ask_link},
     {{'T'},         "T",     "Terminate", "stop the node gracefully (SIGTERM)", CHANGE, actions_ask, ACTION_STOP},
-    {{KEYS_F(9)},        "F9",    "Signal",    "choose a signal for the node", CHANGE, menu_signals},
-    {{'X'},         "X",     "Cut",       "cut the link between two marked nodes, or heal", CHANGE, actions_ask_link},
-    {{'|'},         "|",     "Partition", "separate the marked nodes from all others", CHANGE, actions_ask_partition},
+    {{KEYS_F(9)},   "F9",    "Signal",    "choose a signal for the node", CHANGE, menu_signals},
     {{'L'},         "L",     "Lead",      "make the selected node the leader", CHANGE, actions_ask_transfer,
                              .needs = SYSTEM_MEMBERSHIP},
     {{'D'},         "D",     "Drain",     "move all services off the drone, or end that", CHANGE, actions_ask_drain,
@@ -210,35 +209,32 @@ static const struct key keys[] = {
     {{'W'},         "W",     "Slow motion", "elections in seconds, to watch them (on/off)", CHANGE, actions_toggle_slow,
                              .needs = SYSTEM_SLOW_MOTION},
     {{'O'},         "O",     "Load",      "load from a client: light, heavy, off", CHANGE, actions_next_load},
+    {{'S'},         "S",     "Submit",    "type and submit a text task", CHANGE_ALL, prompt_task,
+                             .needs = SYSTEM_TASKS},
 
-    {{'p'},         "p",     "Problem",   "select the next node that is not well", LOOK, go_to_problem},
-    {{'f', KEYS_F(4)},   "f F4",  "Filter",    "only nodes that are not well (on/off)", LOOK, filter},
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, details_toggle},
-    {{'l'},         "l",     "Logs",      "the logs of the nodes", KEY_OPENS, logs_toggle},
-    {{'M'},         "M",     "Messages",  "what your replicas send, with the contents", KEY_OPENS, logs_toggle_network,
-                             .needs = SYSTEM_MESSAGE_LOG},
-    {{'t'},         "t",     "Tasks",     "the tasks", KEY_OPENS, tasks_toggle, .needs = SYSTEM_TASKS},
-    {{'b'},         "b",     "Keys",      "browse the keys and values of the store", KEY_OPENS, store_toggle,
-                             .needs = SYSTEM_KEYS},
     {{'e'},         "e",     "Events",    "all events, on the whole screen (on/off)", LOOK, events_toggle},
-    {{'v'},         "v",     "Election",  "a picture of the last election (on/off)", LOOK, election_toggle},
-    {{'.'},         ".",     "Step",      "in that picture, the next step; Space plays", LOOK, election_toggle},
+    {{'v'},         "v",     "Election",  "replay the last election as a picture (on/off)", LOOK, election_toggle},
+    {{'.'},         ".",     "Step",      "the next step of the election; Space plays", LOOK, election_toggle},
     {{','},         ",",     "Step back", "the previous step of the election", LOOK, election_toggle},
-    {{'r'},         "r",     "Raft log",  "the last entries of all logs (on/off)", LOOK, raft_log_toggle,
+    {{'r'},         "r",     "Raft log",  "compare the Raft logs, entry by entry (on/off)", LOOK, raft_log_toggle,
                              .needs = SYSTEM_LOG_VIEW},
     {{'c'},         "c",     "Checks",    "results of the safety checks", LOOK, open_checks},
-    {{'/', KEYS_F(3)},   "/ F3",  "Find",      "find a node or an event by any text in its row", LOOK, search_find},
-    {{'n'},         "n",     "Next",      "next match", LOOK, search_find, 1},
-    {{'N'},         "N",     "Previous",  "previous match", LOOK, search_find, -1},
-    {{'>', KEYS_F(6)},   "> F6",  "Sort next", "sort by the next column", LOOK, sort, 1},
-    {{'<'},         "<",     "Sort before", "sort by the previous column", LOOK, sort, -1},
-    {{'I'},         "I",     "Invert",    "reverse the order", LOOK, sort},
-    {{' '},         "Space", "Play",      "play the recording, or stop", LOOK, seek, SEEK_FREEZE, .applies = ui_is_replay},
-    {{' '},         "Space", "Mark",      "(un)mark the node: actions apply to all marked", LOOK, mark},
-    {{'y'},         "y",     "Copy",      "copy the node's address, or its open details", LOOK, copy},
+
+    {{'p'},         "p",     "Problem",   "select the next node that is not well", FIND, go_to_problem},
+    {{'f', KEYS_F(4)}, "f F4", "Filter",  "only nodes that are not well (on/off)", FIND, filter},
+    {{'/', KEYS_F(3)}, "/ F3", "Find",    "find a node or an event by any text in its row", FIND, search_find},
+    {{'n'},         "n",     "Next",      "next match", FIND, search_find, 1},
+    {{'N'},         "N",     "Previous",  "previous match", FIND, search_find, -1},
+    {{'>', KEYS_F(6)}, "> F6", "Sort next", "sort by the next column", FIND, sort, 1},
+    {{'<'},         "<",     "Sort before", "sort by the previous column", FIND, sort, -1},
+    {{'I'},         "I",     "Invert",    "reverse the order", FIND, sort},
+    {{' '},         "Space", "Play",      "play the recording, or stop", TIME, seek, SEEK_FREEZE, .applies = ui_is_replay},
+    {{' '},         "Space", "Mark",      "(un)mark the node: actions apply to all marked", FIND, mark},
+    {{'y'},         "y",     "Copy",      "copy the node's address, or its open details", FIND, copy},
 
     {{'z'},         "z",     "Freeze",    "freeze the picture (on/off)", TIME, seek, SEEK_FREEZE},
-    {{'['},         "[",     "Time",      "go back in time; so does a click on a timeline", TIME, seek, SEEK_BACK},
+    {{'['},         "[",     "Rewind",    "go back in time; so does a click on a timeline", TIME, seek, SEEK_BACK},
     {{']'},         "]",     "Forward",   "go forward in time", TIME, seek, SEEK_FORWARD},
     {{'{'},         "{",     "Election before", "go to the previous election", TIME, seek, SEEK_PREVIOUS_ELECTION},
     {{'}'},         "}",     "Next election",   "go to the next election", TIME, seek, SEEK_NEXT_ELECTION},
@@ -246,8 +242,8 @@ static const struct key keys[] = {
     {{'s'},         "s",     "Save",      "save the last hour as a recording", TIME_ALL, prompt_save},
     {{'0'},         "0",     "Live",      "back to now; Esc does the same", TIME_ALL, seek, SEEK_LIVE},
 
-    {{'j', KEYS_DOWN}, "j Down", "Down",  "next node; in the events, next line", MOVE, move},
-    {{'k', KEYS_UP},   "k Up",   "Up",    "previous node", MOVE, move},
+    {{'j', KEYS_DOWN}, "j Down", "Down",  "select the next node, or the next event", MOVE, move},
+    {{'k', KEYS_UP},   "k Up",   "Up",    "select the previous one", MOVE, move},
     {{'g', KEYS_HOME}, "g Home", "First", "first node", MOVE, move},
     {{'G', KEYS_END},  "G End",  "Last",  "last node", MOVE, move},
     {{KEYS_PAGE_DOWN, KEYS_CONTROL_D}, "PgDn ^D", "Page down", "one page down, also in long details", MOVE, move},
@@ -272,9 +268,8 @@ static const struct key keys[] = {
 };
 
 const struct shown_key overview_footer[] = {
-    {.code = 'K'}, {.code = 'R'}, TIME_FOOTER, NOW('P'), NOW('v'), NOW('M'), NOW('l'), NOW('t'), NOW('b'),
-    {.code = KEYS_ENTER}, NOW(' '), NOW('X'), NOW('O'), NOW('L'), NOW('A'), NOW('S'), NOW('e'), NOW('/'),
-    {'[', ui_is_now, .name = "[ ]"}, NOW(':'), {'l', .is_shown = ui_is_past}, {0}};
+    {.code = 'K'}, {.code = 'R'}, TIME_FOOTER, NOW('P'), NOW('|'), NOW('v'), NOW('['), NOW('M'), NOW('r'), NOW('l'),
+    NOW('t'), NOW('b'), {.code = KEYS_ENTER}, NOW('e'), NOW('/'), {'l', .is_shown = ui_is_past}, {0}};
 /* clang-format on */
 
 /* ---- the mouse ---- */
@@ -313,7 +308,7 @@ static unsigned click_event(struct ui *ui, const struct model *model, size_t num
 static unsigned click_task(struct ui *ui, const struct model *model, size_t index)
 {
     size_t newest = ui->newest ? ui->newest->shown_count : 0;
-    if (ui->tasks && index < newest)
+    if (ui->tasks && ui->newest && index < newest)
         tasks_go_to(ui->tasks, ui->newest->shown[index]);
     else if (ui->tasks && ui->unfinished && index - newest < ui->unfinished->list.count)
         tasks_go_to(ui->tasks, ui->unfinished->list.items[index - newest]);

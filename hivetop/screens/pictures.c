@@ -54,8 +54,8 @@ static const struct key keys[] = {
     {.act = NULL},
 };
 
-static const struct shown_key footer[] = {{.code = 'K'}, {.code = 'R'}, TIME_FOOTER, NOW('P'),
-                                          NOW('W'),      NOW('v'),      NOW('r'),    {0}};
+static const struct shown_key footer[] = {{.code = 'K'}, {.code = 'R'}, TIME_FOOTER, NOW('P'), NOW('|'),
+                                          NOW('['),      NOW('W'),      NOW('v'),    NOW('r'), {0}};
 
 /* ---- the election ---- */
 

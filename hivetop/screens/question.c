@@ -4,8 +4,8 @@
 
 #include "screens/screens.h"
 
-#define BOX_ROWS     7 /* in a frame: question, effect, warning, blank, and the answers or the name */
-#define ANSWER_WIDTH 7 /* "[ Yes ]" */
+#define BOX_ROWS     7  /* in a frame: question, effect, warning, blank, and the answers or the name */
+#define ANSWER_WIDTH 11 /* "[ Yes (y) ]" */
 
 struct question {
     bool needs_name, is_yes_chosen;
@@ -40,12 +40,20 @@ struct action *question_actions(struct ui *ui, size_t *count)
     return has_parts ? ui->request.parts : &ui->request.action;
 }
 
+static bool needs_launcher(const struct action *action)
+{
+    return action_is_on_process(action) || action->kind == ACTION_CUT || action->kind == ACTION_HEAL ||
+           action->kind == ACTION_PARTITION;
+}
+
 unsigned question_confirm(const struct press *press)
 {
     struct ui *ui = press->ui;
     size_t count;
     struct action *action = &ui->request.action, *parts = question_actions(ui, &count);
     char object[3 * HIVE_NAME_BYTES];
+    if (ui->rights.no_actions && needs_launcher(action)) /* the launcher was suspended or ended meanwhile */
+        return press_reply(press, EVENT_WARNING, "nothing was done: %s", ui->rights.no_actions);
     for (size_t i = 0; i < count; i++) {
         if (!is_still_meant(ui, press->model, &parts[i]))
             return REACTION_NONE;
@@ -124,6 +132,8 @@ static void warn(const struct view *view, char *text, size_t bytes)
 {
     const struct action *action = &view->ui->request.action;
     const struct summary *summary = &view->summary;
+    bool is_isolation = action->kind == ACTION_PARTITION && !strchr(action->node, ',');
+    bool unseats = is_isolation || (action_is_on_process(action) && action->kind != ACTION_RESUME);
     text[0] = '\0';
     if (quorum_is_lost_by(view->model, action) && !action_is_on_process(action))
         snprintf(text, bytes, "No majority will be left: no %s reaches %d of %d",
@@ -132,8 +142,7 @@ static void warn(const struct view *view, char *text, size_t bytes)
         snprintf(text, bytes, "No majority %s: only %d of %d %ss",
                  action->kind == ACTION_RESTART ? "until it is back" : "will be left", count_left(view),
                  summary->queens, model_system(view->model)->member);
-    else if (summary->leader && action_names_node(action, summary->leader->name) &&
-             action_is_on_process(action) && action->kind != ACTION_RESUME)
+    else if (summary->leader && action_names_node(action, summary->leader->name) && unseats)
         snprintf(text, bytes, "%.60s is the leader: the others will elect a new one",
                  action->is_on_several ? summary->leader->name : "It");
 }
@@ -150,7 +159,8 @@ static const char *effect(const struct action *action)
 
 static void draw_answers(bool is_yes_chosen, struct cells *cells, struct area line)
 {
-    const char *answers[] = {is_yes_chosen ? "  No" : "[ No ]", is_yes_chosen ? "[ Yes ]" : "  Yes"};
+    const char *answers[] = {is_yes_chosen ? "  No (n)" : "[ No (n) ]",
+                             is_yes_chosen ? "[ Yes (y) ]" : "  Yes (y)"};
     for (int i = 0, left = 0; i < 2 && left < line.columns; i++, left += ANSWER_WIDTH + 1) {
         int room = MIN(line.columns - left, ANSWER_WIDTH);
         enum style style = i == is_yes_chosen ? STYLE_BUTTON : STYLE_DIALOG;

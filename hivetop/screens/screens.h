@@ -41,13 +41,6 @@ unsigned raft_log_toggle(const struct press *press);
 /* Opens the prompt (argument 0), or goes to the next (1) or previous match (-1). */
 unsigned search_find(const struct press *press);
 
-/* ---- other screens ---- */
-
-unsigned logs_toggle(const struct press *press);
-unsigned logs_toggle_network(const struct press *press);
-unsigned tasks_toggle(const struct press *press);
-unsigned store_toggle(const struct press *press);
-
 /* ---- actions.c: the argument is an enum action_kind, if the handler has several ---- */
 
 unsigned actions_ask(const struct press *press);

@@ -8,7 +8,7 @@
 
 #define QUESTION_COLUMNS 56 /* of a key */
 
-unsigned store_toggle(const struct press *press)
+static unsigned toggle(const struct press *press)
 {
     struct ui *ui = press->ui;
     if (!ui_is_now(ui))
@@ -269,6 +269,8 @@ static unsigned clear(const struct press *press)
 
 /* clang-format off */
 static const struct key keys[] = {
+    {{'b'},                     "b",      "Keys",   "browse the keys and values of the store", KEY_OPENS, toggle,
+                                          .needs = SYSTEM_KEYS},
     {{'/', 'f', KEYS_F(3), KEYS_F(4)}, "/ f", "Prefix", "only keys that start with a text", KEY_OWN, open_prefix},
     {{KEYS_ENTER},              "Enter",  "Value",  "the value, and what each node has", KEY_OWN, toggle_value},
     {{'x'},                     "x",      "Format", "the open value as text, JSON or hex", KEY_OWN, next_form},

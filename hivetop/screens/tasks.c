@@ -16,7 +16,7 @@ static bool has_task_problem(const struct model *model)
     return diagnosis.has_task_problem;
 }
 
-unsigned tasks_toggle(const struct press *press)
+static unsigned toggle(const struct press *press)
 {
     struct ui *ui = press->ui;
     if (!ui->tasks)
@@ -261,6 +261,7 @@ static bool is_list(const struct ui *ui)
 
 /* clang-format off */
 static const struct key keys[] = {
+    {{'t'},                 "t",      "Tasks",   "the tasks and services", KEY_OPENS, toggle, .needs = SYSTEM_TASKS},
     {{KEYS_ENTER},          "Enter",  "Details", "details of the selected task, with all its text", KEY_OWN, toggle_details},
     {{'o'},                 "o",      "Output",  "follow what the program, or all instances, write", KEY_OWN, open_output},
     {{'T'},                 "T",      "Stop",    "stop the task, with all its processes", KEY_OWN_CHANGE, ask_task,

@@ -3,7 +3,8 @@
 
 #include <assert.h>
 
-#define MATCHES 8
+#define MATCHES  8
+#define HABIT_MS 10000
 
 struct matches {
     const struct key *keys[MATCHES];
@@ -63,8 +64,10 @@ static unsigned report_elsewhere(const struct press *press)
 
 static unsigned act(const struct press *press, const struct key *key)
 {
-    const struct ui *ui = press->ui;
+    struct ui *ui = press->ui;
     const struct hive_system *sys = model_system(press->model);
+    if (key->changes)
+        ui->habit_until_ms = ui->moment.now_ms + HABIT_MS;
     if (!hive_system_has(sys, key->needs))
         return press_reply(press, EVENT_INFO, "%s: not available for %s", key->word, sys->title);
     if (!key->changes || (ui_is_now(ui) && !ui->rights.is_readonly))
@@ -81,6 +84,7 @@ unsigned keys_press(struct ui *ui, const struct model *model, int code)
 {
     const struct screen *screen = ui_screen(ui);
     struct press press = {.ui = ui, .model = model, .state = ui_layer(ui, screen)->state, .code = code};
+    ui->habit_until_ms = 0;
     unsigned reactions = screen->key ? screen->key(&press) : REACTION_NOT_MINE;
     struct matches matches = find_matches(ui, screen, code);
     for (size_t i = 0; i < matches.count && reactions == REACTION_NOT_MINE; i++) {

@@ -10,7 +10,16 @@
 #define KEYS_FAR       (INT32_MAX / 2) /* the distance to the end of any list */
 
 /* The sections of the help, in order. Each screen has a section for its own keys. */
-enum key_group { KEYS_OWN, KEYS_CHANGE, KEYS_LOOK, KEYS_TIME, KEYS_MOVE, KEYS_PROGRAM, KEYS_GROUPS };
+enum key_group {
+    KEYS_OWN,
+    KEYS_CHANGE,
+    KEYS_LOOK,
+    KEYS_FIND,
+    KEYS_TIME,
+    KEYS_MOVE,
+    KEYS_PROGRAM,
+    KEYS_GROUPS
+};
 
 /* A row; one without `act` ends the table. */
 struct key {

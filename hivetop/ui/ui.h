@@ -107,6 +107,8 @@ struct ui {
     /* Empty: the default. */
     char theme[UI_THEME_BYTES];
     int64_t interval_ms;
+    /* Until then (monotonic), y is the habitual answer to a key that changes the cluster, and not a key. */
+    int64_t habit_until_ms;
     /* No action was carried out yet: a line says what to try. */
     bool has_tip;
     /* Drawn without selection and keys, for scripts; or, as an export, for people. */

@@ -4,7 +4,8 @@
 #include "ui/keys.h"
 #include "views/view.h"
 
-#define GAP 3 /* between the two groups of keys */
+#define GAP       3 /* between the two groups of keys */
+#define MOST_KEYS 8 /* in the left group; with help and quit, ten */
 
 /* Draws "word" behind the key's name if both fit at `used`. Returns the columns that are used then. Without
  * cells, they are only counted. */
@@ -43,11 +44,14 @@ static bool is_usable(const struct view *view, const struct key *key)
 static int draw_keys(const struct view *view, const struct shown_key *shown, struct cells *cells,
                      struct area area)
 {
-    int used = 0;
+    int used = 0, count = 0;
     for (; shown && shown->code; shown++) {
         const struct key *key = keys_find(view->ui, ui_screen(view->ui), shown->code);
         if (!key || !is_usable(view, key) || (shown->is_shown && !shown->is_shown(view->ui)))
             continue;
+        count += shown->name && shown->name[1] == ' ' ? 2 : 1;
+        if (count > MOST_KEYS)
+            break;
         int now = draw_key(shown, key, key->changes && view->is_past, cells, area, used);
         if (now == used)
             break;

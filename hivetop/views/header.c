@@ -173,15 +173,16 @@ struct hint {
     const char *next_word;
 };
 
-/* The key does here what it does on the main screen: R restarts a task in the list of tasks. */
+/* The key does here what it does on the main screen: R restarts a task in the list of tasks, and an overlay
+ * takes all keys. */
 static bool is_main_key(const struct view *view, int code)
 {
     const struct ui *ui = view->ui;
     const struct key *key = keys_find(ui, ui_screen(ui), code);
     bool is_output = ui_shows(ui, SHOWS_LOGS) && ui->output && ui->output->task[0];
-    bool is_here = (code == 'l' && ui_shows(ui, SHOWS_LOGS)) ||
+    bool is_here = (code == 'q' && ui->top->below) || (code == 'l' && ui_shows(ui, SHOWS_LOGS)) ||
                    (code == 't' && (ui_shows(ui, SHOWS_TASKS) || is_output));
-    return !view->is_covered && !is_here && key == keys_find(ui, ui->screens[0], code) &&
+    return ui->top->screen->kind == SCREEN_FULL && !is_here && key == keys_find(ui, ui->screens[0], code) &&
            hive_system_has(model_system(view->model), key->needs);
 }
 
@@ -221,7 +222,8 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
         *hint = (struct hint){.code = '0', .word = "back to now"};
     } else if (view->is_broken) {
         *hint = (struct hint){.code = 'c', .word = "evidence"};
-    } else if (view->model->cluster[0] && !view->model->has_launcher) {
+    } else if (view->model->cluster[0] &&
+               (!view->model->has_launcher || view->model->is_launcher_suspended)) {
         *hint = (struct hint){.code = 'q', .word = "quit"};
     } else if (node && can_act && diagnosis->remedy == ACTION_HEAL) {
         if (ui_link_action(ui, view->model) == ACTION_HEAL) /* and does not cut the marked one */

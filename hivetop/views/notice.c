@@ -48,19 +48,39 @@ static bool write_marks(const struct view *view, struct notice *notice)
     return true;
 }
 
+/* A queen of an earlier term with entries that are not committed, such as a leader that was cut off; or NULL. */
+static const struct node *find_deposed(const struct view *view)
+{
+    for (size_t i = 0; i < view->model->queen_count; i++) {
+        const struct node *node = view->model->nodes[i];
+        if (node->condition == CONDITION_UP && node->health.term < view->summary.leader->health.term &&
+            node->health.log_last > node->health.log_commit)
+            return node;
+    }
+    return NULL;
+}
+
+/* Only if the keys would do that now. A kill is suggested only for a cluster to play with: it is well, survives
+ * the kill, keeps no data, and runs no programs. */
 static void write_tip(const struct view *view, struct notice *notice)
 {
+    const struct ui *ui = view->ui;
     const struct node *leader = view->summary.leader;
-    if (!view->ui->has_tip || !leader || !leader->is_supervised)
+    if (!leader || !leader->is_supervised || ui->top->screen != ui->screens[0])
         return;
-    if (view->summary.spare < 1 && view->summary.queens_up < view->summary.queens)
-        return;
-    if (view->summary.spare < 1)
-        set(notice, STYLE_FOCUS, "Try it: K kills the selected node, and R brings it back.");
-    else if (view->selected == leader)
-        set(notice, STYLE_FOCUS, "Try it: press K to kill the leader, and watch the election.");
-    else
-        set(notice, STYLE_FOCUS, "Try it: select the leader with the arrow keys, and press K to kill it.");
+    const struct node *deposed = find_deposed(view);
+    bool is_toy = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0 &&
+                  !view->model->is_kept && view->summary.running == 0;
+    bool can_select = ui->selection.panel != UI_PANEL_EVENTS && !ui->lists.is_filtered;
+    if (deposed && hive_system_has(model_system(view->model), SYSTEM_LOG_VIEW)) {
+        set(notice, STYLE_FOCUS, "Try it: press r to see the entries that ");
+        format_append(notice->text, sizeof notice->text, "%s could not commit.", deposed->name);
+    } else if (ui->has_tip && is_toy && can_select) {
+        set(notice, STYLE_FOCUS,
+            view->selected == leader
+                ? "Try it: press K to kill the leader, and watch the election."
+                : "Try it: select the leader with the arrow keys, and press K to kill it.");
+    }
 }
 
 void notice_make(const struct view *view, int columns, int rows, struct notice *notice)

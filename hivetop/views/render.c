@@ -1,5 +1,6 @@
 /* A frame is made in two steps. The layouts of the open screens may change their state, and fill the view.
  * Then the frame is drawn from the view, which is constant. */
+#include <assert.h>
 #include <sys/param.h>
 
 #include "hive/memory.h"
@@ -60,6 +61,7 @@ bool render(const struct model *model, struct ui *ui, int columns, int rows, boo
     notice_make(&view, columns, rows, &notice);
     view.panels = usual_panels(columns, rows, notice.rows);
     const struct layer *full = ui_layer(ui, ui_screen(ui));
+    assert(full);
     for (const struct layer *layer = full; layer; layer = layer->above) {
         if (layer->screen->layout)
             layer->screen->layout(ui, layer->state, &view);

@@ -280,13 +280,11 @@ struct area view_box(const struct view *view, struct cells *cells, int columns, 
 void view_page(const struct view *view, struct cells *cells, const char *title, bool has_alert,
                const char *last)
 {
-    struct view covered = *view;
     struct area all = view->all;
-    covered.is_covered = true;
     cells_wipe(cells, all, STYLE_NORMAL);
     cells_put(cells, 0, 0, all.columns, STYLE_TITLE, title);
     cells_paint(cells, 0, 0, all.columns, STYLE_TITLE);
-    view_alert(&covered, cells, (struct area){0, 1, all.columns, has_alert});
+    view_alert(view, cells, (struct area){0, 1, all.columns, has_alert});
     if (all.rows > 1)
         cells_put(cells, 0, all.rows - 1, all.columns, STYLE_DIM, last);
 }

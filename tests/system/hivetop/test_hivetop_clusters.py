@@ -28,7 +28,7 @@ def test_kill_the_leader_and_watch_the_election(start_local, open_terminal):
     assert cluster.nodes()[leader]["pid"] == pid
 
     terminal.press("K")
-    terminal.await_text(r"\[ No \]")
+    terminal.await_text(r"\[ No \(n\) \]")
     terminal.press("y")
     terminal.await_text(rf"x {leader} DOWN", 5 * SLOWNESS)
     new_leader, new_term = terminal.await_leader_after(term)

@@ -140,7 +140,7 @@ def test_a_learner_is_promoted_and_made_leader_over_grpc(tmp_path, open_terminal
     follower = "m2" if await_(terminal.leader, "there is a leader")[0] == "m1" else "m1"
     terminal.select(follower)
     terminal.press("L")
-    terminal.await_text(r"\[ No \]")
+    terminal.await_text(r"\[ No \(n\) \]")
     terminal.press("y")
     terminal.await_text(f"(?s)leader {follower}, term.*{follower} made leader")
 

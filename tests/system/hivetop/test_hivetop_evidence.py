@@ -93,7 +93,7 @@ def test_leases_that_listings_omit_are_shown_and_kept(etcd, open_terminal):
     terminal.press("b")
     terminal.await_text("beef .*old.*\n.*lock/194.*wait.*\n.*lock/694.*h[eo]ld")
     terminal.press("P", "Enter", "2", "Enter")
-    terminal.await_text(r"\[ No \]")
+    terminal.await_text(r"\[ No \(n\) \]")
     terminal.press("y")
     await_(lambda: etcd.keys[b"a"][0] != b"old", "the key is written")
     assert etcd.keys[b"a"] == (b"old2", 0xBEEF)

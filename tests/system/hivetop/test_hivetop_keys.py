@@ -37,7 +37,7 @@ def test_marks_menus_palette_and_clipboard(start_local, open_terminal):
     await_(lambda: "PAUSED" in terminal.row("d2"), "d2 is paused")
     terminal.press(":")
     terminal.type("pause")
-    terminal.await_text("  :pause")
+    terminal.await_text(" :pause")
     terminal.press("Enter")
     terminal.await_text("d2 was resumed by you")
 
@@ -257,15 +257,15 @@ def test_the_second_click_of_two_is_no_answer(start_local, open_terminal):
     def click_signal(column, times):
         terminal.press("g", "F9")
         terminal.await_text("Send to q1")
-        row = next(i for i, line in enumerate(terminal.lines()) if "SIGCONT" in line)
-        column = column or terminal.lines()[row].index("SIGCONT")
+        row = next(i for i, line in enumerate(terminal.lines()) if "SIGSTOP" in line)
+        column = column or terminal.lines()[row].index("SIGSTOP")
         for _ in range(times):
             terminal.point(column, row)
-        terminal.await_text(r"Resume q1 .*\?")
+        terminal.await_text(r"Pause q1 .*\?")
         return row
 
     row = click_signal(None, 1)
-    assert "[ No ]" in terminal.lines()[row]
+    assert "[ No (n) ]" in terminal.lines()[row]
     yes = terminal.lines()[row].index("Yes")
     terminal.press("Escape")
     click_signal(yes, 2)
@@ -348,9 +348,9 @@ def test_tmux_passes_on_a_click_beyond_column_222(start_local, open_terminal):
     outer.await_queens(3)
     terminal.select("q1")
     terminal.press("P")
-    outer.await_text(r"\[ No \]")
-    row, line = next((row, line) for row, line in enumerate(outer.lines(), 1) if "[ No ]" in line)
-    column = line.index("[ No ]") + 3
+    outer.await_text(r"\[ No \(n\) \]")
+    row, line = next((row, line) for row, line in enumerate(outer.lines(), 1) if "[ No (n) ]" in line)
+    column = line.index("[ No (n) ]") + 3
     assert column > 223
     outer.type(f"\033[<0;{column};{row}M\033[<0;{column};{row}m")
     terminal.await_text("canceled: q1 was not changed")

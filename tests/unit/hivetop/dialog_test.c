@@ -47,6 +47,27 @@ TEST(a_process_that_was_replaced_meanwhile_is_not_affected)
     assert_int_equal(press(scene, "R"), REACTION_ACT); /* nobody is hurt, so there is no question */
 }
 
+TEST(an_answer_without_a_question_does_nothing)
+{
+    change_q1(scene, HIVE_NODE_DEAD, 0, 0);
+    assert_int_equal(press(scene, "R"), REACTION_ACT);
+    assert_int_equal(press(scene, "yYy"), REACTION_NONE);
+    expect_status(scene, "", "restarting q1");
+    expect_status(scene, "Ky", "q1 is not running");
+    assert_int_equal(press(scene, "jy"), REACTION_COPY);
+    assert_int_equal(press(scene, "Kyy"), REACTION_ACT);
+    scene->ui.moment.now_ms += 60000;
+    assert_int_equal(press(scene, "y"), REACTION_COPY);
+}
+
+TEST(nothing_is_sent_to_a_launcher_that_was_suspended_during_the_question)
+{
+    press(scene, "K");
+    scene->ui.rights.no_actions = "the launcher is suspended";
+    assert_int_equal(press(scene, "y"), REACTION_NONE);
+    expect_status(scene, "", "nothing was done: the launcher is suspended");
+}
+
 TEST(impossible_actions_are_refused_with_a_reason)
 {
     change_q1(scene, HIVE_NODE_STOPPED, 0, 0);
@@ -59,7 +80,7 @@ TEST(impossible_actions_are_refused_with_a_reason)
         assert_int_equal(mode_of(scene), NO_OVERLAY);
     }
     press_key(scene, KEYS_ESCAPE);
-    assert_shows_at(scene, 120, 35, " L lead  S submit ");
+    assert_shows_at(scene, 120, 35, "\nv election  [ rewind  r raft log  l logs  t tasks ");
     assert_null(strstr(screen_text(scene, 80, 24, false), "K kill"));
 }
 

@@ -1,8 +1,10 @@
 /* The keys in the last row, and the notices above them. The approved screens leave the keys out, so a changed
  * key changes only this file. */
+#include "hivetop/ui/messages.h"
+#include "hivetop/ui/tasks.h"
 #include "unit/hivetop/fixture.h"
 
-#define KEYS_AT_80 "\nK kill  R restart  P pause  v election  l logs  t tasks  b keys   ? help  q quit\n"
+#define KEYS_AT_80 "\nK kill  R restart  P pause  | partition  v election  [ rewind     ? help  q quit\n"
 
 TEST(kill_restart_help_and_quit_are_there_at_every_width)
 {
@@ -37,9 +39,93 @@ TEST(a_failure_stays_until_a_key_is_pressed)
     assert_false(ui_has_status(&scene->ui, &scene->model));
 }
 
-TEST(the_first_page_of_the_help_has_quit)
+/* "[ ]" counts as two. */
+static int count_keys(struct scene *scene, int columns)
 {
-    calm_model(scene, 3, 1);
+    struct cells cells;
+    int count = 0;
+    render(&scene->model, &scene->ui, columns, 24, false, &cells);
+    const struct cell *row = cells_at(&cells, 0, 23);
+    for (int i = 0; i < columns; i++) {
+        bool is_name = row[i].style == STYLE_KEY || row[i].style == STYLE_DIM;
+        count += is_name && row[i].rune != L' ' && (i == 0 || row[i - 1].tag != row[i].tag);
+    }
+    cells_finish(&cells);
+    return count;
+}
+
+TEST(no_footer_has_more_than_ten_keys)
+{
+    static struct messages messages;
+    static struct tasks tasks;
+    static const struct screen *const screens[] = {&overview_screen, &details_screen, &events_screen,
+                                                   &election_screen, &logs_screen,    &tasks_screen};
+    messages_init(&messages, false);
+    tasks_init(&tasks, NULL, NULL, &scene->model);
+    scene->ui.messages = &messages;
+    scene->ui.tasks = &tasks;
+    assert_int_equal(count_keys(scene, 400), 10);
+    for (int moment = 0; moment < 3; moment++) {
+        scene->ui.moment.is_frozen = moment == 1;
+        scene->ui.moment.replay[0] = moment == 2 ? 'x' : '\0';
+        for (size_t i = 0; i < LENGTH(screens); i++) {
+            show_screen(scene, screens[i]);
+            assert_in_range(count_keys(scene, 400), 2, 10);
+        }
+    }
+}
+
+TEST(the_first_page_of_the_help_ends_with_the_signs)
+{
     press(scene, "?");
-    assert_shows(scene, "then quit");
+    assert_shows(scene, "then quit\n\n Signs\n");
+    assert_shows(scene, "+  marked\nPgDn shows more");
+}
+
+static bool has_tip(struct scene *scene)
+{
+    return strstr(screen_text(scene, 80, 24, false), "Try it") != NULL;
+}
+
+static struct model *idle_model(struct scene *scene, int queens)
+{
+    fixture_answer_drone(calm_model(scene, queens, 1), 1, 0, 0, 0);
+    return &scene->model;
+}
+
+TEST(the_tip_appears_only_where_it_can_be_followed)
+{
+    static const char *const elsewhere[] = {"e", "v", "\r", "K", "/", "\t\t"};
+    scene->ui.has_tip = true;
+    idle_model(scene, 3);
+    for (size_t i = 0; i < LENGTH(elsewhere); i++) {
+        assert_true(has_tip(scene));
+        press(scene, elsewhere[i]);
+        assert_false(has_tip(scene));
+        press(scene, "\033g");
+    }
+    scene->model.is_kept = true;
+    assert_false(has_tip(scene));
+    idle_model(scene, 2); /* which would lose its majority */
+    assert_false(has_tip(scene));
+    calm_model(scene, 3, 1); /* which runs a program */
+    assert_false(has_tip(scene));
+    fixture_fail(idle_model(scene, 5), "q4", -ECONNREFUSED);
+    assert_false(has_tip(scene));
+}
+
+TEST(a_tip_leads_to_the_entries_of_a_deposed_leader)
+{
+    struct fixture_queen deposed = {.term = 2, .last = 19, .commit = 17, .applied = 17};
+    assert_false(has_tip(scene));
+    fixture_answer_queen(idle_model(scene, 3), 3, 3, 0, &deposed);
+    assert_shows(scene, "press r to see the entries that q3 could not commit");
+}
+
+TEST(the_second_line_offers_no_key_that_an_overlay_would_take)
+{
+    fixture_fail(&scene->model, "q1", -ECONNREFUSED);
+    assert_shows(scene, "R restart q1");
+    press(scene, ":");
+    assert_null(strstr(screen_text(scene, 80, 24, false), "R restart q1"));
 }

@@ -239,7 +239,8 @@ TEST(the_help_begins_with_the_open_screen_and_is_searched)
     for (const struct screen *const *screen = all_screens; *screen; screen++) {
         show_screen(scene, *screen);
         help_lines(&scene->ui, &scene->model, "", lines);
-        assert_string_equal(lines[0].text, *screen == &overview_screen ? "First steps" : (*screen)->title);
+        assert_non_null(
+            strstr(lines[0].text, *screen == &overview_screen ? "First steps" : (*screen)->title));
     }
     show_screen(scene, &overview_screen);
     press(scene, "?/sigkill");

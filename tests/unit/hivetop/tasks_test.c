@@ -815,7 +815,7 @@ SCREEN_TEST(the_output_of_a_task_is_shown_like_messages)
     }
     press(scene, "f\r");
     const char *screen = screen_text(scene, 160, 24, false);
-    assert_non_null(strstr(screen, "w wrap  T time  s save  n next"));
+    assert_non_null(strstr(screen, "w wrap  s save  n next  T time"));
     press(scene, "q");
     assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
     press(scene, "ol"); /* the messages of nodes */
