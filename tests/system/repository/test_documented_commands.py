@@ -82,9 +82,8 @@ ASSUMED = {
         "hive watch --key": "$ cp $(command -v cat) reload",
     },
     "docs/tutorial.md": {
-        "hive put greeting bye": "$ while hive status | grep -q LEADER; do sleep 0.1; done",  # readers are slower
-        "launcher restart d1": "$ until [ $(hive tasks nap | grep -c 'running .*d[23]') = 3 ]; do sleep 0.2; done",
-        "launcher stop": "$ until hive tasks nap | grep 'running .*d1' && hivetop --once | grep '^ WELL'; do sleep 0.2; done",
+        "hive put greeting": "$ launcher --detach",  # test_hivetop_tutorial.py presses the keys of the first part
+        "launcher stop": "$ until [ $(hive tasks nap | grep -c 'running .*d[23]') = 3 ]; do sleep 0.2; done",
     },
     "docs/applications.md": {
         "launcher --name": "$ cp share/examples/shop/*.* .",
