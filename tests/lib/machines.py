@@ -31,13 +31,13 @@ class Machine:
         assert result.returncode == 0, (result.stderr, result.stdout, words)
         return result.stdout
 
-    def start(self, *words, stdout=subprocess.DEVNULL):
+    def start(self, *words, stdout=subprocess.DEVNULL, program=HIVE):
         """Starts a node, and returns its process and log."""
         self.nodes += 1
         log = self.directory / f"log{self.nodes}"
         named = ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', self.host.name]
         with open(log, "wb") as file:
-            process = subprocess.Popen([*self.host.enter, *named, HIVE, *words], env=self.environment, stderr=file,
+            process = subprocess.Popen([*self.host.enter, *named, program, *words], env=self.environment, stderr=file,
                                        stdout=stdout, stdin=subprocess.DEVNULL)  # fmt: skip
         return process, log
 

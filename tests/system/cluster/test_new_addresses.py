@@ -10,6 +10,7 @@ from hosts import needs_hosts, open_network
 from machines import Machine, commands
 from members import Writer, await_kind, identity, keys_at, members, new_queen, verb_ok, wipe
 from programs import alive, await_program, run, start_drone, verb
+from releases import V1_2
 
 
 def move(node, address=None):
@@ -225,6 +226,31 @@ def test_a_node_names_the_directories_that_could_be_its_own(machines):
     _, log = first_queen(machine)
     await_(lambda: "a queen has a new address" in log.read_text(), "it continues")
     assert machine.do("get", "address").strip() == "10.0.0.1:8080"
+
+
+@needs_hosts
+@pytest.mark.slow
+@pytest.mark.xdist_group("releases")
+def test_the_directories_of_an_earlier_release_are_found(machines):
+    first, second, _ = machines
+    old, _ = first.start("--queen", "--listen", f"{first.host.ip}:8080", program=V1_2.program())
+    as_queen, as_drone = commands(first)
+    typed = as_queen, [*as_drone, "--allow=exec"]
+    for words in typed:
+        second.start(*words, program=V1_2.program())
+    first.do("wait", "--queens=2", "--drones=1")
+    first.do("run", "--wait", "--name=db", "--data", "--", "sh", "-c", "echo start >> $HIVE_DATA/starts; exec sleep infinity")
+    second.power_off()
+    old.terminate()
+    old.wait()
+    first_queen(first)
+    second.power_on(22)
+    for words in typed:
+        second.start(*words)
+    starts = second.directory.glob("hive/nodes/10.0.0.2_5001/service-data/db.1-*/files/starts")
+    await_(lambda path=next(starts): path.read_text().split() == ["start"] * 2, "the database runs on its data")
+    await_(lambda: sorted(line.split()[0] for line in first.do("members").splitlines()[1:]) == ["10.0.0.1:8080", "10.0.0.22:8080"],
+           "it is the same queen")  # fmt: skip
 
 
 @needs_hosts
