@@ -104,8 +104,14 @@ int data_store_provide(const struct data_store *store, const char *name, enum da
     char *outer = hive_format("%s/%s", store->directory, name), *files = hive_format("%s/files", outer);
     int result = make_directory(outer, 0700);
     /* Only the engine knows which user of this machine that of a container is. */
+    mode_t mode = user == DATA_FOR_CONTAINER ? 0777 : 0700;
+    struct stat status;
     if (!result)
-        result = make_directory(files, user == DATA_FOR_CONTAINER ? 0777 : 0700);
+        result = make_directory(files, mode);
+    bool is_undecided =
+        !result && stat(files, &status) == 0 && (status.st_mode & ALLPERMS) == DATA_STORE_UNDECIDED;
+    if (is_undecided && chmod(files, mode) < 0)
+        result = -errno;
     /* A container may have had it before. The supervisor makes that user the owner. */
     if (!result && user == DATA_FOR_OTHER_USER && geteuid() == 0 && chmod(files, 0700) < 0)
         result = -errno;

@@ -13,6 +13,8 @@
 #include "hive/error.h"
 
 #define DATA_STORE_INCOMING ".incoming-"
+/* The mode of a NAME/files that is to get the mode of a new one, once its user is known. */
+#define DATA_STORE_UNDECIDED 01700
 
 struct data_store {
     char *directory;            /* absolute; NULL: it is not open */

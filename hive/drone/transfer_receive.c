@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include "drone/transfer.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "tarball/extras.h"
 #include "tarball/tar.h"
 
 #define FLUSH_MS    20
@@ -20,6 +22,7 @@ struct receipt {
     struct hive_buffer part;
     bool has_label;
     struct inventory label;
+    struct extras extras;
     /* At the end of what was received. */
     uint64_t zeros;
     /* For the thread that flushes. */
@@ -65,8 +68,9 @@ static void count_zeros(struct receipt *receipt)
 }
 
 /* False if tar has ended, or the transfer is cancelled. */
-static bool write_part(const struct receipt *receipt, int archive)
+static bool write_part(struct receipt *receipt, int archive)
 {
+    extras_read(&receipt->extras, receipt->part.data, receipt->part.size);
     struct pollfd events[] = {{.fd = archive, .events = POLLOUT},
                               {.fd = receipt->transfer->cancel, .events = POLLIN}};
     for (size_t at = 0; at < receipt->part.size;) {
@@ -94,8 +98,9 @@ static int unpack(struct receipt *receipt, struct hive_error *error)
     int result = next_part(receipt, error);
     if (!result)
         result = read_label(receipt, error);
+    receipt->extras.needs_owners = receipt->label.has_other_owners && geteuid() != 0;
     if (!result)
-        result = tar_unpack(&tar, receipt->files, receipt->label.has_other_owners, error);
+        result = tar_unpack(&tar, receipt->files, error);
     if (result)
         return result;
     while (!result && receipt->part.size && write_part(receipt, tar.archive))
@@ -117,7 +122,7 @@ static int verify(const struct receipt *receipt, struct hive_error *error)
     transfer_enter(receipt->transfer, TRANSFER_VERIFYING);
     if (!receipt->has_label)
         return 0;
-    int result = inventory_take(receipt->files, &receipt->transfer->progress, &found, error);
+    int result = inventory_take_of_copy(receipt->files, &receipt->transfer->progress, &found, error);
     if (!result && found.checksum != receipt->label.checksum)
         return hive_error_set(error, -EBADMSG,
                               "the files differ from their checksum: the archive is damaged, or this file "
@@ -157,11 +162,14 @@ static int fill(struct transfer *transfer, const char *files, struct hive_error 
     int result = unpack(&receipt, error);
     if (!result)
         result = verify(&receipt, error);
+    if (!result)
+        result = extras_apply(&receipt.extras, files, error);
     receipt.is_written = true;
     if (is_flushing)
         pthread_join(flusher, NULL);
     if (!result && syncfs(directory) < 0)
         result = hive_error_set(error, -errno, "cannot sync %s: %s", files, strerror(errno));
+    extras_finish(&receipt.extras);
     hive_buffer_finish(&receipt.part);
     close(directory);
     return transfer->progress.is_cancelled ? -ECANCELED : result;
@@ -174,6 +182,8 @@ int transfer_receive(struct transfer *transfer, struct hive_error *error)
     char *files = hive_format("%s/files", hidden);
     char *named = hive_format("%s/%s", store, transfer->order.directory);
     int result = hive_file_make_directories(files, 0700, error);
+    if (!result && chmod(files, DATA_STORE_UNDECIDED) < 0) /* it stays if the archive has no "./" */
+        result = hive_error_set(error, -errno, "cannot change the mode of %s: %s", files, strerror(errno));
     if (!result)
         result = fill(transfer, files, error);
     if (!result && rename(hidden, named) < 0) /* it replaces no directory that has anything in it */

@@ -25,6 +25,7 @@ struct walk {
     struct inventory_progress *progress; /* NULL: contents are not read */
     char *buffer;
     size_t root_bytes;
+    bool may_open;
 };
 
 /* Returns how many of the bytes count. */
@@ -89,22 +90,28 @@ static int add_entry(const struct walk *walk, const FTSENT *entry)
     const struct stat *status = entry->fts_statp;
     if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS)
         return -entry->fts_errno;
+    mode_t needed = S_ISDIR(status->st_mode) ? S_IRUSR | S_IXUSR : S_IRUSR;
+    bool is_closed = walk->may_open && (status->st_mode & needed) != needed;
     if (entry->fts_info == FTS_DP || S_ISSOCK(status->st_mode))
-        return 0;
+        return is_closed && chmod(entry->fts_path, status->st_mode & ALLPERMS) < 0 ? -errno : 0;
     uint64_t name = crc32c(0, entry->fts_path + walk->root_bytes, entry->fts_pathlen - walk->root_bytes);
     uint64_t sum = 0, changed = hive_mix_number(status->st_ctim.tv_sec, status->st_ctim.tv_nsec);
+    if (is_closed && chmod(entry->fts_path, (status->st_mode & ALLPERMS) | needed) < 0)
+        return -errno;
     int result = walk->progress ? sum_entry(walk, entry, &sum) : 0;
+    if (is_closed && entry->fts_info != FTS_D && chmod(entry->fts_path, status->st_mode & ALLPERMS) < 0)
+        return -errno;
     inventory->checksum += hive_mix_number(hive_mix_number(name, status->st_mode), sum);
     inventory->stamp += hive_mix_number(name, changed + (uint64_t)status->st_size);
     inventory->has_other_owners |= status->st_uid != geteuid() || status->st_gid != getegid();
     return result;
 }
 
-int inventory_take(const char *root, struct inventory_progress *progress, struct inventory *inventory,
-                   struct hive_error *error)
+static int take(const char *root, bool may_open, struct inventory_progress *progress,
+                struct inventory *inventory, struct hive_error *error)
 {
     char *roots[] = {hive_strdup(root), NULL};
-    const struct walk walk = {inventory, progress, hive_malloc(READ_BYTES), strlen(root)};
+    const struct walk walk = {inventory, progress, hive_malloc(READ_BYTES), strlen(root), may_open};
     const FTSENT *entry = NULL;
     *inventory = (struct inventory){0};
     FTS *tree = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
@@ -121,6 +128,18 @@ int inventory_take(const char *root, struct inventory_progress *progress, struct
     free(walk.buffer);
     free(roots[0]);
     return result;
+}
+
+int inventory_take(const char *root, struct inventory_progress *progress, struct inventory *inventory,
+                   struct hive_error *error)
+{
+    return take(root, false, progress, inventory, error);
+}
+
+int inventory_take_of_copy(const char *root, struct inventory_progress *progress, struct inventory *inventory,
+                           struct hive_error *error)
+{
+    return take(root, geteuid() != 0, progress, inventory, error);
 }
 
 int inventory_check_unchanged(const char *root, const struct inventory *inventory, struct hive_error *error)

@@ -27,9 +27,12 @@ struct inventory_progress {
     atomic_bool is_cancelled;
 };
 
-/* Reads all files. Both return 0, or a negative errno and a message. */
+/* Reads all files. All return 0, or a negative errno and a message. */
 int inventory_take(const char *root, struct inventory_progress *progress, struct inventory *inventory,
                    struct hive_error *error);
+/* The same for a new copy. The mode of what this process cannot read is changed meanwhile. */
+int inventory_take_of_copy(const char *root, struct inventory_progress *progress, struct inventory *inventory,
+                           struct hive_error *error);
 /* -ESTALE if the tree has changed since. Reads no contents. */
 int inventory_check_unchanged(const char *root, const struct inventory *inventory, struct hive_error *error);
 

@@ -73,7 +73,7 @@ static int start(struct tar *tar, const char *root, const char *const *options, 
     struct words words = {0};
     char **variables = environment();
     words_add(&words, program());
-    words_copy(&words, "--file=-", "--blocking-factor=128", "--acls", "--xattrs", "--warning=none");
+    words_copy(&words, "--file=-", "--blocking-factor=128", "--acls", "--warning=none");
     words_copy_all(&words, options);
     struct spawn spawn = {.argv = words.items,
                           .searches_path = true,
@@ -104,6 +104,7 @@ int tar_pack(struct tar *tar, const char *root, const struct inventory *inventor
     const char *options[] = {"--create",
                              "--format=pax",
                              "--sparse",
+                             "--xattrs",
                              "--warning=file-changed",
                              comment,
                              ".",
@@ -114,9 +115,9 @@ int tar_pack(struct tar *tar, const char *root, const struct inventory *inventor
     return result;
 }
 
-int tar_unpack(struct tar *tar, const char *root, bool needs_owners, struct hive_error *error)
+int tar_unpack(struct tar *tar, const char *root, struct hive_error *error)
 {
-    const char *options[] = {"--extract", "--same-permissions", needs_owners ? "--same-owner" : NULL, NULL};
+    const char *options[] = {"--extract", "--same-permissions", NULL};
     return start(tar, root, options, STDIN_FILENO, error);
 }
 

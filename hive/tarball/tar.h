@@ -24,9 +24,9 @@ int tar_check(struct hive_error *error);
 int tar_pack(struct tar *tar, const char *root, const struct inventory *inventory, bool has_names,
              struct hive_error *error);
 
-/* `root` must be empty: only then does tar write nothing outside of it. With `needs_owners`, it fails if it
- * may not set the owners. Root always sets them. */
-int tar_unpack(struct tar *tar, const char *root, bool needs_owners, struct hive_error *error);
+/* `root` must be empty: only then does tar write nothing outside of it. Only root sets owners, and nobody
+ * sets attributes: see extras.h. */
+int tar_unpack(struct tar *tar, const char *root, struct hive_error *error);
 
 /* Closes the archive, and waits for the result. Kills tar once the descriptor `cancel` is readable. */
 int tar_end(struct tar *tar, int cancel, struct hive_error *error);
