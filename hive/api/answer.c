@@ -199,8 +199,8 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
         hive_request_reply_problem(request, 429, "full",
                                    "all keys, values and projects together count as %" PRIu64
                                    " bytes, and %" PRIu64
-                                   " is the limit (--max-store-bytes of the leader): delete keys, or write "
-                                   "less; nothing was changed",
+                                   " is the limit (--max-store-bytes of the leader): delete keys, stop tasks "
+                                   "that have large files, or raise the limit; nothing was changed",
                                    answer->store_bytes, answer->store_bytes_max);
         return true;
     case QUEEN_DISK_FULL:
@@ -251,8 +251,9 @@ bool answer_unless_applied(struct hive_request *request, const struct queen_answ
     if (answer->result->status == FSM_NO_PROJECT) {
         hive_request_reply_problem(
             request, 409, "no-project",
-            "the cluster does not have the files of this task, as it frees those that no "
-            "task needs (--keep-files): send them with 'hive apply' or --copy");
+            "the cluster does not have the files of this task or revision, as it frees those of ended tasks "
+            "(--keep-files), and of old revisions if its store fills up: send them with 'hive apply' or "
+            "--copy");
         return true;
     }
     if (answer->result->replayed)

@@ -84,6 +84,16 @@ static bool answer_if_making_room(struct hive_request *request, int64_t bytes)
            answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_BUSY});
 }
 
+/* As answer_unless_done. Old revisions give up their files only for what the store has refused, since the
+ * size of compressed pieces is not known before. */
+static bool answer_unless_stored(struct hive_request *request, const struct queen_answer *answer)
+{
+    const struct node *node = hive_request_context(request);
+    if (answer->outcome == QUEEN_FULL && sweeper_free_one(node->sweeper))
+        return answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_BUSY});
+    return answer_unless_done(request, answer);
+}
+
 static bool look_for_old_drone(const struct drone_status *drone, void *is_found)
 {
     *(bool *)is_found = drone->lacks_projects;
@@ -101,8 +111,7 @@ static void on_opened(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
     const struct node *node = hive_request_context(request);
-    if ((answer->outcome == QUEEN_FULL && answer_if_making_room(request, PROJECT_INDEX_BYTES)) ||
-        answer_unless_done(request, answer))
+    if (answer_unless_stored(request, answer))
         return;
     const struct fsm *fsm = queen_state(node->queen);
     struct fsm_bytes index = fsm_project_index(fsm, id_of(request));
@@ -115,8 +124,10 @@ static void on_opened(const struct queen_answer *answer, void *context)
             hive_buffer_format(&json, "%s%zu", missing ? "," : "", i);
             missing += (int64_t)pieces_size(index, i);
         }
+    int64_t free_bytes =
+        room + (limit && missing > room / 2 ? (int64_t)sweeper_spare_bytes(node->sweeper) : 0);
     if (limit)
-        hive_buffer_format(&json, "],\"free_bytes\":%" PRId64 "}", room > 0 ? room : 0);
+        hive_buffer_format(&json, "],\"free_bytes\":%" PRId64 "}", free_bytes > 0 ? free_bytes : 0);
     else
         hive_buffer_append_text(&json, "],\"free_bytes\":null}");
     if (limit && missing > room && answer_if_making_room(request, missing))
@@ -145,7 +156,7 @@ static void on_stored(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
     struct hive_buffer json = {0};
-    if (answer_unless_done(request, answer))
+    if (answer_unless_stored(request, answer))
         return;
     if (answer->result->status != FSM_OK) {
         answer_unknown(request);

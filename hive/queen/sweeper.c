@@ -16,17 +16,17 @@ struct sweeper {
     struct queen *queen;
     uint32_t keep_ms;
     uint64_t max_store_bytes, wanted_bytes;
-    bool is_proposing, is_stopping;
+    bool has_limit, is_proposing, is_stopping;
 };
 
-static bool sweep(struct sweeper *sweeper);
+static bool sweep(struct sweeper *sweeper, bool is_full);
 
 static void on_swept(const struct queen_answer *answer, void *context)
 {
     struct sweeper *sweeper = context;
     sweeper->is_proposing = false;
     if (answer->outcome == QUEEN_DONE && answer->result->status == FSM_OK)
-        sweep(sweeper);
+        sweep(sweeper, false);
 }
 
 /* What is only kept for restarts must not take the room of keys or of an upload. */
@@ -36,18 +36,35 @@ static bool needs_room(const struct sweeper *sweeper)
     return fsm_store_bytes(queen_state(sweeper->queen)) + room > sweeper->max_store_bytes;
 }
 
-/* True if a sweep is under way. */
-static bool sweep(struct sweeper *sweeper)
+static int64_t stamp_of(const struct sweeper *sweeper)
+{
+    return hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
+}
+
+/* Old revisions must not be the reason for the warning "quota", or take the last room for keys. */
+static bool revisions_crowd(const struct sweeper *sweeper)
+{
+    const struct fsm *fsm = queen_state(sweeper->queen);
+    uint64_t bytes = fsm_store_bytes(fsm), most = sweeper->max_store_bytes, warned = most - most / 5;
+    if (!sweeper->has_limit || bytes <= warned)
+        return false;
+    uint64_t spare_bytes = fsm_projects_spare_bytes(fsm, stamp_of(sweeper), false);
+    return spare_bytes && (bytes - spare_bytes <= warned || bytes > most - most / 20);
+}
+
+/* True if a sweep is under way. `is_full`: the store has refused a part of an upload. */
+static bool sweep(struct sweeper *sweeper, bool is_full)
 {
     raft_term term;
     if (sweeper->is_proposing)
         return true;
     uint32_t keep_ms = needs_room(sweeper) ? MIN(sweeper->keep_ms, SHORT_KEEP_MS) : sweeper->keep_ms;
-    int64_t stamp_ms = hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
-    if (sweeper->is_stopping || !queen_is_leader(sweeper->queen, &term) ||
-        !fsm_projects_have_garbage(queen_state(sweeper->queen), stamp_ms, keep_ms)) {
+    bool may_propose = !sweeper->is_stopping && queen_is_leader(sweeper->queen, &term);
+    if (!may_propose || !fsm_projects_have_garbage(queen_state(sweeper->queen), stamp_of(sweeper), keep_ms)) {
         sweeper->wanted_bytes = 0;
-        return false;
+        if (!may_propose || !(is_full ? sweeper_spare_bytes(sweeper) > 0 : revisions_crowd(sweeper)))
+            return false;
+        keep_ms = PROJECT_SWEEP_REVISION;
     }
     sweeper->is_proposing = true;
     queen_propose(sweeper->queen, &(struct fsm_command){.type = FSM_PROJECTS_SWEEP, .ttl_ms = keep_ms},
@@ -57,7 +74,7 @@ static bool sweep(struct sweeper *sweeper)
 
 static void on_timer(uv_timer_t *timer)
 {
-    sweep(timer->data);
+    sweep(timer->data, false);
 }
 
 struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms,
@@ -67,6 +84,7 @@ struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t kee
     uint64_t look_ms = MIN(keep_ms / 4, LOOK_MS);
     sweeper->queen = queen;
     sweeper->keep_ms = keep_ms;
+    sweeper->has_limit = max_store_bytes > 0;
     sweeper->max_store_bytes = max_store_bytes ? max_store_bytes : HIVE_STORE_BYTES;
     uv_timer_init(loop, &sweeper->timer);
     sweeper->timer.data = sweeper;
@@ -77,7 +95,17 @@ struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t kee
 bool sweeper_make_room(struct sweeper *sweeper, uint64_t bytes)
 {
     sweeper->wanted_bytes = MAX(sweeper->wanted_bytes, bytes);
-    return sweep(sweeper);
+    return sweep(sweeper, false);
+}
+
+uint64_t sweeper_spare_bytes(const struct sweeper *sweeper)
+{
+    return fsm_projects_spare_bytes(queen_state(sweeper->queen), stamp_of(sweeper), true);
+}
+
+bool sweeper_free_one(struct sweeper *sweeper)
+{
+    return sweep(sweeper, true);
 }
 
 void sweeper_stop(struct sweeper *sweeper)

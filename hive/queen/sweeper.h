@@ -1,4 +1,5 @@
-/* While its queen leads, frees the projects that nothing needs (state/projects.h). Thread: the queen's. */
+/* While its queen leads, frees the projects that nothing needs (state/projects.h), and those of old
+ * revisions if the store fills up. Thread: the queen's. */
 #ifndef QUEEN_SWEEPER_H
 #define QUEEN_SWEEPER_H
 
@@ -13,6 +14,12 @@ struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t kee
 
 /* Frees unused projects early, until the store has room for so many more bytes. False: there are none. */
 bool sweeper_make_room(struct sweeper *sweeper, uint64_t bytes);
+
+/* What the projects of old revisions could give up. */
+uint64_t sweeper_spare_bytes(const struct sweeper *sweeper);
+
+/* Frees an unused project early, or else that of the oldest revision. False: there is none. */
+bool sweeper_free_one(struct sweeper *sweeper);
 
 /* Call the first before queen_stop, and the second after it. NULL is allowed. */
 void sweeper_stop(struct sweeper *sweeper);

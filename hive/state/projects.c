@@ -28,8 +28,13 @@ struct row {
      * of its last task that can be restarted; 0: there is none. */
     bool is_needed;
     int64_t ended_at_ms;
-    /* Of a piece: how often indexes name it. */
-    size_t users;
+    /* Of a project: the results of the last mark_spare. The newest revision that has it, and whether a plain
+     * rollback would need it. */
+    uint64_t revised_index;
+    int64_t revised_at_ms;
+    bool is_previous;
+    /* Of a piece: how often indexes name it; and while they are counted, spare ones. */
+    size_t users, spare_users;
 };
 
 RB_HEAD(row_tree, row);
@@ -181,11 +186,27 @@ uint64_t fsm_store_bytes(const struct fsm *fsm)
     return fsm_kv_bytes(fsm) + fsm_projects_bytes(fsm);
 }
 
-bool projects_allow(const struct fsm *fsm, const struct fsm_command *command)
+/* The specification that the command would put to work. */
+static struct fsm_bytes spec_of(const struct fsm *fsm, const struct fsm_command *command)
 {
     struct fsm_task task;
-    bool is_restart = command->type == FSM_TASK_RESTART && fsm_task_get(fsm, command->task, &task);
-    struct fsm_bytes id = fsm_project_of(is_restart ? task.spec : command->spec);
+    struct fsm_revisions revisions;
+    if (command->type == FSM_TASK_RESTART && fsm_task_get(fsm, command->task, &task))
+        return task.spec;
+    if (command->type != FSM_SERVICE_ROLLBACK || !fsm_task_get(fsm, command->task, &task) ||
+        task.state != FSM_TASK_SERVICE)
+        return command->spec;
+    fsm_revisions_of(&task, &revisions);
+    uint32_t goal = revisions_choose(&task, command->revision);
+    for (size_t i = 0; i < revisions.count; i++)
+        if (revisions.items[i].number == goal)
+            return revisions.items[i].spec;
+    return command->spec;
+}
+
+bool projects_allow(const struct fsm *fsm, const struct fsm_command *command)
+{
+    struct fsm_bytes id = fsm_project_of(spec_of(fsm, command));
     if (!id.size || fsm->format < 5)
         return true;
     struct fsm_bytes index = fsm_project_index(fsm, id);
@@ -323,6 +344,76 @@ bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t
     return fsm->projects->unused_pieces || find_unneeded(fsm, stamp_ms, ttl_ms);
 }
 
+static bool mark_revisions(const struct fsm_task *task, void *context)
+{
+    const struct census *census = context;
+    struct fsm_revisions revisions;
+    if (fsm_task_is_finished(task->state))
+        return true;
+    mark_spec(census->fsm, task->spec);
+    if (!task->is_service)
+        return true;
+    fsm_revisions_of(task, &revisions);
+    uint32_t previous = revisions_choose(task, 0);
+    for (const struct fsm_revision *at = revisions.items; at < revisions.items + revisions.count; at++) {
+        struct row *project = project_of(census->fsm, at->spec);
+        if (!project)
+            continue;
+        project->is_needed |= at->number == task->good_revision;
+        project->is_previous |= at->number == previous;
+        if (at->changed_index > project->revised_index) {
+            project->revised_index = at->changed_index;
+            project->revised_at_ms = at->created_at_ms;
+        }
+    }
+    return true;
+}
+
+/* Afterwards, exactly the projects of spare revisions are not needed. */
+static void mark_spare(const struct fsm *fsm, int64_t now_ms)
+{
+    for (struct row *project = NULL; (project = next_project(fsm, project));) {
+        project->is_needed = project->is_previous = false;
+        project->revised_index = 0;
+    }
+    fsm_task_each(fsm, 0, mark_revisions, &(struct census){.fsm = fsm});
+    for (struct row *project = NULL; (project = next_project(fsm, project));) {
+        bool is_sent_again = project->uploaded_at_ms > project->revised_at_ms &&
+                             is_recent(now_ms, project->uploaded_at_ms, PROJECT_UPLOAD_MS);
+        project->is_needed |= fsm->format < 6 || !project->revised_index || is_sent_again;
+    }
+}
+
+static struct row *find_oldest_spare(const struct fsm *fsm, int64_t now_ms)
+{
+    struct row *oldest = NULL;
+    mark_spare(fsm, now_ms);
+    for (struct row *project = NULL; (project = next_project(fsm, project));) {
+        if (project->is_needed)
+            continue;
+        if (!oldest || project->is_previous < oldest->is_previous ||
+            (project->is_previous == oldest->is_previous && project->revised_index < oldest->revised_index))
+            oldest = project;
+    }
+    return oldest;
+}
+
+uint64_t fsm_projects_spare_bytes(const struct fsm *fsm, int64_t stamp_ms, bool counts_rollbacks)
+{
+    uint64_t bytes = 0;
+    struct row *row;
+    mark_spare(fsm, stamp_ms);
+    RB_FOREACH(row, row_tree, &fsm->projects->rows) { /* projects come first */
+        bool is_spare = is_project(row) ? !row->is_needed && (counts_rollbacks || !row->is_previous)
+                                        : row->users && row->spare_users == row->users;
+        for (size_t i = 0; is_spare && is_project(row) && i < fsm_index_count(row->content); i++)
+            row_find(fsm, fsm_index_hash(row->content, i))->spare_users++;
+        bytes += is_spare ? ROW_BYTES + row->content.size : 0;
+        row->spare_users = 0;
+    }
+    return bytes;
+}
+
 static void remove_project(struct fsm *fsm, struct row *project)
 {
     for (size_t i = 0; i < fsm_index_count(project->content); i++) {
@@ -339,8 +430,11 @@ void projects_sweep(struct fsm *fsm, uint64_t index, const struct fsm_command *c
                     struct fsm_result *result)
 {
     struct projects *table = fsm->projects;
-    struct row *row = table->unused_pieces ? NULL : find_unneeded(fsm, command->time_ms, command->ttl_ms),
-               *next;
+    struct row *row = NULL, *next;
+    if (!table->unused_pieces && fsm->format >= 6 && command->ttl_ms == PROJECT_SWEEP_REVISION)
+        row = find_oldest_spare(fsm, command->time_ms);
+    else if (!table->unused_pieces)
+        row = find_unneeded(fsm, command->time_ms, command->ttl_ms);
     uint64_t before = table->bytes;
     (void)index;
     if (row)

@@ -29,6 +29,11 @@ enum {
 /* The longest that a project is kept without a task that has it or can be restarted. */
 #define PROJECT_UPLOAD_MS (5U * 60 * 1000)
 
+/* From format 6 on, FSM_PROJECTS_SWEEP with this `ttl_ms` frees the project of the oldest spare revision: one
+ * that is neither the present nor the last good one of its service, and that no instance has. Those to which
+ * a plain rollback would return come last. */
+#define PROJECT_SWEEP_REVISION 0
+
 /* A specification with a project begins with this text and the id, so the state need not parse it. */
 #define FSM_PROJECT_PREFIX "{\"project\":\""
 
@@ -57,6 +62,9 @@ struct fsm_bytes fsm_project_piece(const struct fsm *fsm, struct fsm_bytes hash)
 /* True if FSM_PROJECTS_SWEEP with this time stamp and `ttl_ms` would free something. Visits all tasks if
  * there are projects. */
 bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t ttl_ms);
+
+/* The bytes that only the projects of spare revisions use. Visits all tasks and indexes. */
+uint64_t fsm_projects_spare_bytes(const struct fsm *fsm, int64_t stamp_ms, bool counts_rollbacks);
 
 /* An index enlarges fsm_projects_bytes by less than this multiple of its size, plus one row. */
 #define FSM_INDEX_GROWTH 7

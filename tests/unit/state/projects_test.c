@@ -166,6 +166,34 @@ TEST(exactly_the_kept_revisions_keep_their_pieces)
     assert_int_equal(fsm_store_bytes(fsm) / PROJECT_PIECE_BYTES, FSM_REVISIONS);
 }
 
+TEST(old_revisions_give_up_their_pieces_in_order_unless_they_are_sent_again)
+{
+    const struct fsm_command sweep = {.type = FSM_PROJECTS_SWEEP, .ttl_ms = PROJECT_SWEEP_REVISION};
+    begin_with_projects();
+    upload('e', "e0");
+    uint64_t service = use('e', (struct fsm_command){.type = FSM_TASK_CREATE, .replicas = 1}).task;
+    struct fsm_command rollback = {.type = FSM_SERVICE_ROLLBACK, .task = service, .revision = 3};
+    for (char name[] = "d0"; *name >= 'a'; --*name) {
+        upload(*name, name);
+        use(*name, (struct fsm_command){.type = FSM_TASK_CHANGE, .task = service});
+    }
+    assert_int_equal(fsm_projects_spare_bytes(fsm, now_ms, true) / PROJECT_PIECE_BYTES, 3);
+    assert_int_equal(fsm_projects_spare_bytes(fsm, now_ms, false) / PROJECT_PIECE_BYTES, 2);
+    now_ms++;
+    open_project('d', "d0");
+    for (const char *freed = "cb"; *freed; freed++) {
+        assert_true(has_piece(*freed));
+        assert_int_equal(apply_now(sweep).status, FSM_OK);
+        assert_false(has_piece(*freed));
+    }
+    assert_int_equal(apply_now(sweep).status, FSM_NOT_FOUND);
+    assert_true(has_piece('a') && has_piece('d') && has_piece('0'));
+    assert_true(has_piece('e')); /* the first instance has it */
+    assert_int_equal(apply_now(rollback).status, FSM_NO_PROJECT);
+    rollback.revision = 2;
+    assert_int_equal(apply_now(rollback).status, FSM_OK);
+}
+
 TEST(a_large_project_is_freed_in_steps_that_a_dump_does_not_see)
 {
     struct hive_buffer dump = {0};
