@@ -1,46 +1,70 @@
-/* Matches patterns part by part with fnmatch(3), which lacks only the part "**". */
+/* fnmatch(3) cannot be used: it lacks "**", and differs from git in brackets. */
 #include "project/ignore.h"
 
 #include <assert.h>
-#include <fnmatch.h>
+#include <wctype.h>
 
 #include "hive/memory.h"
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 struct ignore_rule {
     char *pattern;
     size_t folder_bytes;
+    enum ignore_verdict verdict;
     /* An anchored pattern is for the whole path, another one for its last part. */
-    bool is_exception, is_for_folders, is_anchored;
+    bool is_for_folders, is_anchored;
 };
 
-static void add_rule(struct ignore *ignore, const char *line, size_t bytes, size_t folder_bytes)
+static void add_rule(struct ignore *ignore, const char *line, const char *end, size_t folder_bytes,
+                     enum ignore_verdict verdict)
 {
-    struct ignore_rule rule = {.folder_bytes = folder_bytes, .is_exception = *line == '!'};
-    const char *end = line + bytes;
-    line += rule.is_exception;
-    while (end > line && (end[-1] == ' ' || end[-1] == '\t') && (end - line < 2 || end[-2] != '\\'))
-        end--;
+    struct ignore_rule rule = {.folder_bytes = folder_bytes, .verdict = verdict};
     rule.is_for_folders = end > line && end[-1] == '/';
     end -= rule.is_for_folders;
-    rule.is_anchored = memchr(line, '/', (size_t)(end - line)) != NULL;
-    if (rule.is_anchored && strncmp(line, "./", 2) == 0) /* as in .dockerignore; git matches nothing */
-        line++;
-    line += rule.is_anchored && *line == '/';
-    if (line == end)
+    if (line >= end)
         return;
+    rule.is_anchored = memchr(line, '/', (size_t)(end - line)) != NULL;
+    line += *line == '/';
     rule.pattern = hive_memdup(line, (size_t)(end - line));
     ignore->rules = hive_realloc(ignore->rules, ignore->count + 1, sizeof rule);
     ignore->rules[ignore->count++] = rule;
 }
 
-void ignore_add(struct ignore *ignore, const char *text, size_t folder_bytes)
+static void add_line(struct ignore *ignore, const char *line, size_t folder_bytes)
 {
-    while (*(text += strspn(text, " \t\n"))) {
-        size_t bytes = strcspn(text, "\n");
-        if (*text != '#')
-            add_rule(ignore, text, bytes, folder_bytes);
-        text += bytes;
+    const char *end = line; /* without the spaces at the end that have no backslash */
+    for (const char *at = line; *at; at++) {
+        if (*at == ' ')
+            continue;
+        at += *at == '\\' && at[1];
+        end = at + 1;
     }
+    const char *meant = line + strspn(line, " \t"), *meant_end = end;
+    meant += strncmp(meant, "./", 2) == 0;
+    while (meant_end > meant && meant_end[-1] == '\t')
+        meant_end--;
+    if (meant != line || meant_end != end)
+        add_rule(ignore, meant, meant_end, folder_bytes, IGNORE_NEARLY);
+    if (*line == '!')
+        add_rule(ignore, line + 1, end, folder_bytes, IGNORE_NO);
+    else if (*line != '#')
+        add_rule(ignore, line, end, folder_bytes, IGNORE_YES);
+}
+
+void ignore_add(struct ignore *ignore, const char *text, size_t bytes, size_t folder_bytes)
+{
+    char *copy = hive_memdup(text, bytes), *line = copy;
+    if (strncmp(line, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+        line += strlen(BYTE_ORDER_MARK);
+    for (char *end = line; end <= copy + bytes; end++) {
+        if (*end != '\n' && end < copy + bytes)
+            continue;
+        *(end > line && end[-1] == '\r' ? end - 1 : end) = '\0';
+        add_line(ignore, line, folder_bytes);
+        line = end + 1;
+    }
+    free(copy);
 }
 
 void ignore_truncate(struct ignore *ignore, size_t count)
@@ -53,55 +77,98 @@ void ignore_truncate(struct ignore *ignore, size_t count)
     }
 }
 
-static const char *next_part(const char *path)
+/* Takes one byte of a pattern, which a backslash may precede. 0 at its end. */
+static unsigned char take_byte(const char **pattern)
 {
-    const char *end = strchrnul(path, '/');
-    return *end ? end + 1 : end;
+    *pattern += **pattern == '\\';
+    return **pattern ? (unsigned char)*(*pattern)++ : 0;
 }
 
-static bool first_parts_match(const char *pattern, const char *path)
+/* Takes what follows a "[", up to its "]". Brackets that are malformed match nothing. */
+static bool take_brackets(const char **pattern, unsigned char byte)
 {
-    char *wanted = hive_memdup(pattern, strcspn(pattern, "/")), *name = hive_memdup(path, strcspn(path, "/"));
-    bool is_match = fnmatch(wanted, name, 0) == 0;
-    free(wanted);
-    free(name);
-    return is_match;
+    bool is_negated = **pattern == '!' || **pattern == '^', is_listed = false;
+    const char *at = *pattern + is_negated;
+    do {
+        const char *end = strchr(at, ']');
+        if (!end)
+            return false;
+        if (strncmp(at, "[:", 2) == 0 && end > at + 2 && end[-1] == ':') {
+            char *name = hive_memdup(at + 2, (size_t)(end - at - 3));
+            wctype_t class = wctype(name);
+            free(name);
+            if (!class)
+                return false;
+            is_listed |= byte <= 0x7f && iswctype(byte, class);
+            at = end + 1;
+            continue;
+        }
+        unsigned char first = take_byte(&at), last = first;
+        if (at[0] == '-' && at[1] != ']') {
+            at++;
+            last = take_byte(&at);
+        }
+        is_listed |= byte == first || (byte > first && byte <= last);
+    } while (*at != ']');
+    *pattern = at + 1;
+    return is_listed != is_negated && byte != '/';
 }
 
-/* After a mismatch only the last "**" takes one more part, so the time is at most quadratic. */
+/* Takes the part of a pattern that stands for one byte. True if it matches this one. */
+static bool take_match(const char **pattern, unsigned char byte)
+{
+    if (**pattern != '?' && **pattern != '[')
+        return take_byte(pattern) == byte;
+    return *(*pattern)++ == '?' ? byte != '/' : take_brackets(pattern, byte);
+}
+
+/* After a mismatch, the last "*" takes one more byte, or else the last "**" one more folder. */
 static bool path_matches(const char *pattern, const char *path)
 {
-    const char *after_stars = NULL, *untaken = NULL;
+    struct resumption {
+        const char *pattern, *path;
+    } star = {0}, folders = {0};
+    const char *at = pattern;
     while (*path) {
-        if (strcmp(pattern, "**") == 0)
+        size_t stars = strspn(at, "*");
+        bool begins_part = stars > 1 && (at == pattern || at[-1] == '/');
+        at += stars;
+        if (begins_part && !*at)
             return true;
-        if (strncmp(pattern, "**/", 3) == 0) {
-            pattern = after_stars = next_part(pattern);
-            untaken = path;
-        } else if (first_parts_match(pattern, path)) {
-            pattern = next_part(pattern);
-            path = next_part(path);
-        } else if (after_stars) {
-            pattern = after_stars;
-            path = untaken = next_part(untaken);
+        if (begins_part && *at == '/') {
+            folders = (struct resumption){++at, path};
+            star.pattern = NULL;
+        } else if (stars) {
+            star = (struct resumption){at, path};
+        } else if (take_match(&at, (unsigned char)*path)) {
+            path++;
+        } else if (star.pattern && *star.path != '/') {
+            at = star.pattern;
+            path = ++star.path;
+        } else if (folders.pattern && strchr(folders.path, '/')) {
+            at = folders.pattern;
+            path = folders.path = strchr(folders.path, '/') + 1;
+            star.pattern = NULL;
         } else {
             return false;
         }
     }
-    return !*pattern;
+    return !at[strspn(at, "*")];
 }
 
-bool ignore_matches(const struct ignore *ignore, const char *path, bool is_folder)
+enum ignore_verdict ignore_judge(const struct ignore *ignore, const char *path, bool is_folder)
 {
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    enum ignore_verdict otherwise = IGNORE_NO;
     for (size_t i = ignore->count; i-- > 0;) {
         const struct ignore_rule *rule = &ignore->rules[i];
         assert(path + rule->folder_bytes <= name);
-        if (rule->is_for_folders && !is_folder)
+        if ((rule->is_for_folders && !is_folder) ||
+            !path_matches(rule->pattern, rule->is_anchored ? path + rule->folder_bytes : name))
             continue;
-        if (rule->is_anchored ? path_matches(rule->pattern, path + rule->folder_bytes)
-                              : fnmatch(rule->pattern, name, 0) == 0)
-            return !rule->is_exception;
+        if (rule->verdict != IGNORE_NEARLY)
+            return rule->verdict == IGNORE_YES ? IGNORE_YES : otherwise;
+        otherwise = IGNORE_NEARLY;
     }
-    return false;
+    return otherwise;
 }

@@ -1,4 +1,4 @@
-/* The rules of .hiveignore files, which have the syntax of .gitignore. */
+/* The rules of .hiveignore files, which mean what the same bytes mean to git: see gitignore(5). */
 #ifndef PROJECT_IGNORE_H
 #define PROJECT_IGNORE_H
 
@@ -13,14 +13,17 @@ struct ignore {
     size_t count;
 };
 
-/* Adds the rules in the text of a file. They apply to paths without their first `folder_bytes` bytes, which
+/* Adds the rules in the bytes of a file. They apply to paths without their first `folder_bytes` bytes, which
  * name the folder of that file, with its slash. */
-void ignore_add(struct ignore *ignore, const char *text, size_t folder_bytes);
+void ignore_add(struct ignore *ignore, const char *text, size_t bytes, size_t folder_bytes);
 
 /* Keeps only the first `count` rules. With 0, everything is freed. */
 void ignore_truncate(struct ignore *ignore, size_t count);
 
-/* True if the last rule that matches leaves this path out. It must be below the folders of all rules. */
-bool ignore_matches(const struct ignore *ignore, const char *path, bool is_folder);
+/* IGNORE_NEARLY: the path is not left out, but would be without blanks around a rule, or "./" before it. */
+enum ignore_verdict { IGNORE_NO, IGNORE_NEARLY, IGNORE_YES };
+
+/* The last rule that matches decides. The path must be below the folders of all rules. */
+enum ignore_verdict ignore_judge(const struct ignore *ignore, const char *path, bool is_folder);
 
 #endif

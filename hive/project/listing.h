@@ -15,12 +15,15 @@ enum {
     PROJECT_LISTING_BYTES = 32 * 1024 * 1024,
 };
 
+/* The bits in which the usual umasks, 022 and 002, differ from none. Alone, they are no change of a file. */
+#define LISTING_SHARED_WRITING 0022U
+
 enum entry_type { ENTRY_FILE = 'f', ENTRY_FOLDER = 'd', ENTRY_LINK = 'l' };
 
 struct project_entry {
     enum entry_type type;
     unsigned mode; /* up to 0777 */
-    /* Owned. Only a link has a target. */
+    /* Owned. Only a link has a target, and what scan.h has listed instead of one. */
     char *path, *target;
     uint64_t size;
     uint8_t hash[PROJECT_HASH_BYTES];

@@ -67,6 +67,47 @@ int project_build(struct project *project, const char *old_stream, struct hive_e
     return result;
 }
 
+/* The pieces of the contents do not depend on the listing, so only that is cut again. */
+static bool has_id_with(const struct project *project, const struct listing *listing, const char *id)
+{
+    struct hive_buffer encoded = {0}, index = {0};
+    char digest[HIVE_DIGEST_BYTES];
+    size_t first = 0;
+    listing_encode(listing, &encoded);
+    pieces_cut(pieces_view(&encoded), encoded.size, &index);
+    while (project->offsets[first] < encoded.size)
+        first++;
+    size_t at = PROJECT_INDEX_HEAD_BYTES + first * PROJECT_INDEX_ROW_BYTES;
+    hive_buffer_append(&index, project->index.data + at, project->index.size - at);
+    hive_digest(index.data, index.size, digest);
+    hive_buffer_finish(&index);
+    hive_buffer_finish(&encoded);
+    return strcmp(digest, id) == 0;
+}
+
+bool project_differs_by_umask(const struct project *project, const char *id)
+{
+    static const unsigned masks[] = {022, 002, 077, 027, 007, 0};
+    enum { KEEPS_PRIVATE = 1, KEEPS_PARENTS = 2, VARIANTS = 4 };
+    struct listing trial = project->listing;
+    trial.entries = hive_calloc(trial.count + 1, sizeof *trial.entries);
+    bool is_found = false;
+    for (size_t turn = 0; turn < VARIANTS * sizeof masks / sizeof *masks && !is_found; turn++) {
+        for (size_t i = 0; i < trial.count; i++) {
+            struct project_entry *entry = &trial.entries[i];
+            *entry = project->listing.entries[i];
+            /* A key may be private under every umask, and listing_add_parents uses none. */
+            bool is_kept = entry->type == ENTRY_LINK || (turn & KEEPS_PRIVATE && !(entry->mode & 077)) ||
+                           (turn & KEEPS_PARENTS && !entry->rank);
+            if (!is_kept)
+                entry->mode = (entry->mode >> 6) * 0111 & ~masks[turn / VARIANTS];
+        }
+        is_found = has_id_with(project, &trial, id);
+    }
+    free(trial.entries);
+    return is_found;
+}
+
 void project_locate_pieces(struct project *project)
 {
     struct fsm_bytes index = pieces_view(&project->index);

@@ -21,6 +21,9 @@ struct project {
  * without a source are taken from `old_stream`. Returns 0 or a negative errno. */
 int project_build(struct project *project, const char *old_stream, struct hive_error *error);
 
+/* True if the project would have this id, had its files been made with another umask. */
+bool project_differs_by_umask(const struct project *project, const char *id);
+
 /* Sets `offsets` and `count` from a valid index. */
 void project_locate_pieces(struct project *project);
 

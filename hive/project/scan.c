@@ -19,16 +19,23 @@ enum {
 };
 
 struct scan {
+    struct scan_request *request;
     const struct scan_source *source;
     struct listing *listing;
     struct ignore ignore;
-    bool is_marked;
     struct hive_error *error;
 };
 
 static int fail(const struct scan *scan, const char *path, int code)
 {
     return hive_error_set(scan->error, -code, "cannot read %s: %s", path, strerror(code));
+}
+
+/* Git finds no rules in UTF-16, which PowerShell writes, or in lines that all end with CR alone. */
+static bool needs_decoding(const struct hive_buffer *text)
+{
+    bool is_utf16 = (uint8_t)text->data[0] >= 0xfe || strlen(text->data) < 2;
+    return is_utf16 || !memchr(text->data, '\n', text->size);
 }
 
 /* The folder is named by the first `bytes` of the path; 0: the current one. */
@@ -40,11 +47,13 @@ static int read_rules(struct scan *scan, const char *folder, size_t bytes)
     char *path = hive_format("%.*s%s" IGNORE_FILE, (int)bytes, folder, slash);
     int result = 0;
     if (lstat(path, &status) == 0) {
-        scan->is_marked = true;
-        result = hive_text_read(path, IGNORE_BYTES, &text, scan->error);
+        scan->request->is_marked = true;
+        result = hive_file_read(path, IGNORE_BYTES, &text, scan->error);
     }
+    if (!result && text.size && needs_decoding(&text))
+        result = hive_text_decode(path, &text, scan->error);
     if (!result && text.size)
-        ignore_add(&scan->ignore, text.data, bytes + strlen(slash));
+        ignore_add(&scan->ignore, text.data, text.size, bytes + strlen(slash));
     hive_buffer_finish(&text);
     free(path);
     return result;
@@ -60,11 +69,84 @@ static int read_rules_above(struct scan *scan)
     return result;
 }
 
-static int describe(const struct scan *scan, const FTSENT *found, struct project_entry *entry)
+/* The target, which the caller frees; or NULL and errno. */
+static char *read_link(const char *path)
 {
     char target[PATH_MAX];
+    ssize_t bytes = readlink(path, target, sizeof target);
+    return bytes < 0 ? NULL : hive_memdup(target, (size_t)bytes);
+}
+
+/* Its path in the project, which the caller frees. */
+static char *path_of(const struct scan *scan, const FTSENT *found)
+{
+    const char *top = scan->source->path;
+    const char *rest = found->fts_level ? found->fts_path + strlen(scan->source->root) : "";
+    rest += *rest == '/';
+    return hive_format("%s%s%s", top, *top && *rest ? "/" : "", rest);
+}
+
+/* True if one of two paths is the other one, or is below it. "" is the top. */
+static bool are_related(const char *a, const char *b)
+{
+    return !*a || !*b || !strcmp(a, b) || listing_is_below(a, b, strlen(b)) ||
+           listing_is_below(b, a, strlen(a));
+}
+
+/* True if a relative link names a place that a source fills. */
+static bool leads_inside(const struct scan *scan, const FTSENT *link, const char *target)
+{
+    const FTSENT *folder = link->fts_parent;
+    char *own = path_of(scan, link), *end = strrchr(own, '/');
+    bool is_inside = true;
+    for (; is_inside && (!strncmp(target, "../", 3) || !strcmp(target, "..") || !strncmp(target, "./", 2));
+         target += strspn(target, "/")) {
+        if (target[1] == '.') {
+            is_inside = end && !(folder->fts_level > 0 && folder->fts_pointer);
+            end = end ? memrchr(own, '/', (size_t)(end - own)) : NULL;
+            folder = folder->fts_level > 0 ? folder->fts_parent : folder;
+        }
+        target += strspn(target, ".");
+    }
+    char *path = hive_format("%.*s%s", end ? (int)(end - own) + (*target != '\0') : 0, own, target);
+    bool is_filled = false;
+    for (size_t i = 0; i < scan->request->count; i++)
+        is_filled |= are_related(path, scan->request->sources[i].path);
+    free(path);
+    free(own);
+    return is_inside && is_filled;
+}
+
+/* A link stays one if it dangles here, too, or if the copy would have to contain itself. */
+static bool can_copy(const struct scan *scan, const FTSENT *link)
+{
+    struct stat status;
+    if (stat(link->fts_path, &status) < 0)
+        return false;
+    if (!S_ISDIR(status.st_mode))
+        return S_ISREG(status.st_mode);
+    char *target = realpath(link->fts_path, NULL), *root = realpath(scan->source->root, NULL);
+    bool is_above = !target || !root || !target[1] || listing_is_below(root, target, strlen(target));
+    free(root);
+    free(target);
+    return !is_above && ignore_judge(&scan->ignore, link->fts_path, true) != IGNORE_YES;
+}
+
+static bool must_follow(const struct scan *scan, const FTSENT *link)
+{
+    char *target = read_link(link->fts_path);
+    bool is_wanted =
+        target && (*target == '/' ? scan->request->copies_absolute_links : !leads_inside(scan, link, target));
+    free(target);
+    return is_wanted && can_copy(scan, link);
+}
+
+static int describe(const struct scan *scan, const FTSENT *found, struct project_entry *entry)
+{
     if (found->fts_info == FTS_NS || found->fts_info == FTS_ERR)
         return fail(scan, found->fts_path, found->fts_errno);
+    if ((found->fts_info == FTS_SL || found->fts_pointer) && !(entry->target = read_link(found->fts_path)))
+        return fail(scan, found->fts_path, errno);
     entry->mode = found->fts_statp->st_mode & 0777;
     if (found->fts_info == FTS_D) {
         entry->type = ENTRY_FOLDER;
@@ -72,13 +154,9 @@ static int describe(const struct scan *scan, const FTSENT *found, struct project
         entry->type = ENTRY_FILE;
         entry->size = (uint64_t)found->fts_statp->st_size;
         entry->source = hive_strdup(found->fts_path);
-    } else if (found->fts_info == FTS_SL) {
-        ssize_t bytes = readlink(found->fts_path, target, sizeof target);
-        if (bytes < 0)
-            return fail(scan, found->fts_path, errno);
+    } else if (entry->target) {
         entry->type = ENTRY_LINK;
         entry->mode = 0777;
-        entry->target = hive_memdup(target, (size_t)bytes);
     } else {
         return hive_error_set(scan->error, -EINVAL, "cannot read %s: it is not a regular file%s",
                               found->fts_path, found->fts_level ? "; name it in " IGNORE_FILE : "");
@@ -89,13 +167,10 @@ static int describe(const struct scan *scan, const FTSENT *found, struct project
 static int add(const struct scan *scan, const FTSENT *found)
 {
     struct project_entry entry = {0};
-    const char *top = scan->source->path;
-    const char *rest = found->fts_level ? found->fts_path + strlen(scan->source->root) : "";
-    rest += *rest == '/';
     int result = describe(scan, found, &entry);
-    if (result || (entry.type == ENTRY_FOLDER && !*top && !*rest))
+    if (result || (entry.type == ENTRY_FOLDER && !*scan->source->path && !found->fts_level))
         return result;
-    entry.path = hive_format("%s%s%s", top, *top && *rest ? "/" : "", rest);
+    entry.path = path_of(scan, found);
     listing_add(scan->listing, entry);
     if (!listing_is_path(entry.path))
         return hive_error_set(scan->error, -EINVAL,
@@ -115,14 +190,21 @@ static int visit(struct scan *scan, FTS *tree, FTSENT *found)
         return fail(scan, found->fts_path, found->fts_errno);
     int result = is_folder && !found->fts_level ? read_rules_above(scan) : 0;
     found->fts_number = (long)scan->ignore.count;
-    if (found->fts_level &&
-        (strcmp(found->fts_name, ".git") == 0 || ignore_matches(&scan->ignore, found->fts_path, is_folder))) {
+    enum ignore_verdict verdict =
+        found->fts_level ? ignore_judge(&scan->ignore, found->fts_path, is_folder) : IGNORE_NO;
+    if (verdict == IGNORE_YES || (found->fts_level && strcmp(found->fts_name, ".git") == 0)) {
         fts_set(tree, found, FTS_SKIP);
         return 0;
     }
+    if (verdict == IGNORE_NEARLY && !scan->request->nearly_ignored)
+        scan->request->nearly_ignored = hive_strdup(found->fts_path);
     bool is_in_shared = found->fts_level && (found->fts_parent->fts_statp->st_mode & S_IWOTH);
     if (is_in_shared && hive_file_check_owner(found->fts_path, scan->error) == -EPERM)
         return -EPERM;
+    if (found->fts_info == FTS_SL && !found->fts_pointer && must_follow(scan, found)) {
+        found->fts_pointer = found; /* marks it for its second visit, and for all below it */
+        return fts_set(tree, found, FTS_FOLLOW);
+    }
     if (!result && is_folder)
         result = read_rules(scan, found->fts_path, strlen(found->fts_path));
     return result ? result : add(scan, found);
@@ -134,10 +216,10 @@ void scan_source_finish(struct scan_source *source)
     free(source->path);
 }
 
-int scan_tree(const struct scan_source *source, struct listing *listing, bool *is_marked,
-              struct hive_error *error)
+int scan_tree(struct scan_request *request, size_t number, struct listing *listing, struct hive_error *error)
 {
-    struct scan scan = {.source = source, .listing = listing, .error = error};
+    const struct scan_source *source = &request->sources[number];
+    struct scan scan = {.request = request, .source = source, .listing = listing, .error = error};
     if (hive_file_check_owner(source->root, error) == -EPERM)
         return -EPERM;
     FTS *tree = fts_open((char *[]){source->root, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
@@ -160,6 +242,5 @@ int scan_tree(const struct scan_source *source, struct listing *listing, bool *i
     }
     fts_close(tree);
     ignore_truncate(&scan.ignore, 0);
-    *is_marked |= scan.is_marked;
     return result;
 }

@@ -16,9 +16,18 @@ struct scan_source {
 /* Frees both texts. */
 void scan_source_finish(struct scan_source *source);
 
-/* Appends the source and all that is below it. Sets `*is_marked` if it has a .hiveignore. Returns 0
- * or a negative errno. */
-int scan_tree(const struct scan_source *source, struct listing *listing, bool *is_marked,
-              struct hive_error *error);
+/* A relative link that leads out of all sources would dangle on the drone, so it is listed as what it leads
+ * to. An absolute one names a path of the drone, and stays a link. */
+struct scan_request {
+    const struct scan_source *sources;
+    size_t count;
+    bool copies_absolute_links;
+    /* Results: there is a .hiveignore; the first path with IGNORE_NEARLY, which the caller frees. */
+    bool is_marked;
+    char *nearly_ignored;
+};
+
+/* Appends the source with this number, and all that is below it. Returns 0 or a negative errno. */
+int scan_tree(struct scan_request *request, size_t number, struct listing *listing, struct hive_error *error);
 
 #endif

@@ -105,7 +105,9 @@ static int create(struct reader *reader, int top, const struct project_entry *en
 static int hand_over(const struct unpack *unpack, int top, const struct project_entry *entry,
                      struct hive_error *error)
 {
-    unsigned shared = unpack->is_for_anybody ? entry->mode & 0500 : 0;
+    /* Programs such as MySQL ignore a file that everybody can write. */
+    unsigned rights = entry->type == ENTRY_FOLDER ? 0700 : 0500;
+    unsigned shared = unpack->is_for_anybody ? entry->mode & rights : 0;
     if (entry->type != ENTRY_LINK &&
         fchmodat(top, entry->path, entry->mode | shared >> 3 | shared >> 6, 0) < 0)
         return fail(entry->path, errno, error);

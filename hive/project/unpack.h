@@ -15,7 +15,7 @@ struct unpack {
     bool has_owner;
     uid_t user;
     gid_t group;
-    /* Everybody may read and execute what the owner may. */
+    /* Everybody may read and execute what the owner may, and write in the same folders. */
     bool is_for_anybody;
 };
 

@@ -89,8 +89,11 @@ static _Noreturn void become(const struct command_process *process, const struct
     }
     enum start_step step = launch_become_guest(launch, argv, streams);
     int code = errno;
+    char hint[LAUNCH_HINT_BYTES] = "";
+    if (step == STEP_INTERPRETER)
+        launch_explain_interpreter(argv[0], hint);
     dprintf(errors, "hive: cannot %s %s: %s%s\n", step == STEP_CWD ? "enter the directory for" : "run",
-            argv[0], strerror(code), step == STEP_INTERPRETER ? HIVE_NO_INTERPRETER : "");
+            argv[0], strerror(code), hint);
     _exit(code == ENOENT ? SPAWN_NOT_FOUND : SPAWN_CANNOT_RUN);
 }
 

@@ -107,7 +107,7 @@ static bool write_files(const struct launch *launch)
 {
     if (launch->is_container && chmod(".", 0777) < 0)
         return false;
-    errno = -hive_task_files_write(launch->spec->files);
+    errno = -hive_task_files_write(launch->spec->files, launch->is_container ? 0777 : 0755);
     return !errno;
 }
 
@@ -173,12 +173,42 @@ enum start_step launch_become_guest(const struct launch *launch, char **argv, co
     return launch_become(&guest, streams);
 }
 
+/* Opens the file that execvp has found; or returns NULL. */
+static FILE *open_program(const char *name)
+{
+    const char *folders = strchr(name, '/') ? NULL : getenv("PATH");
+    FILE *file = folders ? NULL : fopen(name, "re");
+    for (const char *at = folders; at && !file; at = strchr(at, ':') ? strchr(at, ':') + 1 : NULL) {
+        int bytes = (int)strcspn(at, ":");
+        char *path = hive_format("%.*s%s%s", bytes, at, bytes ? "/" : "", name);
+        file = fopen(path, "re");
+        free(path);
+    }
+    return file;
+}
+
+void launch_explain_interpreter(const char *program, char hint[LAUNCH_HINT_BYTES])
+{
+    char path[160] = "";
+    FILE *file = open_program(program);
+    bool is_script =
+        file && fscanf(file, "#!%*[ \t]") >= 0 && ftell(file) >= 2 && fscanf(file, "%159[^ \t\n]", path) == 1;
+    if (file)
+        fclose(file);
+    if (!is_script)
+        snprintf(hint, LAUNCH_HINT_BYTES,
+                 " (the file exists, but its dynamic loader does not: it was built for another system)");
+    else if (strchr(path, '\r'))
+        snprintf(hint, LAUNCH_HINT_BYTES, " (the file exists, but its lines end with CR LF, as on Windows)");
+    else
+        snprintf(hint, LAUNCH_HINT_BYTES,
+                 " (the file exists, but the interpreter %s in its first line does not)", path);
+}
+
 /* What the user may not know about a program that was not found. */
-static const char *explain_missing(const struct exec_spec *spec, enum start_step step)
+static const char *explain_missing(const struct exec_spec *spec)
 {
     const char *name = spec->argv[0];
-    if (step == STEP_INTERPRETER)
-        return HIVE_NO_INTERPRETER;
     if (strchr(name, ' ')) /* "a | b", as one word */
         return " (there is no shell: to run a line, use sh -c)";
     if (!strchr(name, '/'))
@@ -231,6 +261,7 @@ pid_t launch_program(const struct launch *launch, const int streams[3], struct t
     struct {
         enum start_step step;
         int code;
+        char hint[LAUNCH_HINT_BYTES];
     } failed = {0};
     int failure[2];
     if (spec->project && !write_project(launch, status))
@@ -243,6 +274,8 @@ pid_t launch_program(const struct launch *launch, const int streams[3], struct t
     if (program == 0) {
         failed.step = launch_become(launch, streams);
         failed.code = errno;
+        if (failed.step == STEP_INTERPRETER)
+            launch_explain_interpreter(spec->argv[0], failed.hint);
         _exit(write(failure[1], &failed, sizeof failed) == sizeof failed ? 127 : 126);
     }
     if (program < 0)
@@ -267,7 +300,7 @@ pid_t launch_program(const struct launch *launch, const int streams[3], struct t
                         "can reach)");
         else /* the same codes as in a shell */
             launch_fail(status, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
-                        failed.code == ENOENT ? explain_missing(spec, failed.step) : "");
+                        failed.code == ENOENT && !*failed.hint ? explain_missing(spec) : failed.hint);
         close(failure[0]);
         return 0;
     }

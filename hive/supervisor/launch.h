@@ -31,6 +31,10 @@ enum start_step launch_become(const struct launch *launch, const int streams[3])
  * are. */
 enum start_step launch_become_guest(const struct launch *launch, char **argv, const int streams[3]);
 
+/* After STEP_INTERPRETER, in the same process: what is missing, to follow the text of the errno. */
+#define LAUNCH_HINT_BYTES 256
+void launch_explain_interpreter(const char *program, char hint[LAUNCH_HINT_BYTES]);
+
 /* Starts the program, and closes its `streams`. Returns its pid. 0: it does not run, and the status says
  * why. */
 pid_t launch_program(const struct launch *launch, const int streams[3], struct task_status *status);

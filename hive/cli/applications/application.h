@@ -56,7 +56,7 @@ const cJSON *application_program(const cJSON *task);
 bool application_share_port(const cJSON *one, const cJSON *other);
 
 /* Appends a line to the array `lines` for each difference between a task, which may be NULL, and a request.
- * Values of variables, commands of checks and contents of files are left out. */
+ * Values of variables and commands of checks are left out, and so are files: see file_differences.h. */
 void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);
 
 #define APPLICATION_DATA_TO_COME INT64_MAX

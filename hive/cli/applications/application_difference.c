@@ -1,6 +1,5 @@
 /* Describes how a task differs from its entry in an application file, without secrets. */
 #include "cli/applications/application.h"
-#include "cli/tasks/small_files.h"
 #include "hive/memory.h"
 
 static void add_line(cJSON *lines, char *line)
@@ -36,35 +35,13 @@ static void add_variable(const char *name, const cJSON *old, const cJSON *wanted
         add_line(lines, hive_format("%s variable %s", sign_of(old, wanted), name));
 }
 
-static void add_file(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
-{
-    add_line(lines, hive_format("%s file %s", sign_of(old, wanted), name));
-}
-
-static cJSON *index_files(const cJSON *files)
-{
-    cJSON *index = cJSON_CreateObject();
-    const cJSON *file;
-    cJSON_ArrayForEach(file, files) {
-        const char *path = "";
-        hive_json_string(file, "path", &path, NULL);
-        cJSON_AddItemToObject(index, path, small_files_without_mark(file));
-    }
-    return index;
-}
-
 static void add_field(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
 {
     if (strcmp(name, "env") == 0) {
         compare_objects(old, wanted, add_variable, lines);
-    } else if (strcmp(name, "files") == 0) {
-        cJSON *before = index_files(old), *after = index_files(wanted);
-        compare_objects(before, after, add_file, lines);
-        cJSON_Delete(before);
-        cJSON_Delete(after);
     } else if (strcmp(name, "check") == 0) {
         add_line(lines, hive_format("%s check command", sign_of(old, wanted)));
-    } else {
+    } else if (strcmp(name, "files") != 0 && strcmp(name, "project") != 0) { /* see file_differences.h */
         char *before = old ? cJSON_PrintUnformatted(old) : NULL,
              *after = wanted ? cJSON_PrintUnformatted(wanted) : NULL;
         add_line(lines, hive_format("%s %s: %s%s%s", sign_of(old, wanted), application_key_of(name),
@@ -74,19 +51,11 @@ static void add_field(const char *name, const cJSON *old, const cJSON *wanted, c
     }
 }
 
-/* For programs with a project, whose files cli_copies_compare describes. */
-static void add_other_field(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines)
-{
-    if (strcmp(name, "files") != 0 && strcmp(name, "project") != 0)
-        add_field(name, old, wanted, lines);
-}
-
 void application_compare(const cJSON *task, const cJSON *request, cJSON *lines)
 {
     static const char *const fields[] = {"replicas", "restart", "schedule", "timezone"};
     const cJSON *before = application_program(task), *after = application_program(request);
-    bool has_project = hive_json_has(before, "project") || hive_json_has(after, "project");
-    compare_objects(before, after, has_project ? add_other_field : add_field, lines);
+    compare_objects(before, after, add_field, lines);
     for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
         const cJSON *old = hive_json_find(task, fields[i]), *wanted = hive_json_find(request, fields[i]);
         if (wanted && !cJSON_Compare(old, wanted, true))

@@ -8,6 +8,7 @@
 #include "cli/applications/application.h"
 #include "cli/tasks/copies.h"
 #include "cli/tasks/draft.h"
+#include "cli/tasks/first_lines.h"
 #include "drone/drivers.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
@@ -331,6 +332,7 @@ int application_translate(struct application *application, struct hive_error *er
             cJSON_AddStringToObject(entry->request, "restart", "never");
         if (check_outline(&reader) || read_keys(&reader))
             return application_locate(application, reader.at, error);
+        first_lines_warn(reader.draft.program);
     }
     return 0;
 }

@@ -1,8 +1,8 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
  * its own, so the next run finishes one that was interrupted. */
 #include "cli/applications/application.h"
-#include "cli/tasks/copies.h"
 #include "cli/tasks/failure.h"
+#include "cli/tasks/file_differences.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/wait.h"
@@ -162,10 +162,9 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     snprintf(step->id, sizeof step->id, "%s", task.id);
     step->revision = task.revision;
     step->differences = cJSON_CreateArray();
-    cli_copies_keep_form(&apply->cli, application_program(step->task), entry->request);
     application_compare(step->task, entry->request, step->differences);
-    cli_copies_compare(&apply->cli, application_program(step->task), application_program(entry->request),
-                       step->differences);
+    file_differences_list(&apply->cli, application_program(step->task), step->task && runs_once(step->task),
+                          entry->request, step->differences);
     if (!step->task)
         step->action = CREATE;
     else if (task.is_service != entry->is_service || runs_once(step->task) != is_once || task.is_stopping)

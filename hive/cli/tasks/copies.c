@@ -1,21 +1,18 @@
-/* Combines local files with those that a program has, and compares the files of two programs. */
+/* Combines local files with those that a program has. */
 #include "cli/tasks/copies.h"
 
 #include <errno.h>
 
 #include "base/task_files.h"
 #include "cli/tasks/files.h"
+#include "cli/tasks/first_lines.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/small_files.h"
-#include "hive/encoding.h"
 #include "hive/memory.h"
 #include "project/ignore.h"
 #include "project/scan.h"
 
-#define SHOWN_DIFFERENCES 10
-#define REMEDY            ": with a file " IGNORE_FILE ", even an empty one, a folder is sent as it is"
-
-static const char *project_of(const cJSON *program)
+const char *cli_copies_project_of(const cJSON *program)
 {
     const char *id = "";
     hive_json_string(program, "project", &id, NULL);
@@ -43,10 +40,10 @@ static int load_small_files(const cJSON *files, struct project *loaded, struct h
     return listing_settle(&loaded->listing, error);
 }
 
-/* Gives `loaded` a listing. If it comes from the cluster, it also gets an id. */
-static int load(const struct cli *cli, const cJSON *program, struct project *loaded, struct hive_error *error)
+int cli_copies_load(const struct cli *cli, const cJSON *program, struct project *loaded,
+                    struct hive_error *error)
 {
-    const char *id = project_of(program);
+    const char *id = cli_copies_project_of(program);
     if (!*id)
         return load_small_files(hive_json_find(program, "files"), loaded, error);
     const struct project *kept = cli_projects_find(id);
@@ -68,7 +65,8 @@ static void set_project(cJSON *program, const struct project *project)
 static int rebuild(const struct cli *cli, cJSON *program, struct project *loaded, const char *recipe,
                    const cJSON *small, struct hive_error *error)
 {
-    const struct project *kept = *project_of(program) ? cli_projects_find(project_of(program)) : NULL;
+    const struct project *kept =
+        *cli_copies_project_of(program) ? cli_projects_find(cli_copies_project_of(program)) : NULL;
     struct project project = {.listing = loaded->listing};
     loaded->listing = (struct listing){0};
     int result = listing_settle(&project.listing, error);
@@ -88,7 +86,7 @@ int cli_copies_remove(const struct cli *cli, cJSON *program, const char *path, s
 {
     struct project loaded = {0};
     char *clean = cli_files_normalize(path);
-    int result = load(cli, program, &loaded, error);
+    int result = cli_copies_load(cli, program, &loaded, error);
     if (!result && !listing_remove(&loaded.listing, clean))
         result = hive_error_set(error, -ENOENT, "the task has no file or folder '%s'", path);
     if (!result)
@@ -99,17 +97,6 @@ int cli_copies_remove(const struct cli *cli, cJSON *program, const char *path, s
 }
 
 /* ---- local files ---- */
-
-static int scan_entry(const char *base, const char *entry, struct listing *listing, bool *is_marked,
-                      struct hive_error *error)
-{
-    struct scan_source source;
-    int result = cli_files_parse(base, entry, &source, error);
-    if (!result)
-        result = scan_tree(&source, listing, is_marked, error);
-    scan_source_finish(&source);
-    return result;
-}
 
 /* The array "files" that the program would have, or NULL if they do not fit into the description. */
 static cJSON *read_small_files(const cJSON *program, const char *base, const struct hive_strings *entries)
@@ -126,53 +113,85 @@ static cJSON *read_small_files(const cJSON *program, const char *base, const str
     return files;
 }
 
-/* An absolute target, such as the interpreter of a virtual environment, may exist on the drone. */
-static bool leads_outside(const struct project_entry *link)
+static int scan_sources(struct scan_request *request, struct listing *listing, size_t *culprit,
+                        struct hive_error *error)
 {
-    const char *target = link->target;
-    for (const char *slash = link->path; (slash = strchr(slash, '/')) && !strncmp(target, "../", 3); slash++)
-        target += 3;
-    return strncmp(target, "../", 3) == 0;
+    for (*culprit = 0; *culprit < request->count; ++*culprit) {
+        size_t first = listing->count;
+        int result = scan_tree(request, *culprit, listing, error);
+        if (result)
+            return result;
+        first_lines_read(&request->sources[*culprit], listing, first);
+    }
+    return 0;
 }
 
-static void warn_of_broken_link(const struct listing *listing)
+static const char *find_absolute_link(const struct listing *listing)
 {
-    for (size_t i = 0; i < listing->count; i++) {
-        const struct project_entry *entry = &listing->entries[i];
-        if (entry->type == ENTRY_LINK && leads_outside(entry)) {
-            cli_fail(HIVE_EXIT_OK, "%s is a link to %s, which is outside the project: only the link is sent",
-                     entry->path, entry->target);
-            return;
-        }
+    for (size_t i = 0; i < listing->count; i++)
+        if (listing->entries[i].type == ENTRY_LINK && *listing->entries[i].target == '/')
+            return listing->entries[i].path;
+    return NULL;
+}
+
+/* `small` has the same files for a description, or is NULL. */
+static int add_sources(const struct cli *cli, cJSON *program, struct scan_request *request,
+                       const cJSON *small, const char *recipe, size_t *culprit, struct hive_error *error)
+{
+    struct project loaded = {0};
+    bool may_warn = !cli || !cli->quiet;
+    int result = cli_copies_load(cli, program, &loaded, error);
+    if (!result)
+        result = scan_sources(request, &loaded.listing, culprit, error);
+    if (!result)
+        result = listing_settle(&loaded.listing, error);
+    if (request->is_marked)
+        small = NULL;
+    if (request->nearly_ignored && may_warn)
+        cli_fail(HIVE_EXIT_OK,
+                 "warning: %s is sent: as in git, a line of " IGNORE_FILE
+                 " does not match it if that is indented, ends with a tab or begins with ./",
+                 request->nearly_ignored);
+    /* Released versions send such a link as a copy, and programs rely on that. */
+    const char *link = small && !request->copies_absolute_links ? find_absolute_link(&loaded.listing) : NULL;
+    if (!result && link) {
+        if (may_warn)
+            cli_fail(
+                HIVE_EXIT_OK,
+                "warning: the absolute link %s is sent as a copy only while the files are small: make it "
+                "relative to keep the copy, or add a file " IGNORE_FILE " to send the link",
+                link);
+        request->copies_absolute_links = true;
+        result = add_sources(cli, program, request, small, recipe, culprit, error);
+    } else if (!result && small && !small_files_find_loss(&loaded.listing)) {
+        small_files_set(program, small);
+    } else if (!result) {
+        result = rebuild(cli, program, &loaded, recipe, small, error);
     }
+    project_finish(&loaded);
+    return result;
 }
 
 static int add_entries(const struct cli *cli, cJSON *program, const char *base,
                        const struct hive_strings *entries, const char *recipe, size_t *culprit,
                        struct hive_error *error)
 {
-    struct project loaded = {0};
-    bool is_project = *project_of(program), may_warn = !cli || !cli->quiet;
-    int result = load(cli, program, &loaded, error);
+    struct scan_source *sources = hive_calloc(entries->count, sizeof *sources);
+    struct scan_request request = {.sources = sources, .count = entries->count};
+    int result = 0;
     for (size_t i = 0; i < entries->count && !result; i++) {
-        result = scan_entry(base, entries->items[i], &loaded.listing, &is_project, error);
+        result = cli_files_parse(base, entries->items[i], &sources[i], error);
         *culprit = result ? i : entries->count;
     }
-    cJSON *small = is_project ? NULL : read_small_files(program, base, entries);
-    if (small && listing_settle(&loaded.listing, NULL))
-        result = -EINVAL;
-    if (small && (result || !small_files_need_project(&loaded.listing))) {
-        result = 0;
-        small_files_set(program, small);
-        if (may_warn)
-            small_files_warn(&loaded.listing, "as a link leads to files that are not sent" REMEDY);
-    } else if (!result) {
-        if (may_warn)
-            warn_of_broken_link(&loaded.listing);
-        result = rebuild(cli, program, &loaded, recipe, small, error);
-    }
+    cJSON *small =
+        result || *cli_copies_project_of(program) ? NULL : read_small_files(program, base, entries);
+    if (!result)
+        result = add_sources(cli, program, &request, small, recipe, culprit, error);
+    for (size_t i = 0; i < entries->count; i++)
+        scan_source_finish(&sources[i]);
+    free(sources);
+    free(request.nearly_ignored);
     cJSON_Delete(small);
-    project_finish(&loaded);
     return result;
 }
 
@@ -188,7 +207,7 @@ int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
     hive_buffer_append_text(&recipe, base ? base : "");
     for (size_t i = 0; i < entries->count; i++)
         hive_json_append_string(&recipe, entries->items[i], strlen(entries->items[i]));
-    bool has_none = !*project_of(program) && !hive_json_has(program, "files");
+    bool has_none = !*cli_copies_project_of(program) && !hive_json_has(program, "files");
     const struct project *known = has_none ? cli_projects_find(recipe.data) : NULL;
     if (known)
         set_project(program, known);
@@ -196,90 +215,4 @@ int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
         result = add_entries(cli, program, base, entries, has_none ? recipe.data : "", culprit, error);
     hive_buffer_finish(&recipe);
     return result;
-}
-
-/* ---- differences ---- */
-
-void cli_copies_keep_form(const struct cli *cli, const cJSON *old, cJSON *request)
-{
-    cJSON *program = cli_projects_program_of(request);
-    const char *id = project_of(program);
-    const cJSON *files = hive_json_find(old, "files");
-    cJSON *wanted = cJSON_GetObjectItemCaseSensitive(program, "files");
-    if (*id && small_files_are_marked(files))
-        return;
-    if (!small_files_are_equal(files, *id ? cli_projects_small_files(id) : wanted)) {
-        small_files_mark(wanted);
-        return;
-    }
-    if (*id && !cli->quiet)
-        small_files_warn(&cli_projects_find(id)->listing, "until a file changes" REMEDY);
-    small_files_set(program, files);
-}
-
-static bool are_equal(const struct project_entry *a, const struct project_entry *b)
-{
-    return a->type == b->type && a->mode == b->mode && memcmp(a->hash, b->hash, sizeof a->hash) == 0 &&
-           (a->type != ENTRY_LINK || strcmp(a->target, b->target) == 0);
-}
-
-/* Takes the line. A path can have any bytes, but JSON cannot. */
-static void add_line(cJSON *lines, char *line)
-{
-    bool is_text = hive_is_utf8(line, strlen(line));
-    for (char *at = line; !is_text && *at; at++)
-        if ((unsigned char)*at > '~')
-            *at = '?';
-    cJSON_AddItemToArray(lines, cJSON_CreateString(line));
-    free(line);
-}
-
-static void add_difference(cJSON *lines, char sign, const struct project_entry *entry, size_t *count)
-{
-    static const char *const words[] = {
-        [ENTRY_FILE] = "file", [ENTRY_FOLDER] = "folder", [ENTRY_LINK] = "link"};
-    if (++*count <= SHOWN_DIFFERENCES)
-        add_line(lines, hive_format("%c %s %s", sign, words[entry->type], entry->path));
-}
-
-/* A folder that only one side has is one difference. Returns their number. */
-static size_t add_differences(const struct listing *old, const struct listing *wanted, cJSON *lines)
-{
-    size_t count = 0;
-    for (size_t a = 0, b = 0; a < old->count || b < wanted->count;) {
-        int order = a < old->count ? -1 : 1;
-        if (a < old->count && b < wanted->count)
-            order = listing_compare(old->entries[a].path, wanted->entries[b].path);
-        if (order < 0) {
-            add_difference(lines, '-', &old->entries[a], &count);
-            a = listing_skip(old, a);
-        } else if (order > 0) {
-            add_difference(lines, '+', &wanted->entries[b], &count);
-            b = listing_skip(wanted, b);
-        } else {
-            if (!are_equal(&old->entries[a], &wanted->entries[b]))
-                add_difference(lines, '~', &wanted->entries[b], &count);
-            a++;
-            b++;
-        }
-    }
-    return count;
-}
-
-void cli_copies_compare(const struct cli *cli, const cJSON *old, const cJSON *wanted, cJSON *lines)
-{
-    struct project before = {0}, after = {0};
-    struct hive_error error;
-    size_t count = 0;
-    if (strcmp(project_of(old), project_of(wanted)) == 0)
-        return;
-    /* The project of a job that has ended may have been freed. */
-    if (!load(cli, old, &before, &error) && !load(cli, wanted, &after, &error))
-        count = add_differences(&before.listing, &after.listing, lines);
-    if (!count)
-        add_line(lines, hive_strdup("~ files"));
-    if (count > SHOWN_DIFFERENCES)
-        add_line(lines, hive_format("~ files: %zu more", count - SHOWN_DIFFERENCES));
-    project_finish(&before);
-    project_finish(&after);
 }

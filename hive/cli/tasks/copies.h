@@ -1,10 +1,10 @@
-/* What --copy and the key "files" do. Small files stay in the description unless they would lose something
- * there (small_files.h). All others, and folders with a .hiveignore, become a project (projects.h). Thread:
- * main. */
+/* What --copy and the key "files" do. Files become a project (projects.h), unless the description can deliver
+ * them just as well (small_files.h). Thread: main. */
 #ifndef CLI_COPIES_H
 #define CLI_COPIES_H
 
 #include "cli/cli.h"
+#include "project/project.h"
 
 /* Both change the files that `program` has, and return 0 or a negative errno. `cli` may be NULL unless it has
  * a project already. */
@@ -17,12 +17,12 @@ int cli_copies_add(const struct cli *cli, cJSON *program, const char *base,
 /* Removes a file or folder from its project. */
 int cli_copies_remove(const struct cli *cli, cJSON *program, const char *path, struct hive_error *error);
 
-/* If `old`, which may be NULL, has the small files of the request in the form of version 1.1.0, gives the
- * request that form, so that an upgrade alone replaces nothing. Otherwise, marks its small files as newer. */
-void cli_copies_keep_form(const struct cli *cli, const cJSON *old, cJSON *request);
+/* The id of the program's project; empty: it has none. `program` may be NULL. */
+const char *cli_copies_project_of(const cJSON *program);
 
-/* If two programs have different projects, or only one has any, appends lines such as "~ file app.js" to the
- * array: at least one. `old` may be NULL. */
-void cli_copies_compare(const struct cli *cli, const cJSON *old, const cJSON *wanted, cJSON *lines);
+/* Gives `loaded` the listing of the program's files, and an id if that comes from the cluster. Small files
+ * are in its stream. The caller finishes it in every case. Returns 0 or a negative errno. */
+int cli_copies_load(const struct cli *cli, const cJSON *program, struct project *loaded,
+                    struct hive_error *error);
 
 #endif

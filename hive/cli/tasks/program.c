@@ -6,6 +6,7 @@
 #include "base/cron.h"
 #include "cli/tasks/copies.h"
 #include "cli/tasks/draft.h"
+#include "cli/tasks/first_lines.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
 
@@ -253,6 +254,8 @@ static int build(const struct run *run, const cJSON *service, struct draft *draf
         complete_schedule(draft, error))
         return -EINVAL;
     drop_replaced(run, draft);
+    if (!run->cli.quiet)
+        first_lines_warn(draft->program);
     if (cJSON_IsTrue(hive_json_find(draft->program, "data")) &&
         has_text(draft->program, "order", "start-first"))
         return REFUSE(

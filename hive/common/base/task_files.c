@@ -80,23 +80,23 @@ int hive_task_files_check(const cJSON *files, struct hive_error *error)
     return result;
 }
 
-static int make_parents(const char *path)
+static int make_parents(const char *path, unsigned mode)
 {
     int result = 0;
     for (const char *slash = strchr(path, '/'); slash && !result; slash = strchr(slash + 1, '/')) {
         char *parent = hive_memdup(path, (size_t)(slash - path));
-        if (mkdir(parent, 0700) < 0 ? errno != EEXIST : chmod(parent, 0755) < 0)
+        if (mkdir(parent, 0700) < 0 ? errno != EEXIST : chmod(parent, mode) < 0)
             result = -errno;
         free(parent);
     }
     return result;
 }
 
-static int write_file(const cJSON *file)
+static int write_file(const cJSON *file, unsigned folder_mode)
 {
     const char *path = hive_task_file_path(file);
     struct hive_buffer content = {0};
-    int result = make_parents(path);
+    int result = make_parents(path, folder_mode);
     if (result)
         return result;
     int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -112,10 +112,10 @@ static int write_file(const cJSON *file)
     return result;
 }
 
-int hive_task_files_write(const cJSON *files)
+int hive_task_files_write(const cJSON *files, unsigned folder_mode)
 {
     int result = 0;
     for (const cJSON *file = files ? files->child : NULL; file && !result; file = file->next)
-        result = write_file(file);
+        result = write_file(file, folder_mode);
     return result;
 }

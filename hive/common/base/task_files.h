@@ -18,7 +18,8 @@ int hive_task_files_check(const cJSON *files, struct hive_error *error);
 /* Of an element of a checked array. */
 const char *hive_task_file_path(const cJSON *file);
 
-/* Creates checked files in the current directory, readable by all who can enter it. 0 or a negative errno. */
-int hive_task_files_write(const cJSON *files);
+/* Creates checked files in the current directory, readable by all who can enter it. Their folders get this
+ * mode. 0 or a negative errno. */
+int hive_task_files_write(const cJSON *files, unsigned folder_mode);
 
 #endif

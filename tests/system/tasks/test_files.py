@@ -14,7 +14,7 @@ def cluster(start_cluster, tmp_path, monkeypatch):
     (tmp_path / "conf" / "bytes").write_bytes(bytes(range(256)))
     (tmp_path / "conf" / "empty").touch()
     (tmp_path / "show").write_text("#!/bin/sh\ncat conf/empty conf/bytes\n")
-    (tmp_path / "show").chmod(0o700)
+    (tmp_path / "show").chmod(0o755)
     made = start_cluster(queens=1)
     made.add_drone("--allow", "exec", "--data-dir", f"{made.directory}/data")
     made.await_drones()

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import signature
-from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_
+from cluster import PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, hive
 from containers import ENGINE_ARGS, import_image, needs_podman, open_engine
 from programs import start_drone, verb
 from projects import Project, entry, packed, stored_bytes
@@ -99,17 +99,28 @@ def test_ignored_files_and_git_stay_at_home(start):
 @pytest.mark.needs("git")
 def test_patterns_mean_what_they_mean_to_git(start):
     chance, names = random.Random(1), ["a", "b", "ab", ".c"]
-    for case in range(150):
+    for case in range(400):
         for _ in range(8):
             write("/".join([str(case), *chance.choices(names, k=chance.randrange(4)), chance.choice(names) + ".x"]))
-        parts = [*names, "*", "**", "**", "?", "[ab]*", "*.x", "a.x", "[!a]", "\\a"]
+        parts = [*names, "*", "**", "**", "?", "[ab]*", "*.x", "a.x", "[!a]", "\\a",
+                 "***", "[^/]*", "[b-a]", "[[:lower:]]", "[a", "", " a", "a ", "a\t", "a\r\r", "a\\ ", "."]
         rules = [chance.choice(["", "", "/", "!"]) + "/".join(chance.choices(parts, k=chance.randint(1, 3))) + chance.choice(["", "", "/"])
                  for _ in range(3)]
-        write(f"{case}/.hiveignore", "\n".join(rules))
+        write(f"{case}/.hiveignore", chance.choice(["\n", "\r\n"]).join([*rules, ""]))
     subprocess.run(["git", "init", "-q"], check=True)
     wanted = subprocess.check_output(["git", "ls-files", "--others", "--exclude-per-directory=.hiveignore"]).split()
-    assert 500 < len(wanted) < 1100
+    assert 2000 < len(wanted) < 3200
     assert set(shell(start(), "find . -type f -printf '%P '", "--copy=.").split()) == set(wanted)
+
+
+def test_a_line_that_git_reads_differently_than_it_looks_is_reported(start):
+    cluster = start()
+    write("secret")
+    for rules, is_sent in ((" secret\n", True), ("./secret\n", True), ("secret\t\n", True),
+                           ("secret\r\n".encode("utf-16"), False), ("a\rsecret\r", False)):
+        write(".hiveignore", rules)
+        result = verb(cluster, "run", "-w", "--copy=.", "ls")
+        assert (b"secret" in result.stdout, b"warning: ./secret is sent" in result.stderr) == (is_sent, is_sent), rules
 
 
 def test_an_edit_sends_little_and_a_rollback_needs_no_client(start):
@@ -163,31 +174,83 @@ def test_a_small_folder_arrives_as_it_is(start):
         assert shell(cluster, DESCRIBE, f"--copy={name}:.") == subprocess.check_output(["sh", "-c", DESCRIBE], cwd=name)
 
 
-def test_a_small_folder_that_gains_only_a_mode_a_link_or_an_empty_folder_has_changed(start):
+def test_a_service_gets_a_new_mode_link_or_empty_folder_and_a_job_runs_again_as_git_would_say(start):
     cluster = start()
-    for name, change, difference in (("executable", "chmod +x a", b"~ file a"), ("private", "chmod 600 a", b"~ file a"),
-                                     ("link", "ln -sf a b", b"~ link b"), ("empty", "mkdir logs", b"+ folder logs")):
+    for name, change, difference, runs_again in (
+        ("executable", "chmod +x a", "~ mode a", True), ("private", "chmod 600 a", "~ mode a", False),
+        ("link", "ln -sf a b", "~ link b", True), ("empty", "mkdir logs", "+ folder logs", False),
+    ):
         write(f"{name}/a")
         write(f"{name}/b")
-        write("hive.yaml", json.dumps({"name": name, "jobs": {name: {"command": ["sh", "-c", DESCRIBE], "files": [f"{name}:."]}}}))
+        entry = {"command": ["sleep", "600"], "files": [f"{name}:."]}
+        write("hive.yaml", json.dumps({"name": name, "services": {name: entry}, "jobs": {"job": {**entry, "command": ["true"]}}}))
         succeed(cluster, "apply", "--wait")
-        assert b"unchanged" in succeed(cluster, "apply")
         subprocess.run(change.split(), cwd=name, check=True)
-        assert re.findall(rb"(?m)^  (.*)", succeed(cluster, "apply", "--wait")) == [difference]
-        assert succeed(cluster, "logs", name) == subprocess.check_output(["sh", "-c", DESCRIBE], cwd=name)
-        assert b"unchanged" in succeed(cluster, "apply")
+        service, job = json.loads(succeed(cluster, "apply", "--wait", "--json"))["tasks"]
+        assert service["differences"] == [difference] and job["action"] == ("replace" if runs_again else "keep")
+        subprocess.run(["chmod", "go+w", f"{name}/a"], check=True)
+        assert succeed(cluster, "apply").count(b"unchanged") == 2
+        succeed(cluster, "down")
 
 
-def test_small_files_stay_in_the_description_with_copies_of_outer_links(start):
+@pytest.mark.parametrize("key_mode, change", [(0o600, "chmod g+w a/b a/b/large"), (0o644, "chmod -R go= a")])
+def test_another_umask_does_not_run_a_job_again_whose_files_were_freed(start, key_mode, change):
+    cluster = start(f"--keep-files={SLOWNESS}s")
+    write("hive.yaml", "name: shop\njobs:\n  migrate: {command: ['true'], files: [a/b]}\n")
+    write("a/b/large", noise(MB))
+    write("a/b/key", mode=key_mode)
+    os.chmod("a/b", 0o755)
+    succeed(cluster, "apply", "--wait")
+    await_(lambda: stored_bytes(cluster.queens[0]) == 0, "the project is freed")
+    subprocess.run(change.split(), check=True)
+    assert succeed(cluster, "apply") == b"migrate: unchanged\n"
+    os.chmod("a/b/large", 0o700)
+    assert succeed(cluster, "apply") == b"migrate: replaced\n  ~ files\n"
+
+
+@pytest.mark.parametrize("size", [0, 50_000])
+def test_a_relative_link_that_leads_outside_is_sent_as_a_copy_at_every_size(start, size):
+    write("app/large", bytes(size))
+    write("app/key", mode=0o600)
+    os.mkdir("app/logs")
+    for name in ("lib/a", "unsent/b", "unsent/deep/c", "../outer"):
+        write(name, name)
+    links = {"app/outer": "../../outer", "app/a": "../lib/a", "app/folder": "../unsent/deep", "unsent/deep/b": "../b", "unsent/deep/d": "c"}
+    for name, target in links.items():
+        os.symlink(target, name)
+    script = "cd app; stat -c '%a %F' key; test -d logs && find . -type l | sort; cat outer a folder/b folder/d"
+    assert shell(start(), script, "--copy=app", "--copy=lib") == b"600 regular empty file\n./a\n./folder/d\n../outerlib/aunsent/bunsent/deep/c"
+
+
+def test_links_that_cannot_be_copied_stay_links(start):
+    write("../outer", "text")
+    for name, target in {"up": "..", "dangling": "../nothing", "absolute": os.path.abspath("../outer")}.items():
+        os.symlink(target, name)
+    assert shell(start(), DESCRIBE, "--copy=.") == subprocess.check_output(["sh", "-c", DESCRIBE])
+
+
+def test_small_files_still_get_a_copy_for_an_absolute_link(start):
+    write("../outer", "text")
+    os.symlink(os.path.abspath("../outer"), "link")
+    result = verb(start(), "run", "-w", "--copy=.", "--", "find", "link", "-type", "f")
+    assert result.stdout == b"link\n" and b"make it relative" in result.stderr
+
+
+@pytest.mark.parametrize("head", ["#!{}\n", "#!/bin/sh\n'''exec' \"{}\" \"$0\" \"$@\"\n"])
+def test_a_first_line_that_points_into_the_folder_is_reported(head):
+    write(".venv/bin/gunicorn", head.format(os.path.realpath(".venv/bin/python")), 0o755)
+    for command, is_reported in (("[.venv/bin/gunicorn]", True), ("[.venv/bin/python, -m, gunicorn]", False)):
+        write("hive.yaml", f"name: shop\nservices:\n  web: {{files: [.], command: {command}}}\n")
+        result = hive("apply", "--check")
+        assert result.returncode == 0 and (b"'.venv/bin/python -m gunicorn'" in result.stderr) == is_reported
+
+
+def test_a_missing_interpreter_is_named(start):
     cluster = start()
-    for name in ("a", "../outer", ".git/HEAD"):
-        write(name, "text")
-    os.symlink("../outer", "b")
-    result = verb(cluster, "run", "--copy=.", "true")
-    assert b"b is sent as a copy" in result.stderr
-    assert cluster.task(result.stdout.decode().strip())["exec"]["files"] == [{"path": name, "content": "text"} for name in "ab"]
-    write(".hiveignore")
-    assert shell(cluster, "readlink b", "--copy=.") == b"../outer\n"
+    write("bin/script", "#! /nowhere/python -u\n", 0o755)
+    for words in (["bin/script"], ["--env=PATH=/usr:bin", "script"]):
+        result = verb(cluster, "run", "-w", "--copy=bin", *words)
+        assert result.returncode == 127 and b"the interpreter /nowhere/python in" in result.stderr and b"CR" not in result.stderr
 
 
 def test_too_much_is_refused_before_it_is_sent(start):
@@ -241,6 +304,39 @@ def test_the_oldest_ended_task_makes_room_for_an_upload_and_for_keys(start):
     succeed(cluster, "stop", "live", "--wait")
     await_(lambda: stored_bytes(cluster.queens[0]) < 2 * MB, "half of the store is free", 40 + PATIENCE_S)
     succeed(cluster, "restart", "-w", "newer")
+
+
+def test_old_revisions_make_room_for_a_new_one_but_never_the_last_good_one(start):
+    cluster = start("--max-store-bytes", str(4 * MB))
+    write("hive.yaml", SERVICE)
+
+    def deploy(version, size, *options):
+        write("version", str(version))
+        write("build", noise(size, version))
+        return verb(cluster, "apply", *options)
+
+    assert deploy(1, MB, "--wait").returncode == 0
+    write("hive.yaml", SERVICE.replace("files:", "check: {command: 'false'}, files:"))
+    for version in range(2, 8):
+        assert deploy(version, MB).returncode == 0
+        await_output(cluster, str(version).encode())
+    assert b"--max-store-bytes" in deploy(8, 3 * MB).stderr
+    assert b"does not have the files" in verb(cluster, "rollback", "web", "--to=2").stderr
+    succeed(cluster, "rollback", "web", "--to=6")
+    succeed(cluster, "rollback", "web", "--to=1")
+    await_output(cluster, b"1")
+
+
+@pytest.mark.slow
+def test_old_revisions_do_not_keep_the_store_nearly_full(start):
+    cluster = start("--max-store-bytes", str(5 * MB), f"--keep-files={4 * SLOWNESS}s")
+    write("hive.yaml", SERVICE)
+    for version in range(1, 5):
+        write("version", str(version))
+        write("build", noise(MB, version))
+        succeed(cluster, "apply", "--wait")
+    await_(lambda: 3 * MB < stored_bytes(cluster.queens[0]) < 4 * MB, "one revision has given up its files")
+    succeed(cluster, "rollback", "web", "--to=3")
 
 
 def test_only_the_token_and_the_drone_of_the_task_read_a_project(start):
@@ -372,5 +468,10 @@ def test_a_container_has_the_project_in_its_working_directory(start_cluster):
         cluster.add_drone("--allow=container", f"--data-dir={cluster.directory}/data", "--engine", engine, f"--engine-args={ENGINE_ARGS}")
         for option in ("--user=1234", "--cwd=/bin"):
             assert shell(cluster, "cat a/b", "--image=box", option, "--copy=.") == b"text"
+        for options in ([], ["--cwd=/app"]):
+            assert shell(cluster, "echo new >a/c && cat a/c", "--image=box", "--user=1234", *options, "--copy=.") == b"new\n"
+        write("../small/file")
+        shell(cluster, ": >small/new", "--image=box", "--user=1234", "--copy=../small")
+        assert shell(cluster, "cat bin/file", "--image=box", "--cwd=/", "--copy=../small:bin") == b""
         os.symlink("a/b", "link")
         assert shell(cluster, "cat link", "--image=box", "--cwd=/app", "--copy=.") == b"text"

@@ -1,0 +1,158 @@
+/* Neither another umask nor an upgrade of Hive is a change of the files. */
+#include "cli/tasks/file_differences.h"
+
+#include <sys/stat.h>
+
+#include "cli/tasks/copies.h"
+#include "cli/tasks/projects.h"
+#include "cli/tasks/small_files.h"
+#include "hive/encoding.h"
+#include "hive/memory.h"
+
+#define SHOWN_DIFFERENCES 10
+
+struct differences {
+    bool is_job;
+    cJSON *lines;
+    size_t count;
+};
+
+/* Takes the line. A path can have any bytes, but JSON cannot. */
+static void add_line(struct differences *found, char *line)
+{
+    bool is_text = hive_is_utf8(line, strlen(line));
+    for (char *at = line; !is_text && *at; at++)
+        if ((unsigned char)*at > '~')
+            *at = '?';
+    cJSON_AddItemToArray(found->lines, cJSON_CreateString(line));
+    free(line);
+}
+
+static void add(struct differences *found, const char *change, const char *path)
+{
+    if (++found->count <= SHOWN_DIFFERENCES)
+        add_line(found, hive_format("%s %s", change, path));
+}
+
+static void add_entry(struct differences *found, char sign, const struct project_entry *entry)
+{
+    static const char *const words[] = {
+        [ENTRY_FILE] = "file", [ENTRY_FOLDER] = "folder", [ENTRY_LINK] = "link"};
+    char change[16];
+    snprintf(change, sizeof change, "%c %s", sign, words[entry->type]);
+    add(found, change, entry->path);
+}
+
+/* An entry that only one side has is one difference, with all below it. Returns the number after those. */
+static size_t add_tree(struct differences *found, char sign, const struct listing *listing, size_t number)
+{
+    size_t end = listing_skip(listing, number);
+    bool counts = !found->is_job;
+    for (size_t i = number; i < end; i++)
+        counts |= listing->entries[i].type != ENTRY_FOLDER;
+    if (counts)
+        add_entry(found, sign, &listing->entries[number]);
+    return end;
+}
+
+static bool have_same_target(const struct project_entry *a, const struct project_entry *b)
+{
+    return a->target && b->target && strcmp(a->target, b->target) == 0;
+}
+
+static void add_changes(struct differences *found, const struct project_entry *old,
+                        const struct project_entry *wanted)
+{
+    unsigned modes = (old->mode ^ wanted->mode) & ~LISTING_SHARED_WRITING;
+    bool decides = wanted->type == ENTRY_FILE && modes & S_IXUSR;
+    if (old->type != wanted->type || memcmp(old->hash, wanted->hash, sizeof old->hash) != 0 ||
+        (old->type == ENTRY_LINK && !have_same_target(old, wanted)))
+        add_entry(found, '~', wanted);
+    else if (modes && (decides || !found->is_job))
+        add(found, "~ mode", wanted->path);
+}
+
+static void add_listings(struct differences *found, const struct listing *old, const struct listing *wanted)
+{
+    for (size_t a = 0, b = 0; a < old->count || b < wanted->count;) {
+        int order = a < old->count ? -1 : 1;
+        if (a < old->count && b < wanted->count)
+            order = listing_compare(old->entries[a].path, wanted->entries[b].path);
+        if (order < 0) {
+            a = add_tree(found, '-', old, a);
+        } else if (order > 0) {
+            b = add_tree(found, '+', wanted, b);
+        } else {
+            const struct project_entry *before = &old->entries[a++], *after = &wanted->entries[b];
+            /* Version 1.2.0 has sent links that are now copied. */
+            if (found->is_job && have_same_target(before, after)) {
+                b = listing_skip(wanted, b);
+            } else {
+                add_changes(found, before, after);
+                b++;
+            }
+        }
+    }
+}
+
+static void add_programs(const struct cli *cli, const cJSON *old, const cJSON *program,
+                         struct differences *found)
+{
+    struct project before = {0}, small = {0};
+    struct hive_error error;
+    const struct project *after = cli_projects_find(cli_copies_project_of(program));
+    if (!*cli_copies_project_of(program)) {
+        cli_copies_load(cli, program, &small, &error);
+        char *contents = small.stream;
+        project_build(&small, contents, &error);
+        free(contents);
+        after = &small;
+    }
+    /* The project of a job that has ended may have been freed. Then only its id is known. */
+    if (cli_copies_load(cli, old, &before, &error) == 0)
+        add_listings(found, &before.listing, &after->listing);
+    else if (!found->is_job || !project_differs_by_umask(after, cli_copies_project_of(old)))
+        add(found, "~", "files");
+    if (found->count > SHOWN_DIFFERENCES)
+        add_line(found, hive_format("~ files: %zu more", found->count - SHOWN_DIFFERENCES));
+    project_finish(&small);
+    project_finish(&before);
+}
+
+/* True if an earlier release may have made the description from the files of this project. */
+static bool is_earlier_form(const struct cli *cli, const cJSON *files, const char *id, bool is_job)
+{
+    const struct listing *listing = &cli_projects_find(id)->listing;
+    if (!small_files_are_equal(files, cli_projects_small_files(id)) || small_files_are_exact(files, listing))
+        return false;
+    if (!is_job && !cli->quiet)
+        cli_fail(HIVE_EXIT_OK, "%s, and all other modes, links and empty folders, arrive once a file changes",
+                 small_files_find_loss(listing)->path);
+    return true;
+}
+
+void file_differences_list(const struct cli *cli, const cJSON *old, bool is_job, cJSON *request, cJSON *lines)
+{
+    cJSON *program = cli_projects_program_of(request);
+    cJSON *small = cJSON_GetObjectItemCaseSensitive(program, "files");
+    const char *old_id = cli_copies_project_of(old), *id = cli_copies_project_of(program);
+    const cJSON *old_small = hive_json_find(old, "files");
+    struct differences found = {is_job, lines, 0};
+    if (!*old_id && !*id && small_files_are_equal(old_small, small)) {
+        small_files_set(program, old_small);
+        return;
+    }
+    small_files_mark(small);
+    if (*id && strcmp(old_id, id) == 0)
+        return;
+    if (!*id || !is_earlier_form(cli, old_small, id, is_job))
+        add_programs(cli, old, program, &found);
+    if (found.count || is_job) /* if a job runs again, then with the files as they are now */
+        return;
+    cJSON_DeleteItemFromObjectCaseSensitive(program, "files");
+    cJSON_DeleteItemFromObjectCaseSensitive(program, "project");
+    if (*old_id)
+        cJSON_AddStringToObject(program, "project", old_id);
+    else if (old_small)
+        small_files_set(program, old_small);
+}
