@@ -138,6 +138,7 @@ $(BUILD)/unit/%: LINKER = $(if $(SANITIZE),,$(GOLD))
 GOLD = $(call once,GOLD,command -v ld.gold >/dev/null && echo -fuse-ld=gold)
 
 $(OBJ)/hive/api/openapi.o: share/task.schema.json
+$(OBJ)/launcher/replicas/lab.o: $(wildcard share/lab/*)
 
 $(OBJ)/%.o: %.c Makefile
 	@mkdir -p $(@D)

@@ -82,3 +82,32 @@ int replica_command_parse(const char *line, const char *origin, struct words *wo
     hive_strings_finish(&typed);
     return result;
 }
+
+static bool is_folder(const char *origin, const char *name)
+{
+    return *name && (strchr(name, '/') || !is_in_path(name)) && check_file(origin, name) == EISDIR;
+}
+
+int replica_command_split_folder(const char *line, const char *origin, struct words *words,
+                                 struct hive_error *error)
+{
+    struct hive_strings typed = {0};
+    int result = 0;
+    if (is_folder(origin, line)) /* its path may have spaces */
+        hive_strings_append(&typed, line, strlen(line));
+    else if (is_file(origin, line) || words_split(line, &typed, NULL) || !typed.count ||
+             !is_folder(origin, typed.items[0]))
+        result = hive_error_set(error, -EINVAL, "%s is no folder", line);
+    for (size_t i = 0; !result && i < typed.count; i++)
+        words_add(words, i ? hive_strdup(typed.items[i]) : absolute(origin, typed.items[i]));
+    hive_strings_finish(&typed);
+    return result;
+}
+
+bool replica_command_is_folder(const char *line, const char *origin)
+{
+    struct words words = {0};
+    bool is_split = !replica_command_split_folder(line, origin, &words, NULL);
+    words_free(words.items);
+    return is_split;
+}

@@ -9,4 +9,11 @@
 int replica_command_parse(const char *line, const char *origin, struct words *words,
                           struct hive_error *error);
 
+/* True if the line begins with a folder instead of a program: see replicas/lab.h. */
+bool replica_command_is_folder(const char *line, const char *origin);
+
+/* Splits such a line. The folder becomes absolute if `origin` is. 0, or -EINVAL and a message. */
+int replica_command_split_folder(const char *line, const char *origin, struct words *words,
+                                 struct hive_error *error);
+
 #endif

@@ -10,7 +10,9 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/random.h"
+#include "replicas/command.h"
 #include "replicas/exchange.h"
+#include "replicas/lab.h"
 #include "replicas/program.h"
 #include "replicas/routes.h"
 
@@ -22,6 +24,7 @@ enum { DIRECTORY, NUMBER, ADDRESSES, PROTOCOL, ORIGIN, COMMAND, ARGUMENTS };
 struct replica_node {
     struct network_config config;
     char *addresses[HIVE_QUEENS];
+    struct hive_buffer lab_command;
     struct replica_api api;
     struct exchange exchange;
     int64_t ticks;
@@ -74,6 +77,16 @@ static void on_tick(uv_timer_t *timer)
     end(node, node->api.self, W_EXITCODE(EXIT_FAILURE, 0));
 }
 
+static int use_lab(struct replica_node *node)
+{
+    struct network_config *config = &node->config;
+    int result = lab_build(config->command, config->origin, "lab", &node->lab_command, &node->error);
+    config->protocol = protocol_find(LAB_PROTOCOL);
+    config->command = node->lab_command.data;
+    config->origin = realpath("lab", NULL);
+    return result;
+}
+
 static int configure(struct replica_node *node, char **arguments)
 {
     struct network_config *config = &node->config;
@@ -99,7 +112,7 @@ static int configure(struct replica_node *node, char **arguments)
     if (!config->protocol || node->api.self < 0 || node->api.self >= config->count ||
         chdir(config->directory))
         return hive_error_set(&node->error, -EINVAL, "invalid arguments for the node of a replica");
-    return 0;
+    return replica_command_is_folder(config->command, config->origin) ? use_lab(node) : 0;
 }
 
 static int serve(struct replica_node *node, char **arguments)

@@ -10,6 +10,7 @@
 #include "hive/memory.h"
 #include "process/children.h"
 #include "replicas/command.h"
+#include "replicas/lab.h"
 #include "replicas/protocol.h"
 
 static const struct hive_option *program_option(const struct hive_system *sys)
@@ -136,6 +137,8 @@ int system_options_find_program(const struct start *start, char **program, struc
     }
     *program = given ? hive_strdup(given) : search(sys->name);
     if (sys->program == SYSTEM_PROGRAM_WRAPPED) {
+        if (replica_command_is_folder(given, start->node.origin))
+            return lab_check(given, start->node.origin, error);
         struct words words = {0};
         int result = replica_command_parse(given, start->node.origin, &words, error);
         words_free(words.items);
