@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "check/rules.h"
 #include "check/values.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
@@ -32,10 +33,10 @@ bool clients_is_done(const struct trial *trial, uint64_t number)
 
 /* ---- replies ---- */
 
-static void take_slip(struct trial_slip *slip, const struct replica_reply *reply, char *text)
+static void take_slip(struct trial_slip *slip, uint64_t number, const struct replica_reply *reply, char *text)
 {
     if (!slip->number) {
-        slip->number = (uint64_t)reply->id;
+        slip->number = number;
         snprintf(slip->text, sizeof slip->text, "%s", text);
         snprintf(slip->quote, sizeof slip->quote, "%.*s", (int)reply->bytes, reply->data);
     }
@@ -48,26 +49,26 @@ static void on_value(void *has_value, uint64_t number)
     *(bool *)has_value = true;
 }
 
-static void check_form(struct trial *trial, const struct replica_reply *reply)
+static void check_form(struct trial *trial, uint64_t number, const struct replica_reply *reply)
 {
     const struct protocol *protocol = trial->settings->protocol;
-    bool is_get = trial->history.ops[reply->id].type == GET, has_value = false;
+    bool is_get = trial->history.ops[number].type == GET, has_value = false;
     const char *type = is_get ? protocol->get_ok : protocol->put_ok;
-    if (trial->requests[reply->id].expected)
+    if (trial->requests[number].expected)
         type = protocol->cas_ok;
     if (strcmp(reply->type, type) != 0)
-        take_slip(&trial->mistyped, reply,
+        take_slip(&trial->mistyped, number, reply,
                   hive_format("a reply has the type \"%s\" instead of \"%s\"", reply->type, type));
     if (is_get)
-        values_find(reply->data, reply->bytes, on_value, &has_value);
+        values_find(trial->value_base, reply->data, reply->bytes, on_value, &has_value);
     if (has_value && !reply->value)
-        take_slip(&trial->misnamed, reply,
+        take_slip(&trial->misnamed, number, reply,
                   hive_strdup("the reply to a get has its value in another field than \"value\""));
-    else if (has_value && *reply->value && value_parse(reply->value) == UINT64_MAX)
-        take_slip(&trial->misnamed, reply,
+    else if (has_value && *reply->value && value_parse(trial->value_base, reply->value) == UINT64_MAX)
+        take_slip(&trial->misnamed, number, reply,
                   hive_strdup("the field \"value\" has more than the value that was written"));
     else if (has_value && !reply->is_value_typed)
-        take_slip(&trial->mistyped, reply,
+        take_slip(&trial->mistyped, number, reply,
                   hive_format("a value that was written as a %s comes back as another type",
                               protocol->is_piped ? "number" : "string"));
 }
@@ -96,15 +97,36 @@ static bool is_refusal(const struct trial_request *request)
            (request->outcome == REPLICA_MISSING && request->expected);
 }
 
+static bool is_addressed(const struct trial_request *request, const struct replica_reply *reply)
+{
+    return reply->client_of == request->to && reply->client == request->client;
+}
+
+/* The operation that a reply is for; or 0. */
+static uint64_t find_operation(struct trial *trial, const struct replica_reply *reply)
+{
+    int64_t number = reply->id - trial->id_base;
+    if (number <= 0 || number > (int64_t)trial->history.count) {
+        trial->has_old_id |= reply->id > ID_MIN && number < 0;
+        return 0;
+    }
+    uint64_t twin = trial->requests[number].twin;
+    return twin && is_addressed(&trial->requests[twin], reply) ? twin : (uint64_t)number;
+}
+
 void clients_on_reply(void *context, int from, const struct replica_reply *reply)
 {
     struct trial *trial = context;
-    uint64_t number = (uint64_t)reply->id;
-    if (!number || number > trial->history.count || clients_is_done(trial, number))
+    uint64_t number = find_operation(trial, reply);
+    if (!number || clients_is_done(trial, number))
         return;
     const struct hive_history_op *op = &trial->history.ops[number];
     struct trial_request *request = &trial->requests[number];
     uint32_t *open = &trial->open_requests[request->to][request->client];
+    if (!is_addressed(request, reply))
+        take_slip(&trial->mistyped, number, reply,
+                  hive_format("a reply went to another client: \"%s\" must be the \"src\" of its request",
+                              trial->settings->protocol->destination));
     trial->traffic.tally.replies += !request->has_reply;
     request->outcome = reply->outcome;
     request->is_refused = is_refusal(request) && !request->has_reply;
@@ -115,12 +137,15 @@ void clients_on_reply(void *context, int from, const struct replica_reply *reply
     if (*open == number && reply->outcome != REPLICA_FAILED) /* after that, it may still take effect */
         *open = 0;
     if (reply->outcome == REPLICA_OK)
-        check_form(trial, reply);
+        check_form(trial, number, reply);
     else if (reply->outcome != REPLICA_MISSING || op->type != GET)
         return;
     if (op->type == GET && reply->value)
         snprintf(request->value, sizeof request->value, "%s", reply->value);
-    const struct hive_history_op answer = {.outcome = HIVE_HISTORY_DONE, .seen = value_parse(request->value)};
+    if (!trial->old_read && value_is_foreign(trial->value_base, request->value))
+        trial->old_read = number;
+    const struct hive_history_op answer = {.outcome = HIVE_HISTORY_DONE,
+                                           .seen = value_parse(trial->value_base, request->value)};
     hive_history_return(&trial->history, number, &answer, request->replied_us);
     trial->acknowledged++;
     if (op->type == PUT)
@@ -129,22 +154,23 @@ void clients_on_reply(void *context, int from, const struct replica_reply *reply
 
 /* ---- requests ---- */
 
-/* One without an open request. If there is none, the one that has waited longest gives up. */
-static int choose_client(const struct trial *trial, int replica)
+/* One from `first` on without an open request. If there is none, the one that has waited longest gives up. */
+static int choose_client(const struct trial *trial, int replica, int first)
 {
     const uint32_t *open = trial->open_requests[replica];
-    int chosen = 0;
-    for (int i = 1; i < REPLICA_CLIENTS / REPLICAS && open[chosen]; i++)
+    int chosen = first % (REPLICA_CLIENTS / REPLICAS);
+    for (int i = chosen + 1; i < REPLICA_CLIENTS / REPLICAS && open[chosen]; i++)
         if (open[i] < open[chosen])
             chosen = i;
     return chosen;
 }
 
+/* With `original`, it has the id of that operation. */
 static uint64_t invoke(struct trial *trial, enum hive_history_type type, unsigned key, uint64_t expected,
-                       int replica)
+                       int replica, uint64_t original)
 {
     char key_text[24], value[24], expected_value[24];
-    int client = choose_client(trial, replica);
+    int client = choose_client(trial, replica, original ? trial->requests[original].client + 1 : 0);
     uint64_t number = hive_history_invoke(
         &trial->history, &(struct hive_history_op){.type = type, .key = key}, trial_now_us(trial));
     trial->requests = hive_realloc(trial->requests, trial->history.capacity, sizeof *trial->requests);
@@ -158,9 +184,12 @@ static uint64_t invoke(struct trial *trial, enum hive_history_type type, unsigne
     trial->open_requests[replica][client] = (uint32_t)number;
     trial->traffic.tally.requests++;
     snprintf(key_text, sizeof key_text, "%u", key);
-    snprintf(value, sizeof value, "%" PRIu64, VALUE_BASE + number);
-    snprintf(expected_value, sizeof expected_value, "%" PRIu64, VALUE_BASE + expected);
-    const struct replica_request request = {(int64_t)number, key_text, type == PUT ? value : NULL,
+    snprintf(value, sizeof value, "%" PRIu64, trial->value_base + number);
+    snprintf(expected_value, sizeof expected_value, "%" PRIu64, trial->value_base + expected);
+    if (original)
+        trial->requests[original].twin = number;
+    int64_t id = trial->id_base + (int64_t)(original ? original : number);
+    const struct replica_request request = {id, key_text, type == PUT ? value : NULL,
                                             expected ? expected_value : NULL, client};
     if (!trial_is_over(trial))
         network_request(trial->network, replica, &request);
@@ -169,12 +198,17 @@ static uint64_t invoke(struct trial *trial, enum hive_history_type type, unsigne
 
 static struct client send_request(struct trial *trial, enum hive_history_type type, unsigned key, int replica)
 {
-    return (struct client){invoke(trial, type, key, 0, replica), trial->clock_ms};
+    return (struct client){invoke(trial, type, key, 0, replica, 0), trial->clock_ms};
 }
 
 uint64_t clients_cas(struct trial *trial, unsigned key, uint64_t expected, int replica)
 {
-    return invoke(trial, PUT, key, expected, replica);
+    return invoke(trial, PUT, key, expected, replica, 0);
+}
+
+uint64_t clients_put_twin(struct trial *trial, unsigned key, uint64_t original)
+{
+    return invoke(trial, PUT, key, 0, trial->requests[original].to, original);
 }
 
 struct nudges {
@@ -239,7 +273,7 @@ static int next_target(const struct trial *trial, struct client client, unsigned
 
 uint64_t clients_send(struct trial *trial, enum hive_history_type type, unsigned key, int replica, int64_t ms)
 {
-    uint64_t number = invoke(trial, type, key, 0, replica);
+    uint64_t number = invoke(trial, type, key, 0, replica, 0);
     TRIAL_AWAIT(trial, trial->requests[number].has_reply, ms);
     return number;
 }
@@ -255,11 +289,13 @@ void clients_await_answer(struct trial *trial, uint64_t number)
                      "the replica under test sent nothing");
 }
 
-bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side, int64_t ms)
+/* With `repair`, the time begins anew at each of its steps. */
+static bool keep_trying(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side,
+                        int64_t ms, const struct repair *repair)
 {
     struct client client = {0};
     const uint64_t first = trial->history.count + 1;
-    int64_t began_ms = trial->clock_ms;
+    int64_t began_ms = trial->clock_ms, until_ms = began_ms + ms, steps = 0;
     struct nudges nudges = {began_ms, .appends = count_appends(trial, side)};
     do {
         for (uint64_t number = first; number <= trial->history.count; number++)
@@ -270,20 +306,50 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
         /* A put would hide the stale state of a new leader, but a correct one may be waiting for it. */
         bool is_late = trial->clock_ms - began_ms > trial->settings->timeout_ms / 2;
         nudge(trial, is_late ? PUT : type, side, &nudges);
-    } while (trial_turn(trial, began_ms + ms));
+        if (repair && repair->steps > steps) {
+            steps = repair->steps;
+            until_ms = trial->clock_ms + ms;
+        }
+    } while (trial_turn(trial, until_ms));
     return false;
+}
+
+bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side, int64_t ms)
+{
+    return keep_trying(trial, type, key, side, ms, NULL);
+}
+
+static void require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side,
+                    bool needs_repair)
+{
+    struct traffic *traffic = &trial->traffic;
+    if (trial_is_over(trial))
+        return;
+    trial->required = type;
+    traffic->tally = (struct tally){0};
+    traffic->repair = (struct repair){.last_old_put = trial->history.count};
+    int64_t began_us = trial_now_us(trial), ms = trial_patience_ms(trial->settings->timeout_ms);
+    if (needs_repair && !traffic->has_indexes) /* its steps may not show */
+        ms += 2 * trial->settings->timeout_ms;
+    if (keep_trying(trial, type, key, side, ms, &traffic->repair) || trial_is_over(trial))
+        return;
+    bool lacks_leader = traffic->has_names && !traffic->tally.appends;
+    bool is_rejected = traffic->tally.rejected > traffic->tally.vote_requests + REPLICAS;
+    trial->liveness_rule =
+        (needs_repair && !lacks_leader) || is_rejected ? &rule_of_repair : &rule_of_elections;
+    trial_give_up(trial, REPLICA_NONE, "no %s succeeded in %.1f s, although %s were connected",
+                  type == PUT ? "put" : "get", (double)(trial_now_us(trial) - began_us) / 1e6,
+                  trial_names(side & trial->alive).text);
 }
 
 void clients_require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side)
 {
-    if (trial_is_over(trial))
-        return;
-    trial->required = type;
-    trial->traffic.tally = (struct tally){0};
-    if (!clients_try(trial, type, key, side, trial_patience_ms(trial->settings->timeout_ms)))
-        trial_give_up(trial, REPLICA_NONE, "no %s succeeded in %g s, although %s were connected",
-                      type == PUT ? "put" : "get", (double)trial->settings->timeout_ms / 1000,
-                      trial_names(side & trial->alive).text);
+    require(trial, type, key, side, false);
+}
+
+void clients_require_repair(struct trial *trial, unsigned key, unsigned side)
+{
+    require(trial, PUT, key, side, true);
 }
 
 void clients_require_all(struct trial *trial, enum hive_history_type type, unsigned side)

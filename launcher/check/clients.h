@@ -21,6 +21,8 @@ uint64_t clients_send(struct trial *trial, enum hive_history_type type, unsigned
                       int64_t ms);
 /* Sends a cas that expects the value of the operation `expected`, and does not wait. */
 uint64_t clients_cas(struct trial *trial, unsigned key, uint64_t expected, int replica);
+/* Sends a put of another client with the id and the replica of the last operation, and does not wait. */
+uint64_t clients_put_twin(struct trial *trial, unsigned key, uint64_t original);
 
 /* Gives the replica the chance to answer a request that it must not answer, and expects a sign of life. */
 void clients_await_answer(struct trial *trial, uint64_t number);
@@ -28,9 +30,12 @@ void clients_await_answer(struct trial *trial, uint64_t number);
 /* Sends requests until one gets an "ok". False if none has within `ms`. */
 bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side, int64_t ms);
 
-/* The same for a side that has to answer: after the timeout, the trial ends without progress. */
+/* The same for a side that has to answer: after the timeout, the trial ends without progress. The time does
+ * not count while the repair of a log advances, however slowly. */
 void clients_require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side);
-/* That for each key. */
+/* A put that can be committed only after a follower has caught up. */
+void clients_require_repair(struct trial *trial, unsigned key, unsigned side);
+/* A request for each key. */
 void clients_require_all(struct trial *trial, enum hive_history_type type, unsigned side);
 
 /* Several clients read and write at once, for `ms`. */

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "check/values.h"
 #include "diagram/lanes.h"
 #include "hive/terminal.h"
 
@@ -102,12 +101,11 @@ static void draw_step(struct drawing *drawing, int64_t at_us, const struct trial
 
 static void describe_request(const struct verdict_op *op, struct hive_buffer *text)
 {
-    uint64_t value = VALUE_BASE + op->op.number;
     if (op->request.expected)
-        hive_buffer_format(text, "cas key %u from %" PRIu64 " to %" PRIu64, op->op.key,
-                           VALUE_BASE + op->request.expected, value);
+        hive_buffer_format(text, "cas key %u from %" PRIu64 " to %" PRIu64, op->op.key, op->expected_value,
+                           op->value);
     else if (op->op.type == HIVE_HISTORY_PUT)
-        hive_buffer_format(text, "put key %u = %" PRIu64, op->op.key, value);
+        hive_buffer_format(text, "put key %u = %" PRIu64, op->op.key, op->value);
     else
         hive_buffer_format(text, "get key %u", op->op.key);
     hive_buffer_format(text, " at r%d", op->request.to + 1);
@@ -118,8 +116,7 @@ static void describe_reply(const struct verdict_op *op, struct hive_buffer *text
     hive_buffer_format(text, "r%d ", op->request.from + 1);
     if (op->op.type == HIVE_HISTORY_PUT) {
         hive_buffer_format(text, "%s %" PRIu64,
-                           op->op.outcome == HIVE_HISTORY_DONE ? "acknowledges" : "refuses",
-                           VALUE_BASE + op->op.number);
+                           op->op.outcome == HIVE_HISTORY_DONE ? "acknowledges" : "refuses", op->value);
     } else {
         hive_buffer_append_text(text, op->op.seen ? "answers " : "answers: no value");
         hive_terminal_escape(text, op->request.value, strlen(op->request.value));
@@ -141,7 +138,7 @@ static void draw_message(struct drawing *drawing, const struct event *event, boo
     } else {
         from = event->sender;
         receivers = op->request.trace.got[from];
-        hive_buffer_format(&text, "%" PRIu64 " reaches %s", VALUE_BASE + op->op.number,
+        hive_buffer_format(&text, "%" PRIu64 " reaches %s", op->value,
                            receivers ? trial_names(receivers).text : "no other replica");
     }
     struct lanes_row *row =

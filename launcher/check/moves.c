@@ -1,8 +1,6 @@
 /* Only a connected majority has to answer. Whatever else is missing is no failure of the program. */
 #include "check/moves.h"
 
-#include "check/rules.h"
-
 #define SETTLE_ATTEMPTS 3
 
 int move_follower(const struct trial *trial, int steps)
@@ -77,16 +75,6 @@ void move_put_and_kill_leader(struct trial *trial, unsigned side)
     trial_degrade(trial, (struct network_link){0});
 }
 
-void move_require_repair(struct trial *trial, unsigned key, unsigned side)
-{
-    /* A leader that goes back one entry at a time is slow, but correct. */
-    if (clients_try(trial, PUT, key, side, 2 * trial->settings->timeout_ms) || trial_is_over(trial))
-        return;
-    clients_require(trial, PUT, key, side);
-    if (trial_is_over(trial))
-        trial->liveness_rule = &rule_of_repair;
-}
-
 bool move_challenge(struct trial *trial, int candidate, unsigned voters)
 {
     bool has_won = campaign_run(trial, &(struct campaign){candidate, voters, .may_lose = true});
@@ -100,21 +88,12 @@ bool move_challenge(struct trial *trial, int candidate, unsigned voters)
     return has_won;
 }
 
-/* For a repair that only prepares the situation. Other scenarios judge its speed. */
-static bool await_repair(struct trial *trial, unsigned side)
-{
-    bool is_repaired = clients_try(trial, PUT, 0, side, trial_patience_ms(trial->settings->timeout_ms));
-    trial->is_miss_final |= !is_repaired;
-    return trial_expect(trial, is_repaired, "a log was not repaired in time");
-}
-
 bool move_elect(struct trial *trial, int replica, unsigned others)
 {
     unsigned side = ONLY(replica) | (ONLY(trial->leader) & others & trial->alive);
     side |= move_followers(trial, others & ~side, MAJORITY - COUNT_OF(side));
     move_cut_off(trial, side);
-    if (!await_repair(trial, side))
-        return false;
+    clients_require_repair(trial, 0, side);
     return move_settle(trial, side) == replica ||
            campaign_run(trial, &(struct campaign){.candidate = replica, .voters = side & ~ONLY(replica)});
 }
@@ -129,7 +108,7 @@ void move_read_through(struct trial *trial, int replica)
                      "the chosen leader answered no get");
     trial_kill(trial, ONLY(replica));
     trial_connect(trial, ALL);
-    await_repair(trial, ALL);
+    clients_require_repair(trial, 0, ALL);
 }
 
 void move_heal(struct trial *trial)

@@ -24,8 +24,6 @@ int move_settle(struct trial *trial, unsigned side);
 uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count);
 /* The followers have the put, but do not know that it is committed. */
 void move_put_and_kill_leader(struct trial *trial, unsigned side);
-/* A put that can be committed only after a follower has caught up. */
-void move_require_repair(struct trial *trial, unsigned key, unsigned side);
 
 /* A candidate that lacks committed entries asks for votes, and gets reads. True if it has won. */
 bool move_challenge(struct trial *trial, int candidate, unsigned voters);

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "check/drawing.h"
-#include "check/values.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
 
 #define RULE_COLUMNS 68
+#define UNFINISHED   "the check did not finish"
 
 static const struct {
     const char *text, *json, *junit;
@@ -29,6 +29,21 @@ static const char *const outcomes[] = {
     [HIVE_HISTORY_DONE] = "ok",
     [HIVE_HISTORY_REFUSED] = "refused",
 };
+
+void check_report_warn(struct check_report *report, enum warning_kind kind, const char *text)
+{
+    if (text && !report->warnings[kind])
+        report->warnings[kind] = hive_strdup(text);
+}
+
+void check_report_finish(struct check_report *report)
+{
+    for (size_t i = 0; i < report->count; i++)
+        verdict_finish(&report->verdicts[i]);
+    free(report->verdicts);
+    for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
+        free(report->warnings[kind]);
+}
 
 static int count_of(const struct check_report *report, enum verdict_kind kind)
 {
@@ -63,25 +78,32 @@ static const struct verdict *cause_of(const struct check_report *report, const s
     return first;
 }
 
-enum coverage { RULE_EXERCISED, RULE_SUSPECTED, RULE_NOT_TESTED, COVERAGES };
-static const char *const coverage_texts[] = {"exercised", "suspected", "not tested"};
+enum coverage { RULE_NO_FAULT, RULE_SUSPECTED, RULE_NOT_TESTED, COVERAGES };
+static const char *const coverage_texts[] = {"no fault seen", "suspected", "not tested"};
 static const char *const coverage_codes[] = {"exercised", "suspected", "not_tested"};
 
-/* A rule is exercised if each of its scenarios has passed. */
+/* No fault was seen if each of its scenarios has passed, and none of their runs has failed for any reason. */
 static enum coverage coverage_of(const struct check_report *report, const struct rule *rule)
 {
-    for (size_t i = 0; i < report->count; i++)
-        if (report->verdicts[i].rule == rule)
+    for (size_t i = 0; i < report->count; i++) {
+        const struct verdict *verdict = &report->verdicts[i];
+        const struct scenario *scenario = verdict->scenario;
+        const struct rule *rule_of_rivals = scenario->needs_state ? &rule_of_stored_votes : &rule_of_votes;
+        if (verdict->rule == rule || (verdict->warnings[WARNING_LEADERS] && rule == rule_of_rivals))
             return RULE_SUSPECTED;
+    }
     for (const struct scenario *scenario = scenarios; scenario->name; scenario++) {
-        bool is_covered = scenario->rule != rule && scenario->other_rule != rule;
-        for (size_t i = 0; i < report->count; i++)
-            is_covered |=
-                report->verdicts[i].scenario == scenario && report->verdicts[i].kind == VERDICT_PASSED;
-        if (!is_covered)
+        bool has_passed = false, has_failed = false;
+        if (scenario->rule != rule && scenario->other_rule != rule)
+            continue;
+        for (const struct verdict *run = report->verdicts; run < report->verdicts + report->count; run++) {
+            has_passed |= run->scenario == scenario && run->kind == VERDICT_PASSED;
+            has_failed |= run->scenario == scenario && verdict_is_failure(run);
+        }
+        if (!has_passed || has_failed)
             return RULE_NOT_TESTED;
     }
-    return RULE_EXERCISED;
+    return RULE_NO_FAULT;
 }
 
 /* ---- text ---- */
@@ -163,22 +185,31 @@ static void describe_rules(const struct check_report *report, struct hive_buffer
     int counts[COVERAGES] = {0};
     for (const struct rule *const *rule = rules; *rule; rule++)
         counts[coverage_of(report, *rule)]++;
-    int tested = counts[RULE_EXERCISED] + counts[RULE_SUSPECTED];
+    int tested = counts[RULE_NO_FAULT] + counts[RULE_SUSPECTED];
     if (!tested)
         return;
     hive_buffer_append_text(text, "\nrules, with their sections of the Raft paper\n");
     for (enum coverage coverage = 0; coverage < COVERAGES; coverage++) {
         const char *label = coverage_texts[coverage];
         if (coverage == RULE_NOT_TESTED && counts[coverage] > tested) {
-            hive_buffer_format(text, "  %-11s the other %d\n", label, counts[coverage]);
+            hive_buffer_format(text, "  %-14s the other %d\n", label, counts[coverage]);
             break;
         }
         for (const struct rule *const *rule = rules; *rule; rule++) {
             if (coverage_of(report, *rule) == coverage) {
-                hive_buffer_format(text, "  %-11s %s (%s)\n", label, (*rule)->name, (*rule)->section);
+                hive_buffer_format(text, "  %-14s %s (%s)\n", label, (*rule)->name, (*rule)->section);
                 label = "";
             }
         }
+    }
+}
+
+static void describe_warnings(const struct check_report *report, struct hive_buffer *text)
+{
+    for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++) {
+        if (report->warnings[kind])
+            hive_buffer_append_text(text, "\n");
+        describe_part(text, "warning", report->warnings[kind], RULE_COLUMNS);
     }
 }
 
@@ -193,10 +224,11 @@ void check_report_text(const struct check_report *report, struct hive_buffer *te
         }
     }
     describe_rules(report, text);
+    describe_warnings(report, text);
     for (enum verdict_kind kind = 0; kind < VERDICT_KINDS; kind++)
         if (!kind || count_of(report, kind))
             hive_buffer_format(text, "%s%d %s", kind ? ", " : "\n", count_of(report, kind), kinds[kind].text);
-    hive_buffer_append_text(text, "\n");
+    hive_buffer_append_text(text, report->is_finished ? "\n" : "; " UNFINISHED "\n");
 }
 
 /* ---- JSON ---- */
@@ -208,18 +240,19 @@ static void add_string(struct hive_buffer *json, const char *name, const char *v
         hive_json_append_string(json, value, strlen(value));
 }
 
-static void add_op(struct hive_buffer *json, const struct hive_history_op *op,
-                   const struct trial_request *request)
+static void add_op(struct hive_buffer *json, const struct verdict_op *shown)
 {
+    const struct hive_history_op *op = &shown->op;
+    const struct trial_request *request = &shown->request;
     hive_buffer_format(json, "{\"key\":\"%u\",\"replica\":\"r%d\",\"sent_ms\":%.3f", op->key, request->to + 1,
                        (double)op->invoked_us / 1000);
     if (op->outcome == HIVE_HISTORY_DONE)
         hive_buffer_format(json, ",\"answered_ms\":%.3f", (double)op->returned_us / 1000);
     add_string(json, "type", op->type == HIVE_HISTORY_PUT ? "put" : "get");
     if (request->expected)
-        hive_buffer_format(json, ",\"expected\":\"%" PRIu64 "\"", VALUE_BASE + request->expected);
+        hive_buffer_format(json, ",\"expected\":\"%" PRIu64 "\"", shown->expected_value);
     if (op->type == HIVE_HISTORY_PUT)
-        hive_buffer_format(json, ",\"value\":\"%" PRIu64 "\"", VALUE_BASE + op->number);
+        hive_buffer_format(json, ",\"value\":\"%" PRIu64 "\"", shown->value);
     else
         add_string(json, "value", op->seen ? request->value : NULL);
     add_string(json, "outcome", outcomes[op->outcome]);
@@ -231,7 +264,7 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
     hive_buffer_format(json, ",\"at_ms\":%.3f,\"operations\":[", (double)verdict->at_us / 1000);
     for (size_t i = 0; i < verdict->op_count; i++) {
         hive_buffer_append_text(json, i ? "," : "");
-        add_op(json, &verdict->ops[i].op, &verdict->ops[i].request);
+        add_op(json, &verdict->ops[i]);
     }
     hive_buffer_append_text(json, "],\"faults\":[");
     for (size_t i = 0, count = 0; i < verdict->step_count; i++) {
@@ -262,12 +295,19 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
 
 void check_report_json(const struct check_report *report, struct hive_buffer *json)
 {
-    bool is_ok = check_report_status(report) == HIVE_EXIT_OK && !*report->settings->interrupted_by;
+    bool is_ok = check_report_status(report) == HIVE_EXIT_OK && report->is_finished;
     hive_buffer_format(json, "{\"ok\":%s,\"seed\":%" PRId64, is_ok ? "true" : "false",
                        report->settings->seed);
-    add_string(json, "program", report->settings->command);
+    add_string(json, "program", report->program);
     add_string(json, "protocol", report->settings->protocol->name);
-    hive_buffer_append_text(json, ",\"scenarios\":[");
+    hive_buffer_format(json, ",\"finished\":%s,\"warnings\":[", report->is_finished ? "true" : "false");
+    for (int kind = 0, count = 0; kind < WARNING_KINDS; kind++) {
+        if (report->warnings[kind]) {
+            hive_buffer_append_text(json, count++ ? "," : "");
+            hive_json_append_string(json, report->warnings[kind], strlen(report->warnings[kind]));
+        }
+    }
+    hive_buffer_append_text(json, "],\"scenarios\":[");
     for (size_t i = 0; i < report->count; i++) {
         const struct verdict *verdict = &report->verdicts[i];
         hive_buffer_format(json,
@@ -332,13 +372,27 @@ static void add_case(struct hive_buffer *xml, const struct check_report *report,
 void check_report_junit(const struct check_report *report, struct hive_buffer *xml)
 {
     int untested = count_of(report, VERDICT_NOT_TESTED), strict_errors = report->is_strict ? untested : 0;
+    bool would_be_green = !report->is_finished && check_report_status(report) == HIVE_EXIT_OK;
+    struct hive_buffer warnings = {0};
     hive_buffer_format(
         xml,
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n"
         "<testsuite name=\"launcher check\" tests=\"%zu\" failures=\"%d\" errors=\"%d\" skipped=\"%d\">\n",
-        report->count, count_of(report, VERDICT_BROKEN), count_errors(report) + strict_errors,
+        report->count + would_be_green, count_of(report, VERDICT_BROKEN),
+        count_errors(report) + strict_errors + would_be_green,
         count_of(report, VERDICT_SKIPPED) + untested - strict_errors);
     for (size_t i = 0; i < report->count; i++)
         add_case(xml, report, &report->verdicts[i]);
+    if (would_be_green)
+        hive_buffer_append_text(xml,
+                                "<testcase classname=\"raft\" name=\"check\"><error message=\"" UNFINISHED
+                                "\"></error></testcase>\n");
+    describe_warnings(report, &warnings);
+    if (warnings.size) {
+        hive_buffer_append_text(xml, "<system-err>");
+        add_xml(xml, warnings.data);
+        hive_buffer_append_text(xml, "</system-err>\n");
+    }
+    hive_buffer_finish(&warnings);
     hive_buffer_append_text(xml, "</testsuite>\n</testsuites>\n");
 }

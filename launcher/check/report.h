@@ -6,11 +6,21 @@
 
 struct check_report {
     const struct trial_settings *settings;
+    /* As it was typed. */
+    const char *program;
+    /* Owned, like the first warning of each kind. */
     struct verdict *verdicts;
     size_t count;
+    char *warnings[WARNING_KINDS];
+    /* All scenarios have run to their end. */
+    bool is_finished;
     /* "Not tested" changes the exit status; each scenario runs several times; the terminal has UTF-8. */
     bool is_strict, is_repeated, has_unicode;
 };
+
+/* Keeps a copy of `text`, unless it is NULL or there is a warning of that kind. */
+void check_report_warn(struct check_report *report, enum warning_kind kind, const char *text);
+void check_report_finish(struct check_report *report);
 
 /* The line of a scenario. */
 void check_report_line(const struct verdict *verdict, struct hive_buffer *text);

@@ -6,7 +6,7 @@
 
 const struct scenario scenarios[] = {
     {"no-faults", "clients use all replicas", script_no_faults, .rule = &rule_of_reads},
-    {"answers", "a missing key, and the types of replies", script_answers, .rule = &rule_of_outcomes,
+    {"answers", "a missing key, and the form of replies", script_answers, .rule = &rule_of_outcomes,
      .judges_types = true},
     {"cas", "several cas expect the same value", script_cas, .rule = &rule_of_cas, .needs_cas = true},
     {"leader-killed", "two leaders are killed in turn", script_leader_killed, .rule = &rule_of_safety,
@@ -59,7 +59,7 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     if (!trial_is_over(trial))
         scenario->run(trial);
     if (trial->is_miss_final || (trial->missed && scenario->needs_cas))
-        return; /* an unknown request or a long repair may keep it from answering */
+        return; /* an unknown request may keep it from answering */
     move_heal(trial);
     clients_require_all(trial, GET, ALL);
 }

@@ -11,7 +11,7 @@ struct scenario {
     /* What a wrong answer suggests, and another rule that it exercises, or NULL. */
     const struct rule *rule, *other_rule;
     bool needs_state, needs_cas;
-    /* A reply of a wrong type fails it. The others go on, so that one slip does not hide their results. */
+    /* A reply of a wrong form fails it. The others go on, so that one slip does not hide their results. */
     bool judges_types;
 };
 

@@ -5,6 +5,7 @@
 
 #define RANDOM_FAULTS 4
 #define CAS_RIVALS    4
+#define TWIN_ROUNDS   3
 
 void script_no_faults(struct trial *trial)
 {
@@ -15,10 +16,64 @@ void script_no_faults(struct trial *trial)
     clients_mix(trial, ALL, TRAFFIC_MS / 2);
 }
 
+enum pair_result { PAIR_SERVED, PAIR_CONFUSED, PAIR_UNCLEAR };
+
+static uint64_t put_after(struct trial *trial, unsigned key, uint64_t first, bool is_twin)
+{
+    const uint64_t second = is_twin ? clients_put_twin(trial, key, first)
+                                    : clients_send(trial, PUT, key, trial->requests[first].to, 0);
+    TRIAL_AWAIT(trial, trial->requests[first].has_reply && trial->requests[second].has_reply,
+                CHANCE_MS + trial->election_ms);
+    return second;
+}
+
+/* Two puts at once, and two in a row. Of twins, a table of open requests loses a reply, and a table of past
+ * requests loses a put. */
+static enum pair_result send_pairs(struct trial *trial, int replica, bool are_twins)
+{
+    int64_t ms = CHANCE_MS + trial->election_ms;
+    uint64_t first = clients_send(trial, PUT, 0, replica, 0), second = put_after(trial, 0, first, are_twins);
+    int done = clients_is_done(trial, first) + clients_is_done(trial, second);
+    int replies = trial->requests[first].has_reply + trial->requests[second].has_reply;
+    if (done < 2)
+        return done == 1 && replies == 1 ? PAIR_CONFUSED : PAIR_UNCLEAR;
+    first = clients_send(trial, PUT, 1, replica, ms);
+    if (!clients_is_done(trial, first) || !clients_is_done(trial, put_after(trial, 1, first, are_twins)))
+        return PAIR_UNCLEAR;
+    uint64_t get = clients_send(trial, GET, 1, replica, ms);
+    return clients_is_done(trial, get) && trial->history.ops[get].seen == first ? PAIR_CONFUSED : PAIR_SERVED;
+}
+
+/* A request may get no answer, so only a difference between twins and other pairs counts, and only if it
+ * repeats. */
+static bool confuses_twins(struct trial *trial, int replica)
+{
+    for (int round = 0; round < TWIN_ROUNDS; round++) {
+        if (send_pairs(trial, replica, false) != PAIR_SERVED || !trial->settings->protocol->has_client_ids)
+            return false;
+        trial_step(trial, "two clients of r%d use the same msg_id", replica + 1);
+        if (send_pairs(trial, replica, true) != PAIR_CONFUSED)
+            return false;
+        if (trial_is_over(trial))
+            return trial->has_crashed;
+    }
+    return true;
+}
+
 void script_answers(struct trial *trial)
 {
     bool is_answered = clients_try(trial, GET, MISSING_KEY, ALL, trial_patience_ms(trial_timer_ms(trial)));
     trial->is_miss_final = !trial_expect(trial, is_answered, "a get of a missing key got no answer");
+    if (!is_answered)
+        return;
+    trial_degrade(trial, (struct network_link){.delay_ms = 10}); /* so both of a pair are open at once */
+    bool is_confused = confuses_twins(trial, trial->leader) || confuses_twins(trial, move_follower(trial, 1));
+    trial_degrade(trial, (struct network_link){0});
+    if (is_confused && !trial->mistyped.number)
+        trial->mistyped = (struct trial_slip){
+            trial->last_put,
+            .text =
+                "requests of two clients with the same \"msg_id\" were confused: keep them by \"src\", too"};
 }
 
 /* True if the program has compared. */

@@ -15,7 +15,7 @@ void script_isolated_write(struct trial *trial)
     /* The next commits need the repaired logs of the minority. */
     unsigned side = minority | ONLY(majority & ONLY(trial->leader) ? trial->leader : FIRST_OF(majority));
     move_cut_off(trial, side);
-    move_require_repair(trial, 2, side);
+    clients_require_repair(trial, 2, side);
     clients_require(trial, PUT, 2, side);
     clients_require_all(trial, GET, side);
 }
@@ -52,7 +52,7 @@ void script_repaired_voter(struct trial *trial)
     move_settle(trial, majority);
     unsigned stale = move_followers(trial, majority, 2);
     int candidate = FIRST_OF(stale);
-    move_require_repair(trial, 1, move_cut_off(trial, stale));
+    clients_require_repair(trial, 1, move_cut_off(trial, stale));
     move_challenge(trial, candidate, (stale & ~ONLY(candidate)) | ONLY(old));
 }
 
@@ -200,7 +200,7 @@ void script_backlog(struct trial *trial)
         spare &= spare - 1;
     trial_kill(trial, spare); /* the next commit needs the one that is behind */
     trial_connect(trial, ALL);
-    move_require_repair(trial, 2, ALL);
+    clients_require_repair(trial, 2, ALL);
 }
 
 /* Of the three replicas that start first, only the witness has got the put. */

@@ -188,6 +188,11 @@ void script_restarted_voters(struct trial *trial)
                              .is_single = !trial->traffic.has_pre_votes};
     struct campaign second = {other, voters, GOAL_COMMIT, .is_single = true};
     trial_pause(trial, ONLY(other));
+    if (trial->settings->attempt % 2) { /* some voters ignore candidates as long as they know a leader */
+        trial_set_links(trial, ALL, 0);
+        trial_kill(trial, voters);
+        trial_start(trial, voters);
+    }
     if (!trial_expect(trial, campaign_run(trial, &first), "the first candidate was not elected"))
         return;
     trial_kill(trial, voters);

@@ -77,7 +77,9 @@ void slips_find(struct verdict *verdict, struct trial *trial)
     if (slip) {
         verdict->kind = VERDICT_BROKEN;
         verdict->at_us = trial->requests[slip->number].replied_us;
-        verdict_blame_slip(verdict, slip->text, slip->quote);
+        verdict_blame_slip(verdict, slip->text, *slip->quote ? slip->quote : NULL);
+    } else if (verdict->kind == VERDICT_BROKEN && trial->old_read) {
+        verdict_blame_slip(verdict, "a get returned a value of an earlier scenario: " OUTSIDE_FILES, NULL);
     }
     if (verdict->kind == VERDICT_NO_PROGRESS)
         blame_invalid_message(verdict, trial);
@@ -104,6 +106,20 @@ static bool works_with(struct trial_settings settings, const char *protocol, boo
     trial_finish(&trial);
     hive_file_remove_tree(directory, NULL);
     return works;
+}
+
+bool slips_remembers(const struct trial_settings *settings, const char *directory)
+{
+    struct trial trial;
+    if (trial_init(&trial, settings, directory, clients_on_reply, NULL))
+        return false;
+    trial_start(&trial, ALL);
+    clients_require(&trial, PUT, 0, ALL);
+    clients_try(&trial, GET, 1, ALL, trial_patience_ms(trial_timer_ms(&trial)));
+    bool remembers = trial.old_read || trial.has_old_id;
+    trial_finish(&trial);
+    hive_file_remove_tree(directory, NULL);
+    return remembers;
 }
 
 void slips_try_options(struct verdict *verdict, const struct trial_settings *settings, const char *directory)

@@ -7,11 +7,13 @@
 
 /* For each link. Without a limit, replicas that answer every message would multiply the copies. */
 #define COPIES_PER_TICK 4
+#define REPAIR_VISITS   4
 
 struct sighting {
     struct trial *trial;
     const struct transit *transit;
     bool is_lost, is_append;
+    uint64_t oldest_put;
 };
 
 static struct trace *trace_of(struct trial *trial, uint64_t number)
@@ -46,7 +48,7 @@ static void repeat(struct trial *trial, const struct transit *transit, uint64_t 
         const struct hive_history_op *op = &trial->history.ops[number];
         trial->requests[number].trace.may_be_repeated |= op->invoked <= order && op->returned >= order;
     }
-    values_find(transit->data, transit->bytes, on_repeated_value,
+    values_find(trial->value_base, transit->data, transit->bytes, on_repeated_value,
                 &(struct sighting){trial, transit, .is_append = is_append});
     trial->traffic.has_duplicated = true;
     trial->traffic.senders[transit->from].copies++;
@@ -153,12 +155,14 @@ void traffic_deliver(struct trial *trial, unsigned senders, unsigned receivers)
 
 static void on_value(void *context, uint64_t number)
 {
-    const struct sighting *sighting = context;
+    struct sighting *sighting = context;
     struct trial *trial = sighting->trial;
     struct trace *trace = trace_of(trial, number);
     int from = sighting->transit->from, to = sighting->transit->to;
     if (!trace)
         return;
+    if (!sighting->oldest_put || number < sighting->oldest_put)
+        sighting->oldest_put = number;
     if (!trace->sent[from])
         trace->sent_us[from] = trial_now_us(trial);
     trace->sent[from] |= ONLY(to);
@@ -210,6 +214,31 @@ static void count_sent(struct traffic *traffic, const struct transit *transit)
     }
 }
 
+static void visit(struct repair *repair, uint8_t *visits, uint64_t place)
+{
+    if (visits[place % REPAIR_PLACES] < REPAIR_VISITS) {
+        visits[place % REPAIR_PLACES]++;
+        repair->steps++;
+    }
+}
+
+static void follow_repair(struct traffic *traffic, const struct transit *transit, uint64_t oldest_put)
+{
+    struct repair *repair = &traffic->repair;
+    int from = transit->from, to = transit->to;
+    uint64_t index = clue_is_append(&transit->clue) ? transit->clue.next_index : 0;
+    if (index) {
+        traffic->has_indexes = true;
+        if (index < repair->indexes[from][to])
+            visit(repair, repair->index_visits[to], index);
+        repair->indexes[from][to] = index;
+    }
+    if (oldest_put && oldest_put <= repair->last_old_put && oldest_put != repair->puts[from][to]) {
+        visit(repair, repair->put_visits[to], oldest_put);
+        repair->puts[from][to] = oldest_put;
+    }
+}
+
 void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
 {
     struct trial *trial = context;
@@ -219,11 +248,12 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
         return; /* neither protocol requires that a repeated request is recognized */
     is_lost |= !(trial->alive & ONLY(transit->to));
     count_sent(traffic, transit);
-    values_find(transit->data, transit->bytes, on_value,
-                &(struct sighting){trial, transit, .is_lost = is_lost});
+    struct sighting sighting = {trial, transit, .is_lost = is_lost};
+    values_find(trial->value_base, transit->data, transit->bytes, on_value, &sighting);
     copy(trial, transit, is_lost);
     if (is_lost)
         return;
+    follow_repair(traffic, transit, sighting.oldest_put);
     ++*counter_of(&traffic->tally, &transit->clue);
     traffic->messages++;
     if (receiver->partner != transit->from)

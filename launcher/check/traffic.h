@@ -69,12 +69,26 @@ struct tally {
     int64_t vote_requests, votes, refused_votes, appends, accepted, rejected, others, requests, replies;
 };
 
+#define REPAIR_PLACES 4096
+
+/* Signs that a leader gets on with the log of a follower: its appends begin further back, or with another of
+ * the puts that are older than the wait. Zeroed at the start of a wait. */
+struct repair {
+    uint64_t last_old_put;
+    int64_t steps;
+    /* By sender and receiver: where the last append began, by its index and by its oldest put. */
+    uint64_t indexes[REPLICAS][REPLICAS], puts[REPLICAS][REPLICAS];
+    /* By receiver and place. An election may restart a repair, but one that goes in circles must run out. */
+    uint8_t index_visits[REPLICAS][REPAIR_PLACES], put_visits[REPLICAS][REPAIR_PLACES];
+};
+
 struct traffic {
     struct sender senders[REPLICAS];
     int64_t messages;
     struct tally tally;
-    /* What the messages of this program reveal: appends, pre-votes, and the values of puts. */
-    bool has_names, has_pre_votes, has_values;
+    struct repair repair;
+    /* What the messages of this program reveal: appends, pre-votes, the values of puts, and prevLogIndex. */
+    bool has_names, has_pre_votes, has_values, has_indexes;
     /* The replicas that have broadcast since the last acknowledged put. */
     unsigned broadcasters;
     /* Messages of these replicas arrive several times. */

@@ -1,13 +1,16 @@
 /* The replicas, the clock and the faults of a trial. */
 #include "check/trial.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "check/values.h"
 #include "hive/clock.h"
+#include "hive/random.h"
 
 #define TICK_MS      25
 #define BUSY_LOAD    3 /* of each processor, for which the timeout is added once more */
@@ -43,7 +46,7 @@ int64_t trial_patience_ms(int64_t ms)
 
 bool trial_is_over(const struct trial *trial)
 {
-    return *trial->trouble || *trial->settings->interrupted_by;
+    return *trial->trouble || *trial->settings->stop;
 }
 
 void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
@@ -216,7 +219,10 @@ void trial_star(struct trial *trial, unsigned hubs, unsigned others)
 static void on_exited(void *context, int replica, int status)
 {
     struct trial *trial = context;
-    trial->has_crashed |= !trial_is_over(trial);
+    if (trial_is_over(trial))
+        return;
+    trial->has_crashed = true;
+    trial->was_killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
     if (WIFSIGNALED(status))
         trial_give_up(trial, replica, "r%d ended by signal %d (%s)", replica + 1, WTERMSIG(status),
                       strsignal(WTERMSIG(status)));
@@ -235,13 +241,14 @@ void trial_start(struct trial *trial, unsigned replicas)
     for (int i = 0; i < REPLICAS && !trial_is_over(trial); i++)
         if (replicas & ONLY(i) && network_start(trial->network, i, &error))
             trial_give_up(trial, i, "%s", error.message);
-    trial->turned_ms = trial_now_us(trial) / 1000;
+    int64_t began_us = trial_now_us(trial);
+    trial->turned_ms = began_us / 1000;
     int64_t until_ms = trial->clock_ms + trial_patience_ms(trial->settings->timeout_ms);
     for (int i = 0; i < REPLICAS; i++)
         while (replicas & ONLY(i) && !trial_is_over(trial) && !network_replica(trial->network, i).is_ready)
             if (!trial_turn(trial, until_ms))
-                trial_give_up(trial, i, "r%d sent no \"%s\" in %g s", i + 1, protocol->hello,
-                              (double)trial->settings->timeout_ms / 1000);
+                trial_give_up(trial, i, "r%d sent no \"%s\" in %.1f s", i + 1, protocol->hello,
+                              (double)(trial_now_us(trial) - began_us) / 1e6);
 }
 
 void trial_kill(struct trial *trial, unsigned replicas)
@@ -266,14 +273,45 @@ void trial_pause(struct trial *trial, unsigned replicas)
     trial->paused = replicas;
 }
 
+/* ---- beginning and end ---- */
+
+/* Ids follow the clock, so they also rise from one check to the next: a program may remember the highest id
+ * of each client. */
+static struct {
+    pthread_mutex_t lock;
+    int64_t last_id;
+    uint64_t series;
+} used = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void choose_numbers(struct trial *trial)
+{
+    int64_t by_clock = ID_MIN + hive_clock_unix_ms() % ID_MIN;
+    pthread_mutex_lock(&used.lock);
+    used.series = used.series ? used.series + 1 : 1 + hive_random_below(VALUE_SERIES);
+    trial->value_base = value_base(used.series);
+    trial->id_base = by_clock > used.last_id ? by_clock : used.last_id;
+    pthread_mutex_unlock(&used.lock);
+}
+
+static void retire_ids(const struct trial *trial)
+{
+    int64_t last_id = trial->id_base + (int64_t)trial->history.count;
+    pthread_mutex_lock(&used.lock);
+    if (last_id > used.last_id)
+        used.last_id = last_id;
+    pthread_mutex_unlock(&used.lock);
+}
+
 int trial_init(struct trial *trial, const struct trial_settings *settings, const char *directory,
                void (*replied)(void *trial, int from, const struct replica_reply *reply),
                struct hive_error *error)
 {
     *trial =
         (struct trial){.settings = settings, .random = (uint64_t)settings->seed, .culprit = REPLICA_NONE};
+    choose_numbers(trial);
     trial->config = (struct network_config){.protocol = settings->protocol,
                                             .command = settings->command,
+                                            .origin = settings->origin,
                                             .count = REPLICAS,
                                             .directory = directory,
                                             .seed = trial->random,
@@ -299,6 +337,7 @@ int trial_init(struct trial *trial, const struct trial_settings *settings, const
 
 void trial_finish(struct trial *trial)
 {
+    retire_ids(trial);
     if (trial->network)
         network_destroy(trial->network);
     uv_close((uv_handle_t *)&trial->tick, NULL);

@@ -1,10 +1,11 @@
 /* One run of a scenario: five new replicas, the faults between them, and what clients saw. Functions that
  * wait run the event loop. Once the trial is over, they return at once, so a scenario needs no error
- * handling. Sets of replicas are bit masks. Main thread only. */
+ * handling. Sets of replicas are bit masks. A trial stays on one thread. */
 #ifndef CHECK_TRIAL_H
 #define CHECK_TRIAL_H
 
 #include <signal.h>
+#include <stdatomic.h>
 
 #include "check/traffic.h"
 #include "hive/history.h"
@@ -13,14 +14,18 @@
 #define TRIAL_TEXT  160
 #define CHANCE_MS   700 /* for an answer that a correct replica does not give */
 #define SETTLE_MS   200
+#define ID_MIN      INT64_C(1000000000) /* ids are longer than values, and below 2^31 */
 
 struct trial_settings {
     const struct protocol *protocol;
-    const char *command;
+    /* As in network_config. */
+    const char *command, *origin;
     int64_t seed, timeout_ms;
     bool keeps_state;
+    /* How often the situation has not arisen before. A scenario may then try another way. */
+    int attempt;
     /* Not 0: the trial ends. */
-    const volatile sig_atomic_t *interrupted_by;
+    const atomic_int *stop;
     /* Gets the text of each step. */
     void (*progress)(void *context, const char *text);
     void *context;
@@ -38,6 +43,8 @@ struct trial_request {
     int64_t replied_us;
     /* Among those of its replica. */
     int client;
+    /* Not 0: this later operation of another client has the same id. */
+    uint64_t twin;
     /* Not 0: it is a cas that expects the value of this operation. */
     uint64_t expected;
     struct trace trace;
@@ -86,6 +93,13 @@ struct trial {
     struct network_link quality;
     struct traffic traffic;
 
+    /* An operation has these plus its number as its id and value. Files of earlier trials have others. */
+    int64_t id_base;
+    uint64_t value_base;
+    /* A reply had the id of another trial; and the first get that returned such a value, or 0. */
+    bool has_old_id;
+    uint64_t old_read;
+
     struct hive_history history;
     /* Owned; by the number of the operation. */
     struct trial_request *requests;
@@ -97,7 +111,7 @@ struct trial {
     uint64_t last_put;
     /* The open request of each client of each replica; or 0. */
     uint32_t open_requests[REPLICAS][REPLICA_CLIENTS / REPLICAS];
-    /* The first value in a wrong field, and the first reply or value of a wrong type. */
+    /* The first value in a wrong field, and the first other slip in a reply, such as a wrong type. */
     struct trial_slip misnamed, mistyped;
     /* Not 0: the leader is killed at the first "ok" for this operation, or a later put. */
     uint64_t fatal_put;
@@ -107,10 +121,11 @@ struct trial {
     /* Why the trial ended early, or empty; and the replica that caused it, or REPLICA_NONE. */
     char trouble[TRIAL_TEXT];
     int culprit;
-    bool has_crashed;
+    /* It has ended by itself; and that was by SIGKILL, as for a lack of memory. */
+    bool has_crashed, was_killed;
     /* The last kind of request that had to succeed. */
     enum hive_history_type required;
-    /* What a stall would suggest now; or NULL. */
+    /* What its stall suggests; or NULL. */
     const struct rule *liveness_rule;
     /* Why the situation of the scenario did not arise, or NULL; and another attempt would not help. */
     const char *missed;

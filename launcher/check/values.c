@@ -2,23 +2,28 @@
 #include "check/values.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "hive/memory.h"
 
-#define VALUE_DIGITS 7
-#define VALUE_COUNT  1000000
+#define VALUE_DIGITS 9
+#define VALUE_MIN    UINT64_C(700000000)
 #define ENCODINGS    2 /* inside each other: of a command, and of the whole message */
 
 struct search {
+    uint64_t base;
     value_found *found;
     void *context;
 };
 
-/* Of the VALUE_DIGITS characters; 0 if they are no value. */
-static uint64_t number_at(const char *text)
+uint64_t value_base(uint64_t series)
+{
+    return VALUE_MIN + series % VALUE_SERIES * VALUE_COUNT;
+}
+
+/* Of the VALUE_DIGITS characters; 0 if they are not one of the `count` values after `base`. */
+static uint64_t number_at(const char *text, uint64_t base, uint64_t count)
 {
     uint64_t value = 0;
     for (int i = 0; i < VALUE_DIGITS; i++) {
@@ -26,20 +31,26 @@ static uint64_t number_at(const char *text)
             return 0;
         value = 10 * value + (uint64_t)(text[i] - '0');
     }
-    return value > VALUE_BASE && value < VALUE_BASE + VALUE_COUNT ? value - VALUE_BASE : 0;
+    return value > base && value < base + count ? value - base : 0;
 }
 
-uint64_t value_parse(const char *text)
+uint64_t value_parse(uint64_t base, const char *text)
 {
-    uint64_t number = strlen(text) == VALUE_DIGITS ? number_at(text) : 0;
+    uint64_t number = strlen(text) == VALUE_DIGITS ? number_at(text, base, VALUE_COUNT) : 0;
     return number || !*text ? number : UINT64_MAX;
+}
+
+bool value_is_foreign(uint64_t base, const char *text)
+{
+    return strlen(text) == VALUE_DIGITS && !number_at(text, base, VALUE_COUNT) &&
+           number_at(text, VALUE_MIN, (uint64_t)VALUE_SERIES * VALUE_COUNT);
 }
 
 /* In text, a value is no part of a longer number. In decoded bytes, it may follow its key directly. */
 static void find_digits(const struct search *search, const char *data, size_t bytes, bool is_text)
 {
     for (size_t at = 0, end = VALUE_DIGITS; end <= bytes; at++, end++) {
-        uint64_t number = number_at(data + at);
+        uint64_t number = number_at(data + at, search->base, VALUE_COUNT);
         if (!number)
             continue;
         bool is_part = (at > 0 && isdigit((unsigned char)data[at - 1])) ||
@@ -51,10 +62,15 @@ static void find_digits(const struct search *search, const char *data, size_t by
 
 static int base64_digit(char letter)
 {
-    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-_";
-    const char *place = memchr(letters, letter, sizeof letters - 1);
-    int digit = place ? (int)(place - letters) : -1;
-    return digit < 64 ? digit : digit - 2;
+    if (letter >= 'a' && letter <= 'z')
+        return 26 + letter - 'a';
+    if (letter >= 'A' && letter <= 'Z')
+        return letter - 'A';
+    if (letter >= '0' && letter <= '9')
+        return 52 + letter - '0';
+    if (letter == '+' || letter == '-')
+        return 62;
+    return letter == '/' || letter == '_' ? 63 : -1;
 }
 
 /* Decodes each word in place, and returns the new size. */
@@ -79,9 +95,9 @@ static size_t decode_words(char *data, size_t bytes)
     return size;
 }
 
-void values_find(const char *data, size_t bytes, value_found *found, void *context)
+void values_find(uint64_t base, const char *data, size_t bytes, value_found *found, void *context)
 {
-    const struct search search = {found, context};
+    const struct search search = {base, found, context};
     char *decoded = hive_memdup(data, bytes);
     find_digits(&search, data, bytes, true);
     for (int i = 0; i < ENCODINGS; i++) {

@@ -34,8 +34,10 @@ static void accuse(struct verdict *verdict, const struct trial *trial, const uin
         size_t place = 0;
         for (size_t j = 0; j < count; j++)
             place += numbers[j] < numbers[i];
+        const struct trial_request *request = &trial->requests[numbers[i]];
         verdict->ops[place] =
-            (struct verdict_op){trial->history.ops[numbers[i]], trial->requests[numbers[i]]};
+            (struct verdict_op){trial->history.ops[numbers[i]], *request, trial->value_base + numbers[i],
+                                trial->value_base + request->expected};
     }
 }
 
@@ -118,9 +120,36 @@ void verdict_add_hint(struct verdict *verdict, char *text)
     free(text);
 }
 
-static void add_hints(struct verdict *verdict, const struct trial *trial)
+static char *describe_rivals(const struct trial *trial)
 {
     int leaders[2];
+    uint64_t term = network_two_leaders(trial->network, leaders);
+    if (!term)
+        return NULL;
+    return hive_format("r%d and r%d both seemed to lead in term %" PRIu64, leaders[0] + 1, leaders[1] + 1,
+                       term);
+}
+
+static void add_warnings(struct verdict *verdict, const struct trial *trial)
+{
+    char **warnings = verdict->warnings;
+    for (int i = 0; i < REPLICAS && trial->settings->protocol->is_piped && !warnings[WARNING_OUTPUT]; i++) {
+        const char *stray = network_replica(trial->network, i).stray;
+        if (*stray)
+            warnings[WARNING_OUTPUT] = hive_format(
+                "Maelstrom would not accept this text on standard output, so print it to standard error: %s",
+                stray);
+    }
+    if (trial->has_old_id)
+        warnings[WARNING_FILES] = hive_strdup("a reply had the id of an earlier scenario: " OUTSIDE_FILES);
+    char *rivals = trial->traffic.has_names ? describe_rivals(trial) : NULL;
+    if (rivals)
+        warnings[WARNING_LEADERS] = hive_format("in %s, %s", verdict->scenario->name, rivals);
+    free(rivals);
+}
+
+static void add_hints(struct verdict *verdict, const struct trial *trial)
+{
     int64_t invalid = 0, overflowed = 0;
     const char *problem = "";
     for (int i = 0; i < REPLICAS; i++) {
@@ -129,10 +158,9 @@ static void add_hints(struct verdict *verdict, const struct trial *trial)
         overflowed += replica.overflowed;
         problem = replica.invalid ? replica.problem : problem;
     }
-    uint64_t term = network_two_leaders(trial->network, leaders);
-    if (term)
-        verdict_add_hint(verdict, hive_format("r%d and r%d both seemed to lead in term %" PRIu64,
-                                              leaders[0] + 1, leaders[1] + 1, term));
+    char *rivals = describe_rivals(trial);
+    if (rivals)
+        verdict_add_hint(verdict, rivals);
     if (invalid && !verdict->is_slip)
         verdict_add_hint(verdict,
                          hive_format("invalid messages were dropped (%" PRId64 "): %s", invalid, problem));
@@ -198,13 +226,16 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
     *verdict = (struct verdict){.scenario = scenario,
                                 .seed = trial->settings->seed,
                                 .acknowledged = trial->acknowledged,
+                                .was_stopped = *trial->settings->stop != 0,
+                                .was_killed = trial->was_killed,
                                 .at_us = trial_now_us(trial)};
+    add_warnings(verdict, trial);
     verdict->duration_ms = verdict->at_us / 1000;
     if (*trial->trouble) {
         verdict->kind = trial->has_crashed ? VERDICT_CRASHED : VERDICT_NO_PROGRESS;
         verdict->reason = hive_strdup(trial->trouble);
         if (trial->culprit == REPLICA_NONE)
-            verdict->rule = trial->liveness_rule ? trial->liveness_rule : &rule_of_elections;
+            verdict->rule = trial->liveness_rule;
         else
             verdict->output = last_lines(network_replica(trial->network, trial->culprit).output);
     }
@@ -225,6 +256,11 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
          i++) /* 0 is the start */
         verdict->steps[verdict->step_count++] = trial->steps[i];
     add_hints(verdict, trial);
+}
+
+void verdict_skip(struct verdict *verdict, const struct scenario *scenario, int64_t seed, const char *reason)
+{
+    *verdict = (struct verdict){scenario, VERDICT_SKIPPED, seed, .reason = hive_strdup(reason)};
 }
 
 bool verdict_is_failure(const struct verdict *verdict)
@@ -254,6 +290,8 @@ bool verdict_is_like(const struct verdict *one, const struct verdict *other)
 void verdict_finish(struct verdict *verdict)
 {
     hive_strings_finish(&verdict->hints);
+    for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
+        free(verdict->warnings[kind]);
     free(verdict->reason);
     free(verdict->quote);
     free(verdict->seen);

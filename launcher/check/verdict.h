@@ -18,9 +18,14 @@ enum verdict_kind {
     VERDICT_KINDS
 };
 
+/* What fails no scenario, but should be known. */
+enum warning_kind { WARNING_OUTPUT, WARNING_FILES, WARNING_COMPANY, WARNING_LEADERS, WARNING_KINDS };
+
 struct verdict_op {
     struct hive_history_op op;
     struct trial_request request;
+    /* What it writes, and what a cas expects. */
+    uint64_t value, expected_value;
 };
 
 /* It owns its texts, which are NULL if they do not apply. */
@@ -28,7 +33,9 @@ struct verdict {
     const struct scenario *scenario;
     enum verdict_kind kind;
     int64_t seed, duration_ms, acknowledged;
-    char *reason;
+    char *reason, *warnings[WARNING_KINDS];
+    /* The trial was ended from outside; a replica was killed from outside. */
+    bool was_stopped, was_killed;
 
     /* The rest explains a failure: its time, and the operations and steps that led to it, in order. */
     int64_t at_us;
@@ -52,6 +59,7 @@ struct verdict {
 
 /* Judges a trial whose scenario has ended. */
 void verdict_init(struct verdict *verdict, const struct scenario *scenario, struct trial *trial);
+void verdict_skip(struct verdict *verdict, const struct scenario *scenario, int64_t seed, const char *reason);
 void verdict_finish(struct verdict *verdict);
 bool verdict_is_failure(const struct verdict *verdict);
 /* Two failures seem to have the same cause. */

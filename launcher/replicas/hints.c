@@ -47,6 +47,8 @@ static enum hive_message_kind kind_of(const struct packet *packet, const struct 
         return cJSON_IsFalse(verdict) ? HIVE_MESSAGE_NO : HIVE_MESSAGE_YES;
     if (clue->is_election)
         return HIVE_MESSAGE_VOTE;
+    if (matches(type, PATTERNS("*install*snap*")))
+        return HIVE_MESSAGE_ENTRIES;
     bool is_append = clue->leader != REPLICA_NONE
                          ? clue->leader == from
                          : matches(type, PATTERNS("*append*", "*heartbeat*", "ae*", "replicate*"));
@@ -63,13 +65,17 @@ static struct clue read_clue(const struct packet *packet, int from)
     clue.is_request =
         matches(clue.type, PATTERNS("get", "put", "read", "write", "cas", "*forward*", "*proxy*"));
     clue.kind = kind_of(packet, &clue, from);
-    const cJSON *term = find_field(packet, PATTERNS("term", "term*num*", "cur*term"));
+    const cJSON *term =
+        find_field(packet, PATTERNS("term", "term*num*", "cur*term", "leaderterm", "candidateterm"));
     bool is_pre_vote =
         matches(clue.type, PATTERNS("*pre*vote*")) || cJSON_IsTrue(find_field(packet, PATTERNS("*pre*vote")));
     if (is_pre_vote && clue.kind == HIVE_MESSAGE_VOTE)
         clue.kind = HIVE_MESSAGE_PRE_VOTE;
     if (!is_pre_vote && cJSON_IsNumber(term) && term->valuedouble > 0 && term->valuedouble < NUMBER_MAX)
         clue.term = (uint64_t)term->valuedouble;
+    const cJSON *previous = find_field(packet, PATTERNS("pre*ind*", "pre*idx*"));
+    if (cJSON_IsNumber(previous) && previous->valuedouble >= 0 && previous->valuedouble < NUMBER_MAX)
+        clue.next_index = (uint64_t)previous->valuedouble + 1;
     return clue;
 }
 

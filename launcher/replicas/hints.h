@@ -15,6 +15,8 @@ struct clue {
     bool is_election, is_request;
     /* Of the sender; 0: unknown. */
     uint64_t term;
+    /* One more than its prevLogIndex; 0: unknown. */
+    uint64_t next_index;
     /* The one that it names, or REPLICA_NONE. */
     int leader;
 };

@@ -2,7 +2,7 @@
  * and sends them the requests of clients. Replica 0 is called r1. `launcher check` runs all replicas of a
  * network in one process; in a cluster, each has a process of its own (replicas/node.h).
  *
- * Main thread only. Callbacks come from the loop, and may call everything but network_destroy. */
+ * A network stays on one thread. Callbacks come from the loop, and may call everything but network_destroy. */
 #ifndef REPLICAS_NETWORK_H
 #define REPLICAS_NETWORK_H
 
@@ -74,6 +74,8 @@ struct network_replica {
     int64_t sent, invalid, overflowed;
     /* What was wrong with the last invalid one, and its beginning; or empty. JSON goes before other text. */
     const char *problem, *quote;
+    /* The beginning of its first message that was no JSON object; or empty. */
+    const char *stray;
     /* The end of its output. */
     const char *output;
 };

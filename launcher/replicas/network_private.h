@@ -37,7 +37,7 @@ struct copy {
     int64_t in_second;
     int64_t sent, invalid, overflowed;
     struct hive_error problem;
-    char quote[NETWORK_QUOTE_BYTES];
+    char quote[NETWORK_QUOTE_BYTES], stray[NETWORK_QUOTE_BYTES];
 
     struct hints hints;
     int64_t heartbeat_ms; /* Unix time */

@@ -69,6 +69,7 @@ struct network_replica network_replica(const struct network *network, int replic
                                     .is_ready = copy->is_ready,
                                     .was_ready = copy->was_ready,
                                     .quote = copy->quote,
+                                    .stray = copy->stray,
                                     .role = copy->hints.role,
                                     .term = copy->hints.term,
                                     .leader = copy->hints.leader,

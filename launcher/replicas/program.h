@@ -1,5 +1,5 @@
 /* A user's program. It runs below a guard, a process that ends like it, and leaves none of its descendants
- * behind, even if the guard's parent is killed. Main thread only. */
+ * behind, even if the guard's parent is killed. The thread that starts it must outlive it. */
 #ifndef REPLICAS_PROGRAM_H
 #define REPLICAS_PROGRAM_H
 

@@ -66,7 +66,7 @@ static int replica_of(const struct protocol *protocol, int count, const char *te
     return REPLICA_NONE;
 }
 
-static int replica_of_client(const struct protocol *protocol, int count, const char *text)
+static int replica_of_client(const struct protocol *protocol, int count, const char *text, int *number)
 {
     if (protocol->is_piped && *text != 'c')
         return REPLICA_NONE;
@@ -75,6 +75,7 @@ static int replica_of_client(const struct protocol *protocol, int count, const c
     int64_t client = is_number(digits) ? strtoll(digits, NULL, 10) - first : -1;
     if (client < 0 || client >= REPLICA_CLIENTS)
         return REPLICA_NONE;
+    *number = (int)client / count;
     return (int)(protocol->is_piped ? client : client + count - 1) % count;
 }
 
@@ -173,9 +174,9 @@ static int maelstrom_reply(struct packet *packet, struct hive_error *error)
 /* ---- both ---- */
 
 #define MAELSTROM                                                                                            \
-    .name = "maelstrom", .is_piped = true, .has_cas = true, .hello = "init_ok", .destination = "dest",       \
-    .get_ok = "read_ok", .put_ok = "write_ok", .cas_ok = "cas_ok", .write_start = maelstrom_start,           \
-    .write_request = maelstrom_request, .read_reply = maelstrom_reply
+    .name = "maelstrom", .is_piped = true, .has_cas = true, .has_client_ids = true, .hello = "init_ok",      \
+    .destination = "dest", .get_ok = "read_ok", .put_ok = "write_ok", .cas_ok = "cas_ok",                    \
+    .write_start = maelstrom_start, .write_request = maelstrom_request, .read_reply = maelstrom_reply
 
 const struct protocol *protocol_find(const char *name)
 {
@@ -209,7 +210,7 @@ static int read_destination(const struct protocol *protocol, int count, struct p
     if (packet->kind == PACKET_BROADCAST || packet->to != REPLICA_NONE)
         return 0;
     packet->kind = PACKET_REPLY;
-    packet->to = replica_of_client(protocol, count, to);
+    packet->to = packet->reply.client_of = replica_of_client(protocol, count, to, &packet->reply.client);
     if (protocol->first_id && strcmp(to, "n0") == 0)
         return hive_error_set(error, -EINVAL, "there is no n0 without --first-id 0");
     if (packet->to == REPLICA_NONE)

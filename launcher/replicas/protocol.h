@@ -16,7 +16,7 @@
 #define REPLICA_CLIENTS  9000 /* of all replicas together: ids over UDP have four digits */
 
 struct replica_request {
-    /* Positive, below 2^31, and not used before. */
+    /* Positive, below 2^31, and not used before by that client. */
     int64_t id;
     /* Without a value, it is a get. Maelstrom's protocol sends digits as a number. */
     const char *key, *value;
@@ -41,6 +41,8 @@ struct replica_reply {
     enum replica_outcome outcome;
     /* A string as it is, anything else as JSON. NULL if there is none, or null. */
     char *value;
+    /* Its destination: a replica, and one of its clients. */
+    int client_of, client;
     /* The one that it names, or REPLICA_NONE. */
     int leader;
     /* The value has the JSON type in which digits are sent. */
@@ -71,6 +73,8 @@ struct protocol {
     /* Messages are lines on standard input and output, not datagrams. */
     bool is_piped;
     bool has_cas;
+    /* Each client numbers its requests by itself, so two can have the same id. */
+    bool has_client_ids;
     /* The lowest number in the id of a replica. If it is 0, the last replica has it, so r1 always has 1. */
     int first_id;
     /* The type of a replica's first message, and the field that names the destination. */

@@ -225,6 +225,8 @@ void routing_take(void *context, const char *data, size_t bytes)
     if (packet_parse(config->protocol, config->count, data, bytes, &packet, &error) ||
         (packet.kind == PACKET_STATUS && hints_take_status(&copy->hints, &packet, &error))) {
         reject(copy, &error, data, bytes);
+        if (!packet.document && !*copy->stray)
+            snprintf(copy->stray, sizeof copy->stray, "%.*s", (int)bytes, data);
     } else if (packet.kind == PACKET_HELLO) {
         copy->is_ready = copy->was_ready = true;
     } else if (packet.kind == PACKET_REPLY) {

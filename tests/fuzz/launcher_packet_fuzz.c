@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes);
 static void on_value(void *context, uint64_t number)
 {
     (void)context;
-    assert(number > 0 && number < VALUE_BASE);
+    assert(number > 0 && number < VALUE_COUNT);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
@@ -29,6 +29,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         packet_finish(&packet);
         hive_buffer_finish(&text);
     }
-    values_find((const char *)data, bytes, on_value, NULL);
+    values_find(value_base(0), (const char *)data, bytes, on_value, NULL);
     return 0;
 }

@@ -23,6 +23,7 @@ FINDINGS = {
     "any-log": Finding("stale-follower", "up to date"),
     "term-alone": Finding("stale-follower", "by the length"),
     "length-alone": Finding("longer-log", "even if it is shorter"),
+    "reject-in-place": Finding("divergent-log", "earlier entries", "no_progress"),
     "no-prev-term": Finding("divergent-log", "prevLogTerm"),
     "commit-beyond": Finding("divergent-log", "confirmed", style="probe"),
     "apply-early": Finding("divergent-log", "applies only"),

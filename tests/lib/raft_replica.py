@@ -31,6 +31,7 @@ BUGS = {
     "count-votes": "a candidate counts votes instead of voters",
     "vote-twice": "a replica votes for several candidates in one term",
     "no-retry": "a leader does not send earlier entries after a rejection",
+    "reject-in-place": "a follower rejects a conflicting append without pointing further back",
     "forget-log": "the log is not stored",
     "leader-forgets": "a leader does not store the entries that it appends",
     "follower-forgets": "a follower does not store the entries that it gets",
@@ -71,6 +72,7 @@ STYLES = {
     "scramble": "the same, in an encoding that hides the values, too",
     "no-noop": "a new leader appends no entry",
     "single": "an append has at most one entry",
+    "step-back": "a leader goes back one entry for each heartbeat, and sends five times as many of these",
     "probe": "heartbeats have no entries",
     "sessions": "a put is applied only if its serial number is the highest of its client so far",
     "pre-vote": "an election begins only if a majority without a leader would vote",
@@ -92,6 +94,7 @@ class Raft:
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
         self.votes = []
+        self.pace = 5 if "step-back" in styles else 1
         if "apply-at-start" in bugs:
             self.apply(self.last)
         self.reset_timer()
@@ -137,7 +140,7 @@ class Raft:
     # ---- elections ----
 
     def reset_timer(self):
-        self.ticks_left = random.randint(*ELECTION_TICKS)
+        self.ticks_left = random.randint(*ELECTION_TICKS) * self.pace
 
     def tick(self):
         self.ticks_left -= 1
@@ -226,7 +229,8 @@ class Raft:
                 self.voted_for = None
             self.reset_timer()
         if not is_current or index > self.last or (self.log[index]["term"] != message["prev_term"] and "no-prev-term" not in self.bugs):
-            return self.send(message["src"], "append_reply", success=False, index=min(self.commit, index - 1))
+            back = index - 1 if "step-back" in self.styles else min(self.commit, index - 1)
+            return self.send(message["src"], "append_reply", success=False, index=self.last if "reject-in-place" in self.bugs else back)
         if "always-truncate" in self.bugs or ("truncate-on-entries" in self.bugs and message["entries"]):
             del self.log[index + 1:]
         for entry in message["entries"]:
@@ -343,7 +347,7 @@ class Raft:
 
     def run(self):
         """Timeouts are counted in ticks, so a stall of the machine starts no election."""
-        tick_s = TICK_S / 4 if "fast" in self.styles else TICK_S
+        tick_s = (TICK_S / 4 if "fast" in self.styles else TICK_S) / self.pace
         due = time.monotonic() + random.random() * tick_s
         while True:
             message = self.network.receive(max(due - time.monotonic(), 0))

@@ -164,7 +164,7 @@ def test_what_was_not_tested_fails_only_a_strict_check(state):
     words = "launcher", "check", program, "--protocol=maelstrom", "--only=cas", "--junit=junit.xml"
     for options, status, element in ([], 0, "skipped"), (["--strict"], 8, "error"):
         result = run(state, *words, *options)
-        assert result.returncode == status and "0 passed, 1 not tested" in result.stdout and "exercised" not in result.stdout, result
+        assert result.returncode == status and "0 passed, 1 not tested" in result.stdout and "no fault seen" not in result.stdout, result
         assert "first cas" in xml.etree.ElementTree.parse("junit.xml").find(f".//{element}").get("message")
 
 
@@ -176,7 +176,7 @@ def test_repeated_failures_are_explained_once(state):
     program = changed_skeleton('self.store.get(message["key"])', 'self.store.get(message["key"], 0 if message["key"] == 3 else None)')
     words = "launcher", "check", program, "--protocol=maelstrom", "--only=answers", "--repeat=2", "--seed=7"
     text = run(state, *words).stdout
-    assert text.count("WRONG") == 1 and "answers (2 of 2)" in text and "suspected   a get returns the last put" in text, text
+    assert text.count("WRONG") == 1 and "answers (2 of 2)" in text and "suspected      a get returns the last put" in text, text
     report = json.loads(run(state, *words, "--json").stdout)
     assert [(found["seed"], found["cause"]) for found in report["scenarios"]] == [(7, 0), (8, 0)]
     assert len({found["recording"] for found in report["scenarios"]}) == 2
@@ -184,9 +184,15 @@ def test_repeated_failures_are_explained_once(state):
 
 SLIPS = {
     "mid": ("udp", '"MID": request', '"mid": request', '"mid" instead of "MID"', '"mid": "'),
-    "val": ("udp", '{"value": value', '{"val": value', 'another field than "value"', '"val": "70'),
+    "val": ("udp", '{"value": value', '{"val": value', 'another field than "value"', '"val": "7'),
     "type": ("maelstrom", '"write_ok"', '"read_ok"', 'instead of "write_ok"', "read_ok"),
-    "string": ("maelstrom", "value=value", "value=str(value)", "another type", '"value": "70'),
+    "string": ("maelstrom", "value=value", "value=str(value)", "another type", '"value": "7'),
+    "dest": ("maelstrom", 'self.send(request["src"], {"in', 'self.send("c1", {"in', "went to another client", '"dest": "c1"'),
+    "dst": ("udp", 'self.send(request["src"], {"type": "ok"', 'self.send("1001", {"type": "ok"', "went to another client", '"dst": "1001"'),
+    "seen-ids": ("maelstrom", 'self.store[message["key"]] = message["value"]',
+                 'self.store[message["key"]] = self.store.setdefault(message["msg_id"], message["value"])', 'the same "msg_id"', ""),
+    "old-value": ("maelstrom", 'self.store.get(message["key"])', 'self.store.get(message["key"], 700000001 + (self.store[1] + 50000000) % 99000000)',
+                  "files outside the working directory", ""),
     "flush": ("maelstrom", ", flush=True", "", "flush it", ""),
     "maelstrom": ("udp", "if sys.argv[1:] else", "if False else", "use --protocol maelstrom", ""),
     "udp": ("maelstrom", "if sys.argv[1:] else", "if True else", "use --protocol udp", ""),
@@ -203,6 +209,89 @@ def test_a_slip_is_named_without_a_rule_of_raft(state, slip):
         if reason in found["reason"]:
             break
     assert reason in found["reason"] and quote in (found["message"] or "") and not found["rule"], found
+
+
+def check_all(state, program, *options):
+    result = run(state, "launcher", "check", program, "--json", "--protocol=maelstrom", *options)
+    report = json.loads(result.stdout)
+    return [found["result"] for found in report["scenarios"]], report
+
+
+def test_open_requests_that_are_kept_by_their_id_alone_are_named(state):
+    source = pathlib.Path(ROOT, "tests/lib/raft_replica.py").read_text()
+    for old, new in [("= self.term, request\n", '= self.term, request["msg_id"]; BUGS[request["msg_id"]] = request\n'),
+                     ("            if request and (", "            request = BUGS.pop(request, None)\n            if request and ("),
+                     ("os.path.realpath(__file__)", repr(f"{ROOT}/tests/lib/raft_replica.py"))]:
+        assert old in source
+        source = source.replace(old, new)
+    pathlib.Path("by_id.py").write_text(source)
+    for _ in range(3):  # an election hides it
+        if (found := check(state, f"{PYTHON} by_id.py", "answers", "--protocol=maelstrom"))["result"] != "passed":
+            break
+    assert 'the same "msg_id"' in found["reason"] and not found["rule"], found
+
+
+def test_text_on_standard_output_passes_with_a_warning(state):
+    program = changed_skeleton("self.on_message(message)", "print({'got': 1}); self.on_message(message)")
+    result = run(state, "launcher", "check", program, "--protocol=maelstrom", "--only=no-faults", "--junit=junit.xml")
+    assert result.returncode == 0 and re.search(r"warning +Maelstrom would not accept.*\n.*{'got': 1}", result.stdout), result
+    assert "Maelstrom" in xml.etree.ElementTree.parse("junit.xml").find(".//system-err").text
+    assert "warning" not in run(state, "launcher", "check", program, "--only=no-faults").stdout
+
+
+def test_scenarios_run_side_by_side(state):
+    """After the first scenario and the start that looks for shared files, replicas wait for those of two other runs."""
+    program = changed_skeleton("self.leader = min(network.me, *network.others)", f"""self.leader = "n1"
+        os.makedirs(f"{state.home}/starts/{{network.me}}/{{os.getpid()}}")
+        while len(os.listdir(f"{state.home}/starts/{{network.me}}")) in (3, 4):
+            select.select([], [], [], 0.05)""")
+    results, report = check_all(state, program, "--only=no-faults", "--repeat=4", "--jobs=3", "--seed=1")
+    assert results == ["passed"] * 4 and report["finished"] and not report["warnings"], report
+    assert [found["seed"] for found in report["scenarios"]] == [1, 2, 3, 4]
+
+
+def test_a_program_with_fixed_ports_is_not_accused(state):
+    program = changed_skeleton("self.network = network", f"""self.network, self.port = network, socket.socket(socket.AF_UNIX)
+        self.port.bind("\\0{state.home}" + network.me)""")
+    results, report = check_all(state, program, "--only=no-faults", "--repeat=4", "--jobs=3")
+    assert results == ["passed"] * 4 and "fixed ports" in report["warnings"][0], report
+
+
+def test_a_program_with_a_fixed_folder_is_not_accused(state):
+    """It remembers the highest id of each client, also from one check to the next."""
+    program = shlex.join(["sh", "-c", f"cd {state.home} && exec {replica(style='sessions')}"])
+    results, report = check_all(state, program, "--only=no-faults", "--repeat=3", "--jobs=3")
+    assert results == ["passed"] * 3 and "files outside the working directory" in report["warnings"][0], report
+    assert check(state, program, "no-faults", "--protocol=maelstrom")["result"] == "passed"
+
+
+def test_the_second_stall_with_one_cause_ends_the_check(state):
+    results, report = check_all(state, f"{PYTHON} {SKELETON}", "--only=no-faults,leader-killed,deposed-read,backlog", "--jobs=1",
+                                f"--timeout={3 * SLOWNESS}s")
+    assert results == ["passed", "no_progress", "no_progress", "skipped"] and not report["finished"], report
+    stall = report["scenarios"][1]
+    seconds = float(re.search(r" in (.*) s,", stall["reason"])[1])
+    assert abs(stall["at_ms"] - stall["faults"][-1]["at_ms"] - 1000 * seconds) < 1000, stall
+
+
+@pytest.mark.slow
+def test_a_repair_is_judged_by_whether_it_advances(state):
+    def judge(case):
+        return check(state, replica(*case[:2]), case[2], "--protocol=maelstrom", f"--timeout={4 * SLOWNESS}s")
+
+    slow, *stuck = side_by_side(judge, [("", "step-back", "backlog"), ("reject-in-place", "", "divergent-log"),
+                                        ("reject-in-place", "encode", "divergent-log")])
+    assert slow["result"] == "passed", slow
+    assert all(found["result"] == "no_progress" and "earlier entries" in found["rule"] for found in stuck), stuck
+
+
+def test_a_rule_has_no_fault_only_if_no_run_of_its_scenarios_has_failed(state):
+    program = changed_skeleton('self.store[message["key"]] = message["value"]', f"""self.store[message["key"]] = message["value"]
+            os.makedirs(f"{state.home}/leaders/{{os.getpid()}}", exist_ok=True)
+            assert len(os.listdir("{state.home}/leaders")) < 2 or message["key"] == 1""")
+    results, report = check_all(state, program, "--only=answers", "--repeat=2", "--jobs=1")
+    assert results == ["passed", "crashed"] and "exercised" not in {rule["result"] for rule in report["rules"]}, report
+    assert "no fault seen  a get returns the last put" in run(state, "launcher", "check", f"{PYTHON} {SKELETON}", "--only=answers").stdout
 
 
 def test_no_progress_comes_with_what_was_seen(state):
@@ -232,14 +321,23 @@ def test_a_crash_shows_the_end_of_the_output(state):
 
 def test_silence_is_no_progress(state):
     found = check(state, "sh -c 'sleep 600'", "no-faults", "--timeout", "200ms")
-    assert (found["result"], found["reason"]) == ("no_progress", 'r1 sent no "hello" in 0.2 s')
+    seconds = float(re.fullmatch(r'r1 sent no "hello" in (.*) s', found["reason"])[1])
+    assert found["result"] == "no_progress" and 0.1 <= seconds <= found["duration_ms"] / 1000 + 0.1
 
 
-def test_an_interrupted_scenario_has_not_passed(state):
-    launcher = state.start("check", "--timeout", "10m", f"sh -c 'touch {state.home}/started; sleep 600'")
+@pytest.mark.parametrize("number, option, ending", [
+    (signal.SIGTERM, "--strict", r"\n0 passed, \d+ skipped; the check did not finish\n"),
+    (signal.SIGTERM, "--json", r'"ok":false.*"finished":false'),
+    (signal.SIGKILL, "--json", ""),
+], ids=["text", "json", "killed"])
+def test_a_check_that_did_not_finish_is_never_green(state, number, option, ending):
+    junit = os.path.abspath("junit.xml")
+    launcher = state.start("check", "--timeout", "10m", "--junit", junit, option, f"sh -c 'touch {state.home}/started; sleep 600'")
     await_(lambda: os.path.exists(f"{state.home}/started"), "the program runs")
-    launcher.signal(signal.SIGTERM)
-    assert launcher.await_end() == 128 + signal.SIGTERM and "\n0 passed" in launcher.text
+    launcher.signal(number)
+    assert launcher.await_end() in (128 + number, -signal.SIGKILL) and re.search(ending, launcher.text), launcher.text
+    suite = xml.etree.ElementTree.parse(junit).find("testsuite")
+    assert suite.get("errors") == "1" and "did not finish" in suite.find("testcase/error").get("message")
     await_(lambda: not processes_with("XDG_STATE_HOME", state.home), "no process is left")
 
 

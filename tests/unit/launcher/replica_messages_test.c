@@ -112,12 +112,12 @@ TEST(values_are_found_in_text_and_at_any_place_in_base64)
 {
     for (size_t offset = 0; offset < 3; offset++) {
         static const char command[] = "\xff\xfe\xfd"
-                                      "17000200";
+                                      "1700300200";
         struct hive_buffer text = {0};
         uint64_t sum = 0;
-        hive_buffer_append_text(&text, "[7000001,17000010,70000101,\"");
+        hive_buffer_append_text(&text, "[700300001,1700300010,7003000101,700400004,\"");
         hive_base64_append(&text, command + offset, strlen(command) - offset);
-        values_find(text.data, text.size, add_number, &sum);
+        values_find(value_base(3), text.data, text.size, add_number, &sum);
         assert_int_equal(sum, 201);
         hive_buffer_finish(&text);
     }

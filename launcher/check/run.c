@@ -1,0 +1,115 @@
+/* A trial has an event loop of its own, and has ended its processes before the thread ends. */
+#include "check/run.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "check/clients.h"
+#include "check/slips.h"
+#include "hive/file.h"
+#include "hive/memory.h"
+#include "options/words.h"
+#include "run/recorder.h"
+
+static pthread_mutex_t steps_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static void on_step(void *context, const char *text)
+{
+    struct run *run = context;
+    pthread_mutex_lock(&steps_lock);
+    snprintf(run->step, sizeof run->step, "%s", text);
+    pthread_mutex_unlock(&steps_lock);
+}
+
+void run_read_step(const struct run *run, char step[TRIAL_TEXT])
+{
+    pthread_mutex_lock(&steps_lock);
+    memcpy(step, run->step, sizeof run->step);
+    pthread_mutex_unlock(&steps_lock);
+}
+
+static void keep_evidence(struct run *run, struct trial *trial)
+{
+    struct verdict *verdict = &run->verdict;
+    struct hive_error error;
+    struct hive_buffer watch = {0};
+    char *recording = hive_format("%s/" RECORDING_NAME, trial->config.directory);
+    verdict->repeat = hive_strdup(run->repeat);
+    verdict->logs = hive_format("%s/logs", trial->config.directory);
+    int64_t at_ms = network_note_at(trial->network, verdict->at_us / 1000 + 1, verdict->reason,
+                                    verdict->kind == VERDICT_BROKEN);
+    if (network_save_recording(trial->network, recording, &error)) {
+        hive_options_print_error(&error);
+        free(recording);
+        return;
+    }
+    hive_buffer_format(&watch, "hivetop --frozen --at %" PRId64 "ms --replay", at_ms);
+    words_append_quoted(&watch, recording);
+    verdict->recording = recording;
+    verdict->watch = hive_buffer_take(&watch);
+}
+
+/* What an earlier attempt has seen is not forgotten. */
+static void judge(struct run *run, struct trial *trial)
+{
+    struct verdict earlier = run->verdict;
+    verdict_init(&run->verdict, run->scenario, trial);
+    for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
+        if (!run->verdict.warnings[kind] && earlier.warnings[kind])
+            run->verdict.warnings[kind] = hive_strdup(earlier.warnings[kind]);
+    verdict_finish(&earlier);
+}
+
+/* True if it may have missed a bug. */
+static bool attempt(struct run *run)
+{
+    struct trial trial;
+    struct verdict *verdict = &run->verdict;
+    bool has_missed = false;
+    char *data = hive_format("%s/data", run->directory);
+    run->result = trial_init(&trial, &run->settings, run->directory, clients_on_reply, &run->error);
+    if (!run->result) {
+        scenario_run(run->scenario, &trial);
+        judge(run, &trial);
+        if (verdict_is_failure(verdict))
+            keep_evidence(run, &trial);
+        has_missed = verdict->kind == VERDICT_NOT_TESTED && !trial.is_miss_final && !verdict->was_stopped;
+        trial_finish(&trial);
+    }
+    hive_file_remove_tree(verdict_is_failure(verdict) ? data : run->directory, NULL);
+    if (verdict_is_failure(verdict) && !verdict->acknowledged && run->is_first)
+        slips_try_options(verdict, &run->settings, data);
+    free(data);
+    return has_missed;
+}
+
+static void *perform(void *context)
+{
+    struct run *run = context;
+    run->settings.attempt = 0;
+    while (attempt(run) && ++run->settings.attempt < run->attempts)
+        continue;
+    run->has_ended = true;
+    return NULL;
+}
+
+int run_start(struct run *run, struct hive_error *error)
+{
+    run->settings.progress = on_step;
+    run->settings.context = run;
+    run->has_ended = false;
+    int code = pthread_create(&run->thread, NULL, perform, run);
+    return code ? hive_error_set(error, -code, "cannot start a thread: %s", strerror(code)) : 0;
+}
+
+bool run_has_ended(struct run *run)
+{
+    return run->has_ended && pthread_join(run->thread, NULL) == 0;
+}
+
+void run_discard(struct run *run)
+{
+    verdict_finish(&run->verdict);
+    hive_file_remove_tree(run->directory, NULL);
+}
