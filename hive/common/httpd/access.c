@@ -106,7 +106,7 @@ static enum credential check_signature(struct hive_request *request)
     const struct hive_server *server = request->server;
     struct access *access = &request->access;
     const struct hive_signature *signature = &access->signature;
-    const char *host = request_header(request, MHD_HTTP_HEADER_HOST);
+    const char *host = request_header(request, "Host");
     struct hive_signed_request signed_request = {
         .method = request->method, .address = host ? host : "", .target = request->target.sent};
     char own_name[HIVE_NAME_BYTES], key[HIVE_TOKEN_BYTES];
@@ -128,8 +128,8 @@ static enum credential check_signature(struct hive_request *request)
 
 static void reject(struct hive_request *request, const char *detail)
 {
-    hive_request_set_header(request, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Bearer");
-    hive_request_reply_problem(request, MHD_HTTP_UNAUTHORIZED, "unauthorized", "%s", detail);
+    hive_request_set_header(request, "WWW-Authenticate", "Bearer");
+    hive_request_reply_problem(request, 401, "unauthorized", "%s", detail);
 }
 
 /* An invalid signature is rejected on every route, because the client would not accept an unsigned answer. */
@@ -167,7 +167,7 @@ void access_identify(struct hive_request *request)
 {
     struct access *access = &request->access;
     const char *own = request->server->token;
-    const char *value = hive_request_header(request, MHD_HTTP_HEADER_AUTHORIZATION);
+    const char *value = hive_request_header(request, "Authorization");
     access->credential = CREDENTIAL_NONE;
     if (!value)
         return;
@@ -203,14 +203,14 @@ static bool check_certificate(struct hive_request *request)
     enum hive_tls_peer peer = tls ? hive_tls_peer(tls) : HIVE_TLS_NODE;
     if (peer == HIVE_TLS_REFUSED) {
         /* A certificate belongs to a connection: its owner may have renewed it, and needs another one. */
-        hive_request_set_header(request, MHD_HTTP_HEADER_CONNECTION, "close");
-        hive_request_reply_problem(request, MHD_HTTP_FORBIDDEN, "certificate-refused", "your certificate %s",
+        hive_request_set_header(request, "Connection", "close");
+        hive_request_reply_problem(request, 403, "certificate-refused", "your certificate %s",
                                    hive_tls_refusal(tls));
     } else if (peer == HIVE_TLS_CLIENT && (access == HIVE_ACCESS_NODE || access == HIVE_ACCESS_DRONE))
-        hive_request_reply_problem(request, MHD_HTTP_FORBIDDEN, "certificate-required",
+        hive_request_reply_problem(request, 403, "certificate-required",
                                    "only nodes with a certificate of this cluster may do this");
     else if (peer == HIVE_TLS_DRONE && access_is_for_peers(access))
-        hive_request_reply_problem(request, MHD_HTTP_FORBIDDEN, "certificate-refused",
+        hive_request_reply_problem(request, 403, "certificate-refused",
                                    "your certificate is that of a drone: it does not make you a queen");
     return request->is_answered;
 }
@@ -234,7 +234,7 @@ void access_check(struct hive_request *request)
     case CREDENTIAL_DRONE:
         if (access != HIVE_ACCESS_ANYONE && access != HIVE_ACCESS_DRONE && access != HIVE_ACCESS_JOIN)
             hive_request_reply_problem(
-                request, MHD_HTTP_FORBIDDEN, "forbidden",
+                request, 403, "forbidden",
                 "a drone's key only allows the drone to register: set HIVE_TOKEN to the cluster's token, "
                 "which is in tls/token of a queen's data directory, or in the file of --token-file");
         break;
@@ -283,8 +283,8 @@ void access_sign_answer(struct hive_request *request, unsigned status, const voi
     if (body)
         hive_digest(body, bytes, digest);
     struct hive_signed_answer answer = {.status = (int)status,
-                                        .location = answer_header(request, MHD_HTTP_HEADER_LOCATION),
-                                        .etag = answer_header(request, MHD_HTTP_HEADER_ETAG),
+                                        .location = answer_header(request, "Location"),
+                                        .etag = answer_header(request, "ETag"),
                                         .body = body ? digest : NULL};
     hive_answer_sign(request->access.key, request->access.signature.mac, &answer, mac);
     hive_request_set_header(request, HIVE_ANSWER_HEADER, mac);
@@ -294,7 +294,7 @@ struct hive_cipher *access_encrypt_answer(struct hive_request *request)
 {
     if (!*request->access.key)
         return NULL;
-    hive_request_set_header(request, MHD_HTTP_HEADER_CONTENT_ENCODING, HIVE_CIPHER_ENCODING);
+    hive_request_set_header(request, "Content-Encoding", HIVE_CIPHER_ENCODING);
     return hive_cipher_create(request->access.key, request->access.signature.mac, HIVE_CIPHER_FROM_SERVER);
 }
 

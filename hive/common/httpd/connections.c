@@ -7,19 +7,14 @@
  *     the cluster. If that part is full, the slowest client makes room. Clients without a token get half of
  *     it, since they can be busy without being slow.
  *   - Slow clients are disconnected: the head of a request must arrive within `progress_timeout_ms`, and
- *     after that, the client must keep sending or receiving.
- *
- * libmicrohttpd has no function that closes a connection. The server shuts down the socket, so libmicrohttpd
- * finds the end of the stream in its next run. */
+ *     after that, the client must keep sending or receiving. */
 #include "httpd/connections.h"
 
 #include <assert.h>
-#include <microhttpd.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/epoll.h>
 #include <sys/queue.h>
-#include <sys/socket.h>
 
 #include "hive/limits.h"
 #include "hive/memory.h"
@@ -50,13 +45,12 @@ void connections_init(struct connections *connections, int limit, int64_t progre
     connections->next_due_ms = INT64_MAX;
 }
 
-struct connection *connection_create(struct hive_server *server, struct MHD_Connection *handle)
+struct connection *connection_create(struct hive_server *server, int socket, struct hive_tls *tls)
 {
     struct connection *connection = hive_calloc(1, sizeof *connection);
     connection->server = server;
-    connection->handle = handle;
-    connection->socket = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    connection->tls = server_take_tls(server, connection->socket);
+    connection->socket = socket;
+    connection->tls = tls;
     connection->transport = connection->tls ? hive_tls_socket(connection->tls) : connection->socket;
     connection->context =
         server->context_of ? server->context_of(server->context, connection->transport) : server->context;
@@ -78,10 +72,7 @@ static void leave_phase(struct connection *connection)
 void connection_destroy(struct connection *connection)
 {
     struct hive_server *server = connection->server;
-    void *request = connection->request;
-    /* libmicrohttpd does not report the end of a request whose parameters have exceeded its memory. */
-    if (request)
-        request_destroy(server, connection->handle, &request, MHD_REQUEST_TERMINATED_WITH_ERROR);
+    assert(!connection->request);
     leave_phase(connection);
     /* Until the rest of the answer was sent, it needs descriptors that `limit` no longer counts. */
     hive_tls_release(connection->tls,
@@ -110,13 +101,16 @@ void connection_enter(struct connection *connection, enum connection_phase phase
 void connection_close(struct connection *connection)
 {
     assert(!connection->is_suspended);
-    shutdown(connection->socket, SHUT_RDWR);
+    connection->protocol->close(connection);
     connection_enter(connection, CONNECTION_CLOSING);
 }
 
 void connection_hold(struct connection *connection)
 {
-    connection_enter(connection, CONNECTION_HANDLED);
+    if (connection->protocol->is_shared)
+        connection_suspend(connection, INT64_MAX, false);
+    else
+        connection_enter(connection, CONNECTION_HANDLED);
 }
 
 bool connection_is_held(struct connection *connection)
@@ -133,14 +127,13 @@ void connection_suspend(struct connection *connection, int64_t due_ms, bool is_w
     struct hive_server *server = connection->server;
     if (connection->phase == CONNECTION_CLOSING)
         return; /* nothing would resume it */
-    if (is_watched && !connection->is_watched) {
+    if (is_watched && !connection->is_watched && !connection->protocol->is_shared) {
         /* Reported once, because a client that has closed its side does not come back. If the system has no
          * memory for this, the connection stays until a write to it fails. */
         struct epoll_event event = {.events = EPOLLRDHUP | EPOLLONESHOT, .data.ptr = connection};
         connection->is_watched = epoll_ctl(server->hangups, EPOLL_CTL_ADD, connection->socket, &event) == 0;
     }
-    if (!connection->is_suspended)
-        MHD_suspend_connection(connection->handle);
+    connection->protocol->suspend(connection);
     connection->is_suspended = true;
     connection->due_ms = due_ms;
     if (due_ms < server->connections.next_due_ms)
@@ -153,8 +146,7 @@ void connection_resume(struct connection *connection)
     if (!connection->is_suspended && connection->phase != CONNECTION_HANDLED)
         return;
     connection_enter(connection, CONNECTION_SENDING);
-    if (connection->is_suspended)
-        MHD_resume_connection(connection->handle);
+    connection->protocol->resume(connection);
     connection->is_suspended = false;
     connection->due_ms = INT64_MAX;
     server_run_soon(connection->server);
@@ -277,7 +269,7 @@ static bool makes_progress(struct connection *connection, int64_t now_ms)
 {
     if (connection->phase < CONNECTION_RECEIVING && connection->phase != CONNECTION_REFUSED)
         return false;
-    uint64_t moved = connection_moved_bytes(connection->transport), before = connection->moved_bytes;
+    uint64_t moved = connection->protocol->moved_bytes(connection), before = connection->moved_bytes;
     int64_t elapsed_ms = now_ms - connection->since_ms;
     connection->moved_bytes = moved;
     return moved == UINT64_MAX || moved - before >= (uint64_t)elapsed_ms * HIVE_MINIMUM_RATE / 1000;

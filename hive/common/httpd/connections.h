@@ -3,10 +3,11 @@
 #ifndef HTTPD_CONNECTIONS_H
 #define HTTPD_CONNECTIONS_H
 
-#include <microhttpd.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
+
+#include "httpd/protocol.h"
 
 struct hive_request;
 struct hive_server;
@@ -28,7 +29,7 @@ enum connection_phase {
     CONNECTION_PARKED,    /* suspended until its stream is woken or due: see streams_send_woken */
     CONNECTION_WOKEN,     /* still suspended, and queued for that function */
     CONNECTION_UPGRADED,  /* used by another protocol: see hive_request_upgrade */
-    CONNECTION_CLOSING,   /* shut down; libmicrohttpd frees it in its next run */
+    CONNECTION_CLOSING,   /* its protocol frees it in the next turn */
     CONNECTION_PHASES
 };
 
@@ -36,7 +37,9 @@ struct connection {
     struct hive_server *server;
     /* For the handlers. */
     void *context;
-    struct MHD_Connection *handle;
+    const struct protocol *protocol;
+    /* Of the protocol. */
+    void *handle;
     int socket;
     /* NULL: the connection is not encrypted. Owned. */
     struct hive_tls *tls;
@@ -104,16 +107,17 @@ struct connections {
 /* `limit` is the maximum number of connections. */
 void connections_init(struct connections *connections, int limit, int64_t progress_timeout_ms);
 
-/* Adds a connection. It is freed by connection_destroy. */
-struct connection *connection_create(struct hive_server *server, struct MHD_Connection *handle);
+/* Adds a connection, which takes `tls` (or NULL). Its protocol closes the socket, and calls
+ * connection_destroy. */
+struct connection *connection_create(struct hive_server *server, int socket, struct hive_tls *tls);
 void connection_destroy(struct connection *connection);
 
 void connection_enter(struct connection *connection, enum connection_phase phase);
 
-/* Until connection_resume, libmicrohttpd may ask in vain for the answer whenever it runs. For a short time,
- * that is cheaper than to suspend the connection. */
+/* Until connection_resume, the protocol may ask in vain for the answer whenever it runs. For a short time,
+ * that is cheaper than to suspend a socket. */
 void connection_hold(struct connection *connection);
-/* True if libmicrohttpd has asked in vain. Suspends the connection if it has been held for long. */
+/* True if the protocol has asked in vain. Suspends the connection if it has been held for long. */
 bool connection_is_held(struct connection *connection);
 
 /* Suspends the connection, or changes its due time: until connection_resume, until `due_ms` (INT64_MAX: no

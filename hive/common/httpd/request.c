@@ -1,25 +1,19 @@
 /* Handles a request, from its first line to the last byte of its answer.
  *
- * libmicrohttpd calls request_handle once for the head, once for each piece of the body, and once at the end.
- * It keeps a connection open only if the answer follows the body. So if a request is rejected (unknown path,
+ * A connection can stay open only if the answer follows the body. So if a request is rejected (unknown path,
  * no token, body too large …), the answer is prepared at once, the body is read and dropped, and the answer
  * is sent after it. A client that waits for "100 Continue" gets the answer instead.
  *
- * A handler may return without an answer: then the connection is held, and suspended if that takes long.
- * After the answer, libmicrohttpd calls request_handle again. Answers of other threads reach the loop through
- * a mailbox.
- *
- * libmicrohttpd closes a held connection if the client resets it. The request stays until the handler has
- * answered. */
+ * A handler may return without an answer: then the connection is held or suspended, and resumed by the
+ * answer. Answers of other threads reach the loop through a mailbox. If the client resets the connection
+ * meanwhile, the request stays until the handler has answered. */
 #include "httpd/request.h"
 
 #include <assert.h>
 #include <strings.h>
-#include <sys/socket.h>
 
 #include "hive/encoding.h"
 #include "hive/limits.h"
-#include "hive/log.h"
 #include "hive/memory.h"
 #include "httpd/access.h"
 #include "httpd/request_head.h"
@@ -34,22 +28,6 @@
 #define UNREAD_BYTES ((size_t)64 * 1024)
 
 static void receive_answer(void *context);
-
-/* libmicrohttpd neither answers a request whose parameters exceed its memory nor calls request_handle. So
- * this is sent before it reads them. */
-static void refuse_target(struct hive_request *request)
-{
-    char *answer =
-        hive_format("HTTP/1.1 414 URI Too Long\r\nConnection: close\r\n"
-                    "Content-Type: application/problem+json\r\n\r\n"
-                    "{\"type\":\"https://hive.invalid/problems/uri-too-long\","
-                    "\"title\":\"URI Too Long\",\"status\":414,\"detail\":\"" REQUEST_HEAD_TOO_LONG "\"}",
-                    HIVE_TARGET_BYTES, HIVE_PARAMETERS);
-    if (send(request->connection->socket, answer, strlen(answer), MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-        hive_log_debug("connection closed without a response");
-    free(answer);
-    connection_close(request->connection);
-}
 
 /* Requests follow each other on a connection, so the memory of each is kept for the next one. Allocating it
  * each time took about 4 % of a leader's time for a small write. */
@@ -70,12 +48,13 @@ static struct hive_request *take_memory(struct connection *connection)
     if (!request)
         return hive_calloc(1, sizeof *request);
     struct hive_buffer target = request->target.texts, segments = request->segment_texts,
-                       body = request->body, headers = request->headers;
+                       body = request->body, headers = request->headers, kept = request->kept;
     memset(request, 0, offsetof(struct hive_request, target_error));
     request->target.texts = target;
     request->segment_texts = segments;
     request->body = body;
     request->headers = headers;
+    request->kept = kept;
     connection->spare = NULL;
     return request;
 }
@@ -92,24 +71,24 @@ void request_free(struct hive_request *request)
     free(request);
 }
 
-void *request_create(void *context, const char *target, struct MHD_Connection *handle)
+struct hive_request *request_create(struct connection *connection)
 {
-    struct connection *connection =
-        MHD_get_connection_info(handle, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
     struct hive_request *request = take_memory(connection);
-    request->server = context;
+    request->server = connection->server;
     request->connection = connection;
     request->context = connection->context;
     connection->request = request;
     request->answer_mail = (struct hive_mail){.deliver = receive_answer, .context = request};
+    if (connection->phase != CONNECTION_HEAD) /* the first request must follow soon after the connection */
+        connection_enter(connection, CONNECTION_HEAD);
+    return request;
+}
+
+void request_set_target(struct hive_request *request, const char *target)
+{
     request->target_text = target;
     if (target_init(&request->target, target ? target : "", &request->target_error) == 0)
         request->target_error.message[0] = '\0';
-    if (connection->phase != CONNECTION_HEAD) /* the first request must follow soon after the connection */
-        connection_enter(connection, CONNECTION_HEAD);
-    if (target && strchr(target, '?') && hive_request_target_is_too_long(target))
-        refuse_target(request);
-    return request;
 }
 
 static void drop_body(struct hive_request *request)
@@ -147,23 +126,8 @@ static void finish(struct hive_request *request)
     clear_buffer(&request->target.texts);
     clear_buffer(&request->segment_texts);
     clear_buffer(&request->headers);
-    if (request->response)
-        MHD_destroy_response(request->response);
-}
-
-static enum MHD_Result keep_header(void *kept, enum MHD_ValueKind kind, const char *name, const char *value)
-{
-    (void)kind;
-    hive_buffer_append(kept, name, strlen(name) + 1);
-    hive_buffer_append(kept, value ? value : "", value ? strlen(value) + 1 : 1);
-    return MHD_YES;
-}
-
-/* The handler may still need the headers, which are in libmicrohttpd's memory. */
-static void leave_connection(struct hive_request *request, struct MHD_Connection *handle)
-{
-    MHD_get_connection_values(handle, MHD_HEADER_KIND, keep_header, &request->kept);
-    request->connection = NULL;
+    clear_buffer(&request->kept);
+    free(request->answer);
 }
 
 bool request_is_trusted(const struct hive_request *request)
@@ -172,21 +136,19 @@ bool request_is_trusted(const struct hive_request *request)
            (access_is_for_peers(request->route->access) || request->access.credential == CREDENTIAL_FULL);
 }
 
-void request_destroy(void *context, struct MHD_Connection *handle, void **request_place,
-                     enum MHD_RequestTerminationCode code)
+bool request_is_with_handler(const struct hive_request *request)
 {
-    struct hive_request *request = *request_place;
-    (void)code;
-    if (!request)
-        return;
-    ((struct hive_server *)context)->was_called = true;
-    *request_place = NULL;
+    return request->is_admitted && !request->is_answered;
+}
+
+void request_end(struct hive_request *request)
+{
     struct connection *connection = request->connection;
     bool is_peer = request->is_admitted && request_is_trusted(request);
     connection->request = NULL;
     connection_enter(connection, is_peer ? CONNECTION_PEER_IDLE : CONNECTION_IDLE);
-    if (request->is_admitted && !request->is_answered) {
-        leave_connection(request, handle);
+    if (request_is_with_handler(request)) {
+        request->connection = NULL;
         return;
     }
     finish(request);
@@ -195,8 +157,8 @@ void request_destroy(void *context, struct MHD_Connection *handle, void **reques
 
 static uint64_t announced_body_bytes(const struct hive_request *request)
 {
-    const char *length = request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
-    return length ? strtoull(length, NULL, 10) : 0; /* libmicrohttpd has rejected everything but digits */
+    const char *length = request_header(request, "Content-Length");
+    return length ? strtoull(length, NULL, 10) : 0; /* the protocol has rejected everything but digits */
 }
 
 /* ---- the head ---- */
@@ -206,11 +168,11 @@ static void refuse_too_large(struct hive_request *request)
     const struct hive_route *route = request->route;
     drop_body(request);
     if (route->body_bytes == 0)
-        hive_request_reply_problem(request, MHD_HTTP_CONTENT_TOO_LARGE, "payload-too-large",
+        hive_request_reply_problem(request, 413, "payload-too-large",
                                    "%s %s takes no body: parameters belong behind a ? in the URL",
                                    route->method, route->path);
     else
-        hive_request_reply_problem(request, MHD_HTTP_CONTENT_TOO_LARGE, "payload-too-large",
+        hive_request_reply_problem(request, 413, "payload-too-large",
                                    "the body of %s %s is too large: the limit is %zu bytes", route->method,
                                    route->path, route->body_bytes);
 }
@@ -218,8 +180,8 @@ static void refuse_too_large(struct hive_request *request)
 static void refuse_busy(struct hive_request *request, const char *detail)
 {
     drop_body(request);
-    hive_request_set_header(request, MHD_HTTP_HEADER_RETRY_AFTER, "1");
-    hive_request_reply_problem(request, MHD_HTTP_SERVICE_UNAVAILABLE, "busy", "%s", detail);
+    hive_request_set_header(request, "Retry-After", "1");
+    hive_request_reply_problem(request, 503, "busy", "%s", detail);
 }
 
 /* Decodes the segments that the wildcards of the route matched. Only the rest of a path ("/kv/...") may
@@ -240,8 +202,7 @@ static void set_segments(struct hive_request *request, const struct router_match
         request->segments[i].bytes = bytes;
         request->segment_count++;
         if (is_name && strlen(text) < bytes) {
-            hive_request_reply_problem(request, MHD_HTTP_BAD_REQUEST, "bad-request",
-                                       "the path contains a NUL byte (%%00)");
+            hive_request_reply_problem(request, 400, "bad-request", "the path contains a NUL byte (%%00)");
             return;
         }
     }
@@ -254,22 +215,21 @@ static void find_route(struct hive_request *request)
     struct router_match match;
     request->route = router_find(routes, request->method, target->sent, target->path_bytes, &match);
     if (request->route) {
-        if (strcmp(request->method, MHD_HTTP_METHOD_HEAD) != 0)
+        if (strcmp(request->method, "HEAD") != 0)
             request->method = request->route->method; /* which outlives the connection */
         else
-            request->method = MHD_HTTP_METHOD_HEAD;
+            request->method = "HEAD";
         set_segments(request, &match);
         return;
     }
     struct hive_buffer methods = {0};
     router_list_methods(routes, target->sent, target->path_bytes, &methods);
     if (methods.size) {
-        hive_request_set_header(request, MHD_HTTP_HEADER_ALLOW, methods.data);
-        hive_request_reply_problem(request, MHD_HTTP_METHOD_NOT_ALLOWED, "method-not-allowed",
-                                   "%s is not allowed here, only %s", request->method, methods.data);
+        hive_request_set_header(request, "Allow", methods.data);
+        hive_request_reply_problem(request, 405, "method-not-allowed", "%s is not allowed here, only %s",
+                                   request->method, methods.data);
     } else {
-        hive_request_reply_problem(request, MHD_HTTP_NOT_FOUND, "not-found", "there is no resource at %s",
-                                   target->path);
+        hive_request_reply_problem(request, 404, "not-found", "there is no resource at %s", target->path);
     }
     hive_buffer_finish(&methods);
 }
@@ -309,8 +269,7 @@ static void check_room(struct hive_request *request, uint64_t announced)
     /* It is answered at once, unless a body follows, which may never end, or the client first wants
      * "100 Continue", which it may never read. */
     bool is_health_check = route->access == HIVE_ACCESS_ANYONE && route->body_bytes == 0 &&
-                           !request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) &&
-                           !request_header(request, MHD_HTTP_HEADER_EXPECT);
+                           !request->has_open_body && !request_header(request, "Expect");
     request->body_budget = is_peer ? &server->peer_body_bytes : &server->client_body_bytes;
     if (announced > route->body_bytes)
         refuse_too_large(request);
@@ -318,14 +277,12 @@ static void check_room(struct hive_request *request, uint64_t announced)
         refuse_busy(request, "too many requests are in progress: try again later");
 }
 
-static enum MHD_Result send_answer(struct hive_request *request);
+static bool send_answer(struct hive_request *request);
 
 /* The head is complete: finds the route, or the reason to reject the request. */
-static enum MHD_Result begin(struct hive_request *request, const char *method, const char *version)
+static bool begin(struct hive_request *request)
 {
-    request->method = method;
-    request->is_old = strcmp(version, MHD_HTTP_VERSION_1_0) == 0;
-    if (!request_head_check(request, version)) {
+    if (!request->connection->protocol->check_head(request)) {
         connection_enter(request->connection, CONNECTION_REFUSED);
         return send_answer(request);
     }
@@ -345,31 +302,15 @@ static enum MHD_Result begin(struct hive_request *request, const char *method, c
         hive_buffer_reserve(&request->body, announced < BODY_AT_ONCE_BYTES ? announced : BODY_AT_ONCE_BYTES);
         hive_buffer_clear(&request->body);
         connection_enter(request->connection, CONNECTION_RECEIVING);
-        return MHD_YES;
+        return true;
     }
     connection_enter(request->connection, CONNECTION_REFUSED);
-    const char *expect = request_header(request, MHD_HTTP_HEADER_EXPECT);
+    const char *expect = request_header(request, "Expect");
     bool waits = expect && strcasecmp(expect, "100-continue") == 0;
-    return waits || announced > HIVE_DISCARD_BYTES ? send_answer(request) : MHD_YES;
+    return waits || announced > HIVE_DISCARD_BYTES ? send_answer(request) : true;
 }
 
 /* ---- the body ---- */
-
-/* Rejects a client that sends an unlimited body. libmicrohttpd accepts no answer in the middle of a body, so
- * this short one is written to the socket directly before the connection is closed. */
-static enum MHD_Result cut_off(const struct hive_request *request)
-{
-    static const char problem[] =
-        "{\"type\":\"" HIVE_PROBLEM_URI "payload-too-large\",\"title\":\"Content Too "
-        "Large\",\"status\":413,\"detail\":\"the body is too large\"}";
-    char *answer = hive_format("HTTP/1.1 413 Content Too Large\r\nConnection: close\r\n"
-                               "Content-Type: application/problem+json\r\nContent-Length: %zu\r\n\r\n%s",
-                               strlen(problem), problem);
-    if (send(request->connection->socket, answer, strlen(answer), MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-        hive_log_debug("connection closed without a response");
-    free(answer);
-    return MHD_NO;
-}
 
 /* Whether another piece of the body can be kept. If there is no room, the slowest client whose body is larger
  * than such a piece makes some. */
@@ -382,7 +323,7 @@ static bool has_body_room(const struct hive_request *request, size_t bytes)
                                                               HIVE_CONNECTION_BYTES, request));
 }
 
-static enum MHD_Result receive_body(struct hive_request *request, const char *data, size_t bytes)
+static bool receive_body(struct hive_request *request, const char *data, size_t bytes)
 {
     request->body_bytes += bytes;
     if (!request->is_answered && request->body_bytes > request->route->body_bytes)
@@ -394,42 +335,32 @@ static enum MHD_Result receive_body(struct hive_request *request, const char *da
     if (request->is_answered) {
         if (request->connection->phase == CONNECTION_RECEIVING)
             connection_enter(request->connection, CONNECTION_REFUSED);
-        return request->body_bytes > HIVE_DISCARD_BYTES ? cut_off(request) : MHD_YES;
+        return request->body_bytes <= HIVE_DISCARD_BYTES;
     }
     hive_buffer_append(&request->body, data, bytes);
     budget_change(request->body_budget, bytes, request->is_anonymous);
-    return MHD_YES;
+    return true;
 }
 
 /* ---- the answer ---- */
 
-static enum MHD_Result suspend_until_next_turn(struct hive_request *request)
+static bool suspend_until_next_turn(struct hive_request *request)
 {
     connection_suspend(request->connection, server_now_ms(request->server), false);
-    return MHD_YES;
+    return true;
 }
 
-static enum MHD_Result send_answer(struct hive_request *request)
+static bool send_answer(struct hive_request *request)
 {
-    if (!request->response)
-        return MHD_NO; /* the answer was lost: close the connection */
+    if (request->is_lost)
+        return false;
     if (request->is_admitted &&
         !server_may_send(request->server, request->answer_bytes, request->is_anonymous))
         return suspend_until_next_turn(request);
     if (request->connection->phase != CONNECTION_REFUSED)
         connection_enter(request->connection, CONNECTION_SENDING);
     request->is_sending = true;
-    response_add_headers(request);
-    /* A connection with one request after the other is never idle, so it would never make room for others. */
-    const struct connections *connections = &request->server->connections;
-    if (connections_count(connections) >= connections->limit && !request->upgrade &&
-        !(request->is_admitted && request_is_trusted(request)))
-        MHD_add_response_header(request->response, MHD_HTTP_HEADER_CONNECTION, "close");
-    enum MHD_Result result =
-        MHD_queue_response(request->connection->handle, request->status, request->response);
-    MHD_destroy_response(request->response);
-    request->response = NULL;
-    return result;
+    return request->connection->protocol->send(request);
 }
 
 /* Simulated network faults: returns until when the answer is delayed; 0: not at all. If the answer is lost,
@@ -442,8 +373,9 @@ static int64_t delay_until_ms(struct hive_request *request)
         request->is_admitted && server->answer_delay ? server->answer_delay(request, request->context) : 0;
     bool has_room = !delay_ms || request_is_trusted(request) || take_place(request);
     if (delay_ms == HIVE_ANSWER_LOST || !has_room) {
-        MHD_destroy_response(request->response);
-        request->response = NULL;
+        free(request->answer);
+        request->answer = NULL;
+        request->is_lost = true;
         request_hold(request, 0);
         delay_ms = HIVE_FAULT_DELAY_MS;
     }
@@ -454,17 +386,18 @@ static int64_t delay_until_ms(struct hive_request *request)
 static void drop_answer(struct hive_request *request)
 {
     bool was_current = request->is_current;
-    MHD_destroy_response(request->response);
-    request->response = NULL;
+    free(request->answer);
+    request->answer = NULL;
+    request->status = 0;
     hive_buffer_clear(&request->headers);
     request->is_current = true; /* the caller goes on with the short answer */
-    if (!strcmp(request->method, MHD_HTTP_METHOD_GET) || !strcmp(request->method, MHD_HTTP_METHOD_HEAD)) {
-        hive_request_set_header(request, MHD_HTTP_HEADER_RETRY_AFTER, "1");
-        hive_request_reply_problem(request, MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+    if (!strcmp(request->method, "GET") || !strcmp(request->method, "HEAD")) {
+        hive_request_set_header(request, "Retry-After", "1");
+        hive_request_reply_problem(request, 503, "busy",
                                    "too many large responses are being sent: try again later");
     } else {
         hive_request_reply_problem(
-            request, MHD_HTTP_GATEWAY_TIMEOUT, "unknown-outcome",
+            request, 504, "unknown-outcome",
             "too many large responses are being sent, so the one to this write was dropped: "
             "it may have been applied. Repeat it with the same Idempotency-Key");
     }
@@ -510,23 +443,22 @@ static void receive_answer(void *context)
     hive_mailbox_post(request->server->mailbox, &request->answer_mail);
 }
 
-static enum MHD_Result send_answer_in_time(struct hive_request *request)
+static bool send_answer_in_time(struct hive_request *request)
 {
     int64_t at_ms = request->answer_at_ms;
     /* If the connection is resumed earlier, its client has gone, or the server is stopping. */
     request->answer_at_ms = 0;
     if (at_ms <= server_now_ms(request->server) || request->server->is_ending)
         return send_answer(request);
-    connection_suspend(request->connection, at_ms, !request->response);
-    return MHD_YES;
+    connection_suspend(request->connection, at_ms, request->is_lost);
+    return true;
 }
 
-static enum MHD_Result call_handler(struct hive_request *request)
+static bool call_handler(struct hive_request *request)
 {
     if (request->server->is_ending) {
-        hive_request_set_header(request, MHD_HTTP_HEADER_CONNECTION, "close");
-        hive_request_reply_problem(request, MHD_HTTP_SERVICE_UNAVAILABLE, "stopping",
-                                   "this node is stopping: use another one");
+        hive_request_set_header(request, "Connection", "close");
+        hive_request_reply_problem(request, 503, "stopping", "this node is stopping: use another one");
         return send_answer(request);
     }
     request->is_admitted = true;
@@ -535,59 +467,58 @@ static enum MHD_Result call_handler(struct hive_request *request)
     request->route->handle(request, request->context);
     if (!request->is_answered) {
         connection_hold(request->connection);
-        return MHD_YES;
+        return true;
     }
     request->answer_at_ms = delay_until_ms(request);
     return send_answer_in_time(request);
 }
 
 /* The request is complete, and it is its turn. */
-static enum MHD_Result serve(struct hive_request *request)
+static bool serve(struct hive_request *request)
 {
     uint64_t start_ns = uv_hrtime();
-    bool is_accepted = request_head_check_trailers(request) && access_check_body(request);
-    enum MHD_Result result = is_accepted ? call_handler(request) : send_answer(request);
+    bool is_accepted = request->connection->protocol->check_trailers(request) && access_check_body(request);
+    bool result = is_accepted ? call_handler(request) : send_answer(request);
     server_spend(request->server, start_ns, request->is_anonymous);
     return result;
 }
 
-enum MHD_Result request_handle(void *context, struct MHD_Connection *handle, const char *url,
-                               const char *method, const char *version, const char *upload_data,
-                               size_t *upload_bytes, void **request_place)
+bool request_begin(struct hive_request *request, const char *method)
 {
-    struct hive_request *request = *request_place;
-    size_t bytes = *upload_bytes;
-    enum MHD_Result result;
-    (void)context;
-    (void)handle;
-    (void)url;
-    if (connection_is_held(request->connection))
-        return MHD_YES;
-    request->server->was_called = true;
-    if (request->connection->phase == CONNECTION_CLOSING)
-        return MHD_NO; /* libmicrohttpd had read the request before, but it was refused or cut off */
+    request->method = method;
     request->is_current = true;
-    *upload_bytes = 0;
-    if (!request->method)
-        result = begin(request, method, version);
-    else if (bytes)
-        result = receive_body(request, upload_data, bytes);
-    else if (request->is_answered) /* rejected, or resumed with an answer */
-        result = send_answer_in_time(request);
-    else if (server_turn_is_over(request->server, request->is_client ? 1 : 2 + request_is_trusted(request),
-                                 request->is_anonymous))
-        result = suspend_until_next_turn(request);
-    else
-        result = serve(request);
+    bool stays_open = begin(request);
     request->is_current = false;
-    return result;
+    return stays_open;
 }
 
-void request_publish(struct hive_request *request, unsigned status, struct MHD_Response *response)
+bool request_receive(struct hive_request *request, const char *data, size_t bytes)
 {
-    assert(!request->response); /* a request must be answered only once */
+    request->is_current = true;
+    bool stays_open = receive_body(request, data, bytes);
+    request->is_current = false;
+    return stays_open;
+}
+
+bool request_continue(struct hive_request *request)
+{
+    bool stays_open;
+    request->is_current = true;
+    if (request->is_answered) /* rejected, or resumed with an answer */
+        stays_open = send_answer_in_time(request);
+    else if (server_turn_is_over(request->server, request->is_client ? 1 : 2 + request_is_trusted(request),
+                                 request->is_anonymous))
+        stays_open = suspend_until_next_turn(request);
+    else
+        stays_open = serve(request);
+    request->is_current = false;
+    return stays_open;
+}
+
+void request_publish(struct hive_request *request, unsigned status)
+{
+    assert(!request->status); /* a request must be answered only once */
     request->status = status;
-    request->response = response;
     if (!pthread_equal(pthread_self(), request->server->self))
         hive_mailbox_post(request->server->mailbox, &request->answer_mail);
     else if (request->is_current)
@@ -651,7 +582,7 @@ const char *request_header(const struct hive_request *request, const char *name)
 {
     if (!request->connection)
         return headers_find(&request->kept, name);
-    return MHD_lookup_connection_value(request->connection->handle, MHD_HEADER_KIND, name);
+    return request->connection->protocol->header(request, name);
 }
 
 const char *hive_request_header(struct hive_request *request, const char *name)

@@ -2,15 +2,7 @@
  *
  * MALFORMED REQUESTS. RFC 9112 requires that requests are rejected if two programs could read them
  * differently. Otherwise a proxy in front of the server may see the end of a request at another place than
- * the server (request smuggling). libmicrohttpd 0.9.75 accepts many of them: a space before the colon,
- * several Transfer-Encoding headers, a bare CR, a folded line. At a NUL byte, it ends the name or value, and
- * ignores the rest of the line.
- *
- * Most of this can be detected in the names and values. Ignored bytes cannot, but they leave a gap:
- * libmicrohttpd keeps the head as it was received, replaces the byte behind each part with a NUL, and
- * returns pointers to the parts. So each part must begin where the previous one ends, plus the
- * separator. Versions from 1.0 on may rearrange the head, so positions are not compared there. They reject
- * these requests themselves in their strict mode, which server.c selects.
+ * the server (request smuggling).
  *
  * REQUESTS OF WEB PAGES. A server on loopback trusts the users of this machine. Their browser is trusted,
  * too, but the pages that it shows are not, and they can make it send requests to any address: forms need no
@@ -30,18 +22,6 @@
 
 #include "hive/memory.h"
 #include "httpd/request.h"
-
-struct head {
-    /* Where the next header must begin; NULL: positions are not compared. */
-    const char *next;
-    /* NULL: none so far. */
-    const char *fault;
-    int hosts, lengths, encodings;
-    /* The body has a Content-Encoding, such as gzip. */
-    bool is_encoded;
-    /* Values of the headers Host, Origin and Sec-Fetch-Site; empty: missing. */
-    char host[HIVE_ADDRESS_BYTES], origin[HIVE_ADDRESS_BYTES], site[32];
-};
 
 /* True if this is a valid method or header name. */
 static bool is_token(const char *text, size_t bytes)
@@ -87,25 +67,19 @@ static const char *copy_value(char *place, size_t place_bytes, const char *value
     return NULL;
 }
 
-/* Answers the request and closes the connection, because it is uncertain where the next request begins. */
-__attribute__((format(printf, 4, 5))) static bool refuse(struct hive_request *request, unsigned status,
-                                                         const char *type, const char *format, ...)
+bool request_head_refuse(struct hive_request *request, unsigned status, const char *type, const char *format,
+                         ...)
 {
     struct hive_buffer detail = {0};
     va_list arguments;
     va_start(arguments, format);
     hive_buffer_vformat(&detail, format, arguments);
     va_end(arguments);
-    hive_request_set_header(request, MHD_HTTP_HEADER_CONNECTION, "close");
+    if (!request->connection->protocol->is_shared) /* it is uncertain where the next request begins */
+        hive_request_set_header(request, "Connection", "close");
     hive_request_reply_problem(request, status, type, "%s", detail.data);
     hive_buffer_finish(&detail);
     return false;
-}
-
-/* True for versions before 1.0. */
-static bool library_loses_bytes(void)
-{
-    return MHD_get_version()[0] == '0';
 }
 
 void request_head_configure(struct hive_server *server, const char *const *names)
@@ -118,7 +92,6 @@ void request_head_configure(struct hive_server *server, const char *const *names
         if (**names)
             hive_buffer_append(&all, *names, strlen(*names) + 1);
     server->host_names = hive_buffer_take(&all); /* followed by a NUL: an empty name ends the list */
-    server->compares_positions = library_loses_bytes();
 }
 
 /* ---- malformed requests ---- */
@@ -126,65 +99,49 @@ void request_head_configure(struct hive_server *server, const char *const *names
 static const char *fault_of_header(struct head *head, const char *name, size_t name_bytes, const char *value,
                                    size_t value_bytes)
 {
-    if (head->next) {
-        const char *blank = name + name_bytes + 1;
-        if (name != head->next || value < blank)
-            return "a header contains a NUL byte, or continues on a second line";
-        head->next = value + value_bytes + 2; /* CR LF */
-    }
     if (!is_token(name, name_bytes))
         return "a header name contains an invalid character, such as a space before the colon";
     if (has_control(value, value_bytes))
         return "a header value contains a control character";
-    if (strcasecmp(name, MHD_HTTP_HEADER_HOST) == 0) {
+    if (strcasecmp(name, "Host") == 0) {
         if (++head->hosts > 1)
             return "there is more than one Host header";
         return copy_value(head->host, sizeof head->host, value, value_bytes);
     }
-    if (strcasecmp(name, MHD_HTTP_HEADER_CONTENT_LENGTH) == 0) {
+    if (strcasecmp(name, "Content-Length") == 0) {
         head->lengths++;
         return is_number(value, value_bytes) ? NULL : "Content-Length is not a number";
     }
-    if (strcasecmp(name, MHD_HTTP_HEADER_TRANSFER_ENCODING) == 0) {
+    if (strcasecmp(name, "Transfer-Encoding") == 0) {
         head->encodings++;
         return strcasecmp(value, "chunked") == 0 ? NULL : "the only Transfer-Encoding supported is chunked";
     }
-    if (strcasecmp(name, MHD_HTTP_HEADER_CONTENT_ENCODING) == 0)
+    if (strcasecmp(name, "Content-Encoding") == 0)
         head->is_encoded |= has_coding(value);
-    if (strcasecmp(name, MHD_HTTP_HEADER_ORIGIN) == 0)
+    if (strcasecmp(name, "Origin") == 0)
         return copy_value(head->origin, sizeof head->origin, value, value_bytes);
     if (strcasecmp(name, "Sec-Fetch-Site") == 0)
         return copy_value(head->site, sizeof head->site, value, value_bytes);
     return NULL;
 }
 
-static enum MHD_Result read_header(void *context, enum MHD_ValueKind kind, const char *name,
-                                   size_t name_bytes, const char *value, size_t value_bytes)
+void request_head_add(struct head *head, const char *name, size_t name_bytes, const char *value,
+                      size_t value_bytes)
 {
-    struct head *head = context;
-    (void)kind;
-    head->fault = fault_of_header(head, name, name_bytes, value ? value : "", value ? value_bytes : 0);
-    return head->fault ? MHD_NO : MHD_YES;
+    if (!head->fault)
+        head->fault = fault_of_header(head, name, name_bytes, value, value_bytes);
 }
 
-static const char *fault_of_request_line(const struct hive_request *request, const char *version)
+const char *request_head_fault_of_line(const struct hive_request *request)
 {
-    const char *method_end = request->method + strlen(request->method);
     if (!is_token(request->method, strlen(request->method)))
         return "the method contains an invalid character";
-    if (request->server->compares_positions &&
-        (request->target_text != method_end + 1 ||
-         version != request->target_text + request->target.sent_bytes + 1 || strlen(version) != 8))
-        return "the request line must be METHOD TARGET HTTP/1.1, with single spaces and without NUL bytes";
     return request->target_error.message[0] ? request->target_error.message : NULL;
 }
 
-static const char *fault_of_all(const struct hive_request *request, const struct head *head,
-                                size_t head_bytes)
+static const char *fault_of_all(const struct hive_request *request, const struct head *head)
 {
     const char *authority = request->target.authority;
-    if (head->next && head->next + 2 != request->method + head_bytes)
-        return "a header contains a NUL byte, or a line does not end with CR LF";
     if (head->lengths + head->encodings > 1)
         return "a body needs either one Content-Length or Transfer-Encoding: chunked, not both";
     if (head->encodings && request->is_old)
@@ -194,39 +151,6 @@ static const char *fault_of_all(const struct hive_request *request, const struct
     if (authority && head->hosts && strcasecmp(authority, head->host) != 0)
         return "the Host header and the request target name different hosts";
     return NULL;
-}
-
-#define FIELD_BYTES       64 /* what libmicrohttpd needs for each header, cookie and parameter */
-#define ANSWER_HEAD_BYTES 2048
-
-/* The head of the answer needs the same memory as the fields of the request and a copy of its cookies. If it
- * does not fit, libmicrohttpd closes the connection, although the request has been carried out. */
-static bool has_room_for_answer(struct MHD_Connection *handle, size_t head_bytes)
-{
-    const char *cookies = MHD_lookup_connection_value(handle, MHD_HEADER_KIND, MHD_HTTP_HEADER_COOKIE);
-    int fields = MHD_get_connection_values(handle, MHD_HEADER_KIND, NULL, NULL) +
-                 MHD_get_connection_values(handle, MHD_COOKIE_KIND, NULL, NULL) +
-                 MHD_get_connection_values(handle, MHD_GET_ARGUMENT_KIND, NULL, NULL);
-    return head_bytes + (cookies ? strlen(cookies) : 0) + (size_t)fields * FIELD_BYTES + ANSWER_HEAD_BYTES <=
-           HIVE_CONNECTION_BYTES;
-}
-
-static enum MHD_Result add_field_bytes(void *context, enum MHD_ValueKind kind, const char *name,
-                                       size_t name_bytes, const char *value, size_t value_bytes)
-{
-    bool is_one_line = (uintptr_t)value > (uintptr_t)name; /* then the blanks between them count, too */
-    (void)kind;
-    *(size_t *)context +=
-        FIELD_BYTES + (is_one_line ? (uintptr_t)value - (uintptr_t)name : name_bytes) + value_bytes;
-    return MHD_YES;
-}
-
-bool request_head_check_trailers(struct hive_request *request)
-{
-    size_t bytes = 0;
-    MHD_get_connection_values_n(request->connection->handle, MHD_FOOTER_KIND, add_field_bytes, &bytes);
-    return bytes <= ANSWER_HEAD_BYTES / 2 || refuse(request, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE,
-                                                    "bad-request", "the trailers are too long");
 }
 
 /* ---- requests of web pages ---- */
@@ -280,15 +204,17 @@ static bool is_same_origin(const char *origin, const char *host)
 static bool check_site(struct hive_request *request, const struct head *head)
 {
     if (head->hosts && !is_own_host(head->host, request->server->host_names))
-        return refuse(request, MHD_HTTP_MISDIRECTED_REQUEST, "foreign-host",
-                      "\"%s\" is not a name of this node: use its IP address, or the name that it was "
-                      "started with, also as the Host that a reverse proxy sends",
-                      head->host);
+        return request_head_refuse(
+            request, 421, "foreign-host",
+            "\"%s\" is not a name of this node: use its IP address, or the name that it was "
+            "started with, also as the Host that a reverse proxy sends",
+            head->host);
     if ((*head->site && strcasecmp(head->site, "same-origin") != 0 && strcasecmp(head->site, "none") != 0) ||
         (*head->origin && !is_same_origin(head->origin, head->host)))
-        return refuse(request, MHD_HTTP_FORBIDDEN, "cross-site",
-                      "this request comes from a web page of another site (Origin: %s), which is not allowed",
-                      *head->origin ? head->origin : "not given");
+        return request_head_refuse(
+            request, 403, "cross-site",
+            "this request comes from a web page of another site (Origin: %s), which is not allowed",
+            *head->origin ? head->origin : "not given");
     return true;
 }
 
@@ -300,32 +226,28 @@ bool hive_request_target_is_too_long(const char *target)
     return parameters > HIVE_PARAMETERS || strlen(target) > HIVE_TARGET_BYTES;
 }
 
-bool request_head_check(struct hive_request *request, const char *version)
+bool request_head_check_size(struct hive_request *request, size_t head_bytes)
 {
-    struct MHD_Connection *handle = request->connection->handle;
-    size_t head_bytes = MHD_get_connection_info(handle, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
-    struct head head = {.next = request->server->compares_positions ? version + strlen(version) + 2 : NULL};
     if (hive_request_target_is_too_long(request->target.sent))
-        return refuse(request, MHD_HTTP_URI_TOO_LONG, "uri-too-long", REQUEST_HEAD_TOO_LONG,
-                      HIVE_TARGET_BYTES, HIVE_PARAMETERS);
+        return request_head_refuse(request, 414, "uri-too-long", REQUEST_HEAD_TOO_LONG, HIVE_TARGET_BYTES,
+                                   HIVE_PARAMETERS);
     if (head_bytes > HIVE_HEADER_BYTES)
-        return refuse(request, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE, "bad-request",
-                      "the headers are too long: the limit is %d bytes", HIVE_HEADER_BYTES);
-    if (!has_room_for_answer(handle, head_bytes))
-        return refuse(request, MHD_HTTP_REQUEST_HEADER_FIELDS_TOO_LARGE, "bad-request",
-                      "there are too many headers, or too many bytes of cookies");
-    head.fault = fault_of_request_line(request, version);
-    if (!head.fault)
-        MHD_get_connection_values_n(handle, MHD_HEADER_KIND, read_header, &head);
-    if (!head.fault)
-        head.fault = fault_of_all(request, &head, head_bytes);
-    if (head.fault)
-        return refuse(request, MHD_HTTP_BAD_REQUEST, "bad-request", "%s", head.fault);
-    if (head.is_encoded && head.lengths + head.encodings > 0) {
-        hive_request_set_header(request, MHD_HTTP_HEADER_ACCEPT_ENCODING, "identity");
-        return refuse(request, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE, "bad-request",
-                      "Content-Encoding is not supported: send the body uncompressed, or leave out this "
-                      "header to store the compressed bytes");
+        return request_head_refuse(request, 431, "bad-request",
+                                   "the headers are too long: the limit is %d bytes", HIVE_HEADER_BYTES);
+    return true;
+}
+
+bool request_head_check(struct hive_request *request, const struct head *head)
+{
+    const char *fault = head->fault ? head->fault : fault_of_all(request, head);
+    if (fault)
+        return request_head_refuse(request, 400, "bad-request", "%s", fault);
+    if (head->is_encoded && (head->lengths || request->has_open_body)) {
+        hive_request_set_header(request, "Accept-Encoding", "identity");
+        return request_head_refuse(
+            request, 415, "bad-request",
+            "Content-Encoding is not supported: send the body uncompressed, or leave out this "
+            "header to store the compressed bytes");
     }
-    return !request->server->port || check_site(request, &head); /* there are no web pages on a Unix socket */
+    return !request->server->port || check_site(request, head); /* there are no web pages on a Unix socket */
 }

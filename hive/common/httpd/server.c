@@ -1,18 +1,12 @@
-/* Drives libmicrohttpd from a libuv loop, accepts connections, and stops without losing an answer.
+/* Drives the protocols from a libuv loop, accepts connections, and stops without losing an answer.
  *
- * libmicrohttpd's own threads are not used, for three reasons. A caller can run its server and
- * everything else on one loop. In version 0.9.75, a thread that receives exactly 128 events at once
- * waits for more before it handles them. And libmicrohttpd does not notice if the client of a
- * suspended connection disconnects.
- *
- * libmicrohttpd runs in an idle callback. The loop calls it once per turn, before it waits for events, and
+ * The protocols run in an idle callback. The loop calls it once per turn, before it waits for events, and
  * does not wait while the callback is active. It is active only if there is something to do. */
 #include "httpd/server.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -30,6 +24,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "hive/random.h"
+#include "httpd/http1.h"
 #include "httpd/request.h"
 #include "httpd/request_head.h"
 #include "security/tls.h"
@@ -44,9 +39,6 @@
 #define TURN_BYTES ((size_t)2 * 1024 * 1024)
 
 /* ---- the listening socket ---- */
-
-/* libmicrohttpd does not open the socket, because an error must name the address, and a Unix socket must
- * never be accessible to others, not even for a moment. */
 
 /* Room for "[host]:port" or for the path of a Unix socket. */
 #define TEXT_BYTES (HIVE_ADDRESS_BYTES + 16)
@@ -190,46 +182,20 @@ static int accept_one(struct hive_server *server)
 
 void hive_server_take(struct hive_server *server, int socket)
 {
-    struct sockaddr_storage address = {0};
-    socklen_t bytes = sizeof address;
+    struct hive_tls *tls = NULL;
     int one = 1;
     if (server->port)
         setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
-    getpeername(socket, (struct sockaddr *)&address, &bytes);
     if (server->uses_tls) {
         /* A closed connection keeps its descriptors for the rest of its answer only while there is room. */
         if (server->tls_count >= (unsigned)(server->connections.limit + server->connections.exempt))
             tls_end_oldest_flush(&server->tls_count);
-        struct secured *secured = hive_calloc(1, sizeof *secured);
-        secured->tls = hive_tls_start(server->loop, socket, NULL, &server->tls_count, &secured->plain);
-        if (!secured->tls) {
-            free(secured);
+        tls = hive_tls_start(server->loop, socket, NULL, &server->tls_count, &socket);
+        if (!tls)
             return;
-        }
-        socket = secured->plain;
-        address = (struct sockaddr_storage){.ss_family = AF_UNIX}; /* it has no TCP options */
-        bytes = sizeof address.ss_family;
-        LIST_INSERT_HEAD(&server->secured, secured, link);
     }
-    /* Closes the socket if it fails. */
-    if (MHD_add_connection(server->daemon, socket, (struct sockaddr *)&address, bytes) != MHD_YES)
-        hive_tls_release(server_take_tls(server, socket), false);
+    http1_take(connection_create(server, socket, tls));
     server_run_soon(server);
-}
-
-struct hive_tls *server_take_tls(struct hive_server *server, int plain)
-{
-    struct secured *secured;
-    LIST_FOREACH(secured, &server->secured, link) {
-        if (secured->plain == plain)
-            break;
-    }
-    if (!secured)
-        return NULL;
-    struct hive_tls *tls = secured->tls;
-    LIST_REMOVE(secured, link);
-    free(secured);
-    return tls;
 }
 
 static void check_time(uv_timer_t *timer);
@@ -291,16 +257,6 @@ static void stop_listening(struct hive_server *server)
     listener_close(server);
 }
 
-static void on_connection(void *context, struct MHD_Connection *handle, void **place,
-                          enum MHD_ConnectionNotificationCode code)
-{
-    ((struct hive_server *)context)->was_called = true;
-    if (code == MHD_CONNECTION_NOTIFY_STARTED)
-        *place = connection_create(context, handle);
-    else
-        connection_destroy(*place);
-}
-
 /* ---- the loop ---- */
 
 static void check_time(uv_timer_t *timer)
@@ -317,32 +273,18 @@ static void check_time(uv_timer_t *timer)
     set_timer(server);
 }
 
-/* With a line of a chunked body that fills its buffer, libmicrohttpd cannot go on, but wants to run again at
- * once until the connection times out. So after this many runs without a call, each next one waits. A
- * long head needs a few dozen, since the buffer grows in small steps. */
-#define IDLE_RUNS 200
-#define RERUN_MS  5
-
-static void run_daemon(uv_idle_t *run_soon)
+static void begin_turn(struct hive_server *server)
 {
-    struct hive_server *server = run_soon->data;
-    MHD_UNSIGNED_LONG_LONG pending_ms;
-    uv_idle_stop(run_soon);
     server->spent_ns = server->anonymous_ns = 0;
     server->turn_bytes = server->anonymous_bytes = 0;
-    server->was_called = false;
-    MHD_run(server->daemon);
-    streams_send_woken(server);
-    /* It always wants to run again at once while a connection is held. That would keep a processor busy, so
-     * then it runs again only if it has made progress. */
-    bool is_holding = server->connections.counts[CONNECTION_HANDLED] > 0;
-    bool wants_to_run = (server->was_called || !is_holding) &&
-                        MHD_get_timeout(server->daemon, &pending_ms) == MHD_YES && pending_ms == 0;
-    server->idle_runs = wants_to_run ? server->idle_runs + !server->was_called : 0;
-    if (server->idle_runs > IDLE_RUNS && !server->was_called)
-        server->rerun_ms = server_now_ms(server) + RERUN_MS;
-    else if (wants_to_run)
-        server_run_soon(server);
+}
+
+static void run_turn(uv_idle_t *run_soon)
+{
+    struct hive_server *server = run_soon->data;
+    uv_idle_stop(run_soon);
+    begin_turn(server);
+    http1_run(server);
     set_timer(server);
 }
 
@@ -378,10 +320,10 @@ bool server_has_room(struct hive_server *server, size_t answer_bytes, bool is_an
 
 void server_run_soon(struct hive_server *server)
 {
-    uv_idle_start(&server->run_soon, run_daemon);
+    uv_idle_start(&server->run_soon, run_turn);
 }
 
-static void on_daemon_events(uv_poll_t *events, int status, int ready)
+static void on_http1_events(uv_poll_t *events, int status, int ready)
 {
     (void)status;
     (void)ready;
@@ -415,41 +357,6 @@ static int connection_limit(int most, int descriptors)
     return (int)((limit.rlim_cur > 2 * kept ? limit.rlim_cur - kept : limit.rlim_cur / 2) / each);
 }
 
-static void log_message(void *context, const char *format, va_list arguments)
-{
-    char text[512], *message = text;
-    (void)context;
-    vsnprintf(text, sizeof text, format, arguments);
-    text[strcspn(text, "\n")] = '\0';
-    hive_log_debug("http server", LOG_S("message", message));
-}
-
-/* The target is decoded by target_init. If newer versions of the library decode it, they refuse some targets
- * themselves, and with HTML. */
-static size_t keep_escapes(void *context, struct MHD_Connection *handle, char *text)
-{
-    (void)context, (void)handle;
-    return strlen(text);
-}
-
-static struct MHD_Daemon *start_daemon(struct hive_server *server)
-{
-    unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE | MHD_USE_NO_LISTEN_SOCKET |
-                     MHD_USE_ERROR_LOG;
-    return MHD_start_daemon(flags, 0, NULL, NULL, request_handle, server,                      //
-                            MHD_OPTION_EXTERNAL_LOGGER, log_message, NULL,                     //
-                            MHD_OPTION_URI_LOG_CALLBACK, request_create, server,               //
-                            MHD_OPTION_NOTIFY_COMPLETED, request_destroy, server,              //
-                            MHD_OPTION_NOTIFY_CONNECTION, on_connection, server,               //
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HIVE_CONNECTION_BYTES, //
-                            MHD_OPTION_UNESCAPE_CALLBACK, keep_escapes, NULL,                  //
-                            MHD_OPTION_STRICT_FOR_CLIENT, (int)!server->compares_positions,    //
-                            /* connections.c limits and times them. */                         //
-                            MHD_OPTION_CONNECTION_LIMIT, UINT_MAX,                             //
-                            MHD_OPTION_CONNECTION_TIMEOUT, 0U,                                 //
-                            MHD_OPTION_END);
-}
-
 static void watch(struct hive_server *server, uv_poll_t *events, int descriptor, uv_poll_cb callback)
 {
     if (uv_poll_init(server->loop, events, descriptor) || uv_poll_start(events, UV_READABLE, callback))
@@ -466,8 +373,7 @@ static void open_handles(struct hive_server *server)
     uv_timer_init(server->loop, &server->timer);
     server->rerun_ms = INT64_MAX;
     server->run_soon.data = server->timer.data = server;
-    watch(server, &server->daemon_events,
-          MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, on_daemon_events);
+    watch(server, &server->http1_events, http1_descriptor(server->http1), on_http1_events);
     watch(server, &server->hangup_events, server->hangups, on_hangups);
     watch(server, &server->listener_events, server->listener, accept_connections);
 }
@@ -506,8 +412,8 @@ static int start_loop(struct hive_server *server, uv_loop_t *loop)
     server->loop = loop ? loop : &server->own_loop;
     errno = 0;
     server->hangups = epoll_create1(EPOLL_CLOEXEC);
-    server->daemon = server->hangups < 0 ? NULL : start_daemon(server);
-    if (!server->daemon) {
+    server->http1 = server->hangups < 0 ? NULL : http1_start();
+    if (!server->http1) {
         result = errno ? -errno : -EAGAIN;
         if (server->hangups >= 0)
             close(server->hangups);
@@ -620,7 +526,7 @@ static void count_closed(uv_handle_t *handle)
 static void close_handles(struct hive_server *server)
 {
     uv_handle_t *handles[] = {
-        (uv_handle_t *)&server->daemon_events,   (uv_handle_t *)&server->hangup_events,
+        (uv_handle_t *)&server->http1_events,    (uv_handle_t *)&server->hangup_events,
         (uv_handle_t *)&server->listener_events, (uv_handle_t *)&server->run_soon,
         (uv_handle_t *)&server->timer,
     };
@@ -644,8 +550,8 @@ static void finish(struct hive_server *server)
     set_timer(server);
     while (server->unsent > 0 && server_now_ms(server) < server->flush_end_ms)
         uv_run(server->loop, UV_RUN_ONCE);
-    uv_poll_stop(&server->daemon_events);
-    MHD_stop_daemon(server->daemon); /* ends the streams: no other thread uses the mailbox from here on */
+    uv_poll_stop(&server->http1_events);
+    http1_stop(server->http1); /* ends the streams: no other thread uses the mailbox from here on */
     close_handles(server);
     close(server->hangups);
     while (server->open_handles > 0 || server->tls_count > 0)

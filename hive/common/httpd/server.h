@@ -1,9 +1,8 @@
-/* An event loop (libuv) that drives a libmicrohttpd daemon. Connections, requests and streams are used only
+/* An event loop (libuv) that drives the protocols. Connections, requests and streams are used only
  * on the loop's thread. Other threads pass answers and wake-ups through a mailbox. */
 #ifndef HTTPD_SERVER_H
 #define HTTPD_SERVER_H
 
-#include <microhttpd.h>
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,13 +13,6 @@
 #include "hive/signature.h"
 #include "hive/tls.h"
 #include "httpd/connections.h"
-
-/* A connection with TLS. `plain` is the socket that libmicrohttpd has. */
-struct secured {
-    LIST_ENTRY(secured) link;
-    struct hive_tls *tls;
-    int plain;
-};
 
 struct hive_server {
     const struct hive_route *routes;
@@ -39,7 +31,6 @@ struct hive_server {
     hive_answer_delay *answer_delay;
     /* For request_head.c. Owned. */
     char *host_names;
-    bool compares_positions;
 
     /* By the first digit of their status. */
     uint64_t answers[HIVE_STATUS_CLASSES];
@@ -53,8 +44,6 @@ struct hive_server {
 
     /* Connections are encrypted. */
     bool uses_tls;
-    /* TLS connections that libmicrohttpd has not reported yet, newest first. */
-    LIST_HEAD(, secured) secured;
     /* Connections with TLS that still use the loop. */
     unsigned tls_count;
 
@@ -67,21 +56,18 @@ struct hive_server {
     pthread_t self;
     struct hive_mailbox *mailbox;
 
-    struct MHD_Daemon *daemon;
+    struct http1 *http1;
     /* Epoll set of suspended connections, to detect clients that close their side. */
     int hangups;
-    uv_poll_t daemon_events, hangup_events, listener_events;
-    /* How long handlers have taken since libmicrohttpd was last called: all of them, and those of clients
+    uv_poll_t http1_events, hangup_events, listener_events;
+    /* How long handlers have taken in this turn: all of them, and those of clients
      * without the token. */
     uint64_t spent_ns, anonymous_ns;
-    /* The same for the size of the answers started since then. */
+    /* The same for the size of the answers started in it. */
     size_t turn_bytes, anonymous_bytes;
-    /* Active while libmicrohttpd has something to do. Then the loop does not block. */
+    /* Active while a protocol has something to do. Then the loop does not block. */
     uv_idle_t run_soon;
-    /* libmicrohttpd has called this server since it last began to run. */
-    bool was_called;
-    /* Its runs without that since it last had nothing to do. When it runs again after many, or INT64_MAX. */
-    uint64_t idle_runs;
+    /* When the next turn begins at the latest, or INT64_MAX. */
     int64_t rerun_ms;
     uv_timer_t timer;
     /* When the timer expires; INT64_MAX: it is not set. */
@@ -110,10 +96,6 @@ struct hive_server {
     int64_t flush_end_ms;
 };
 
-/* The TLS of a connection that libmicrohttpd reports for the first time, which the caller has to release;
- * NULL: it has none. */
-struct hive_tls *server_take_tls(struct hive_server *server, int plain);
-
 /* Monotonic time at which this turn of the loop began. */
 static inline int64_t server_now_ms(const struct hive_server *server)
 {
@@ -139,7 +121,7 @@ bool server_may_send(struct hive_server *server, size_t answer_bytes, bool is_an
  * disconnected. `is_anonymous`: see struct budget. */
 bool server_has_room(struct hive_server *server, size_t answer_bytes, bool is_anonymous);
 
-/* Lets libmicrohttpd run before the loop blocks. Only on the loop's thread. */
+/* Lets the protocols run before the loop blocks. Only on the loop's thread. */
 void server_run_soon(struct hive_server *server);
 
 #endif

@@ -1,0 +1,28 @@
+/* Shared by the files of HTTP/1.1. */
+#ifndef HTTPD_HTTP1_PARTS_H
+#define HTTPD_HTTP1_PARTS_H
+
+#include <microhttpd.h>
+
+#include "httpd/http1.h"
+#include "httpd/request.h"
+
+struct http1 {
+    struct MHD_Daemon *daemon;
+    /* Connections that libmicrohttpd has not reported yet, newest first. */
+    LIST_HEAD(, newcomer) newcomers;
+    /* See http1_head.c. */
+    bool compares_positions;
+    /* libmicrohttpd has called this server since it last began to run. */
+    bool was_called;
+    /* Its runs without that since it last had nothing to do. */
+    uint64_t idle_runs;
+};
+
+/* The members of struct protocol. */
+bool http1_check_head(struct hive_request *request);
+bool http1_check_trailers(struct hive_request *request);
+bool http1_send(struct hive_request *request);
+void http1_serve_woken(struct connection *connection);
+
+#endif
