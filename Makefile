@@ -30,7 +30,7 @@ SHELL       := $(WITH_PACKAGES)
 RUN_PATH    := -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../lib/hive-packages'
 endif
 
-PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv yaml-0.1 libzstd
+PACKAGES := libmicrohttpd libcurl libcjson gnutls libuv yaml-0.1 libzstd libnghttp2
 SCREEN   := ncursesw
 UNIT     := cmocka
 
@@ -73,7 +73,7 @@ PROGRESS = $(if $(filter-out 0,$(V)),,share/tools/with-progress)
 
 # The modules. A folder's own flags say what it may see: hivetop and the launcher see include/ and hive/common/.
 COMMON_SOURCES   := $(filter-out hive/common/systems/%,$(wildcard hive/common/*/*.c))
-EMBED_SOURCES    := hive/node/embedded.c hive/node/embedded_zstd.c
+EMBED_SOURCES    := $(wildcard hive/node/embedded*.c)
 SYSTEMS_SOURCES  := $(wildcard hive/common/systems/*.c hive/common/systems/*/*.c)
 CORE_SOURCES     := $(filter-out hive/common/% $(EMBED_SOURCES),$(wildcard hive/*/*.c hive/*/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
@@ -170,7 +170,7 @@ EMBED_ABI  := 0
 EMBED_LIBS := $(EMBED).a $(EMBED).so.$(EMBED_ABI) $(BUILD)/embed/hive.pc
 libraries: $(EMBED_LIBS)
 
-$(EMBED).o: $(call objects,$(EMBED_SOURCES) $(filter-out hive/cli/%,$(CORE_SOURCES)) $(COMMON_SOURCES))
+$(EMBED).o: $(call objects,$(EMBED_SOURCES) $(filter-out hive/cli/% hive/common/httpd/http2%,$(CORE_SOURCES) $(COMMON_SOURCES)))
 	@mkdir -p $(@D)
 	@{ sed -zE 's,/\*([^*]|\*+[^*/])*\*+/,,g' $(HEADERS); echo $(UNDECLARED); } | grep -aow 'hive_\w*' > $(EMBED).symbols
 	$(call show,LD,$@)$(LD) -r -o $@ $^ && objcopy --keep-global-symbols=$(EMBED).symbols $@
@@ -180,7 +180,7 @@ $(EMBED).a: $(EMBED).o
 	$(call show,AR,$@)$(AR) rcs $@ $^
 
 $(EMBED).so.$(EMBED_ABI): $(EMBED).o
-	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(RUN_PATH) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml -lzstd,$(LIBS))
+	$(call show,LD,$@)$(CC) -shared -Wl,-z,relro,-z,now,-soname,$(@F) $(RUN_PATH) $(SANITIZE) -pthread $(LDFLAGS) -o $@ $^ $(filter-out -lyaml -lzstd -lnghttp2,$(LIBS))
 
 # With -rpath, programs find the library wherever it was installed, also without ldconfig.
 $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
@@ -188,7 +188,7 @@ $(BUILD)/embed/hive.pc: include/hive/version.h Makefile
 	@printf '%s\n' 'prefix=' 'Name: hive' 'Description: A queen of a Hive cluster inside another program' \
 	  'Version: $(VERSION)' 'Cflags: -I$${prefix}/include' \
 	  'Libs: -L$${prefix}/lib -Wl,-rpath,$${prefix}/lib -lhive -lm' 'Libs.private: -pthread' 'Requires: libuv' \
-	  'Requires.private: $(filter-out libuv libzstd yaml-0.1,$(PACKAGES))' > $@
+	  'Requires.private: $(filter-out libuv libzstd libnghttp2 yaml-0.1,$(PACKAGES))' > $@
 
 $(BIN)/hivetop: $(call objects,$(HIVETOP_SOURCES)) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)

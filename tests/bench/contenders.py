@@ -43,16 +43,18 @@ def h2load(directory, what, seconds, arguments):
             "p50_ms": times_ms[count // 2], "p99_ms": times_ms[count * 99 // 100]}
 
 
-def http_load(directory, url, what, keys, in_flight, seconds):
+def http_load(directory, url, what, keys, in_flight, seconds, is_http2=False):
     urls = write_file(directory, "urls", "".join(f"{url}/kv/{key(i)}\n" for i in range(keys)).encode())
-    arguments = ["--h1", f"-c{in_flight}", "-i", urls, "-H", f"Authorization: Bearer {harness.TOKEN}"]
+    shape = ["--npn-list=h2", "-c1", f"-m{in_flight}"] if is_http2 else ["--h1", f"-c{in_flight}"]
+    arguments = [*shape, "-i", urls, "-H", f"Authorization: Bearer {harness.TOKEN}"]
     if what == "writes":
         arguments += ["-H", ":method: PUT", "-d", write_file(directory, "value", VALUE)]
     return h2load(directory, what, seconds, arguments)
 
 
 class Hive:
-    def __init__(self, name, program, directory, keys, authority, options=()):
+    def __init__(self, name, program, directory, keys, authority, options=(), is_http2=False):
+        self.is_http2 = is_http2
         self.name, self.directory, self.scheme = name, directory, "https" if authority else "http"
         tls, path = (authority.options(), authority.path) if authority else ([], None)
         self.cluster = harness.Cluster(directory, queens=3, program=program, queen_options=[*tls, *options], authority=path)
@@ -61,7 +63,7 @@ class Hive:
     def measure(self, what, keys, in_flight, seconds):
         leader = self.cluster.await_leader()
         before = leader.health()["log"]["applied"]
-        result = http_load(self.directory, f"{self.scheme}://{leader.address}", what, keys, in_flight, seconds)
+        result = http_load(self.directory, f"{self.scheme}://{leader.address}", what, keys, in_flight, seconds, self.is_http2)
         assert what == "reads" or leader.health()["log"]["applied"] - before >= result["count"]
         return result
 
@@ -201,35 +203,6 @@ class Nginx:
         self.process.wait(20)
 
 
-class Probe:
-    """A program that replicates writes to two others without consensus: how fast that can be on this machine. It is run as
-    PROGRAM f PORT FILE for each follower, and as PROGRAM l PORT FILE PORT PORT for the leader."""
-
-    name = "probe"
-
-    def __init__(self, program, directory):
-        self.directory = directory
-        ports = [harness.free_port() for _ in range(3)]
-        arguments = [["f", ports[0], "log0"], ["f", ports[1], "log1"], ["l", ports[2], "log2", *ports[:2]]]
-        self.processes = []
-        for each in arguments:
-            self.processes.append(subprocess.Popen([os.path.abspath(program), *map(str, each)], cwd=directory,
-                                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))  # fmt: skip
-            if each[0] == "f":
-                harness.await_(lambda port=each[1]: is_listening(port), "the probe's follower listens", 60)
-        self.leader = f"http://127.0.0.1:{ports[2]}"
-        harness.await_(lambda: is_listening(ports[2]), "the probe's leader listens", 60)
-
-    def measure(self, what, keys, in_flight, seconds):
-        return http_load(self.directory, self.leader, what, keys, in_flight, seconds)
-
-    def stop(self):
-        for process in self.processes:
-            process.kill()
-            process.wait(20)
-
-
 def is_listening(port):
-    """Without connecting: the probe's followers accept one connection only."""
     with open("/proc/net/tcp", encoding="ascii") as file:
         return any(line.split()[1].endswith(f":{port:04X}") and line.split()[3] == "0A" for line in file.readlines()[1:])

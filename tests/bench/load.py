@@ -1,4 +1,4 @@
-"""Benchmarks of plain load: writes and linearizable reads, side by side with etcd and nginx if installed, and with a probe."""
+"""Benchmarks of plain load: writes and linearizable reads, side by side with etcd and nginx if installed."""
 
 import contextlib
 import json
@@ -10,7 +10,7 @@ import tempfile
 
 import cluster as harness
 from certificates import Authority
-from contenders import Etcd, Hive, Nginx, Probe
+from contenders import Etcd, Hive, Nginx
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 IN_FLIGHT = (1, 64, 256)
@@ -35,15 +35,14 @@ def start_systems(options, directory, what, keys, with_tls):
         return tempfile.mkdtemp(dir=directory)
 
     authority = Authority(folder()) if with_tls else None
-    yield Hive("hive", harness.HIVE, folder(), keys, authority)
+    yield Hive("HTTP/1.1", harness.HIVE, folder(), keys, authority)
+    yield Hive("HTTP/2", harness.HIVE, folder(), keys, authority, is_http2=True)
     if options.baseline:
         yield Hive("baseline", options.baseline, folder(), keys, authority)
     if shutil.which(options.etcd):
         yield Etcd(options.etcd, folder(), keys, authority)
     if what == "reads" and shutil.which(options.nginx):
         yield Nginx(options.nginx, folder(), authority)
-    if options.probe and what == "writes" and not with_tls:
-        yield Probe(options.probe, folder())
 
 
 def measure(options, directory, what, keys, with_tls):
@@ -64,15 +63,15 @@ def compare(options, directory, what, title):
     if not shutil.which("h2load"):
         raise SystemExit("bench: h2load is missing; on Debian: apt-get install nghttp2-client")
     print(f"{what}: {title}, 3 nodes, medians of {options.rounds} rounds of {options.seconds} s")
-    print(f"{'in flight':>19}  {'':12}{what + '/s':>9}{'p50 ms':>9}{'p99 ms':>9}{'errors':>8}   hive is")
+    print(f"{'in flight':>19}  {'':12}{what + '/s':>9}{'p50 ms':>9}{'p99 ms':>9}{'errors':>8}   Hive is, over HTTP/1.1 and HTTP/2")
     for setting in options.settings or SETTINGS:
         results = measure(options, directory, what, *SETTINGS[setting])
         for (in_flight, name), rows in results.items():
             line = f"{setting:10}{in_flight:>9}  {name:12}{median(rows, 'per_second'):>9.0f}{median(rows, 'p50_ms'):>9.2f}"
             line += f"{median(rows, 'p99_ms'):>9.2f}{sum(row['errors'] for row in rows):>8}"
-            if name != "hive":
-                pairs = zip(results[(in_flight, "hive")], rows)
-                line += f"   {statistics.median(h['per_second'] / other['per_second'] for h, other in pairs):.2f} times as fast"
+            ratios = [statistics.median(own["per_second"] / other["per_second"] for own, other in zip(results[in_flight, each], rows))
+                      for each in ("HTTP/1.1", "HTTP/2")]
+            line += f"   {ratios[0]:.2f} and {ratios[1]:.2f} times as fast"
             print(line, flush=True)
     if not shutil.which(options.etcd):
         print(f"({options.etcd} is not installed: nothing to compare with; on Debian: apt-get install etcd-server)")

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import importlib.util
 import itertools
 import json
 import os
@@ -15,6 +16,7 @@ import tempfile
 import time
 
 import cluster as harness
+import http2
 from changes import percentile
 from drones import cpu_seconds, memory_mb
 
@@ -180,6 +182,34 @@ def watchers(options, directory):
         hive.put("all", b"v")
         await_text(clients, b"event: put")
         print(f"  a write reaches all others in {time.monotonic() - started:.2f} s; {term(hive) - first_term} elections")
+    watchers_of_one_connection(options, directory)
+
+
+def watchers_of_one_connection(options, directory):
+    if not importlib.util.find_spec("h2"):
+        print("  (HTTP/2 is left out; on Debian: apt-get install python3-h2)")
+        return
+    with three_queens(directory) as hive:
+        leader, first_term = hive.await_leader(), term(hive)
+        session = http2.Session(leader.address)
+        streams = []
+
+        def await_all(text):
+            for stream in streams:
+                session.until(lambda stream=stream: text in stream.body or stream.reset is not None)
+                assert stream.status == 200
+
+        while missing := options.watchers - len(streams):
+            streams += [session.streams[session.begin("GET", "/watch?prefix=all")] for _ in range(min(missing, 200))]
+            await_all(b"event: start")
+        before = cpu_seconds(leader)
+        time.sleep(10)
+        print(f"  on one connection of HTTP/2: {(cpu_seconds(leader) - before) * 10:.1f} % of a processor, {memory_mb(leader):.0f} MB")
+        started = time.monotonic()
+        hive.put("all", b"v")
+        await_all(b"event: put")
+        print(f"  a write reaches all in {time.monotonic() - started:.2f} s; {term(hive) - first_term} elections")
+        session.close()
 
 
 class MixedLoad:

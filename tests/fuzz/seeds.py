@@ -5,6 +5,7 @@ import pathlib
 import struct
 import sys
 
+from http2 import DATA, END_HEADERS, END_STREAM, HEADERS, RESET, SETTINGS, WINDOW_UPDATE, frame, head
 from projects import Project, entry
 
 TESTS = pathlib.Path(__file__).parents[1]
@@ -57,6 +58,14 @@ def dump():
     return head + b"\7" + texts(u64(3) + b"\0" + texts("db.1", "db.1-a", "s", "d:1", "d") + b"\0" + u64(4, 4, 4, 0) + texts("a"))
 
 
+def conversation(window):
+    frames = frame(SETTINGS, payload=struct.pack(">HI", 4, window))
+    for number, path in enumerate(["/", "/s", "/s?e=1", "/"]):
+        frames += frame(HEADERS, END_HEADERS | END_STREAM, 2 * number + 1, head("GET", path))
+    frames += frame(RESET, 0, 7, bytes(4)) + frame(WINDOW_UPDATE, 0, 3, struct.pack(">I", 500))
+    return frames + frame(HEADERS, END_HEADERS, 9, head("POST", "/") + b"\0\1x\1c") + frame(DATA, END_STREAM, 9, b"body")
+
+
 APPLICATION = """name: a
 services:
   db: {command: db --port $PORT_db, data: true, publish: {db: 6379}, stop_signal: INT, mem_limit: 1G, cpus: 0.5}
@@ -94,6 +103,7 @@ SEEDS = {
             "members": MEMBERS,
         }
     ],
+    "http2": [conversation(7), conversation(1000)],
     "project": [PROJECT.index, entry("d", "a") + entry("f", "a/b") + entry("l", "c", content=b"a"), "/a/**/*.c\n!b/\n"],
     "recording": [(TESTS / "recordings/hivetop-1.0.jsonl").read_bytes()],
     "state_commands": logs(),

@@ -8,6 +8,7 @@ Either skips the test, and names what is missing and how to install it.
 
 import contextlib
 import glob
+import importlib.util
 import os
 import resource
 import shutil
@@ -21,6 +22,7 @@ GROUPS = {
     "containers": "podman runc busybox",
     "django": "django-admin gunicorn",
     "etcd": "etcd etcdctl",
+    "http2": "h2",
     "kubernetes": "kubectl kube-apiserver",
     "lint": "git clang-format clang-tidy flake8 mypy shellcheck",
     "monitoring": "promtool",
@@ -34,6 +36,7 @@ GROUPS = {
     "systemd": "systemd-analyze",
 }
 GROUP_OF = {name: group for group, names in GROUPS.items() for name in names.split()}
+MODULES = {"h2"}
 OUTSIDE_PATH = {"sshd": "/usr/sbin", "initdb": "/usr/lib/postgresql/*/bin"}
 
 
@@ -45,9 +48,13 @@ def path_of(name, group=None):
     return shutil.which(name, path=os.pathsep.join(folders))
 
 
+def is_installed(name):
+    return importlib.util.find_spec(name) if name in MODULES else path_of(name)
+
+
 def need(*names):
-    """Each name is a program of GROUPS, or "root"."""
-    missing = [name for name in names if name != "root" and not path_of(name)]
+    """Each name is a program or module of GROUPS, or "root"."""
+    missing = [name for name in names if name != "root" and not is_installed(name)]
     if "root" in names and os.geteuid() != 0:
         pytest.skip("needs root")
     if missing:

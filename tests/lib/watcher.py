@@ -12,6 +12,7 @@ import threading
 import urllib.parse
 from dataclasses import dataclass
 
+import cluster
 from cluster import PATIENCE_S, TOKEN, decode_field
 
 
@@ -51,12 +52,11 @@ class Watch:
         headers = {"Last-Event-ID": str(last_id)} if last_id is not None else {}
         if token:
             headers["Authorization"] = f"Bearer {token}"
-        host, port = node.address.rsplit(":", 1)
         self.last_id = str(last_id) if last_id is not None else None
         self.comments = []
         self.ended_cleanly = None
         self._events = queue.Queue()
-        self._connection = http.client.HTTPConnection(host, int(port), timeout=PATIENCE_S)
+        self._connection = cluster.connect(node.address, None)
         self._connection.request("GET", "/watch?" + urllib.parse.urlencode(query), headers=headers)
         self._socket = self._connection.sock
         self._response = self._connection.getresponse()

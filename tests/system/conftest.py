@@ -17,6 +17,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "lib"))
 
+import http2  # noqa: E402
 import timings  # noqa: E402
 from cluster import HIVE, SLOWNESS, Cluster  # noqa: E402
 from launched import Local, State  # noqa: E402
@@ -26,6 +27,10 @@ from quick import beginnings_in  # noqa: E402
 from terminal import Terminal  # noqa: E402
 
 TEST_LIMIT_S = 120 * SLOWNESS + float(os.environ.get("HIVE_TURMOIL_SECONDS", 0))
+
+# The tests of the API in these files run again over HTTP/2, except for slow ones. With HIVE_TEST_HTTP2=1, all tests do.
+BOTH_PROTOCOLS = {"test_kv", "test_txn", "test_idempotency", "test_watch", "test_forwarding", "test_signatures", "test_openapi",
+                  "test_faults"}
 
 _open_clusters = []
 _numbers = itertools.count(1)
@@ -47,6 +52,18 @@ def pytest_sessionstart(session):
         pytest.exit(f"{HIVE} is missing: run make first, or set HIVE_BUILD", returncode=2)
 
 
+def pytest_generate_tests(metafunc):
+    is_chosen = metafunc.module.__name__ in BOTH_PROTOCOLS and not metafunc.definition.get_closest_marker("slow")
+    if is_chosen or os.environ.get("HIVE_TEST_HTTP2"):
+        metafunc.parametrize("protocol", ["http1", pytest.param("http2", marks=pytest.mark.needs("h2"))], indirect=True)
+
+
+@pytest.fixture(autouse=True)
+def protocol(request, monkeypatch):
+    if getattr(request, "param", None) == "http2":
+        monkeypatch.setattr("cluster.connect", http2.Connection)
+
+
 @pytest.hookimpl(tryfirst=True)  # must run before xdist reads the groups
 def pytest_collection_modifyitems(items):
     """Runs long tests first, so that the processes finish at about the same time."""
@@ -54,7 +71,7 @@ def pytest_collection_modifyitems(items):
         passed = timings.passed(results)
         items[:] = [item for item in items if f"{item.path.stem}::{item.name}" not in passed]
     for item in items:
-        if item.name.startswith(beginnings_in(item.path)):
+        if item.name.startswith(beginnings_in(item.path)) and "[http2" not in item.name:
             item.add_marker(pytest.mark.quick)
         if "shared" in item.fixturenames:
             item.add_marker(pytest.mark.xdist_group(item.module.__name__))

@@ -31,6 +31,8 @@ static const int timeouts[CONNECTION_PHASES] = {
 #define GRACE_MS 50
 /* One in this many connections is kept for other nodes that send a request now and then. */
 #define PEERS_KEPT_PART 8
+/* One in this many connections is never a stream of HTTP/2. */
+#define SOCKETS_ONLY_PART 16
 /* A connection that has no answer after this time is suspended. To suspend and resume it takes three system
  * calls, which is a fifth of a leader's time for a small write. */
 #define HELD_MS 50
@@ -45,6 +47,16 @@ void connections_init(struct connections *connections, int limit, int64_t progre
     connections->next_due_ms = INT64_MAX;
 }
 
+static void add_connection(struct connection *connection)
+{
+    struct connections *connections = &connection->server->connections;
+    connection->due_ms = INT64_MAX;
+    connection->since_ms = server_now_ms(connection->server);
+    connection->phase = CONNECTION_HEAD;
+    TAILQ_INSERT_TAIL(&connections->phases[CONNECTION_HEAD], connection, link);
+    connections->counts[CONNECTION_HEAD]++;
+}
+
 struct connection *connection_create(struct hive_server *server, int socket, struct hive_tls *tls)
 {
     struct connection *connection = hive_calloc(1, sizeof *connection);
@@ -54,11 +66,7 @@ struct connection *connection_create(struct hive_server *server, int socket, str
     connection->transport = connection->tls ? hive_tls_socket(connection->tls) : connection->socket;
     connection->context =
         server->context_of ? server->context_of(server->context, connection->transport) : server->context;
-    connection->due_ms = INT64_MAX;
-    connection->since_ms = server_now_ms(server);
-    connection->phase = CONNECTION_HEAD;
-    TAILQ_INSERT_TAIL(&server->connections.phases[CONNECTION_HEAD], connection, link);
-    server->connections.counts[CONNECTION_HEAD]++;
+    add_connection(connection);
     return connection;
 }
 
@@ -79,6 +87,34 @@ void connection_destroy(struct connection *connection)
                      server->tls_count <= (unsigned)(server->connections.limit + server->connections.exempt));
     request_free(connection->spare);
     free(connection);
+}
+
+/* Streams begin much faster than sockets are accepted, and would win every place that becomes free. So the
+ * last ones are only for sockets. */
+bool connections_admit_shared(struct connections *connections, int64_t now_ms)
+{
+    while (connections_count(connections) >= connections->limit - connections->limit / SOCKETS_ONLY_PART) {
+        struct connection *idle = connections_find_idle(connections, now_ms);
+        if (!idle)
+            return false;
+        connection_close(idle);
+    }
+    return true;
+}
+
+void connection_init_shared(struct connection *connection, const struct connection *owner)
+{
+    *connection = (struct connection){.server = owner->server,
+                                      .context = owner->context,
+                                      .socket = -1,
+                                      .tls = owner->tls,
+                                      .transport = owner->transport};
+    add_connection(connection);
+}
+
+void connection_finish_shared(struct connection *connection)
+{
+    leave_phase(connection);
 }
 
 void connection_enter(struct connection *connection, enum connection_phase phase)

@@ -30,6 +30,7 @@ enum connection_phase {
     CONNECTION_WOKEN,     /* still suspended, and queued for that function */
     CONNECTION_UPGRADED,  /* used by another protocol: see hive_request_upgrade */
     CONNECTION_CLOSING,   /* its protocol frees it in the next turn */
+    CONNECTION_SHARED,    /* a socket of HTTP/2 with streams, which count in its place */
     CONNECTION_PHASES
 };
 
@@ -111,6 +112,12 @@ void connections_init(struct connections *connections, int limit, int64_t progre
  * connection_destroy. */
 struct connection *connection_create(struct hive_server *server, int socket, struct hive_tls *tls);
 void connection_destroy(struct connection *connection);
+
+/* True if there is room for a stream, for which connections without a request may be closed. */
+bool connections_admit_shared(struct connections *connections, int64_t now_ms);
+/* Adds and removes a stream, which uses the socket and the TLS of `owner`. */
+void connection_init_shared(struct connection *connection, const struct connection *owner);
+void connection_finish_shared(struct connection *connection);
 
 void connection_enter(struct connection *connection, enum connection_phase phase);
 

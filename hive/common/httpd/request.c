@@ -279,6 +279,12 @@ static void check_room(struct hive_request *request, uint64_t announced)
 
 static bool send_answer(struct hive_request *request);
 
+bool request_awaits_continue(const struct hive_request *request)
+{
+    const char *expect = request_header(request, "Expect");
+    return expect && strcasecmp(expect, "100-continue") == 0;
+}
+
 /* The head is complete: finds the route, or the reason to reject the request. */
 static bool begin(struct hive_request *request)
 {
@@ -305,9 +311,7 @@ static bool begin(struct hive_request *request)
         return true;
     }
     connection_enter(request->connection, CONNECTION_REFUSED);
-    const char *expect = request_header(request, "Expect");
-    bool waits = expect && strcasecmp(expect, "100-continue") == 0;
-    return waits || announced > HIVE_DISCARD_BYTES ? send_answer(request) : true;
+    return request_awaits_continue(request) || announced > HIVE_DISCARD_BYTES ? send_answer(request) : true;
 }
 
 /* ---- the body ---- */

@@ -97,6 +97,9 @@ bool request_begin(struct hive_request *request, const char *method);
 bool request_receive(struct hive_request *request, const char *data, size_t bytes);
 bool request_continue(struct hive_request *request);
 
+/* True if the client sends the body only after "100 Continue". */
+bool request_awaits_continue(const struct hive_request *request);
+
 /* True if the handler has the request, and has not answered. Then it needs `kept` after request_end. */
 bool request_is_with_handler(const struct hive_request *request);
 /* Takes it from its connection, after the answer or without one. */

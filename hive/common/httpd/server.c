@@ -25,6 +25,7 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "httpd/http1.h"
+#include "httpd/http2.h"
 #include "httpd/request.h"
 #include "httpd/request_head.h"
 #include "security/tls.h"
@@ -194,7 +195,10 @@ void hive_server_take(struct hive_server *server, int socket)
         if (!tls)
             return;
     }
-    http1_take(connection_create(server, socket, tls));
+    if (server->http2)
+        http2_take(connection_create(server, socket, tls));
+    else
+        http1_take(connection_create(server, socket, tls));
     server_run_soon(server);
 }
 
@@ -285,6 +289,9 @@ static void run_turn(uv_idle_t *run_soon)
     uv_idle_stop(run_soon);
     begin_turn(server);
     http1_run(server);
+    begin_turn(server); /* neither protocol can use up the time of the other */
+    if (server->http2)
+        http2_run(server->http2);
     set_timer(server);
 }
 
@@ -374,6 +381,7 @@ static void open_handles(struct hive_server *server)
     server->rerun_ms = INT64_MAX;
     server->run_soon.data = server->timer.data = server;
     watch(server, &server->http1_events, http1_descriptor(server->http1), on_http1_events);
+    server->http2 = server->port ? http2_start(server) : NULL;
     watch(server, &server->hangup_events, server->hangups, on_hangups);
     watch(server, &server->listener_events, server->listener, accept_connections);
 }
@@ -542,15 +550,19 @@ static void finish(struct hive_server *server)
     assert(server->connections.counts[CONNECTION_UPGRADED] == 0); /* their owners must close them first */
     stop_listening(server);
     server->is_ending = true;
+    if (server->http2)
+        http2_end(server->http2);
     connections_resume_answered(&server->connections);
     while (server->unanswered > 0)
         uv_run(server->loop, UV_RUN_ONCE);
     /* Waits until clients have received their answers, but not for one that does not read. */
     server->flush_end_ms = server_now_ms(server) + HIVE_FLUSH_MS;
     set_timer(server);
-    while (server->unsent > 0 && server_now_ms(server) < server->flush_end_ms)
+    while ((server->unsent > 0 || server->http2_sessions > 0) && server_now_ms(server) < server->flush_end_ms)
         uv_run(server->loop, UV_RUN_ONCE);
     uv_poll_stop(&server->http1_events);
+    if (server->http2)
+        http2_stop(server->http2);
     http1_stop(server->http1); /* ends the streams: no other thread uses the mailbox from here on */
     close_handles(server);
     close(server->hangups);

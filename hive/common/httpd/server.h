@@ -57,6 +57,9 @@ struct hive_server {
     struct hive_mailbox *mailbox;
 
     struct http1 *http1;
+    /* NULL: it has only HTTP/1.1. */
+    struct http2 *http2;
+    unsigned http2_sessions;
     /* Epoll set of suspended connections, to detect clients that close their side. */
     int hangups;
     uv_poll_t http1_events, hangup_events, listener_events;

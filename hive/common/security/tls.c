@@ -682,6 +682,13 @@ struct hive_tls *hive_tls_start(uv_loop_t *loop, int socket, const char *host, u
     return tls;
 }
 
+void tls_offer_http2(struct hive_tls *tls)
+{
+    static unsigned char http1[] = "http/1.1", http2[] = "h2";
+    const gnutls_datum_t protocols[] = {{http1, sizeof http1 - 1}, {http2, sizeof http2 - 1}};
+    gnutls_alpn_set_protocols(tls->session, protocols, 2, GNUTLS_ALPN_SERVER_PRECEDENCE);
+}
+
 void hive_tls_release(struct hive_tls *tls, bool flush)
 {
     char first;

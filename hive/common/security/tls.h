@@ -27,6 +27,9 @@ enum hive_tls_peer tls_role(gnutls_session_t session);
 /* Whether the certificate is valid for this host. False if there is no certificate. */
 bool tls_is_for(gnutls_session_t session, const char *host);
 
+/* Before the loop runs again: lets a server agree to HTTP/2 if that is all that the client offers. */
+void tls_offer_http2(struct hive_tls *tls);
+
 /* Of the released connections that were started with this `count`, closes the one that has been sending its
  * remaining data for longest, if there is one. On the thread of their loop. */
 void tls_end_oldest_flush(const unsigned *count);

@@ -1,0 +1,315 @@
+/* The sockets of HTTP/2. Sessions take turns, with one step each: a read, the requests in it, and one write
+ * for all answers that are ready. That is where the speed comes from.
+ *
+ * The defence against floods does not depend on the kind of frame, or on the version of the library. A turn
+ * ends after TURN_NS, however much is left to read. A client that does not read its answers is not read
+ * either, so frames that demand an answer cannot pile up. And each stream counts as a connection. */
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "hive/memory.h"
+#include "httpd/http1.h"
+#include "httpd/http2_parts.h"
+#include "security/tls.h"
+
+#define TURN_NS        ((uint64_t)10 * 1000 * 1000)
+#define EVENTS_AT_ONCE 64
+#define READ_BYTES     (16 * 1024)
+#define WRITE_BYTES    ((size_t)64 * 1024)
+/* A session is not read while it has this many frames to send, and its socket is full. */
+#define QUEUED_FRAMES 256
+/* Enough to distinguish the preface from all methods of HTTP/1.1. */
+#define PREFACE_BYTES 3
+/* Bodies are taken from the library at once, and limited by their budget, so the windows need not be small. */
+#define STREAM_WINDOW_BYTES  HIVE_BODY_BYTES
+#define SESSION_WINDOW_BYTES (16 * HIVE_BODY_BYTES)
+
+void session_queue(struct session *session)
+{
+    if (session->is_queued)
+        return;
+    session->is_queued = true;
+    TAILQ_INSERT_TAIL(&session->http2->queue, session, queue_link);
+    server_run_soon(session->http2->server);
+}
+
+void session_end(struct session *session)
+{
+    if (!session->frames || session->is_ending)
+        return;
+    session->is_ending = true;
+    nghttp2_submit_goaway(session->frames, NGHTTP2_FLAG_NONE,
+                          nghttp2_session_get_last_proc_stream_id(session->frames), NGHTTP2_NO_ERROR, NULL,
+                          0);
+    session_queue(session);
+}
+
+/* Frees it, but not its connection. */
+static void release(struct session *session)
+{
+    struct http2 *http2 = session->http2;
+    http2_streams_drop(session);
+    epoll_ctl(http2->sockets, EPOLL_CTL_DEL, session->connection->socket, NULL);
+    if (session->is_queued)
+        TAILQ_REMOVE(&http2->queue, session, queue_link);
+    LIST_REMOVE(session, link);
+    http2->server->http2_sessions -= session->frames != NULL;
+    nghttp2_session_del(session->frames);
+    hive_buffer_finish(&session->unsent);
+    free(session);
+}
+
+static void destroy(struct session *session)
+{
+    struct connection *connection = session->connection;
+    release(session);
+    close(connection->socket);
+    connection_destroy(connection);
+}
+
+/* ---- input and output: false means that the session is broken ---- */
+
+static bool receive(struct session *session)
+{
+    uint8_t data[READ_BYTES];
+    ssize_t bytes = recv(session->connection->socket, data, sizeof data, 0);
+    session->is_readable = bytes == sizeof data || (bytes > 0 && session->has_hangup);
+    if (bytes <= 0)
+        return bytes < 0 && errno == EAGAIN;
+    return session->is_lingering || nghttp2_session_mem_recv(session->frames, data, (size_t)bytes) >= 0;
+}
+
+/* Removes what the socket has taken from the buffer. */
+static bool write_buffer(struct session *session, struct hive_buffer *buffer)
+{
+    ssize_t bytes =
+        buffer->size ? send(session->connection->socket, buffer->data, buffer->size, MSG_NOSIGNAL) : 0;
+    if (bytes > 0)
+        hive_buffer_consume(buffer, (size_t)bytes);
+    session->is_writable = buffer->size == 0;
+    return bytes >= 0 || errno == EAGAIN;
+}
+
+static bool transmit(struct session *session)
+{
+    struct hive_buffer *output = &session->http2->output;
+    if (!write_buffer(session, &session->unsent))
+        return false;
+    if (!session->is_writable)
+        return true;
+    hive_buffer_finish(&session->unsent);
+    hive_buffer_clear(output);
+    for (ssize_t bytes = 1; bytes > 0 && output->size < WRITE_BYTES;) {
+        const uint8_t *frame;
+        bytes = nghttp2_session_mem_send(session->frames, &frame);
+        if (bytes < 0)
+            return false;
+        if (bytes > 0)
+            hive_buffer_append(output, frame, (size_t)bytes);
+    }
+    bool has_more = output->size >= WRITE_BYTES, is_sound = write_buffer(session, output);
+    if (output->size)
+        hive_buffer_append(&session->unsent, output->data, output->size);
+    else if (has_more)
+        session_queue(session);
+    return is_sound;
+}
+
+/* ---- steps ---- */
+
+static bool watch(struct session *session, int operation, uint32_t events)
+{
+    struct epoll_event event = {.events = events | EPOLLRDHUP | EPOLLET, .data.ptr = session};
+    return epoll_ctl(session->http2->sockets, operation, session->connection->socket, &event) == 0;
+}
+
+static bool open_session(struct session *session)
+{
+    static const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, HIVE_WATCHERS + HIVE_CONNECTIONS},
+        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES},
+    };
+    struct http2 *http2 = session->http2;
+    if (nghttp2_session_server_new2(&session->frames, http2->callbacks, session, http2->options) ||
+        nghttp2_submit_settings(session->frames, NGHTTP2_FLAG_NONE, settings,
+                                sizeof settings / sizeof *settings) ||
+        nghttp2_session_set_local_window_size(session->frames, NGHTTP2_FLAG_NONE, 0, SESSION_WINDOW_BYTES))
+        abort(); /* out of memory */
+    http2->server->http2_sessions++;
+    session->is_writable = true;
+    if (http2->server->is_ending)
+        session_end(session);
+    session_queue(session);
+    return watch(session, EPOLL_CTL_MOD, EPOLLIN | EPOLLOUT);
+}
+
+static void choose_protocol(struct session *session)
+{
+    struct connection *connection = session->connection;
+    char first[PREFACE_BYTES];
+    ssize_t bytes = recv(connection->socket, first, sizeof first, MSG_PEEK);
+    bool may_be_preface =
+        bytes < 0 ? errno == EAGAIN : memcmp(first, NGHTTP2_CLIENT_MAGIC, (size_t)bytes) == 0;
+    if (bytes > 0 && !may_be_preface) {
+        release(session);
+        http1_take(connection);
+        server_run_soon(connection->server);
+    } else if (bytes == sizeof first ? !open_session(session) : !may_be_preface || session->has_hangup) {
+        destroy(session);
+    }
+}
+
+static bool may_read(const struct session *session)
+{
+    return session->is_readable &&
+           (session->is_writable || nghttp2_session_get_outbound_queue_size(session->frames) < QUEUED_FRAMES);
+}
+
+static void linger_if_over(struct session *session)
+{
+    if (session->is_lingering || session->unsent.size || nghttp2_session_want_read(session->frames) ||
+        nghttp2_session_want_write(session->frames))
+        return;
+    session->is_lingering = true;
+    http2_streams_drop(session);
+    shutdown(session->connection->socket, SHUT_WR);
+    connection_enter(session->connection, CONNECTION_REFUSED);
+}
+
+static void step(struct session *session)
+{
+    if (session->connection->phase == CONNECTION_CLOSING) {
+        session_end(session);
+        if (session->frames && !session->is_lingering)
+            transmit(session);
+        destroy(session);
+        return;
+    }
+    if (!session->frames) {
+        choose_protocol(session);
+        return;
+    }
+    http2_streams_serve(session);
+    if ((may_read(session) && !receive(session)) || (session->is_writable && !transmit(session))) {
+        destroy(session);
+        return;
+    }
+    linger_if_over(session);
+    if (may_read(session))
+        session_queue(session);
+}
+
+void http2_run(struct http2 *http2)
+{
+    uint64_t end_ns = TAILQ_EMPTY(&http2->queue) ? 0 : uv_hrtime() + TURN_NS;
+    struct session *session;
+    while ((session = TAILQ_FIRST(&http2->queue)) && uv_hrtime() < end_ns) {
+        TAILQ_REMOVE(&http2->queue, session, queue_link);
+        session->is_queued = false;
+        step(session);
+    }
+    if (session)
+        server_run_soon(http2->server);
+}
+
+static void on_events(uv_poll_t *poll, int status, int ready)
+{
+    struct http2 *http2 = poll->data;
+    struct epoll_event events[EVENTS_AT_ONCE];
+    int count = epoll_wait(http2->sockets, events, EVENTS_AT_ONCE, 0);
+    (void)status, (void)ready;
+    for (int i = 0; i < count; i++) {
+        struct session *session = events[i].data.ptr;
+        bool has_failed = events[i].events & (EPOLLERR | EPOLLHUP);
+        session->has_hangup |= has_failed || events[i].events & EPOLLRDHUP;
+        session->is_readable |= session->has_hangup || events[i].events & EPOLLIN;
+        session->is_writable |= has_failed || events[i].events & EPOLLOUT;
+        session_queue(session);
+    }
+}
+
+/* ---- the connection of a session, which has no request of its own ---- */
+
+static void close_soon(struct connection *connection)
+{
+    session_queue(connection->handle);
+}
+
+static uint64_t no_progress(const struct connection *connection)
+{
+    (void)connection;
+    return 0;
+}
+
+static const struct protocol protocol = {.close = close_soon, .moved_bytes = no_progress};
+
+void http2_take(struct connection *connection)
+{
+    struct session *session = hive_calloc(1, sizeof *session);
+    session->http2 = connection->server->http2;
+    session->connection = connection;
+    TAILQ_INIT(&session->streams);
+    TAILQ_INIT(&session->changed);
+    LIST_INSERT_HEAD(&session->http2->sessions, session, link);
+    connection->protocol = &protocol;
+    connection->handle = session;
+    if (connection->tls)
+        tls_offer_http2(connection->tls);
+    if (watch(session, EPOLL_CTL_ADD, EPOLLIN))
+        choose_protocol(session);
+    else
+        destroy(session);
+}
+
+/* ---- start and stop ---- */
+
+struct http2 *http2_start(struct hive_server *server)
+{
+    int sockets = epoll_create1(EPOLL_CLOEXEC);
+    if (sockets < 0)
+        return NULL;
+    struct http2 *http2 = hive_calloc(1, sizeof *http2);
+    http2->server = server;
+    http2->sockets = sockets;
+    TAILQ_INIT(&http2->queue);
+    TAILQ_INIT(&http2->spares);
+    if (nghttp2_session_callbacks_new(&http2->callbacks) || nghttp2_option_new(&http2->options) ||
+        uv_poll_init(server->loop, &http2->events, sockets) ||
+        uv_poll_start(&http2->events, UV_READABLE, on_events))
+        abort(); /* out of memory */
+    http2->events.data = http2;
+    http2_streams_set_callbacks(http2->callbacks);
+    nghttp2_option_set_no_closed_streams(http2->options, 1); /* it would keep thousands, for priorities */
+    return http2;
+}
+
+void http2_end(struct http2 *http2)
+{
+    struct session *session;
+    LIST_FOREACH(session, &http2->sessions, link)
+        session_end(session);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct http2 *http2 = handle->data;
+    http2->server->open_handles--;
+    close(http2->sockets);
+    free(http2);
+}
+
+void http2_stop(struct http2 *http2)
+{
+    for (struct session *session = LIST_FIRST(&http2->sessions), *next; session; session = next) {
+        next = LIST_NEXT(session, link);
+        destroy(session);
+    }
+    http2_streams_free_spares(http2);
+    hive_buffer_finish(&http2->output);
+    nghttp2_session_callbacks_del(http2->callbacks);
+    nghttp2_option_del(http2->options);
+    http2->server->open_handles++;
+    uv_close((uv_handle_t *)&http2->events, on_closed);
+}

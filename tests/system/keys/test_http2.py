@@ -1,0 +1,189 @@
+"""What is special about HTTP/2. The API itself is tested over both protocols; see BOTH_PROTOCOLS in conftest.py."""
+
+import contextlib
+import itertools
+import json
+import socket
+import struct
+import subprocess
+import threading
+
+import pytest
+from certificates import Authority
+from cluster import PATIENCE_S, TOKEN, Cluster, await_
+from http2 import CONTINUATION, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE, PRIORITY, RESET, SETTINGS, Session, frame, head
+from needs import need
+
+REFUSED_STREAM = 7
+
+
+@pytest.fixture
+def leader(shared):
+    return shared.await_leader()
+
+
+@pytest.fixture
+def open_session():
+    need("h2")
+    with contextlib.ExitStack() as stack:
+        yield lambda node, **options: stack.enter_context(contextlib.closing(Session(node.address, **options)))
+
+
+def curl(*words):
+    command = ["curl", "-sS", "-H", f"Authorization: Bearer {TOKEN}", "-w", " %{http_code} %{http_version}", *words]
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stdout
+
+
+def test_only_a_client_that_asks_gets_it(leader):
+    url = f"http://{leader.address}/kv/chosen"
+    assert curl("--http2-prior-knowledge", "-X", "PUT", "-d", "yes", url).endswith(" 201 2")
+    assert curl("--http2-prior-knowledge", url) == "yes 200 2"
+    assert curl(url) == curl("--http2", url) == "yes 200 1.1"
+
+
+def test_with_tls_a_client_that_offers_both_keeps_the_old_one(start_cluster, open_session, tmp_path):
+    authority = Authority(tmp_path)
+    queen = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path).await_leader()
+    assert curl("--http2", "--cacert", authority.path, f"https://{queen.address}/healthz").endswith(" 200 1.1")
+    session = open_session(queen, authority=authority.path)
+    assert session.answer(session.begin("GET", "/healthz")).status == 200
+
+
+def test_a_request_that_begins_like_the_preface_is_answered(leader):
+    host, port = leader.address.split(":")
+    with socket.create_connection((host, int(port)), timeout=PATIENCE_S) as client:
+        client.sendall(b"PR")
+        assert leader.is_up()
+        client.sendall(b"OPFIND /kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        assert client.recv(12) == b"HTTP/1.1 405"
+
+
+@pytest.mark.parametrize(("method", "path", "headers", "status"), [
+    ("GET", "/kv/a", {"Origin": "http://example.invalid"}, 403),
+    ("GET", "/kv/a", {"Host": "example.invalid"}, 421),
+    ("GET", "/kv/a", {"Cookie": "x" * 9000}, 431),
+    ("GET", "/kv/" + "a" * 5000, {}, 414),
+    ("PUT", "/kv/a", {"Content-Length": 2**30}, 413),
+    ("PUT", "/kv/a", {"Content-Encoding": "gzip"}, 415),
+], ids=lambda value: value if isinstance(value, int) else "")
+def test_a_refusal_has_its_reason_and_leaves_the_connection_open(leader, open_session, method, path, headers, status):
+    session = open_session(leader)
+    answer = session.answer(session.begin(method, path, headers, end=method == "GET"))
+    assert answer.status == json.loads(answer.body)["status"] == status
+    assert session.answer(session.begin("GET", "/healthz")).status == 200 and session.last_id is None
+
+
+def test_an_upgrade_names_the_protocol_that_it_needs(start_cluster, open_session):
+    queen = start_cluster(queens=1, token=None).await_leader()
+    session = open_session(queen)
+    answer = session.answer(session.begin("GET", f"/stream?from=1&to={queen.health()['id']}", token=None))
+    assert answer.status == 426 and b"needs HTTP/1.1" in answer.body
+
+
+def test_a_stream_that_is_not_read_holds_up_no_other(shared, leader, open_session):
+    shared.put("large", b"x" * 1_000_000)
+    session = open_session(leader, window=7)
+    stuck, watch = session.begin("GET", "/kv/large"), session.begin("GET", "/watch?prefix=slow")
+    half = session.begin("PUT", "/kv/half", end=False)
+    session.until(lambda: session.streams[watch].body and session.streams[stuck].body)
+    write = session.begin("PUT", "/kv/slow", end=False)
+    session.frames.increment_flow_control_window(1000, write)
+    session.send_body(write, b"1")
+    assert session.answer(write).status == 201
+    while b"event: put" not in (text := session.streams[watch].body):
+        size = len(text)
+        session.frames.increment_flow_control_window(7, watch)
+        session.until(lambda size=size: len(text) > size)
+    session.frames.increment_flow_control_window(1_000_000, stuck)
+    assert session.answer(stuck).body == b"x" * 1_000_000 and session.streams[half].status is None
+
+
+def test_streams_leave_room_for_the_cluster(start_cluster, open_session):
+    cluster = start_cluster(descriptors=512)
+    leader = cluster.await_leader()
+    for queen in cluster.queens:
+        session = open_session(queen, window=0)
+        session.until(lambda session=session: session.frames.remote_settings.max_concurrent_streams < 2**32)
+        numbers = [session.begin("PUT", "/kv/half", end=False) for _ in range(400)]
+        session.until(lambda session=session: any(stream.reset for stream in session.streams.values()))
+        assert REFUSED_STREAM in {session.streams[number].reset for number in numbers}
+    assert all(queen.is_up() for queen in cluster.queens)
+    leader.pause()
+    cluster.await_leader(other_than=leader)
+    leader.resume()
+
+
+def test_a_stopping_queen_names_the_writes_that_it_has_not_taken(start_cluster, open_session):
+    cluster = start_cluster(queens=1)
+    queen = cluster.await_leader()
+    session = open_session(queen)
+    session.answer(session.begin("PUT", "/kv/first"))
+    unfinished = session.begin("PUT", "/kv/unfinished", end=False)
+    session.answer(last := session.begin("GET", "/healthz"))
+    queen.process.terminate()
+    session.until(lambda: session.last_id is not None)
+    assert session.last_id == last
+    with contextlib.suppress(OSError):  # it waits for only a second
+        session.begin("PUT", "/kv/late")
+        session.send_body(unfinished, b"")
+        assert session.answer(unfinished).status == 503
+    session.close()
+    assert queen.process.wait(PATIENCE_S) == 0
+    queen.start()
+    assert [cluster.request("GET", f"/kv/{key}").status for key in ("first", "unfinished", "late")] == [200, 404, 404]
+
+
+def requests(stream, path):
+    return frame(HEADERS, END_HEADERS | END_STREAM, stream, head("GET", path))
+
+
+LARGE_FIELD = b"\x40\x01x\x7f\xa1\x1e" + b"v" * 4000  # is added to the table; \xbe repeats it
+FLOODS = {
+    "resets": lambda stream: requests(stream, "/kv/a") + frame(RESET, 0, stream, struct.pack(">I", 8)),
+    "pings": lambda stream: frame(PING, payload=b"12345678"),
+    "settings": lambda stream: frame(SETTINGS, payload=struct.pack(">HI", 4, stream % 1000)),
+    "priorities": lambda stream: frame(PRIORITY, 0, stream, struct.pack(">IB", stream + 2, 1)),
+    "continued-headers": lambda stream: frame(HEADERS, 0, 1, head("GET", "/")) if stream == 1 else frame(CONTINUATION, 0, 1),
+    "repeated-headers": lambda stream: frame(HEADERS, END_HEADERS | END_STREAM, stream,
+                                             head("GET", "/") + (LARGE_FIELD if stream == 1 else b"\xbe" * 10)),
+    "closed-windows": lambda stream: requests(stream, "/kv/a"),
+}
+
+
+def flood(address, make, is_over):
+    """Reads only at the end. Connects again if the queen closes the connection, or stops reading."""
+    host, port = address.split(":")
+    data = PREFACE + frame(SETTINGS, payload=struct.pack(">HI", 4, 0)) + b"".join(map(make, range(1, 12_000, 2)))
+    for count in itertools.count():
+        if count >= 3 and is_over():
+            return
+        with contextlib.suppress(OSError), socket.create_connection((host, int(port)), timeout=1) as client:
+            client.sendall(data)
+            client.shutdown(socket.SHUT_WR)
+            while client.recv(1 << 20):
+                pass
+
+
+def resident_mb(node):
+    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
+        return next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1024
+
+
+@pytest.mark.parametrize("kind", FLOODS)
+def test_a_flood_causes_no_election(start_cluster, kind):
+    cluster = start_cluster(token=None, queen_options=Cluster.calm_timers())
+    leader, is_over = cluster.await_leader(), threading.Event()
+    cluster.put("a", b"x" * 10_000)
+    term, before_mb = leader.health()["term"], resident_mb(leader)
+    threads = [threading.Thread(target=flood, args=(leader.address, FLOODS[kind], is_over.is_set)) for _ in range(2)]
+    for thread in threads:
+        thread.start()
+    try:
+        for number in range(10):
+            await_(lambda number=number: leader.call("PUT", "/kv/b", b"%d" % number, token=None).status < 300, "a write succeeds")
+    finally:
+        is_over.set()
+        for thread in threads:
+            thread.join()
+    assert leader.health()["term"] == term
+    assert resident_mb(leader) - before_mb < 100 or "san" in leader.program
