@@ -59,6 +59,8 @@ static cJSON *describe(const struct node *node, const struct fsm *fsm, const str
     cJSON_AddBoolToObject(json, "deleting", data->is_deleting);
     cJSON_AddBoolToObject(json, "busy", fsm_data_is_busy(fsm, data));
     cJSON_AddBoolToObject(json, "on_hold", fsm_data_is_held(data, clock.now_ms - clock.ahead_ms));
+    if (scheduler && !place.drone && data->phase == FSM_DATA_IS_ADOPTED && !fsm_data_is_busy(fsm, data))
+        cJSON_AddTrueToObject(json, "stranded");
     cJSON_AddNumberToObject(json, "created_index", (double)data->created_index);
     return json;
 }

@@ -117,8 +117,18 @@ void handle_hold_data(struct hive_request *request, void *context)
     const struct node *node = context;
     struct fsm_command command = {.type = FSM_DATA_HOLD};
     struct change change = {0};
-    if (!answer_if_drone(request, node) && read_change(request, hold_fields, &change, &command))
-        queen_propose(node->queen, &command, on_changed, request);
+    if (answer_if_drone(request, node) || !read_change(request, hold_fields, &change, &command))
+        return;
+    const struct scheduler *scheduler = controller_scheduler(node->controller);
+    const char *target = hive_request_query(request, "to");
+    struct fsm_data_owner owner;
+    if (scheduler && target && !drone_health_find(scheduler->health, target)) {
+        hive_request_reply_problem(request, 404, "not-found", "the target of the move is lost");
+        return;
+    }
+    if (scheduler && fsm_data_resolve(scheduler->fsm, command.key, &owner) == 1)
+        controller_data_held(node->controller, fsm_data_find(scheduler->fsm, &owner), target);
+    queen_propose(node->queen, &command, on_changed, request);
 }
 
 /* ---- adoption ---- */

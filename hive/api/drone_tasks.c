@@ -83,6 +83,8 @@ static void reply_outcome(const struct task_answer *answer, void *context)
             hive_buffer_format(&json, ",\"restarts\":%d", answer->restarts);
         if (answer->is_unhealthy)
             hive_buffer_append_text(&json, ",\"unhealthy\":true");
+        if (answer->has_empty_data)
+            hive_buffer_append_text(&json, ",\"empty_data\":true");
         if (answer->is_ending)
             hive_buffer_append_text(&json, ",\"ending\":true");
         hive_buffer_append_text(&json, "}");

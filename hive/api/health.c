@@ -289,7 +289,13 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     append_log(json, &status, has_token);
     append_peers(json, &status);
     const struct fsm_task_counts tasks = fsm_task_counts(queen_state(node->queen));
-    append_tasks(json, &tasks, controller_add_warnings(node->controller, &status));
+    const struct shortfalls *all = controller_add_warnings(node->controller, &status);
+    enum shortfall_kind worst = shortfall_worst(all->kinds);
+    char detail[HIVE_REASON_BYTES];
+    shortfall_describe(node->controller, all, worst, detail, sizeof detail);
+    append_tasks(json, &tasks, all->waiting_ms);
+    append_text(json, "shortfall", shortfall_terms[worst].name);
+    append_text(json, "shortfall_detail", detail);
     append_warnings(json, &status);
     append_transitions(json, &status);
     hive_buffer_format(json, ",\"last_event\":%" PRIu64, queen_trace(node->queen)->event_count);

@@ -112,7 +112,7 @@ static void add_disk(struct hive_buffer *text, const struct node *node)
                        times->count, name, times->sum_s, name, times->count);
 }
 
-static void add_state(struct hive_buffer *text, const struct node *node, int64_t waiting_ms)
+static void add_state(struct hive_buffer *text, const struct node *node, const struct shortfalls *all)
 {
     const struct fsm *fsm = queen_state(node->queen);
     const struct fsm_task_counts tasks = fsm_task_counts(fsm);
@@ -131,7 +131,10 @@ static void add_state(struct hive_buffer *text, const struct node *node, int64_t
     add_labelled(text, "hive_tasks", "state", "assigned", (double)tasks.assigned);
     add_labelled(text, "hive_tasks", "state", "running", (double)tasks.running);
     add(text, "hive_tasks_waiting_seconds", "gauge", "Since when the oldest task waits for a drone.",
-        (double)waiting_ms / 1000);
+        (double)all->waiting_ms / 1000);
+    begin(text, "hive_shortfalls", "gauge", "Services, jobs and schedules that are not as wanted, by kind.");
+    for (enum shortfall_kind kind = SHORTFALL_NONE + 1; kind < SHORTFALL_KINDS; kind++)
+        add_labelled(text, "hive_shortfalls", "kind", shortfall_terms[kind].name, (double)all->counts[kind]);
     begin(text, "hive_tasks_finished_total", "counter", "Tasks that have ever ended, by how they did.");
     add_labelled(text, "hive_tasks_finished_total", "state", "succeeded", (double)tasks.succeeded);
     add_labelled(text, "hive_tasks_finished_total", "state", "failed", (double)tasks.failed);
@@ -244,9 +247,9 @@ void handle_metrics(struct hive_request *request, void *context)
         queen_status(node->queen, &status);
         add_raft(&text, node, &status);
         add_disk(&text, node);
-        int64_t waiting_ms = controller_add_warnings(node->controller, &status);
+        const struct shortfalls *all = controller_add_warnings(node->controller, &status);
         add_warnings(&text, &status);
-        add_state(&text, node, waiting_ms);
+        add_state(&text, node, all);
         add_task_metrics(&text, node);
     } else {
         add(&text, "hive_drone_is_ready", "gauge", "1 if a queen knows this drone.",

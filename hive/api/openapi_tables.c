@@ -43,7 +43,8 @@ const struct api_document api_documents[] = {
          NODE "slow? int, raft_state RaftState, term int, standing Standing, reason text|null, "
               "reason_code text|null, leader text|null, "
               "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
-              "tasks TaskCounts, warnings [Warning], transitions [Transition], last_event int, "
+              "tasks TaskCounts, shortfall text|null, shortfall_detail text|null, "
+              "warnings [Warning], transitions [Transition], last_event int, "
               "lost_drones? [LostDrone], lost_drone_count? int, drones? {DroneSummary}"},
     {"LostDrone", .fields = "address text, name text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
@@ -68,7 +69,7 @@ const struct api_document api_documents[] = {
     {"Allowed",
      .fields =
          "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text, "
-         "protocol? int, store? text, store_digest? text, published? text, unopened? text"},
+         "protocol? int, store? text, store_digest? text, published? text, unopened? text, unreached? text"},
     {"RunningTask", .fields = "id text, state TaskState"},
 
     {"Fault", .fields = "to text, cut flag, delay_ms int, jitter_ms int, loss_percent number"},
@@ -131,7 +132,7 @@ const struct api_document api_documents[] = {
     {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                        "drone_hostname text, task text|null, deleting flag, generation int, condition text, "
                        "bytes int|null, busy flag, "
-                       "on_hold flag, created_index int"},
+                       "on_hold flag, stranded? flag, created_index int"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                             "drone_hostname text, generation int, condition text, bytes int|null"},
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
@@ -151,7 +152,7 @@ const struct api_document api_documents[] = {
     {"FormerTargets", .fields = "result text, targets [text]"},
     {"StopOrder", .fields = "attempt? int, cluster? text, term? int"},
     {"Outcome", .fields = "result text, id text, state TaskState, detail? text, " EXIT
-                          "ports? {int}, ending? flag, unhealthy? flag, "
+                          "ports? {int}, ending? flag, unhealthy? flag, empty_data? flag, "
                           "ready? flag, restarts? int"},
     {"Output", .fields = "state TaskState, from int, next int, end int, output text, output_encoding? "
                          "Encoding, stderr_end? int"},
@@ -414,6 +415,11 @@ const struct api_meaning api_meanings[] = {
     {"published", "The digest of its table of published ports"},
     {"ttl_ms", "How long the hold lasts; 0 ends it"},
     {"unopened", "The published addresses at which it cannot listen, with spaces between them"},
+    {"unreached", "The same for those with an instance to which it cannot connect"},
+    {"shortfall", "The worst way in which tasks differ from what was asked for; or null"},
+    {"shortfall_detail", "The same for people"},
+    {"stranded", "The drone of a new copy has gone away before anything started on it"},
+    {"empty_data", "The program has failed, and its folder of lasting data is empty"},
     {"listeners", "The published ports"},
     {"backups", "HOST:PORT of programs whose drone is lost"},
     {"ports", "The number of each port that the program has asked for"},
@@ -555,6 +561,8 @@ const struct api_parameter api_parameters[] = {
     {"state", "query", "text", "Only tasks in this state"},
     {"attempt", "query", "int", "Asks a drone about this attempt of the task"},
     {"full_names", "query", "int", "1: write APPLICATION/NAME, also if the name is unique"},
+    {"to", "query", "text",
+     "The address of the drone that the data moves to. The answer is 404 if it is lost"},
     {"abandon", "query", "int", "1: forget the data without its drone, and replace its instance"},
     {"generation", "query", "int", "In an order to a drone: the generation that the data must have"},
     {"sealed", "query", "int", "1: the body is encrypted with the key that signs the request"},
@@ -701,7 +709,8 @@ const struct api_operation api_operations[] = {
     {OPERATION(delete_data), .parameters = "abandon cluster term generation " WRITE, .answer = "Done",
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(get_data), .parameters = READ, .answer = "Data", .problems = "404 409 " READ_PROBLEMS},
-    {OPERATION(hold_data), .body = "Hold", .answer = "Data", .problems = "404 409 " WRITE_PROBLEMS},
+    {OPERATION(hold_data), .parameters = "to", .body = "Hold", .answer = "Data",
+     .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(adopt_data), .body = "Adoption", .answer = "Data", .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(list_copies), .parameters = "after", .answer = "CopyPage", .problems = ""},
     {OPERATION(mark_copy), .body = "Mark", .answer = "Done", .problems = "409 503"},

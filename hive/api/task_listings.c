@@ -310,6 +310,8 @@ static struct hive_task observe(const struct node *node, const struct fsm_task *
         .phase = has_progress ? progress->phase : NULL,
         .obstacle = has_progress ? progress->obstacle : NULL,
         .progress = progress->text,
+        .has_shortfall = task->spec.size && !task->service,
+        .shortfall = shortfall_terms[shortfall_worst(shortfall_of(node->controller, task))].name,
         .has_up = runs,
         .is_up = runs && controller_is_up(node->controller, task->number),
         .has_waiting_for = must_explain,

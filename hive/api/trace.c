@@ -153,6 +153,7 @@ static const char *const command_words[FSM_COMMAND_TYPES] = {
     [FSM_DATA_ASSIGN] = "give task ",
     [FSM_DATA_DELETE] = "delete data ",
     [FSM_DATA_DELETED] = "no data ",
+    [FSM_DATA_UNUSED] = "unused data of task ",
     [FSM_DATA_ABANDON] = "abandon ",
     [FSM_SCHEDULE_CREATE] = "schedule ",
     [FSM_SCHEDULE_CHANGE] = "update ",

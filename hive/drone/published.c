@@ -34,6 +34,7 @@ struct port {
     struct relay *relay;
     /* If not, it is kept until its connections have ended. */
     bool is_listed;
+    bool is_unreached; /* see relay_probe */
     int64_t failed_steps;
 };
 
@@ -49,9 +50,9 @@ struct published {
     struct hive_mailbox *mailbox; /* NULL: there is no thread */
     struct hive_mail stop;
     pthread_t thread;
-    pthread_mutex_t lock; /* for `problem` and `unopened` */
+    pthread_mutex_t lock; /* for the next three */
     struct hive_error problem;
-    struct hive_buffer unopened;
+    struct hive_buffer unopened, unreached;
 
     /* ---- of the relays' thread ---- */
 
@@ -87,6 +88,7 @@ static void open_port(struct port *port, struct hive_error *problem)
                        "no instance of %s accepts connections: check that it listens at %s, and that the "
                        "firewall there allows the range of --task-ports",
                        port->name, target);
+    port->is_unreached = !relay_probe(port->relay);
     int result = shared_port_step(&port->shared);
     if (!result)
         result = relay_listen(port->relay, port->shared.listener);
@@ -96,18 +98,25 @@ static void open_port(struct port *port, struct hive_error *problem)
                        strerror(-result));
 }
 
+static void add_word(struct hive_buffer *words, const char *word)
+{
+    if (words->size + 1 + strlen(word) < DRONE_UNOPENED_BYTES)
+        hive_buffer_format(words, "%s%s", words->size ? " " : "", word);
+}
+
 static void set_problem(struct published *published, const struct hive_error *problem)
 {
     if (*problem->message && strcmp(problem->message, published->problem.message) != 0)
         hive_log_warning("a published port is not served", LOG_S("reason", problem->message));
     pthread_mutex_lock(&published->lock);
     published->problem = *problem;
-    struct hive_buffer *unopened = &published->unopened;
-    unopened->size = 0;
-    for (const struct port *port = published->ports; port; port = port->next)
-        if (port->is_listed && port->failed_steps > QUIET_STEPS &&
-            unopened->size + 1 + strlen(port->listen) < DRONE_UNOPENED_BYTES)
-            hive_buffer_format(unopened, "%s%s", unopened->size ? " " : "", port->listen);
+    published->unopened.size = published->unreached.size = 0;
+    for (const struct port *port = published->ports; port; port = port->next) {
+        if (port->is_listed && port->failed_steps > QUIET_STEPS)
+            add_word(&published->unopened, port->listen);
+        if (port->is_listed && port->is_unreached)
+            add_word(&published->unreached, port->listen);
+    }
     pthread_mutex_unlock(&published->lock);
 }
 
@@ -366,8 +375,17 @@ void published_destroy(struct published *published)
     }
     pthread_mutex_destroy(&published->lock);
     hive_buffer_finish(&published->unopened);
+    hive_buffer_finish(&published->unreached);
     free(published->directory);
     free(published);
+}
+
+static void append_words(struct hive_buffer *json, const char *name, const struct hive_buffer *words)
+{
+    if (!words->size)
+        return;
+    hive_buffer_format(json, ",\"%s\":", name);
+    hive_json_append_string(json, words->data, words->size);
 }
 
 void published_append(struct published *published, struct hive_buffer *json)
@@ -375,10 +393,8 @@ void published_append(struct published *published, struct hive_buffer *json)
     if (*published->version.digest)
         hive_buffer_format(json, ",\"published\":\"%s\"", published->version.digest);
     pthread_mutex_lock(&published->lock);
-    if (published->unopened.size) {
-        hive_buffer_append_text(json, ",\"unopened\":");
-        hive_json_append_string(json, published->unopened.data, published->unopened.size);
-    }
+    append_words(json, "unopened", &published->unopened);
+    append_words(json, "unreached", &published->unreached);
     pthread_mutex_unlock(&published->lock);
 }
 

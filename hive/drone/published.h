@@ -25,7 +25,7 @@ void published_destroy(struct published *published);
 int published_set(struct published *published, const cJSON *table, published_reply *reply, void *context,
                   struct hive_error *error);
 
-/* Appends "published" and "unopened" of struct drone_features unless they are empty, each after a comma. */
+/* Appends the fields of struct drone_features about ports unless they are empty, each after a comma. */
 void published_append(struct published *published, struct hive_buffer *json);
 /* Why a port is not served; empty if all are. */
 void published_problem(struct published *published, struct hive_error *problem);

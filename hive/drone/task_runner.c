@@ -66,7 +66,7 @@ struct task {
     enum fsm_task_state state; /* ASSIGNED while queued */
     /* By the driver: a repeated request is answered with `state`. */
     bool is_reported;
-    bool is_starting, is_ending, is_unhealthy; /* see struct task_answer */
+    bool is_starting, is_ending, is_unhealthy, has_empty_data; /* see struct task_answer */
     int restarts;
     bool was_stopped; /* the driver was asked to stop it */
     /* Monotonic: when it finished. 0: it has not, or a queen has the result. */
@@ -382,6 +382,7 @@ static struct task_answer answer_of(const struct task *task)
                                  .signal = task->signal,
                                  .is_ending = task->is_ending,
                                  .is_unhealthy = task->is_unhealthy,
+                                 .has_empty_data = task->has_empty_data,
                                  .is_starting = task->is_starting || !task->is_reported,
                                  .restarts = task->restarts};
     if (task->state == FSM_TASK_RUNNING)
@@ -629,6 +630,7 @@ void task_report_result(struct task *task, const struct task_answer *result)
     task->is_reported = true;
     task->is_ending = result->is_ending;
     task->is_unhealthy = result->is_unhealthy;
+    task->has_empty_data = result->has_empty_data;
     free(task->detail);
     task->detail = hive_strdup(detail);
     task->exit_code = result->exit_code;
@@ -658,6 +660,7 @@ void task_report_status(struct task *task, const struct task_status *status)
                                  .is_starting = status->is_starting,
                                  .restarts = status->restarts,
                                  .is_ending = status->is_ending,
+                                 .has_empty_data = status->has_empty_data,
                                  .is_unhealthy = status->is_unhealthy};
     if (status->state == FSM_TASK_RUNNING)
         memcpy(result.ports, status->ports, sizeof result.ports);

@@ -115,7 +115,7 @@ struct task_answer {
     /* With RUNNING: the program has failed or ended soon after its start, and its rest is being stopped. */
     bool is_ending;
     /* See struct task_status. */
-    bool is_unhealthy;
+    bool is_unhealthy, has_empty_data;
     /* With RUNNING: it is not ready yet. */
     bool is_starting;
     /* By this drone: see restarts.h. */

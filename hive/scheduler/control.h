@@ -49,32 +49,6 @@ struct pending_request {
     char address[HIVE_ADDRESS_BYTES];
 };
 
-/* Times are by the clock of the state. */
-struct task_problems {
-    int64_t time_ms;
-    /* When the oldest pending task began to wait, and its name or id. */
-    int64_t waiting_since_ms;
-    char waiting_label[HIVE_NAME_BYTES];
-    /* Programs that fail again and again, and the name or id of the first one. */
-    size_t unstable;
-    char label[HIVE_NAME_BYTES];
-    /* The service with that name, if all of them are its instances; else 0. */
-    uint64_t service;
-    /* Other instances that should run but do not, and the name or id of the first one. */
-    size_t down;
-    char down_label[HIVE_NAME_BYTES];
-    /* Programs on lost drones, and the name or id of the first one. */
-    size_t unreachable;
-    char unreachable_label[HIVE_NAME_BYTES];
-    /* Schedules whose last run has failed; the name or id of the first one, and its failures in a row. */
-    size_t failed_schedules;
-    char schedule_label[HIVE_NAME_BYTES];
-    uint32_t failed_runs;
-    /* Schedules whose run does not end in time for the next ones, and the name or id of the first one. */
-    size_t overdue;
-    char overdue_label[HIVE_NAME_BYTES];
-};
-
 struct controller {
     struct controller_config config;
     /* Each is created for its first request. */
@@ -100,8 +74,8 @@ struct controller {
     /* In this turn of the loop. */
     int requests_left, proposals;
     uint64_t turn_end_ns;
-    struct task_problems task_problems;
-    int64_t check_tasks_ms; /* when they are outdated */
+    struct shortfalls shortfalls;
+    int64_t survey_due_ms; /* when they are outdated */
     char explanation[HIVE_ERROR_BYTES];
 };
 
@@ -111,7 +85,7 @@ struct drone_report {
     char detail[HIVE_ERROR_BYTES];
     uint32_t exit_code, signal;
     char ports[HIVE_TASK_PORTS_BYTES];
-    bool is_ending, is_ready, is_unhealthy;
+    bool is_ending, is_ready, is_unhealthy, has_empty_data;
     uint32_t restarts;
 };
 

@@ -536,6 +536,13 @@ void controller_task_changed(struct controller *controller, const char *address,
     run_soon(controller);
 }
 
+void controller_data_held(struct controller *controller, const struct fsm_data *data, bool is_move)
+{
+    struct scheduler_item *item = data ? scheduler_find(&controller->scheduler, data->task) : NULL;
+    if (item)
+        item->is_data_moving = is_move;
+}
+
 int64_t controller_lost_ms(struct controller *controller)
 {
     return drone_health_lost_ms(&controller->drone_health);

@@ -11,6 +11,7 @@
 
 #include "queen/queen.h"
 #include "scheduler/progress.h"
+#include "scheduler/shortfall.h"
 
 struct controller;
 struct hive_usage;
@@ -69,6 +70,9 @@ void controller_drone_renewed(struct controller *controller, const char *address
 /* That drone reports that its task has ended, become ready or restarted. */
 void controller_task_changed(struct controller *controller, const char *address, uint64_t task);
 
+/* A client holds this data (or NULL), perhaps for a move. Only the word for it depends on that. */
+void controller_data_held(struct controller *controller, const struct fsm_data *data, bool is_move);
+
 /* See publisher_check; for a new or changed task. 0 on a follower. */
 int controller_check_publish(struct controller *controller, const struct fsm_command *command,
                              struct hive_error *error);
@@ -97,7 +101,7 @@ bool controller_service_progress(struct controller *controller, const struct fsm
 bool controller_drain_progress(struct controller *controller, const char *address,
                                struct drain_progress *progress);
 
-/* Adds the warnings about tasks and data. Returns how long the oldest pending task has been waiting, or 0. */
-int64_t controller_add_warnings(struct controller *controller, struct queen_status *status);
+/* Adds the warnings about tasks and data. Returns the shortfall_survey behind them. */
+const struct shortfalls *controller_add_warnings(struct controller *controller, struct queen_status *status);
 
 #endif

@@ -48,7 +48,7 @@ struct drone_table {
     /* It may have ports open; its last request was answered. */
     bool has_ports, is_reachable;
     /* Of its last heartbeat; see struct drone_features. */
-    char unopened[DRONE_UNOPENED_BYTES];
+    char unopened[DRONE_UNOPENED_BYTES], unreached[DRONE_UNOPENED_BYTES];
 };
 
 /* What a drone has reported of its directories with data; for data_requests.c. */

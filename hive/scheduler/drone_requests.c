@@ -97,6 +97,7 @@ void control_read_report(const struct hive_buffer *body, struct drone_report *re
     hive_json_string(answer, "detail", &why, NULL);
     hive_json_bool(answer, "ending", &report->is_ending, NULL);
     hive_json_bool(answer, "unhealthy", &report->is_unhealthy, NULL);
+    hive_json_bool(answer, "empty_data", &report->has_empty_data, NULL);
     report->is_ready = true;
     hive_json_bool(answer, "ready", &report->is_ready, NULL);
     hive_json_int(answer, "restarts", 0, INT32_MAX, &restarts, NULL);

@@ -243,6 +243,7 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         control_take_copies(controller, drone, report.features.copies);
         publisher_seen(controller->publisher, drone, report.features.published);
         memcpy(drone->table.unopened, report.features.unopened, sizeof report.features.unopened);
+        memcpy(drone->table.unreached, report.features.unreached, sizeof report.features.unreached);
         control_run_by(controller, publisher_due_ms(controller->publisher));
         if (was_suspect)
             scheduler_wake(&controller->scheduler, drone);

@@ -90,6 +90,10 @@ static void on_sent(struct hive_http_response *response, void *context)
     }
     if (record_progress(request, &report))
         return;
+    if (report.has_empty_data && request->state == FSM_TASK_ASSIGNED && controller->format >= 6)
+        control_propose(control_new_request(controller, ""),
+                        &(struct fsm_command){
+                            .type = FSM_DATA_UNUSED, .task = request->task, .attempt = request->attempt});
     /* In the answer to a stop, "running" only means that it has not ended: it may never have been healthy. */
     bool is_unready = (request->is_stop || !report.is_ready) && report.state == FSM_TASK_RUNNING;
     if (report.state && report.state != request->state && !is_unready) {

@@ -63,6 +63,8 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
     struct fsm_task task;
     if (plan->step || !plan->instance || !fsm_task_get(scheduler->fsm, plan->instance->number, &task))
         return;
+    const struct fsm_data *data = fsm_data_of(scheduler->fsm, &task);
+    bool is_held = data && fsm_data_is_held(data, hive_clock_monotonic_ms() + scheduler->offset_ms);
     hive_buffer_format(text, "%s" ID " ", text->size ? "; " : "", task.number);
     if (plan->obstacle == PLAN_FAILING)
         hive_buffer_format(text, "does not stay up: %.380s; see 'hive logs " ID "'", last_end(&task),
@@ -70,7 +72,7 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
     else if (plan->obstacle == PLAN_TIED_TO_DATA)
         hive_buffer_format(text, "stays with its data, on a drone that %s: 'hive data move' moves both",
                            plan->instance->is_draining ? "is draining" : "cannot take its replacement");
-    else if (plan->instance->health == PLAN_HOMELESS)
+    else if (plan->instance->health == PLAN_HOMELESS || is_held)
         hive_buffer_format(text, "is waiting: %s", explain_no_room(scheduler, &task, reason));
     else if (plan->obstacle == PLAN_NO_ROOM)
         hive_buffer_format(text, "keeps running, and its replacement is waiting: %s",
@@ -85,31 +87,39 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
                                           : states[plan->instance->health]);
 }
 
-static bool has_word(const char *words, const char *word)
+/* Appends what keeps clients from a published port. True if a drone cannot open it. */
+static bool describe_ports(const struct drone_health *health, const struct fsm_task *service,
+                           struct hive_buffer *text)
 {
-    size_t bytes = strlen(word);
-    for (const char *at = words; (at = strstr(at, word)); at++)
-        if ((at == words || at[-1] == ' ') && (!at[bytes] || at[bytes] == ' '))
-            return true;
+    char port[HIVE_ADDRESS_BYTES];
+    const struct live_drone *drone = publisher_find_fault(health, service->spec, PUBLISHER_UNOPENED, port);
+    if (drone) {
+        hive_buffer_format(text, "; %s cannot open the published port %s", drone->label, port);
+        return true;
+    }
+    drone = publisher_find_fault(health, service->spec, PUBLISHER_UNREACHED, port);
+    if (drone)
+        hive_buffer_format(text,
+                           "; %s cannot connect to an instance behind %s: check that it listens on more "
+                           "than loopback, and that the firewall allows --task-ports",
+                           drone->label, port);
     return false;
 }
 
-/* True if a drone cannot open a published port of the service; appends which. */
-static bool describe_unopened(const struct drone_health *health, const struct fsm_task *service,
-                              struct hive_buffer *text)
+/* The first instance whose data is being moved, or NULL. */
+static const struct plan_instance *find_moving(struct scheduler *scheduler,
+                                               const struct plan_service *service, int64_t now_ms)
 {
-    cJSON *publish = publisher_read_ports(service->spec);
-    bool is_found = false;
-    for (const cJSON *port = publish ? publish->child : NULL; port; port = port->next)
-        for (size_t i = 0; i < health->count && !is_found; i++) {
-            const struct live_drone *drone = health->drones[i];
-            is_found = !drone->is_suspect && has_word(drone->table.unopened, port->valuestring);
-            if (is_found)
-                hive_buffer_format(text, "; %s cannot open the published port %s", drone->label,
-                                   port->valuestring);
-        }
-    cJSON_Delete(publish);
-    return is_found;
+    for (size_t i = 0; i < service->count; i++) {
+        const struct scheduler_item *item = scheduler_find(scheduler, service->instances[i].number);
+        struct fsm_task task;
+        if (!item || !item->is_data_moving || !fsm_task_get(scheduler->fsm, item->task, &task))
+            continue;
+        const struct fsm_data *data = fsm_data_of(scheduler->fsm, &task);
+        if (data && fsm_data_is_held(data, now_ms + scheduler->offset_ms))
+            return &service->instances[i];
+    }
+    return NULL;
 }
 
 static const char *phase_of(const struct fsm_task *service, const struct service_view *view,
@@ -145,8 +155,14 @@ void progress_of_service(struct scheduler *scheduler, const struct fsm_task *ser
     if (service->outdated)
         hive_buffer_format(&text, ", %" PRIu32 " running",
                            fsm_ready_instances(scheduler->fsm, service->number));
-    describe_wait(scheduler, service, &plan, &text);
-    if (!plan.obstacle && up && !service->outdated && describe_unopened(scheduler->health, service, &text))
+    const struct plan_instance *moving = find_moving(scheduler, &view.service, now_ms);
+    if (moving) {
+        progress->phase = "moving";
+        hive_buffer_format(&text, "; " ID " is moving with its data", moving->number);
+    } else {
+        describe_wait(scheduler, service, &plan, &text);
+    }
+    if (!plan.obstacle && up && !service->outdated && describe_ports(scheduler->health, service, &text))
         progress->obstacle = "port";
     snprintf(progress->text, sizeof progress->text, "%s", text.data);
     hive_buffer_finish(&text);

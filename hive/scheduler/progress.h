@@ -8,8 +8,8 @@
 struct scheduler;
 
 struct service_progress {
-    /* "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the first of
-     * these that applies. */
+    /* "moving", "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the
+     * first of these that applies. */
     const char *phase;
     /* "room", "drone", "data", "failing", "port", or NULL. */
     const char *obstacle;

@@ -111,6 +111,35 @@ cJSON *publisher_read_ports(struct fsm_bytes spec)
     return publish;
 }
 
+static bool has_word(const char *words, const char *word)
+{
+    size_t bytes = strlen(word);
+    for (const char *at = words; (at = strstr(at, word)); at++)
+        if ((at == words || at[-1] == ' ') && (!at[bytes] || at[bytes] == ' '))
+            return true;
+    return false;
+}
+
+const struct live_drone *publisher_find_fault(const struct drone_health *health, struct fsm_bytes spec,
+                                              enum publisher_fault fault, char port[HIVE_ADDRESS_BYTES])
+{
+    cJSON *publish = publisher_read_ports(spec);
+    const struct live_drone *found = NULL;
+    for (const cJSON *item = publish ? publish->child : NULL; item; item = item->next) {
+        for (size_t i = 0; i < health->count && !found; i++) {
+            const struct live_drone *drone = health->drones[i];
+            const char *ports = fault == PUBLISHER_UNOPENED ? drone->table.unopened : drone->table.unreached;
+            if (drone->is_suspect || !has_word(ports, item->valuestring))
+                continue;
+            found = drone;
+            if (port)
+                snprintf(port, HIVE_ADDRESS_BYTES, "%s", item->valuestring);
+        }
+    }
+    cJSON_Delete(publish);
+    return found;
+}
+
 static bool is_leaving(const struct fsm_task *task)
 {
     return task->is_stopping || task->is_moving;

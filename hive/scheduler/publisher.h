@@ -21,6 +21,12 @@ void publisher_clear(struct publisher *publisher);
 /* The addresses that a specification publishes, by name; NULL: none. The caller deletes them. */
 cJSON *publisher_read_ports(struct fsm_bytes spec);
 
+enum publisher_fault { PUBLISHER_UNOPENED, PUBLISHER_UNREACHED };
+
+/* A drone that reports this of a port that the specification publishes, or NULL. `port` may be NULL. */
+const struct live_drone *publisher_find_fault(const struct drone_health *health, struct fsm_bytes spec,
+                                              enum publisher_fault fault, char port[HIVE_ADDRESS_BYTES]);
+
 /* The task `number` is new or has changed; NULL: it does not exist any more. */
 void publisher_take(struct publisher *publisher, uint64_t number, const struct fsm_task *task);
 

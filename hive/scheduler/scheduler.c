@@ -124,15 +124,6 @@ void scheduler_set_crowded(struct scheduler *scheduler, struct scheduler_item *i
     item->is_crowded = is_crowded;
 }
 
-static void list_as_unhealthy(struct scheduler *scheduler, struct scheduler_item *item, bool is_unhealthy)
-{
-    if (is_unhealthy && !item->is_unhealthy)
-        LIST_INSERT_HEAD(&scheduler->unhealthy, item, among_unhealthy);
-    if (!is_unhealthy && item->is_unhealthy)
-        LIST_REMOVE(item, among_unhealthy);
-    item->is_unhealthy = is_unhealthy;
-}
-
 static void put_on(struct scheduler *scheduler, struct scheduler_item *item, struct live_drone *drone)
 {
     const struct resources *needs = item->is_program ? &item->policy.needs : NULL;
@@ -155,7 +146,6 @@ static void drop(struct scheduler *scheduler, struct scheduler_item *item)
     put_on(scheduler, item, NULL);
     scheduler_reserve(scheduler, item, NULL);
     scheduler_set_crowded(scheduler, item, false);
-    list_as_unhealthy(scheduler, item, false);
     RB_REMOVE(scheduler_tasks, &scheduler->tasks, item);
     if (item->service)
         RB_REMOVE(scheduler_instances, &scheduler->instances, item);
@@ -254,8 +244,7 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
         put_on(scheduler, item, NULL);
     if (has_changed) {
         item->pause_ms = item->unreachable_ms = 0;
-        item->is_up = item->is_ending = false;
-        list_as_unhealthy(scheduler, item, false);
+        item->is_up = item->is_ending = item->is_unhealthy = false;
     }
     if (has_changed && !item->is_busy)
         move_to(scheduler, item, 0);
@@ -540,7 +529,7 @@ void scheduler_set_unhealthy(struct scheduler *scheduler, uint64_t task, bool is
     struct scheduler_item *item = scheduler_find(scheduler, task);
     if (!item || item->state != FSM_TASK_RUNNING || item->is_unhealthy == is_unhealthy)
         return;
-    list_as_unhealthy(scheduler, item, is_unhealthy);
+    item->is_unhealthy = is_unhealthy;
     hasten_service(scheduler, item);
 }
 

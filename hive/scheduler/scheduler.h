@@ -49,6 +49,8 @@ struct scheduler_item {
     bool is_ending;
     /* According to the last report, its health check has failed or is overdue. */
     bool is_unhealthy;
+    /* The last hold of its data was for a move. */
+    bool is_data_moving;
     /* Something has changed during its step, so the next one follows at once. */
     bool has_news;
     /* Monotonic: the next step is delayed until then, because the last one had no effect. */
@@ -70,7 +72,7 @@ struct scheduler_item {
 
     /* ---- for scheduler.c ---- */
 
-    LIST_ENTRY(scheduler_item) on_drone, on_reserved, among_crowded, among_unhealthy;
+    LIST_ENTRY(scheduler_item) on_drone, on_reserved, among_crowded;
     bool is_crowded;
     RB_ENTRY(scheduler_item) by_task;
     /* In the tree `instances`, if it is one. */
@@ -95,8 +97,6 @@ struct scheduler {
     int64_t lost_after_ms;
     /* Services whose instances could be spread, but not without stopping one first. */
     LIST_HEAD(, scheduler_item) crowded;
-    /* Programs with `is_unhealthy`. */
-    LIST_HEAD(, scheduler_item) unhealthy;
     struct scheduler_tasks tasks;
     struct scheduler_instances instances;
     /* By not_before_ms. */

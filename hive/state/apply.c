@@ -56,6 +56,7 @@ static fsm_apply_function *const apply_functions[] = {
     [FSM_DATA_HOLD] = data_hold,
     [FSM_DATA_ADOPT] = data_adopt,
     [FSM_DRONE_ARRIVE] = drones_register,
+    [FSM_DATA_UNUSED] = data_unused,
 };
 
 const struct fsm_table *const fsm_tables[FSM_TABLES] = {
@@ -181,6 +182,8 @@ void fsm_set_format(struct fsm *fsm, unsigned format)
         data_upgrade(fsm);
         tasks_upgrade_schedules(fsm);
     }
+    if (fsm->format < 6 && format >= 6)
+        tasks_dismiss_failures(fsm);
     fsm->format = format;
 }
 

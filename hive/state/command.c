@@ -57,6 +57,7 @@
  *     DATA_HOLD       key condition ttl_ms
  *     DATA_ADOPT      key condition drone store value generation
  *     DRONE_ARRIVE    drone name version capacity hostname former
+ *     DATA_UNUSED     task attempt
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
  *     drone, name, version, store, cron, zone,
@@ -246,6 +247,7 @@ static const struct field fields[][FIELDS_MAX] = {
                           {FIELD(KIND_U32, capacity), 0, 0},
                           {FIELD(KIND_TEXT, hostname), 0, HIVE_NAME_BYTES - 1},
                           {FIELD(KIND_TEXT, former), 0, HIVE_ADDRESS_BYTES - 1}},
+    [FSM_DATA_UNUSED] = {{FIELD(KIND_U64, task), 0, 0}, {FIELD(KIND_U32, attempt), 0, 0}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)
@@ -411,7 +413,7 @@ bool fsm_is_for_scheduler(enum fsm_command_type type)
 {
     return (type >= FSM_DRONE_REGISTER && type <= FSM_TASK_RESTART) ||
            (type >= FSM_SERVICE_STEP && type <= FSM_SCHEDULE_STEP) ||
-           (type >= FSM_DATA_START && type <= FSM_DRONE_ARRIVE);
+           (type >= FSM_DATA_START && type <= FSM_DATA_UNUSED);
 }
 
 uint64_t fsm_command_fingerprint(const void *data, size_t bytes)

@@ -60,6 +60,7 @@ enum fsm_command_type {
     FSM_DATA_HOLD = 44,        /* stops its instance, and starts nothing on it for `ttl_ms` */
     FSM_DATA_ADOPT = 45,       /* the directory `value` on `drone` is its current copy from now on */
     FSM_DRONE_ARRIVE = 46,     /* like FSM_DRONE_REGISTER, with a host name and a former address */
+    FSM_DATA_UNUSED = 47,      /* the attempt has failed, and its folder is empty: see data_unused */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 

@@ -1,5 +1,5 @@
 /* The commands for lasting directories. Data begins with the first assignment for its owner, or with an
- * adoption, and only a user's command ends it. */
+ * adoption, and once it has been used, only a user's command ends it. */
 #include <inttypes.h>
 
 #include "state/data_rows.h"
@@ -160,6 +160,26 @@ void data_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
         result->status = FSM_CONFLICT;
         return;
     }
+    data.is_deleting = true;
+    data_put(fsm, &data);
+}
+
+/* Data is deleted if its only attempt has failed before it was ready, and has left no file. The next attempt
+ * then begins new data on any drone. */
+void data_unused(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
+                 struct fsm_result *result)
+{
+    const struct task_row *row = task_row_find(fsm->tasks, command->task);
+    const struct fsm_data *found = row ? fsm_data_of(fsm, &row->task) : NULL;
+    (void)index;
+    bool is_first_attempt = found && found->issued == found->created_index && found->task == command->task &&
+                            row->task.attempt == command->attempt;
+    if (!is_first_attempt || row->task.state != FSM_TASK_ASSIGNED || row->task.restart == FSM_RESTART_NEVER ||
+        fsm_data_is_held(found, command->time_ms)) {
+        result->status = FSM_CONFLICT;
+        return;
+    }
+    struct fsm_data data = *found;
     data.is_deleting = true;
     data_put(fsm, &data);
 }

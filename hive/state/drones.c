@@ -245,10 +245,13 @@ void drones_remove(struct fsm *fsm, uint64_t index, const struct fsm_command *co
     }
     row_save(fsm, row);
     tasks_on_drone_removed(fsm, row->drone.address, command->time_ms);
-    if (fsm->format < 5 || row->drone.is_draining) {
+    /* Without its row, a drone could not take its programs to a new address. */
+    bool is_drained = row->drone.is_draining && (fsm->format < 6 || !row->drone.task_count);
+    if (fsm->format < 5 || is_drained) {
         row_remove(fsm->drones, row);
         return;
     }
+    row->drone.is_draining = row->drone.is_forced = false; /* dumps do not have them of a lost drone */
     if (fsm->drones->lost_count == FSM_LOST_DRONES)
         row_forget(fsm, fsm->drones->lost[0]);
     row_set_lost(fsm->drones, row, command->time_ms);

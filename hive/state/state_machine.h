@@ -24,7 +24,8 @@ void fsm_destroy(struct fsm *fsm);
  *      outlive the loss of their drone; revisions and data of services (services.h)
  *   5: the commands after FSM_KV_DELETE_PREFIX. Names belong to applications; data has an owner and a
  *      generation, and jobs can have it
- *   6: the commands after FSM_DATA_ADOPT. Drones have a host name, and keep their tasks at a new address */
+ *   6: the commands after FSM_DATA_ADOPT. Drones have a host name, and keep their tasks at a new address.
+ *      Failed jobs of applications can be stopped */
 #define FSM_FORMAT 6
 
 /* The cluster uses this format from the next command on. */

@@ -142,7 +142,7 @@ fsm_apply_function drones_register, drones_remove, drones_drain;
 fsm_apply_function tasks_submit, tasks_assign, tasks_update, tasks_release, tasks_stop, tasks_spawn,
     tasks_scale, tasks_change, tasks_restart, tasks_step, tasks_rollback, tasks_progress, tasks_move,
     tasks_give_up, tasks_change_schedule, tasks_step_schedule;
-fsm_apply_function data_delete, data_deleted, data_abandon, data_marked, data_hold, data_adopt;
+fsm_apply_function data_delete, data_deleted, data_abandon, data_marked, data_hold, data_adopt, data_unused;
 fsm_apply_function entries_append;
 fsm_apply_function leases_grant, leases_renew, leases_revoke;
 fsm_apply_function projects_open, projects_put_piece, projects_sweep;
@@ -189,6 +189,8 @@ void tasks_on_drone_moved(struct fsm *fsm, const char *former, const char *drone
 void data_on_drone_moved(struct fsm *fsm, const struct fsm_drone *former, const char *drone);
 /* For format 5: schedules get the results of their runs that are still kept. */
 void tasks_upgrade_schedules(struct fsm *fsm);
+/* For format 6: jobs that have failed before count as stopped, since nobody could stop them then. */
+void tasks_dismiss_failures(struct fsm *fsm);
 /* For a restored cluster; see fsm_begin_at. */
 void tasks_hold(struct fsm *fsm);
 void drones_clear(struct fsm *fsm);

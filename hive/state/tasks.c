@@ -526,11 +526,34 @@ static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_
     }
 }
 
+bool fsm_task_is_failed_job(const struct fsm_task *task)
+{
+    return (task->state == FSM_TASK_FAILED || task->state == FSM_TASK_LOST) && *task->application &&
+           !task->service && !task->scheduled_by;
+}
+
+static void dismiss_failure(struct fsm *fsm, struct task_row *row)
+{
+    if (!fsm_task_is_failed_job(&row->task))
+        return;
+    task_row_save(fsm, row);
+    row->task.is_stopping = true;
+}
+
+void tasks_dismiss_failures(struct fsm *fsm)
+{
+    struct task_row *row;
+    TAILQ_FOREACH(row, &fsm->tasks->programs.rows, link)
+        dismiss_failure(fsm, row);
+}
+
 void tasks_stop(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)
 {
     struct task_row *row = task_row_find(fsm->tasks, command->task);
 
     (void)index;
+    if (row && fsm->format >= 6)
+        dismiss_failure(fsm, row);
     if (!row || fsm_task_is_finished(row->task.state)) {
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;

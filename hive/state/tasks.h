@@ -101,7 +101,7 @@ struct fsm_task {
     struct fsm_bytes text, spec;
     enum fsm_task_state state;
     enum fsm_restart restart;
-    /* A stop was requested, and its drone has not reported the end yet. */
+    /* A stop was requested, and its drone has not reported the end yet. It stays set after the end. */
     bool is_stopping;
     /* Its drone is drained, or it is restarted: it is to be stopped there, and then pending again. */
     bool is_moving;
@@ -188,6 +188,8 @@ void fsm_task_each_event(const struct fsm_task *task,
 
 /* True if it is assigned or running. */
 bool fsm_task_is_on_drone(const struct fsm_task *task);
+/* True for a job of an application that has failed or is lost. From format 6 on, it can be stopped even so. */
+bool fsm_task_is_failed_job(const struct fsm_task *task);
 /* True if clients can use it: it runs, has passed its check, is reachable, and is not being stopped. */
 bool fsm_task_is_ready(const struct fsm_task *task);
 

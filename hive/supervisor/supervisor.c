@@ -10,6 +10,7 @@
  * engine removes the container. */
 #include "supervisor/supervisor.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -517,6 +518,18 @@ static void describe_end(const struct supervisor *supervisor, struct task_status
              supervisor->streams.error ? strerror(-supervisor->streams.error) : "");
 }
 
+/* False if it cannot be read. */
+static bool is_empty_folder(const char *path)
+{
+    DIR *folder = opendir(path);
+    int count = 0;
+    while (folder && count <= 2 && readdir(folder))
+        count++;
+    if (folder)
+        closedir(folder);
+    return count == 2; /* "." and ".." */
+}
+
 char *supervisor_mark(struct hive_process supervisor)
 {
     return hive_format("HIVE_SUPERVISOR=%d.%" PRIu64, (int)supervisor.pid, supervisor.started_at);
@@ -661,6 +674,8 @@ static int run(struct supervisor *supervisor, mode_t mask)
             remove_remaining_container(supervisor);
         supervisor->status = end;
     }
+    supervisor->status.has_empty_data =
+        supervisor->status.state == FSM_TASK_FAILED && is_empty_folder(supervisor->data);
     cgroup_remove(supervisor->group);
     supervisor_remove_work(supervisor->work);
     /* There may be room again later: without the status, the drone would only know that the task is lost. */

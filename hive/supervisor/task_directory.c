@@ -146,7 +146,7 @@ struct status_file {
     char state[16], detail[HIVE_ERROR_BYTES], ports[HIVE_TASK_PORTS_BYTES];
     int64_t pid, started_at, exit_code, signal; /* exit_code -1: none */
     int restarts;
-    bool is_starting, is_ending, is_killing, is_unhealthy;
+    bool is_starting, is_ending, is_killing, is_unhealthy, has_empty_data;
 };
 
 static const struct hive_json_field status_fields[] = {
@@ -160,6 +160,7 @@ static const struct hive_json_field status_fields[] = {
     {"ending", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_ending)},
     {"killing", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_killing)},
     {"unhealthy", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_unhealthy)},
+    {"empty_data", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, has_empty_data)},
     {"restarts", HIVE_JSON_INT, HIVE_JSON_AT(struct status_file, restarts)},
     {"detail", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, detail)},
     {"ports", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, ports)},
@@ -177,6 +178,7 @@ int task_status_write(const char *directory, const struct task_status *status)
         .is_ending = status->is_ending,
         .is_killing = status->is_killing,
         .is_unhealthy = status->is_unhealthy,
+        .has_empty_data = status->has_empty_data,
         .restarts = status->restarts,
     };
     snprintf(file.state, sizeof file.state, "%s", fsm_task_state_name(status->state));
@@ -195,6 +197,7 @@ int task_status_read(const char *directory, struct task_status *status, struct h
         .is_ending = file.is_ending,
         .is_killing = file.is_killing,
         .is_unhealthy = file.is_unhealthy,
+        .has_empty_data = file.has_empty_data,
         .restarts = file.restarts,
         .supervisor = {.pid = (pid_t)file.pid, .started_at = (uint64_t)file.started_at},
         .exit_code = file.exit_code < 0 ? FSM_NO_EXIT_CODE : (uint32_t)file.exit_code,

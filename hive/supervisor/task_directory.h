@@ -45,6 +45,8 @@ struct task_status {
     bool is_killing;
     /* It was ready, but its last health check has failed or is overdue. */
     bool is_unhealthy;
+    /* It has failed, and its folder of lasting data is empty. */
+    bool has_empty_data;
     /* See struct task_restarts. */
     int restarts;
     /* Unless it has ended. */

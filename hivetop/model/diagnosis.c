@@ -436,7 +436,8 @@ static void append_tasks(const struct summary *summary, struct diagnosis *diagno
         separate_causes(diagnosis);
         format_append(diagnosis->text, sizeof diagnosis->text, "%s", health->warnings[i].detail);
     }
-    if (health && health->tasks.held > 0) { /* all services of the backup are down until then */
+    if (health && health->tasks.held > 0 &&
+        !diagnosis->has_task_problem) { /* up to 1.2.0 without a warning */
         diagnosis->has_task_problem = true;
         separate_causes(diagnosis);
         format_append(diagnosis->text, sizeof diagnosis->text,
@@ -722,6 +723,14 @@ static const struct node *find_awaited(const struct model *model, const struct s
     return NULL;
 }
 
+/* For a shortfall of the tasks that is no reason for a warning. */
+static const char *label_shortfall(const char *kind)
+{
+    if (strcmp(kind, "unknown") == 0)
+        return "";
+    return strcmp(kind, "starting") == 0 ? "STARTING" : "CHANGING";
+}
+
 /* The state if there is a leader with a majority. */
 static void judge_working(const struct model *model, const struct summary *summary, bool has_cause,
                           struct diagnosis *diagnosis)
@@ -729,6 +738,7 @@ static void judge_working(const struct model *model, const struct summary *summa
     const char *member = model_system(model)->member;
     const struct node *awaited = find_awaited(model, summary);
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
+    const struct health_report *report = &summary->leader->report;
     long long waiting = tasks->pending + tasks->assigned;
     const char *plural = summary->spare == 1 ? "" : "s";
     bool is_complete = summary->queens_up == summary->queens;
@@ -756,6 +766,8 @@ static void judge_working(const struct model *model, const struct summary *summa
             summary->drones, summary->drones_unseen ? "answer" : "are up");
     else if (has_cause)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
+    else if (report->shortfall[0])
+        set(diagnosis, SEVERITY_UNKNOWN, label_shortfall(report->shortfall), "%s", report->shortfall_detail);
     else if (summary->spare > 0)
         set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up; the cluster survives %d more failure%s",
             member, others, summary->spare, plural);

@@ -66,6 +66,11 @@ static const char *kind_of(const struct hive_task *task)
     return task->is_schedule ? "schedule" : "job";
 }
 
+static bool is_told_by_phase(const char *shortfall)
+{
+    return strcmp(shortfall, "changing") == 0 || strcmp(shortfall, "starting") == 0;
+}
+
 static const char *state_of(const struct hive_task *task)
 {
     if (!task->is_service || hive_task_is_finished(task) || hive_task_is(task, "held"))
@@ -74,9 +79,12 @@ static const char *state_of(const struct hive_task *task)
         return "unknown";
     if (*task->obstacle)
         return strcmp(task->obstacle, "failing") == 0 ? "failing" : "waiting";
-    if (task->is_unhealthy)
+    bool is_steady = strcmp(task->phase, "steady") == 0;
+    if (*task->shortfall && (is_steady || !is_told_by_phase(task->shortfall)))
+        return task->shortfall;
+    if (task->is_unhealthy) /* a leader of 1.2.0 reports no shortfall */
         return "unhealthy";
-    if (strcmp(task->phase, "steady") != 0)
+    if (!is_steady)
         return task->phase;
     return task->replicas ? "up" : "idle";
 }
@@ -102,7 +110,7 @@ static void add_detail(struct cli_table *table, const struct hive_task *task, in
         cli_table_add(table, "next run in %s", next);
     else if (!task->has_progress)
         cli_table_add(table, "%s", cli_or_dash(*task->waiting_for ? task->waiting_for : task->detail));
-    else if (*task->obstacle || strcmp(task->phase, "steady") != 0)
+    else if (*task->obstacle || *task->shortfall || strcmp(task->phase, "steady") != 0)
         cli_table_add(table, "%s", task->progress);
     else if (task->rolled_back_from)
         cli_table_add(table, "revision %d, rolled back from %d", task->revision, task->rolled_back_from);

@@ -8,6 +8,7 @@
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
+#include "hive/terminal.h"
 
 #define STATUS_TIMEOUT_MS 2000 /* shorter than for other verbs, which need an answer */
 #define SILENCE_MS        5000 /* in slow motion, a queen answers the leader every few seconds */
@@ -187,6 +188,14 @@ static void print_drones(const struct survey_node *leader)
     cli_table_finish(&table);
 }
 
+static void print_shortfall(const char *detail)
+{
+    struct hive_buffer shown = {0};
+    hive_terminal_escape(&shown, detail, strlen(detail));
+    printf("\nNot everything runs as wanted: %s.\n", shown.size ? shown.data : "see 'hive tasks'");
+    hive_buffer_finish(&shown);
+}
+
 static cJSON *queen_json(const struct survey_node *queen)
 {
     cJSON *json = cJSON_CreateObject();
@@ -350,6 +359,8 @@ int cli_status(const struct hive_command *command, int argc, char **argv)
         if (leader && !leader->health.drone_count && leader->health.tasks.pending)
             printf("\nThere is no drone. Tasks that wait for one: %lld. Start the drones.\n",
                    (long long)leader->health.tasks.pending);
+        if (leader && *leader->report.shortfall && !leader->health.tasks.held)
+            print_shortfall(leader->report.shortfall_detail);
         if (leader && leader->health.tasks.held)
             printf("\nTasks held after a restore, because the original cluster may have run them already: "
                    "%lld. 'hive tasks' lists them, and 'hive tasks release --all' lets them begin.\n",

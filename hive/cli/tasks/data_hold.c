@@ -15,7 +15,7 @@
 #include "hive/terminal.h"
 
 #define HOLD_MS         15000
-#define RENEW_MS        3000
+#define RENEW_MS        1000
 #define POLL_MS         25
 #define DIRECTORY_BYTES 95 /* the longest name that a drone takes */
 
@@ -32,6 +32,7 @@ const struct hive_json_field data_record_fields[] = {
     {"generation", HIVE_JSON_NUMBER, AT(generation)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
     {"on_hold", HIVE_JSON_FLAG, AT(is_on_hold)},
+    {"stranded", HIVE_JSON_FLAG, AT(is_stranded)},
     {0},
 };
 
@@ -96,7 +97,7 @@ static enum hive_exit await_condition(struct data_hold *hold, bool must_be_marke
         cli_progress(hold->cli, "waiting for %s", drone);
         if (pause_briefly(hold))
             return HIVE_EXIT_FAILED;
-    } while (hive_clock_monotonic_ms() < end_ms);
+    } while (hive_clock_monotonic_ms() < end_ms && !(hold->target && hold->record.is_stranded));
     if (is_in(hold, "unknown")) {
         hive_error_set(&hold->error, -EIO,
                        "%s is on %s, which is away or must be upgraded: see 'hive drones'", hold->name,
@@ -124,10 +125,21 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 
 /* ---- holding ---- */
 
+/* Like request. The leader refuses to hold the data for a drone that it has lost. */
+static enum hive_exit request_hold(const struct data_hold *hold, const char *body, bool is_release,
+                                   struct data_record *record, struct hive_error *error)
+{
+    char *action =
+        hold->target && !is_release ? cli_path("/hold?to=", hold->target, "") : hive_strdup("/hold");
+    enum hive_exit status = request(hold, action, body, record, error);
+    free(action);
+    return status;
+}
+
 static enum hive_exit set_time(const struct data_hold *hold, int ttl_ms, struct hive_error *error)
 {
     char *body = hive_format("{\"ttl_ms\":%d,\"generation\":%" PRIu64 "}", ttl_ms, hold->generation);
-    enum hive_exit status = request(hold, "/hold", body, &(struct data_record){0}, error);
+    enum hive_exit status = request_hold(hold, body, !ttl_ms, &(struct data_record){0}, error);
     free(body);
     return status;
 }
@@ -135,12 +147,13 @@ static enum hive_exit set_time(const struct data_hold *hold, int ttl_ms, struct 
 /* The main thread can block in a file or a pipe. */
 static void *renew(void *context)
 {
-    const struct data_hold *hold = context;
+    struct data_hold *hold = context;
     for (int64_t due_ms = hive_clock_monotonic_ms() + RENEW_MS; !hold->is_ending; poll(NULL, 0, POLL_MS)) {
         if (hive_clock_monotonic_ms() < due_ms)
             continue;
         due_ms = hive_clock_monotonic_ms() + RENEW_MS;
-        set_time(hold, HOLD_MS, NULL);
+        if (set_time(hold, HOLD_MS, NULL) == HIVE_EXIT_NOT_FOUND)
+            hold->is_target_lost = true;
     }
     return NULL;
 }
@@ -156,7 +169,7 @@ static void stop_renewing(struct data_hold *hold)
 enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
 {
     char *body = hive_format("{\"ttl_ms\":%d}", HOLD_MS);
-    enum hive_exit status = request(hold, "/hold", body, &hold->record, &hold->error);
+    enum hive_exit status = request_hold(hold, body, false, &hold->record, &hold->error);
     free(body);
     if (status)
         return status;
@@ -201,7 +214,7 @@ enum hive_exit data_hold_release(struct data_hold *hold)
 static enum hive_exit adopt(struct data_hold *hold, const struct data_site *site)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
-    bool is_conditional = hold->is_held || !*hold->record.name;
+    bool is_conditional = hold->is_held || hold->target || !*hold->record.name;
     cJSON *json = cJSON_CreateObject();
     cJSON_AddStringToObject(json, "drone", site->drone);
     cJSON_AddStringToObject(json, "directory", site->directory);
@@ -243,6 +256,20 @@ enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *
     if (data_hold_await_confirmed(hold))
         return HIVE_EXIT_PENDING;
     return is_at(hold, site) ? HIVE_EXIT_OK : explain_conflict(hold, HIVE_EXIT_CONFLICT);
+}
+
+enum hive_exit data_hold_switch_back(struct data_hold *hold, const struct data_site *source)
+{
+    const struct data_site target = hold->record.site;
+    hold->generation = hold->record.generation;
+    if (adopt(hold, source)) {
+        hive_error_prefix(&hold->error, -EIO, "%s is away, and the switch to it could not be undone",
+                          data_site_label(&target));
+        return HIVE_EXIT_PENDING;
+    }
+    hive_error_set(&hold->error, -EHOSTUNREACH, "%s stays on %s: %s does not answer the leader", hold->name,
+                   data_site_label(source), data_site_label(&target));
+    return HIVE_EXIT_UNAVAILABLE;
 }
 
 static bool has_started(struct data_hold *hold)

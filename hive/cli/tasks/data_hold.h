@@ -14,7 +14,7 @@ struct data_record {
     struct data_site site;
     char task[HIVE_ID_BYTES], condition[HIVE_ID_BYTES];
     uint64_t generation;
-    bool is_busy, is_on_hold;
+    bool is_busy, is_on_hold, is_stranded;
 };
 extern const struct hive_json_field data_record_fields[];
 
@@ -22,6 +22,9 @@ struct data_hold {
     const struct cli *cli;
     int signals;
     const char *name;
+    /* Of a move: the address of its target, and whether the leader has lost that drone. Else NULL. */
+    const char *target;
+    atomic_bool is_target_lost;
     /* The leader's last answer; zeros if there is no such data. */
     struct data_record record;
     struct hive_error error;
@@ -58,6 +61,9 @@ enum hive_exit data_hold_release(struct data_hold *hold);
 /* Makes the copy at `site` the current one, and waits until the leader has seen that. If the data is held,
  * it fails like data_hold_release. */
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site);
+/* For a move whose record `is_stranded` after the switch: nothing has started on the new copy, so the one at
+ * `source` becomes current again. Never returns HIVE_EXIT_OK. */
+enum hive_exit data_hold_switch_back(struct data_hold *hold, const struct data_site *source);
 /* Waits until the instance runs, if there is one. */
 enum hive_exit data_hold_await_start(struct data_hold *hold);
 

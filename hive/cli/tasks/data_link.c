@@ -90,6 +90,8 @@ static void find_key(const struct data_link *link, char key[HIVE_TOKEN_BYTES])
 static bool advance(struct data_link *link, struct hive_http_client *client, int timeout_ms)
 {
     struct pollfd signal = {.fd = link->signals, .events = POLLIN};
+    if (link->is_lost && *link->is_lost)
+        fail(link, -EHOSTUNREACH, "this drone is lost");
     if (link->result || !client || !hive_http_client_pending(client))
         return false;
     hive_http_client_wait(client, &signal, 1, timeout_ms);

@@ -3,6 +3,8 @@
 #ifndef CLI_TASKS_DATA_LINK_H
 #define CLI_TASKS_DATA_LINK_H
 
+#include <stdatomic.h>
+
 #include "cli/cli.h"
 #include "client/transfer.h"
 #include "hive/http_client.h"
@@ -20,6 +22,8 @@ struct data_link {
     struct data_site site;
     /* The other end of a move, which is kept alive while this one waits; or NULL. */
     struct data_link *partner;
+    /* Another thread sets it once the drone counts as lost; or NULL. */
+    const atomic_bool *is_lost;
 
     struct transfer_status status;
     int64_t requested_ms; /* monotonic */

@@ -103,6 +103,8 @@ static enum hive_exit copy_files(struct data_hold *hold, struct data_link *targe
 
 static enum hive_exit move(struct data_hold *hold, struct data_link *target)
 {
+    hold->target = target->site.drone;
+    target->is_lost = &hold->is_target_lost;
     enum hive_exit status = open_target(hold, target);
     if (!status)
         status = data_hold_take(hold, target);
@@ -111,6 +113,8 @@ static enum hive_exit move(struct data_hold *hold, struct data_link *target)
         status = copy_files(hold, target);
     if (!status)
         status = data_hold_switch(hold, &target->site);
+    if (status == HIVE_EXIT_PENDING && hold->record.is_stranded)
+        return data_hold_switch_back(hold, &source);
     return status ? status : delete_copy(hold, &source, NULL);
 }
 

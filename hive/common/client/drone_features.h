@@ -28,6 +28,8 @@ struct drone_features {
     char published[DRONE_PUBLISHED_BYTES];
     /* The addresses in that table at which it cannot listen, as many as fit, with spaces between them. */
     char unopened[DRONE_UNOPENED_BYTES];
+    /* The same for those with a target to which it cannot connect. */
+    char unreached[DRONE_UNOPENED_BYTES];
 };
 
 #endif

@@ -126,6 +126,7 @@ static const struct hive_json_field allow_fields[] = {
     {"store_digest", HIVE_JSON_TEXT, REPORT(features.copies)},
     {"published", HIVE_JSON_TEXT, REPORT(features.published)},
     {"unopened", HIVE_JSON_TEXT, REPORT(features.unopened)},
+    {"unreached", HIVE_JSON_TEXT, REPORT(features.unreached)},
     {0},
 };
 
@@ -189,6 +190,8 @@ static const struct hive_json_field *const mode_fields[] = {
                                              .present = offsetof(struct health_report, has_parts)},
         {"last_event",     HIVE_JSON_NUMBER, HEALTH(last_event)},
         {"lost_drone_count", HIVE_JSON_INT, REPORT(lost_drone_count)},
+        {"shortfall",      HIVE_JSON_TEXT,   REPORT(shortfall)},
+        {"shortfall_detail", HIVE_JSON_TEXT, REPORT(shortfall_detail)},
         {"peers",          HIVE_JSON_LIST,   LIST(peers, peer_count), .fields = peer_fields},
         {"drones",         HIVE_JSON_MAP,    LIST(drones, drone_count), .fields = drone_fields},
         {0},

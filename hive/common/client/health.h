@@ -24,6 +24,8 @@ struct health_report {
     struct drone_features features;
     /* Of a queen: drones that it no longer lists, as they were lost lately. */
     int lost_drone_count;
+    /* Of a queen: the worst way in which tasks are not as wanted (scheduler/shortfall.h); empty: none. */
+    char shortfall[16], shortfall_detail[HIVE_REASON_BYTES];
     bool has_parts;
     struct health_parts parts;
 };

@@ -51,6 +51,9 @@ struct hive_task {
 
     bool has_up, is_up;
 
+    bool has_shortfall;
+    const char *shortfall;
+
     bool has_usage, has_publish;
     const cJSON *usage, *publish;
 

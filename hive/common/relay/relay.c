@@ -18,6 +18,7 @@
 #define RETRY_MS    50
 #define AVOID_MS    2000
 #define KEEPALIVE_S 60
+#define PROBE_PAUSE_MS 500
 /* A connection to a target in doubt is probed at this interval, and reset after this many lost packets and
  * this time without an acknowledgement. */
 #define DOUBT_KEEPALIVE_S 1
@@ -36,6 +37,12 @@ struct target {
     size_t connections;
     /* Loop time of the last failure; 0: it has accepted since. */
     uint64_t failed_ms;
+    /* Whether the last client or probe could connect. A probe counts among `connections`. */
+    enum { UNTRIED, REACHED, UNREACHED } reach;
+    bool is_probed;
+    uint64_t probed_ms;
+    uv_tcp_t probe;
+    uv_connect_t probe_request;
 };
 
 struct connection {
@@ -112,6 +119,9 @@ int relay_read_listen(const cJSON *value, char listen[HIVE_ADDRESS_BYTES])
 
 /* ---- targets ---- */
 
+static void close_socket(uv_tcp_t *tcp, bool is_reset, uv_close_cb done);
+static void on_probe_closed(uv_handle_t *handle);
+
 static void drop_if_unused(struct target *target)
 {
     if (target->is_listed || target->connections || target->is_resolving)
@@ -184,6 +194,8 @@ void relay_set_targets(struct relay *relay, const struct relay_target *targets, 
     }
     for (target = TAILQ_FIRST(&relay->targets); target; target = next) {
         next = TAILQ_NEXT(target, link);
+        if (target->is_probed && !target->is_listed)
+            close_socket(&target->probe, true, on_probe_closed);
         drop_if_unused(target);
     }
     LIST_FOREACH(connection, &relay->connections, link)
@@ -311,6 +323,70 @@ static void watch_silence(struct connection *connection)
         uv_timer_stop(&connection->timer);
 }
 
+/* ---- probes ---- */
+
+static void on_probe_closed(uv_handle_t *handle)
+{
+    struct target *target = handle->data;
+    target->is_probed = false;
+    target->connections--;
+    drop_if_unused(target);
+}
+
+static void end_probe(struct target *target, bool is_reached)
+{
+    if (uv_is_closing((uv_handle_t *)&target->probe))
+        return;
+    target->reach = is_reached ? REACHED : UNREACHED;
+    if (!is_reached)
+        begin_resolution(target);
+    close_socket(&target->probe, is_reached, on_probe_closed);
+}
+
+static void on_probed(uv_connect_t *request, int status)
+{
+    end_probe(request->handle->data, status == 0);
+}
+
+/* With TCP_DEFER_ACCEPT, Linux delays the last packet of the handshake. The reset comes first, so the program
+ * sees no connection. */
+static void begin_probe(struct target *target)
+{
+    const struct sockaddr *address = (struct sockaddr *)&target->socket_address;
+    int descriptor;
+    if (uv_tcp_init_ex(target->relay->config.loop, &target->probe, address->sa_family))
+        return;
+    target->probe.data = target;
+    target->probed_ms = uv_now(target->probe.loop);
+    target->is_probed = true;
+    target->connections++;
+    if (uv_fileno((uv_handle_t *)&target->probe, &descriptor) == 0)
+        setsockopt(descriptor, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){1}, sizeof(int));
+    if (uv_tcp_connect(&target->probe_request, &target->probe, address, on_probed))
+        end_probe(target, false);
+}
+
+bool relay_probe(struct relay *relay)
+{
+    uint64_t now_ms = uv_now(relay->config.loop);
+    struct target *target, *next = NULL;
+    bool is_all_reached = true;
+    TAILQ_FOREACH(target, &relay->targets, link) {
+        if (target->is_probed && now_ms - target->probed_ms >= relay->config.connect_ms)
+            end_probe(target, false);
+        if (!target->is_listed || target->is_backup || target->reach == REACHED)
+            continue;
+        is_all_reached &= target->reach == UNTRIED;
+        bool is_due =
+            !target->is_probed && !target->is_resolving && now_ms - target->probed_ms >= PROBE_PAUSE_MS;
+        if (is_due && (!next || target->probed_ms < next->probed_ms))
+            next = target;
+    }
+    if (next)
+        begin_probe(next);
+    return is_all_reached;
+}
+
 /* ---- forwarding ---- */
 
 static uv_stream_t *other_side(const uv_stream_t *stream)
@@ -386,6 +462,7 @@ static void fail_attempt(struct connection *connection)
 {
     uv_timer_stop(&connection->timer);
     connection->target->failed_ms = uv_now(connection->timer.loop);
+    connection->target->reach = UNREACHED;
     begin_resolution(connection->target);
     close_socket(&connection->server, false, on_closed);
 }
@@ -401,6 +478,7 @@ static void on_connected(uv_connect_t *request, int status)
     }
     uv_timer_stop(&connection->timer);
     connection->target->failed_ms = 0;
+    connection->target->reach = REACHED;
     connection->relay->is_failing = false;
     uv_tcp_nodelay(&connection->server, true);
     uv_tcp_keepalive(&connection->server, true, KEEPALIVE_S);

@@ -47,6 +47,10 @@ bool relay_has_connections(const struct relay *relay);
 /* One of the targets, if a client has waited in vain and none has accepted since; else NULL. */
 const char *relay_failing_target(const struct relay *relay);
 
+/* Call it several times a second. Tries each target until it has accepted a connection, and again after a
+ * failure. False while one that is no backup has failed. */
+bool relay_probe(struct relay *relay);
+
 /* Reads "PORT", which means loopback, or "IP:PORT", and writes the one spelling of it. 0 or -EINVAL. */
 int relay_parse_listen(const char *text, char listen[HIVE_ADDRESS_BYTES]);
 /* The same for a JSON text or number. */

@@ -80,9 +80,16 @@ static struct attempt *start(struct drone *drone, uint64_t id, uint32_t number, 
                       folder_user(drone, directory)))
         return NULL;
     struct attempt *attempt = add(drone, id, number);
+    if (folder)
+        folder->is_reserved = false;
+    if (folder && drone->lacks_image && !world->is_healed) {
+        attempt->ready_ms = INT64_MAX;
+        attempt->end = FSM_TASK_FAILED;
+        attempt->has_left_no_data = !folder->content;
+        return attempt;
+    }
     if (folder) {
         memcpy(attempt->directory, directory, sizeof directory);
-        folder->is_reserved = false;
         check_data(attempt, folder);
     }
     attempt->ready_ms = world->now_ms + world_between(0, 1) * world_between(0, 4000);
@@ -118,9 +125,10 @@ static int answer_task(struct drone *drone, const char *request, struct hive_buf
     }
     if (!attempt)
         return is_order ? 503 : 404;
-    hive_buffer_format(body, "{\"state\":\"%s\",\"ready\":%s}",
+    hive_buffer_format(body, "{\"state\":\"%s\",\"ready\":%s,\"empty_data\":%s}",
                        attempt_is_alive(attempt) ? "running" : fsm_task_state_name(attempt->end),
-                       world->now_ms >= attempt->ready_ms ? "true" : "false");
+                       world->now_ms >= attempt->ready_ms ? "true" : "false",
+                       attempt->has_left_no_data ? "true" : "false");
     return 200;
 }
 
@@ -169,7 +177,8 @@ EVENT(on_request)
     struct exchange *exchange = argument;
     struct drone *drone = exchange->drone;
     struct hive_buffer body = {0};
-    if (world->now_ms >= drone->cut_until_ms)
+    if (world->now_ms >= drone->cut_until_ms &&
+        number_after(exchange->text + strlen("http://"), ":") == number_after(drone->address, ":"))
         exchange->status = answer(drone, exchange->text, &body);
     if (!world->is_healed && drone != world->drones && !world_between(0, 50))
         exchange->status = 0; /* only the answer is lost */
@@ -208,17 +217,21 @@ REPLACE(void, hive_seal, MAYBE_UNUSED const char *key, MAYBE_UNUSED const void *
 
 EVENT(renew)
 {
-    const struct drone *drone = &world->drones[number];
+    struct drone *drone = &world->drones[number];
     struct fsm_drone known;
     world_after(2000, renew, number, NULL);
     if (!world->controller || world->now_ms < drone->cut_until_ms)
         return;
-    if (fsm_drone_get(world->fsm, drone->address, &known) && known.capacity == drone->capacity)
+    bool is_registered = fsm_drone_get(world->fsm, drone->address, &known);
+    if (is_registered)
+        memcpy(drone->former, drone->address, sizeof drone->former);
+    if (is_registered && known.capacity == drone->capacity)
         controller_drone_renewed(world->controller, drone->address);
     else
-        leader_write(&(struct fsm_command){.type = FSM_DRONE_REGISTER,
+        leader_write(&(struct fsm_command){.type = FSM_DRONE_ARRIVE,
                                            .drone = fsm_bytes_of(drone->address),
-                                           .name = fsm_bytes_of(drone->address),
+                                           .former = fsm_bytes_of(drone->former),
+                                           .name = fsm_bytes_of(drone->name),
                                            .capacity = drone->capacity});
 }
 
@@ -227,6 +240,8 @@ void drones_start(void)
     for (unsigned i = 0; i < DRONES; i++) {
         struct drone *drone = &world->drones[i];
         snprintf(drone->address, sizeof drone->address, "drone-%u:1", i);
+        snprintf(drone->name, sizeof drone->name, "drone-%u", i);
+        drone->lacks_image = i == DRONES - 1 && world->seed % 5 < 2;
         snprintf(drone->store, sizeof drone->store, "%016x", i + 1);
         drone->capacity = world->is_roomy && i == 0 ? ROOMY_CAPACITY : (uint32_t)world_between(1, 3);
         world_after(i ? world_between(0, 1) * 1500 : 0, renew, i, NULL);

@@ -4,11 +4,17 @@
  *                 wanted number
  *   data          an instance with data never runs twice. It never starts on data that is older than its last
  *                 start, or another owner's, unless a user has chosen that. Only current copies are deleted
+ *   health        the leader reports no shortfall only if all wanted programs serve, or have until a moment
+ *                 ago and in its own term. It reports none once they all do
  *   convergence   once faults end, exactly the wanted programs run, and start-first services are spread */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "scheduler/data_places.h"
 #include "sim/services/world.h"
+
+/* For a missed heartbeat, and then a request that gets no answer. */
+#define NOTICE_MS 5000
 
 static bool check_readiness(const struct fsm_task *task, void *context)
 {
@@ -34,6 +40,42 @@ void check_availability(const struct fsm_command *command, uint32_t ready_before
     if (ready < ready_before && ready < web.replicas)
         world_fail("availability: a step leaves %u of %u instances ready", ready, web.replicas);
     fsm_task_each_instance(world->fsm, web.number, check_readiness, NULL);
+}
+
+/* The programs of the service's present revision that were ready and reachable at some time since then. */
+static uint32_t count_serving(const struct fsm_task *service, int64_t since_ms)
+{
+    uint32_t count = 0;
+    for (const struct drone *drone = world->drones; drone < world->drones + DRONES; drone++) {
+        bool is_away = drone->cut_since_ms < since_ms && world->now_ms < drone->cut_until_ms;
+        for (size_t i = 0; i < drone->count && !is_away; i++) {
+            const struct attempt *attempt = &drone->attempts[i];
+            struct fsm_task task;
+            count += attempt->ready_ms <= world->now_ms && attempt->end_ms >= since_ms &&
+                     attempt_is_expected(attempt, &task) && task.service == service->number &&
+                     strcmp(task.spec.data, service->spec.data) == 0;
+        }
+    }
+    return count;
+}
+
+void check_health(void)
+{
+    static int64_t checked_ms;
+    if (!world->controller || llabs(world->now_ms - checked_ms) < 100)
+        return;
+    checked_ms = world->now_ms;
+    for (enum service_kind kind = WEB; kind < SERVICES; kind++) {
+        struct fsm_task service;
+        fsm_task_get(world->fsm, world->services[kind], &service);
+        if (shortfall_of(world->controller, &service))
+            continue;
+        uint32_t serving = count_serving(&service, MAX(world->now_ms - NOTICE_MS, world->elected_ms));
+        if (serving != service.replicas)
+            world_fail("health: %s has no shortfall with %u of %u programs", service.name, serving,
+                       service.replicas);
+        world->counts->well_moments++;
+    }
 }
 
 static struct expected *expected_of(struct fsm_data_owner owner)

@@ -137,6 +137,7 @@ static void reload_state(void)
 void leader_start(void)
 {
     world_trace("a leader is elected");
+    world->elected_ms = world->now_ms;
     reload_state();
     world->controller = controller_start(&(struct controller_config){
         .address = "queen:1", .heartbeat_ms = 1000, .suspect_ms = 2000, .lost_ms = 5000});

@@ -60,6 +60,7 @@ static void run_for(int64_t time_ms)
         struct sim_event event = sim_events_take(&world->events);
         world->now_ms = event.at_us / 1000;
         event.run(world, 0, event.number, event.argument);
+        check_health();
         if (world->events.added > EVENTS_MOST)
             world_fail("convergence: the leader is in an endless loop");
     }
@@ -114,11 +115,44 @@ static void end_programs(struct drone *drone, enum fsm_task_state end, unsigned 
     }
 }
 
+static void cut_off(struct drone *drone, bool loses_power)
+{
+    if (world->now_ms >= drone->cut_until_ms)
+        drone->cut_since_ms = world->now_ms;
+    drone->cut_until_ms = world->now_ms + world_between(500, 20000);
+    world_trace("%s %s", drone->address, loses_power ? "loses power" : "is cut off");
+    end_programs(drone, FSM_TASK_LOST, loses_power ? 1000 : 0);
+}
+
+/* With a reboot, or while its programs go on. */
+static void change_address(struct drone *drone)
+{
+    if (strcmp(drone->address, drone->former) != 0)
+        return;
+    cut_off(drone, world_between(0, 1));
+    uint64_t port = number_after(drone->address, ":") + 1;
+    snprintf(drone->address, sizeof drone->address, "%s:%u", drone->name, (unsigned)(uint16_t)port);
+    world_trace("it returns as %s", drone->address);
+    world->counts->new_addresses++;
+}
+
+static void cut_all_power(void)
+{
+    leader_fail(false);
+    for (size_t i = world->is_roomy; i < DRONES; i++)
+        cut_off(&world->drones[i], true);
+    world->counts->power_cuts++;
+}
+
 static void disturb(void)
 {
     struct drone *drone = &world->drones[world_between(world->is_roomy, DRONES - 1)];
-    int64_t choice = world_between(0, 19);
-    if (choice > 11) {
+    int64_t choice = world_between(0, 21);
+    if (choice == 21) {
+        cut_all_power();
+    } else if (choice == 20) {
+        change_address(drone);
+    } else if (choice > 11) {
         data_disturb();
     } else if (choice < 5) {
         change_service();
@@ -126,9 +160,7 @@ static void disturb(void)
         drain(drone, (enum fsm_drain)world_between(FSM_DRAIN_END,
                                                    world->is_roomy ? FSM_DRAIN_BEGIN : FSM_DRAIN_FORCE));
     } else if (choice < 10) {
-        drone->cut_until_ms = world->now_ms + world_between(500, 20000);
-        world_trace("%s %s", drone->address, choice == 8 ? "is cut off" : "loses power");
-        end_programs(drone, FSM_TASK_LOST, choice == 8 ? 0 : 1000);
+        cut_off(drone, choice == 9);
     } else if (choice == 10) {
         end_programs(drone, FSM_TASK_FAILED, 500);
     } else {
@@ -198,9 +230,13 @@ static void run(uint64_t seed, bool is_traced, struct counts *counts)
     run_for(3000);
     converge(true);
     uint64_t index = fsm_applied_index(world->fsm);
-    run_for(35000);
+    run_for(HIVE_RESTART_STABLE_MS);
     if (fsm_applied_index(world->fsm) != index)
         world_fail("convergence: the leader goes on after the goal is reached");
+    unsigned shortfalls = shortfall_survey(world->controller)->kinds;
+    if (shortfalls)
+        world_fail("health: all is as wanted, but the leader reports '%s'",
+                   shortfall_terms[shortfall_worst(shortfalls)].name);
 
     leader_fail(true);
     sim_events_finish(&world->events);
@@ -258,6 +294,10 @@ int main(int argc, char **argv)
         {"failed revisions", counts.steps[FSM_STEP_FAIL]},
         {"steps that came too late", counts.refused_steps},
         {"lost drones", counts.commands[FSM_DRONE_REMOVE]},
+        {"power cuts of all machines", counts.power_cuts},
+        {"new addresses", counts.new_addresses},
+        {"moments without a shortfall", counts.well_moments},
+        {"data that was never used", counts.commands[FSM_DATA_UNUSED]},
         {"attempts that were given up", counts.commands[FSM_TASK_GIVE_UP]},
         {"assignments with data", counts.commands[FSM_DATA_START]},
         {"copied stores", counts.copied_stores},

@@ -21,6 +21,8 @@ struct attempt {
     /* INT64_MAX: never. */
     int64_t ready_ms, end_ms;
     enum fsm_task_state end;
+    /* It could not start, and its folder is empty. */
+    bool has_left_no_data;
     /* Empty: it has no data. */
     char directory[DATA_COPY_DIRECTORY_BYTES];
 };
@@ -42,10 +44,13 @@ struct expected {
 };
 
 struct drone {
-    char address[16], store[17];
+    /* Its port changes with each new address. `former`: the one that it has last registered. */
+    char name[16], address[24], former[24], store[17];
     uint32_t capacity;
-    /* Until then, no packet passes. */
-    int64_t cut_until_ms;
+    /* In between, no packet passes. */
+    int64_t cut_since_ms, cut_until_ms;
+    /* Until the faults end, it cannot start programs with data. */
+    bool lacks_image;
     struct attempt attempts[ATTEMPTS];
     size_t count;
     struct folder folders[FOLDERS], backups[FOLDERS];
@@ -56,13 +61,14 @@ struct drone {
 struct counts {
     uint64_t steps[FSM_STEP_FAIL + 1], commands[FSM_COMMAND_TYPES], refused_steps;
     uint64_t copied_stores, outdated_folders, missing_folders, foreign_folders, moves, interrupted_moves;
+    uint64_t power_cuts, new_addresses, well_moments;
 };
 
 struct world {
     uint64_t seed;
     struct sim_random random;
     struct sim_events events;
-    int64_t now_ms;
+    int64_t now_ms, elected_ms;
     bool is_traced, is_healed;
     /* The first drone has room for everything, never fails, and is never drained. */
     bool is_roomy;
@@ -134,6 +140,8 @@ void data_repair(void);
 
 /* After a command, before which this many instances of WEB were ready. */
 void check_availability(const struct fsm_command *command, uint32_t ready_before);
+/* At any time. */
+void check_health(void);
 /* Before the attempt starts in the folder, which it then changes. */
 void check_data(const struct attempt *attempt, struct folder *folder);
 /* Before the leader deletes the folder. */

@@ -21,6 +21,7 @@ SCHEMAS = DESCRIPTION["components"]["schemas"]
 # event has a `node` only in the launcher's own file, and only a program's drone and leader see that it is `ending`.
 UNSEEN = {("TaskDetails", "container"), ("Event", "node"), ("Event", "from"), ("Event", "to"), ("Outcome", "ending")}
 UNSEEN |= {("Outcome", "restarts")}  # only after a time without a leader
+UNSEEN |= {("Allowed", "unreached"), ("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfalls.py
 UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")}  # only with TLS
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.

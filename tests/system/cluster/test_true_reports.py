@@ -49,7 +49,7 @@ def test_a_schedule_reports_its_failures_and_its_last_success(start_cluster, tmp
     for _ in range(4):
         back_up("failed")
     assert figures() == [4, 0]
-    await_frame(queen, "DEGRADED.*the last 4 runs of backup have failed")
+    await_frame(queen, "DEGRADED.*backup has failed in its last run [(]4 in a row[)]")
 
     disk.touch()
     before = time.time()
@@ -62,7 +62,7 @@ def test_a_schedule_reports_its_failures_and_its_last_success(start_cluster, tmp
     restart_from_snapshot(cluster)
     failed_runs, last_success = figures()
     assert failed_runs == 1 and before - 1 < last_success < after + 1
-    await_(lambda: warnings(queen).get("tasks-run-failed") == "the last run of backup has failed", "it warns again")
+    await_(lambda: warnings(queen).get("tasks-run-failed") == "backup has failed in its last run", "it warns again")
 
 
 def test_a_lost_drone_is_listed_until_it_returns(start_cluster):
@@ -127,7 +127,7 @@ def test_a_mistyped_program_is_down_before_it_counts_as_failing(start_cluster):
         return first
 
     # A busy machine can miss the seconds before the third failure.
-    await_(lambda: first_warnings() == {"tasks-down": "an instance of web does not run"}, "it is down")
+    await_(lambda: first_warnings() == {"tasks-down": "web is not up (0 of 1 ready)"}, "it is down")
 
 
 def test_services_that_do_not_serve_are_not_well(start_cluster, tmp_path):
@@ -136,7 +136,7 @@ def test_services_that_do_not_serve_are_not_well(start_cluster, tmp_path):
     start_drone(cluster)
     cluster.await_drones()
     run(cluster, "--name=big", "--replicas=1", "--cpus=1000", "--", "sleep", "600")
-    await_frame(queen, "DEGRADED.*an instance of big does not run")
+    await_frame(queen, "DEGRADED.*big is not up")
     verb(cluster, "stop", "big").check_returncode()
 
     check = f"while test -e {sick}; do sleep 0.1; done"

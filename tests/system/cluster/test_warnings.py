@@ -370,12 +370,12 @@ def test_a_program_that_fails_again_and_again_is_named(start_cluster):
     assert cluster.task(identity)["attempt"] >= 3
     assert "tasks-failing: crashy" in status_of(cluster)
     run(cluster, "--restart", "always", "--", "false")
-    await_(lambda: warnings(queen)["tasks-failing"] == "2 programs do not stay up, such as crashy", "both are")
+    await_(lambda: warnings(queen)["tasks-failing"] == "crashy does not stay up, like 1 more", "both are")
     for task in cluster.request("GET", "/tasks").json()["tasks"]:
         cluster.request("POST", f"/tasks/{task['id']}/stop")
     await_(lambda: not warnings(queen), "all is well")
     run(cluster, "--name", "web", "--replicas", "2", "--", "false")
-    await_(lambda: warnings(queen) == {"tasks-failing": "2 instances of web do not stay up"}, "it is one service")
+    await_(lambda: warnings(queen) == {"tasks-failing": "web does not stay up (0 of 2 ready)"}, "it is one service")
 
 
 def test_the_task_that_waits_longest_is_named_after_a_failing_program(start_cluster, tmp_path):
@@ -394,7 +394,7 @@ def test_the_task_that_waits_longest_is_named_after_a_failing_program(start_clus
     await_(lambda: set(warnings(queen)) == {"tasks-failing", "tasks-waiting"}, "both are reported")
     failing, waiting = warnings(queen).values()
     assert failing == "crashy does not stay up"
-    assert re.fullmatch(r"first has been waiting for a drone for \d+ s", waiting)
+    assert waiting == "first has had no drone for over a minute, like 1 more"
 
 
 def test_a_program_that_never_became_healthy_is_named_after_one_long_attempt(start_cluster):

@@ -114,7 +114,7 @@ def test_jobs_run_once_and_count_although_their_drone_was_lost_for_a_while(start
     start_drone(cluster)
     getattr(cluster.drones[0], leave)()
     await_(lambda: all(cluster.task(identity)["unreachable"] for identity, _ in jobs.values()), "the drone is lost")
-    await_(lambda: b"tasks-unreachable: 3 programs" in verb(cluster, "status").stdout, "the status warns")
+    await_(lambda: b"is on a drone that does not answer, like 2 more" in verb(cluster, "status").stdout, "the status warns")
     (tmp_path / "early").touch()
     await_(lambda: not alive(jobs["early"][1]), "one has ended meanwhile")
     getattr(cluster.drones[0], come_back)()

@@ -133,6 +133,7 @@ static struct fsm_command random_command(enum fsm_command_type type)
         /* fall through */
     case FSM_TASK_MOVE:
     case FSM_TASK_GIVE_UP:
+    case FSM_DATA_UNUSED:
         c.attempt = (uint32_t)random_bits();
         break;
     case FSM_DATA_HOLD:
