@@ -142,6 +142,21 @@ static int choose(const struct node_config *config, const char *nodes, bool is_a
     return result;
 }
 
+/* Network file systems may have no locks. Any other error is left to the node's own lock. */
+static int check_locks(const char *nodes, struct hive_error *error)
+{
+    struct hive_error failure;
+    char *path = hive_format("%s/.trial-%d", nodes, (int)getpid());
+    int lock = hive_file_lock(path, &failure);
+    if (lock >= 0)
+        close(lock);
+    unlink(path);
+    free(path);
+    if (lock != -ENOLCK && lock != -ENOSYS && lock != -EOPNOTSUPP)
+        return 0;
+    return hive_error_set(error, lock, "files in %s cannot be locked: %s", nodes, strerror(-lock));
+}
+
 int default_directory_find(const struct node_config *config, bool is_address_chosen, char **directory,
                            struct hive_error *error)
 {
@@ -150,6 +165,8 @@ int default_directory_find(const struct node_config *config, bool is_address_cho
         return hive_error_prefix(error, -ENOENT, "no directory for the log (choose one with --data-dir)");
     char *nodes = hive_format("%s/nodes", state);
     int result = hive_file_make_directories(nodes, 0700, error);
+    if (!result)
+        result = check_locks(nodes, error);
     if (result)
         hive_error_prefix(error, result, "no directory for this node (choose one with --data-dir)");
     else

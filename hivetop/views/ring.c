@@ -352,7 +352,7 @@ static void draw_inks(const struct canvas *canvas)
         wchar_t plain = ink->rank == RANK_MESSAGE ? L'*' : L'.';
         if (ink->dots && is_free(canvas, column, row))
             cells_draw(canvas->cells, column, row, (enum style)ink->style,
-                       canvas->cells->unicode ? BRAILLE + ink->dots : plain);
+                       canvas->cells->unicode ? (wchar_t)(BRAILLE + ink->dots) : plain);
     }
 }
 

@@ -158,8 +158,9 @@ int hive_process_take_listener(struct hive_error *error)
 
 int process_read_stat_of_any(pid_t pid, struct process_row *row)
 {
-    char path[32], text[1024];
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
+    char path[48], text[1024];
+    /* Not /proc/PID/stat: qemu-user makes that up for the process itself, with another start time. */
+    snprintf(path, sizeof path, "/proc/%d/task/%d/stat", (int)pid, (int)pid);
     int file = pid > 0 ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     if (pid > 0 && file < 0 && hive_error_is_shortage(-errno))
         return -errno;

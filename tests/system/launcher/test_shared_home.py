@@ -4,7 +4,7 @@ import json
 import pathlib
 
 import pytest
-from cluster import SLOWNESS
+from cluster import SLOWNESS, free_port, hive
 from preload import build_library
 
 
@@ -68,3 +68,6 @@ def test_an_unsuitable_folder_is_reported_with_the_way_out(state, tmp_path, faul
     pathlib.Path(state.directory).mkdir()
     state.environment["LD_PRELOAD"] = build_library(tmp_path, fault, UNSUITABLE[fault])
     assert state.refused("--queens", "1").count("with XDG_STATE_HOME") == 1
+    if fault != "no-sockets":
+        node = hive("--queen", "--port", str(free_port()), environment=state.environment)
+        assert node.returncode != 0 and b"choose one with --data-dir" in node.stderr, node
