@@ -84,7 +84,8 @@ static const struct hive_command verbs[] = {
      .synopsis = "PROGRAM...",
      .description =
          "Runs five copies of the program through scenarios, such as a killed leader or repeated votes, and "
-         "checks what clients saw. PROGRAM is a file, a command line in quotes, or its words after '--'. The "
+         "checks what clients saw. PROGRAM is a file, a command line in quotes, or its words after '--'; or "
+         "the folder of the Go lab of MIT's 6.5840 or 6.824. The "
          "page your-raft.md of the manual lists the scenarios.\n\nExit status 0: none failed. 7: a rule was "
          "broken. 1: a replica crashed, or there was no progress. 8, only with --strict: a scenario was not "
          "tested.",
@@ -94,7 +95,8 @@ static const struct hive_command verbs[] = {
      .completion = "file",
      .examples =
          "launcher check ./my-raft\n    Run all scenarios\nlauncher check --protocol maelstrom --only "
-         "deposed-read 'ruby raft.rb'\n    One scenario, with messages on standard input and output\n",
+         "deposed-read 'ruby raft.rb'\n    One scenario, with messages on standard input and output\n"
+         "launcher check src/raft1 --keeps-state\n    A solution of the Go lab, also with restarts\n",
      .run = check_run},
     {.name = "client",
      .summary = "Write again and again, and show what became of each write",

@@ -139,7 +139,7 @@ static char *repeat_command(const struct check *check, const struct run *run)
     struct hive_buffer line = {0};
     hive_buffer_format(&line, "launcher check --only %s --seed %" PRId64, run->scenario->name,
                        run->settings.seed);
-    if (check->protocol && !check->is_lab)
+    if (check->protocol)
         hive_buffer_format(&line, " --protocol %s", protocols[check->protocol]);
     if (!check->first_id)
         hive_buffer_append_text(&line, " --first-id 0");

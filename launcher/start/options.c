@@ -90,8 +90,8 @@ const struct hive_option start_options[] = {
      .help = "Run this etcd program, version 3.4 or later; default: the one on PATH"},
     {"replica", 0, HIVE_OPTION_STRING, AT(replica), .argument = "COMMAND", .completion = "file",
      .group = SYSTEMS,
-     .help = "Run copies of your own Raft program instead of queens, and relay their messages: ./my-raft, or "
-             "'python3 raft.py'"},
+     .help = "Run copies of your own Raft program instead of queens, and relay their messages: ./my-raft, "
+             "'python3 raft.py', or the folder of the Go lab of 6.5840"},
     {"protocol", 0, HIVE_OPTION_STRING, AT(protocol), .argument = "NAME", .completion = "udp|maelstrom",
      .group = SYSTEMS,
      .help = "What the replica speaks: udp (JSON in datagrams; the default) or maelstrom (lin-kv)"},

@@ -23,6 +23,7 @@ GROUPS = {
     "django": "django-admin gunicorn",
     "etcd": "etcd etcdctl",
     "http2": "h2",
+    "go": "go",
     "kubernetes": "kubectl kube-apiserver",
     "lint": "git clang-format clang-tidy flake8 mypy shellcheck",
     "monitoring": "promtool",
