@@ -10,6 +10,7 @@
 #include "cli/tasks/data_transfers.h"
 #include "client/backup_folder.h"
 #include "hive/certificate.h"
+#include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/tls.h"
@@ -246,7 +247,7 @@ static int complete(struct backup *backup, const char *folder)
     struct hive_error error;
     struct tm now;
     char date[32];
-    strftime(date, sizeof date, "%Y-%m-%d_%H%M", localtime_r(&(time_t){time(NULL)}, &now));
+    strftime(date, sizeof date, "%Y-%m-%d_%H%M", localtime_r(&(time_t){hive_clock_unix_ms() / 1000}, &now));
     char *path = hive_format("%s/%06ld_%s", folder, backup_folder_list(folder, &older) + 1, date);
     int status = HIVE_EXIT_OK;
     if (rename(backup->directory, path) < 0)

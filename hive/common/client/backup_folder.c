@@ -1,3 +1,4 @@
+/* Finds backups and their files by name. */
 #include "client/backup_folder.h"
 
 #include <dirent.h>

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "hive/clock.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "httpd/http2_parts.h"
@@ -321,7 +322,7 @@ static ssize_t read_answer(nghttp2_session *frames, int32_t id, uint8_t *data, s
 /* Without strftime, whose names depend on the locale. */
 static const char *current_date(struct http2 *http2)
 {
-    time_t now = time(NULL);
+    time_t now = hive_clock_unix_ms() / 1000;
     struct tm parts;
     if (now != http2->date_s && gmtime_r(&now, &parts))
         snprintf(http2->date, sizeof http2->date, "%.3s, %02u %.3s %04u %02u:%02u:%02u GMT",

@@ -241,7 +241,8 @@ class Reader:
             job.end()
         else:
             job.await_success()
-            assert re.search(output, re.sub(r"\r|\x1b\[[\d;]*m", "", job.text)), job
+            shown = re.sub(r"(?m)^.*\r +\r", "", job.text)  # without lines of progress that were erased
+            assert re.search(output, re.sub(r"\r|\x1b\[[\d;]*m", "", shown)), job
 
     def await_nodes(self):
         for node in self.nodes:
