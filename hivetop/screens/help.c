@@ -25,7 +25,7 @@ static const char *const legend[] = {
     "SLOTS     tasks, reserved CPUs or memory: the fullest",
 };
 
-/* With the first three lines of the legend, they fill the first page at 80x24. The tutorial needs no others. */
+/* All that the tutorial needs. With three lines of the legend, they fill the first page at 80x24. */
 static const char first_steps[] = "jkKRP|Xv[0rOt:q";
 
 /* The lines so far, and what they are for. */

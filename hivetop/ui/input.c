@@ -42,7 +42,7 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
         return REACTION_NONE;
     if (key == KEYS_CONTROL_L)
         return REACTION_REPAINT;
-    bool is_habit = (key == 'y' || key == 'Y') && ui->moment.now_ms < ui->habit_until_ms;
+    bool is_habit = (key == 'y' || key == 'Y') && model->now_ms < ui->habit_until_ms;
     if (is_habit && ui->top->screen->kind == SCREEN_FULL)
         return REACTION_NONE; /* nothing was asked, so it must not copy, or clear the result of the key */
     ui->status.text[0] = '\0';

@@ -67,7 +67,7 @@ static unsigned act(const struct press *press, const struct key *key)
     struct ui *ui = press->ui;
     const struct hive_system *sys = model_system(press->model);
     if (key->changes)
-        ui->habit_until_ms = ui->moment.now_ms + HABIT_MS;
+        ui->habit_until_ms = press->model->now_ms + HABIT_MS;
     if (!hive_system_has(sys, key->needs))
         return press_reply(press, EVENT_INFO, "%s: not available for %s", key->word, sys->title);
     if (!key->changes || (ui_is_now(ui) && !ui->rights.is_readonly))

@@ -114,8 +114,8 @@ struct ui {
     /* Drawn without selection and keys, for scripts; or, as an export, for people. */
     bool is_print_out, is_export;
 
-    /* What is fetched while a screen shows it. Not owned; NULL: there is none. `tail` has the last messages of
-     * the selected node, and `output` that of a task, for `messages`. */
+    /* What is fetched while a screen shows it. Not owned; NULL: there is none. `tail` has the last messages
+     * of the selected node, and `output` that of a task, for `messages`. */
     struct raft_log *raft_log;
     struct store *store;
     struct messages *messages, *tail;

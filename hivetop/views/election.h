@@ -7,8 +7,8 @@
 
 #define ELECTION_HEAD_ROWS 2 /* the heading, and the names above the lanes */
 
-/* For layouts: shows the election up to that position; or fits it into its panel, in which it unfolds with the
- * time of the model. */
+/* For layouts: shows the election up to that position; or fits it into its panel, in which it unfolds
+ * with the time of the model. */
 void view_show_election(struct ui *ui, struct view *view, double position, bool wants_motion);
 void view_unfold_election(struct ui *ui, struct view *view);
 

@@ -48,7 +48,7 @@ static bool write_marks(const struct view *view, struct notice *notice)
     return true;
 }
 
-/* A queen of an earlier term with entries that are not committed, such as a leader that was cut off; or NULL. */
+/* A queen of an earlier term with uncommitted entries, such as a leader that was cut off; or NULL. */
 static const struct node *find_deposed(const struct view *view)
 {
     for (size_t i = 0; i < view->model->queen_count; i++) {
@@ -60,8 +60,8 @@ static const struct node *find_deposed(const struct view *view)
     return NULL;
 }
 
-/* Only if the keys would do that now. A kill is suggested only for a cluster to play with: it is well, survives
- * the kill, keeps no data, and runs no programs. */
+/* Only if the keys would do that now. A kill is suggested only for a cluster to play with: it is well,
+ * survives the kill, keeps no data, and runs no programs. */
 static void write_tip(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;

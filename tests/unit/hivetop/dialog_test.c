@@ -56,7 +56,7 @@ TEST(an_answer_without_a_question_does_nothing)
     expect_status(scene, "Ky", "q1 is not running");
     assert_int_equal(press(scene, "jy"), REACTION_COPY);
     assert_int_equal(press(scene, "Kyy"), REACTION_ACT);
-    scene->ui.moment.now_ms += 60000;
+    scene->model.now_ms += 60000;
     assert_int_equal(press(scene, "y"), REACTION_COPY);
 }
 
