@@ -381,16 +381,6 @@ static bool send_answer(struct hive_request *request)
                                    has_body ? &body : NULL) == 0;
 }
 
-/* After an early answer, the client need not send the rest of the request (RFC 9113, §8.1). */
-static int on_frame_sent(nghttp2_session *frames, const nghttp2_frame *frame, void *context)
-{
-    const struct http2_stream *stream = ends_stream(frame) ? find_open(frames, frame->hd.stream_id) : NULL;
-    (void)context;
-    if (stream && !stream->is_complete)
-        nghttp2_submit_rst_stream(frames, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_NO_ERROR);
-    return 0;
-}
-
 static int on_stream_closed(nghttp2_session *frames, int32_t id, uint32_t code, void *context)
 {
     struct http2_stream *stream = nghttp2_session_get_stream_user_data(frames, id);
@@ -406,7 +396,6 @@ void http2_streams_set_callbacks(nghttp2_session_callbacks *callbacks)
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
-    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
 }
 

@@ -290,7 +290,9 @@ static bool begin(struct hive_request *request)
 {
     if (!request->connection->protocol->check_head(request)) {
         connection_enter(request->connection, CONNECTION_REFUSED);
-        return send_answer(request);
+        /* Only in a stream is the end of the body certain. curl 7.88 loses an answer that comes before it. */
+        return (request->connection->protocol->is_shared && !request_awaits_continue(request)) ||
+               send_answer(request);
     }
     uint64_t announced = announced_body_bytes(request);
     access_identify(request);

@@ -41,6 +41,13 @@ def test_only_a_client_that_asks_gets_it(leader):
     assert curl(url) == curl("--http2", url) == "yes 200 1.1"
 
 
+@pytest.mark.parametrize(("header", "status"), [("Origin: http://example.invalid", 403), ("Accept: */*", 413)])
+def test_curl_gets_the_reason_why_a_large_body_is_refused(leader, tmp_path, header, status):
+    (tmp_path / "large").write_bytes(bytes(3_000_000))
+    printed = curl("--http2-prior-knowledge", "-H", header, "-T", tmp_path / "large", f"http://{leader.address}/kv/large")
+    assert printed.endswith(f" {status} 2")
+
+
 def test_with_tls_a_client_that_offers_both_keeps_the_old_one(start_cluster, open_session, tmp_path):
     authority = Authority(tmp_path)
     queen = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path).await_leader()
@@ -64,7 +71,7 @@ def test_a_request_that_begins_like_the_preface_is_answered(leader):
     ("GET", "/kv/a", {"Cookie": "x" * 9000}, 431),
     ("GET", "/kv/" + "a" * 5000, {}, 414),
     ("PUT", "/kv/a", {"Content-Length": 2**30}, 413),
-    ("PUT", "/kv/a", {"Content-Encoding": "gzip"}, 415),
+    ("PUT", "/kv/a", {"Content-Encoding": "gzip", "Expect": "100-continue"}, 415),
 ], ids=lambda value: value if isinstance(value, int) else "")
 def test_a_refusal_has_its_reason_and_leaves_the_connection_open(leader, open_session, method, path, headers, status):
     session = open_session(leader)
