@@ -147,6 +147,9 @@ static bool append_drone(const struct drone_status *drone, void *context)
     hive_json_append_string(json, drone->address, strlen(drone->address));
     hive_buffer_append_text(json, ":{\"name\":");
     hive_json_append_string(json, drone->name, strlen(drone->name));
+    const char *hostname = fsm_drone_hostname(queen_state(drones->node->queen), drone->address);
+    if (*hostname)
+        append_text(json, "hostname", hostname);
     hive_buffer_format(json, ",\"state\":\"%s\",\"last_seen_ms\":%" PRId64 ",\"running\":%d%s",
                        hive_drone_state_names[drone->is_suspect ? HIVE_DRONE_SUSPECT : HIVE_DRONE_HEALTHY],
                        drone->silent_ms < 0 ? 0 : drones->now_ms - drone->silent_ms, drone->running,
@@ -259,6 +262,8 @@ static void append_lost_drone(const struct fsm_drone *drone, void *context)
     hive_buffer_format(lost->json, "%s{\"lost_at_ms\":%" PRId64, lost->count++ ? "," : "", lost_at_ms);
     append_text(lost->json, "address", drone->address);
     append_text(lost->json, "name", drone->name);
+    if (*drone->hostname)
+        append_text(lost->json, "hostname", drone->hostname);
     hive_buffer_append_text(lost->json, "}");
 }
 

@@ -46,7 +46,7 @@ const struct api_document api_documents[] = {
               "tasks TaskCounts, shortfall text|null, shortfall_detail text|null, "
               "warnings [Warning], transitions [Transition], last_event int, "
               "lost_drones? [LostDrone], lost_drone_count? int, drones? {DroneSummary}"},
-    {"LostDrone", .fields = "address text, name text, lost_at_ms int"},
+    {"LostDrone", .fields = "address text, name text, hostname? text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, done int, failed int, "
                                    "tasks [RunningTask]"},
@@ -65,7 +65,7 @@ const struct api_document api_documents[] = {
     {"Transition",
      .fields = "time_ms int, term int, state RaftState, reason text|null, reason_code text|null"},
     {"DroneSummary", .fields = "name text, state DroneState, last_seen_ms int, running int, draining? flag, "
-                               "cpus_used? number, memory_used_mb? int, warnings? [Warning]"},
+                               "hostname? text, cpus_used? number, memory_used_mb? int, warnings? [Warning]"},
     {"Allowed",
      .fields =
          "exec flag, container? flag, container_problem? text, cpus? int, memory_mb? int, labels? text, "

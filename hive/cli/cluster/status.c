@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/drone_label.h"
 #include "cli/cli.h"
 #include "client/survey.h"
 #include "hive/buffer.h"
@@ -151,18 +152,19 @@ static void add_lost_drones(struct cli_table *table, const struct survey_node *l
 {
     const cJSON *entry;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(health, "lost_drones")) {
-        const char *address = "", *name = "";
+        const char *address = "", *name = "", *hostname = "";
         int64_t lost_at_ms = 0;
         hive_json_string(entry, "address", &address, NULL);
         hive_json_string(entry, "name", &name, NULL);
+        hive_json_string(entry, "hostname", &hostname, NULL);
         hive_json_int(entry, "lost_at_ms", 0, INT64_MAX, &lost_at_ms, NULL);
         cli_table_add(table, "%s", address);
         cli_table_add(table, "%s", hive_drone_state_names[HIVE_DRONE_LOST]);
         cli_table_add_age(table, hive_health_age_ms(&leader->health, lost_at_ms));
         cli_table_add(table, "-");
-        cli_table_add(table, "%s", hive_drone_label(name, address));
+        cli_table_add(table, "%s", drone_label(name, hostname, address));
         cli_table_add(table, "stopped or unreachable; if for good: hive drones --forget %s",
-                      hive_drone_label(name, address));
+                      drone_label(name, hostname, address));
     }
 }
 
@@ -173,12 +175,14 @@ static void print_drones(const struct survey_node *leader)
     const cJSON *entry = first_drone(json);
     for (size_t i = 0; i < leader->health.drone_count; i++, entry = entry->next) {
         const struct hive_drone_health *drone = &leader->health.drones[i];
+        const char *hostname = "";
+        hive_json_string(entry, "hostname", &hostname, NULL);
         cli_table_add(&table, "%s", drone->address);
         cli_table_add(&table, "%s",
                       cli_drone_state(hive_drone_state_names[drone->state], drone->is_draining));
         cli_table_add_age(&table, hive_health_age_ms(&leader->health, drone->last_seen_ms));
         cli_table_add(&table, "%d", drone->running);
-        cli_table_add(&table, "%s", hive_drone_label(drone->name, drone->address));
+        cli_table_add(&table, "%s", drone_label(drone->name, hostname, drone->address));
         cli_add_drone_note(&table, entry);
     }
     add_lost_drones(&table, leader, json);

@@ -293,9 +293,11 @@ def test_drones_go_by_the_names_of_their_hosts(machines):
     third.start(*as_drone)
     first.do("wait", "--drones=2")
     assert "moved db.1 to h3" in first.do("data", "move", "db.1", "h3")
-    for listing in "drones", "tasks", "data":
+    for listing in "drones", "tasks", "data", "status":
         assert " h3" in first.do(listing), listing
     third.power_off()
     first.do("drain", "H2")
     await_(lambda: " h3" not in first.do("drones"), "it is lost")
     assert " h3" in first.do("data") and "drone-" not in first.do("tasks") + first.do("data")
+    assert "hive drones --forget h3" in first.hive("status").stdout
+    first.do("drones", "--forget", "h3")
