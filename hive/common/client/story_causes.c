@@ -215,8 +215,8 @@ void hive_story_conclude(const struct hive_story *story, const struct hive_event
             return;
     }
     if (votes <= event->voters / 2)
-        snprintf(text, bytes, "%s would get %d of %d votes, and needs %d: it does not become a candidate",
-                 event->node, votes, event->voters, event->voters / 2 + 1);
+        snprintf(text, bytes, "%s would get %d of %d needed votes: it does not become a candidate",
+                 event->node, votes, event->voters / 2 + 1);
 }
 
 const struct hive_event *hive_story_election(const struct hive_story *story, uint64_t term)

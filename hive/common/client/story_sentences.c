@@ -22,9 +22,9 @@ static void describe_votes(const struct hive_story *story, const struct hive_eve
 {
     const struct hive_event *candidate =
         story_last_before(story, event, HIVE_EVENT_CANDIDATE, event->node, event->term);
-    if (candidate && candidate->voters)
-        snprintf(text, bytes, "%s has %d of %d votes", event->node, count_votes(story, event),
-                 candidate->voters);
+    if (candidate && candidate->voters && count_votes(story, event) <= candidate->voters / 2 + 1)
+        snprintf(text, bytes, "%s has %d of %d needed votes", event->node, count_votes(story, event),
+                 candidate->voters / 2 + 1);
     else
         snprintf(text, bytes, "%s has %d votes", event->node, count_votes(story, event));
 }

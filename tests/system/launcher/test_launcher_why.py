@@ -45,7 +45,7 @@ def test_an_election_is_explained_by_what_happened_to_the_leader(state):
         for step in (("pre-vote", new, old), ("candidate", new, None), ("voted", voter, new), ("got-vote", new, voter)):
             assert step in chain
         text = state.order("why")
-        assert f"{voter} votes for {new} in term" in text and f"{new} has 2 of 3 votes" in text
+        assert f"{voter} votes for {new} in term" in text and f"{new} has 2 of 2 needed votes" in text
         state.order("restart" if verb == "kill" else "resume", old)
         await_(lambda: f"{old} follows {new}" in state.order("events"), f"{old} follows {new}")  # noqa: B023
 

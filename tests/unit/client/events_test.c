@@ -83,9 +83,9 @@ TEST(an_election_is_traced_to_what_was_done_to_the_leader_and_includes_rivals)
                          "q2 is a candidate in term 4, and votes for itself\n"
                          "q3 is a candidate in term 4, and votes for itself\n"
                          "q4 votes for q2 in term 4\n"
-                         "q2 has 2 of 5 votes\n"
+                         "q2 has 2 of 3 needed votes\n"
                          "q5 votes for q2 in term 4\n"
-                         "q2 has 3 of 5 votes\n"
+                         "q2 has 3 of 3 needed votes\n"
                          "q2 became leader of term 4\n");
 }
 
@@ -101,11 +101,11 @@ TEST(the_votes_for_a_rival_are_part_of_an_election)
     assert_chain(hive_story_election(&story, 4), "q1 is a candidate in term 4, and votes for itself\n"
                                                  "q2 is a candidate in term 4, and votes for itself\n"
                                                  "q3 votes for q1 in term 4\n"
-                                                 "q1 has 2 of 5 votes\n"
+                                                 "q1 has 2 of 3 needed votes\n"
                                                  "q4 votes for q2 in term 4\n"
-                                                 "q2 has 2 of 5 votes\n"
+                                                 "q2 has 2 of 3 needed votes\n"
                                                  "q5 votes for q2 in term 4\n"
-                                                 "q2 has 3 of 5 votes\n"
+                                                 "q2 has 3 of 3 needed votes\n"
                                                  "q2 became leader of term 4\n");
 }
 
@@ -127,9 +127,9 @@ TEST(nobody_has_won_once_all_candidates_have_given_up)
                  "q2 is a candidate in term 4, and votes for itself\n"
                  "q3 is a candidate in term 4, and votes for itself\n"
                  "q4 votes for q2 in term 4\n"
-                 "q2 has 2 of 5 votes\n"
+                 "q2 has 2 of 3 needed votes\n"
                  "q5 votes for q3 in term 4\n"
-                 "q3 has 2 of 5 votes\n"
+                 "q3 has 2 of 3 needed votes\n"
                  "term 4: split vote, nobody won\n");
     const struct hive_event *next = hive_story_election(&story, 5), *chain[HIVE_STORY_EVENTS];
     size_t count = hive_story_why(&story, next, chain, HIVE_STORY_EVENTS);
@@ -193,7 +193,7 @@ TEST(a_queen_that_is_cut_off_does_not_become_a_candidate)
                           "q5 refuses q3: its log is older\n");
     char text[256];
     hive_story_conclude(&story, attempt, text, sizeof text);
-    assert_string_equal(text, "q3 would get 2 of 5 votes, and needs 3: it does not become a candidate");
+    assert_string_equal(text, "q3 would get 2 of 3 needed votes: it does not become a candidate");
 }
 
 TEST(a_repeated_attempt_has_the_cause_of_the_first_one)

@@ -53,7 +53,7 @@ TEST(events_of_all_nodes_are_in_the_order_of_time)
                                         "q2 starts a pre-vote for term 4: no heartbeat from its leader q1",
                                         "q2 is a candidate in term 4, and votes for itself",
                                         "q3 votes for q2 in term 4",
-                                        "q2 has 2 of 3 votes",
+                                        "q2 has 2 of 2 needed votes",
                                         "q2 became leader of term 4"};
     elect(scene);
     const struct events *events = &scene->model.events;
