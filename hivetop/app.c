@@ -146,6 +146,7 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
     hive_process_raise_descriptor_limit(); /* a connection to each node */
     ui_init(&app->ui, all_screens, interval_ms);
     app->is_readonly = options->is_readonly || options->replay;
+    app->is_ascii = options->is_ascii;
     app->allows_changes = options->allows_changes;
     set_rights(app, model_system(&app->model));
     playback_init(&app->playback, &app->model, replay);
@@ -167,6 +168,7 @@ int app_load_config(struct app *app, const struct app_options *options, struct h
 void app_apply_config(struct app *app, const struct app_options *options)
 {
     struct config *config = &app->config;
+    app->is_ascii |= config->settings.is_ascii;
     if (options->interval) /* the command line takes precedence, and is not saved */
         config->settings.interval_ms = app->ui.interval_ms;
     else

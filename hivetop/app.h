@@ -43,6 +43,8 @@ struct app {
     bool offers_clusters;
     /* With --readonly and --allow-changes. */
     bool is_readonly, allows_changes;
+    /* Also if the terminal has UTF-8. */
+    bool is_ascii;
 };
 
 /* The command line. */
@@ -61,7 +63,7 @@ struct app_options {
     bool is_once, is_json, requires_well;
     bool is_readonly, allows_changes;
     struct access_options access;
-    bool has_no_mouse;
+    bool has_no_mouse, is_ascii;
     /* Files; NULL: none. */
     const char *record, *replay;
     /* Instead of playing the recording; NULL: none. */

@@ -99,8 +99,9 @@ static void show(struct live *live)
     }
     app->ui.moment.is_animated = !app->playback.is_past || app->playback.is_running;
     app->ui.moment.now_ms = app->model.now_ms;
+    bool is_unicode = screen_is_unicode() && !app->is_ascii;
     live->is_moving =
-        render(playback_model(&app->playback), &app->ui, columns, rows, screen_is_unicode(), &live->shown);
+        render(playback_model(&app->playback), &app->ui, columns, rows, is_unicode, &live->shown);
     screen_show(&live->shown);
 }
 

@@ -89,7 +89,7 @@ static void print_text(struct app *app)
     if (isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 &&
         (!size.ws_col || !size.ws_row))
         size = (struct winsize){.ws_col = PRINT_COLUMNS, .ws_row = PRINT_ROWS};
-    bool unicode = strcmp(nl_langinfo(CODESET), "UTF-8") == 0;
+    bool unicode = strcmp(nl_langinfo(CODESET), "UTF-8") == 0 && !app->is_ascii;
     struct cells cells;
     struct hive_buffer text = {0};
     render(playback_model(&app->playback), &app->ui, size.ws_col, size.ws_row, unicode, &cells);

@@ -81,6 +81,7 @@ static void write_sort(const struct settings *settings, char value[VALUE_BYTES])
 FLAG(reverse, is_sort_reversed)
 FLAG(details, has_details)
 FLAG(mouse, has_mouse)
+FLAG(ascii, is_ascii)
 
 static const char *const on_or_off[] = {"on", "off", NULL};
 static const char *const intervals[] = {"a time from 100ms to 60s", NULL};
@@ -98,6 +99,7 @@ static const struct setting {
     {"reverse",  read_reverse,  write_reverse,  on_or_off},
     {"details",  read_details,  write_details,  on_or_off},
     {"mouse",    read_mouse,    write_mouse,    on_or_off},
+    {"ascii",    read_ascii,    write_ascii,    on_or_off},
 };
 /* clang-format on */
 

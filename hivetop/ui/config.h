@@ -15,6 +15,7 @@ struct settings {
     bool is_sort_reversed;
     bool has_details;
     bool has_mouse;
+    bool is_ascii;
 };
 
 struct config {

@@ -111,3 +111,14 @@ def test_hivetop_recovers_from_the_output_of_other_programs(state, shell):
         device.write("\033]2;written\033\\" + "foreign\r\n" * 50)
     await_(lambda: shell.tmux("display-message", "-p", "#{pane_title}").strip() == "written", "tmux has the output")
     await_(lambda: "foreign" not in shell.text() and "WHAT HAPPENED" in shell.text(), "the screen is whole again")
+
+
+@pytest.mark.parametrize("is_configured", [False, True])
+def test_hivetop_can_be_limited_to_ascii(state, shell, tmp_path, is_configured):
+    state.cluster(3)
+    (tmp_path / "config").write_text("ascii = on\n")
+    shell.start(f"--config={tmp_path}/config" if is_configured else "--ascii")
+    shell.await_queens(3)
+    shell.press("v")
+    shell.await_text("CLUSTER")
+    assert shell.text().isascii()
