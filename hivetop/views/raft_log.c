@@ -1,13 +1,15 @@
 /* The ends of all Raft logs below each other, as in figures 6 and 7 of the Raft paper: a column for each
  * index, with the term and the command of the entry. Each term has a colour. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "ui/raft_log.h"
 #include "views/view.h"
 
 #define NAME_COLUMNS      14
 #define ENTRY_COLUMNS     10 /* least and most for an entry */
-#define ENTRY_COLUMNS_MAX 20
+#define ENTRY_COLUMNS_MAX 24
+#define ENTRIES_MIN       4 /* entries get wider for their texts until only these fit */
 #define ENTRIES_WANTED    8 /* more are shown only if entries still have the least width */
 
 /* Which entries are shown: `count` from `first` on, each with so many columns. */
@@ -74,6 +76,28 @@ static uint64_t first_interesting(const struct view *view, uint64_t end)
     return end;
 }
 
+/* If there is no room for "a/b/c=VALUE", it becomes "../c=VALUE": the last part of a key is what differs. */
+static void fit_text(const struct hive_log_entry *entry, int columns, char *out, size_t bytes)
+{
+    const char *text = entry->text, *slash = memrchr(text, '/', strcspn(text, "="));
+    bool is_shortened = cells_width(text) > columns && strchr(text, '=') && slash && slash - text > 2;
+    snprintf(out, bytes, "%s%s", is_shortened ? ".." : "", is_shortened ? slash : text);
+}
+
+/* What the longest entry needs if it is shortened, with a blank at both sides. */
+static int needed_columns(const struct raft_log *log)
+{
+    int columns = ENTRY_COLUMNS;
+    for (size_t i = 0; i < HIVE_QUEENS; i++) {
+        for (size_t j = 0; j < log->queens[i].log.count; j++) {
+            char text[2 * sizeof log->queens[i].log.entries[j].text];
+            fit_text(&log->queens[i].log.entries[j], 0, text, sizeof text);
+            columns = MAX(columns, cells_width(text) + 2);
+        }
+    }
+    return columns;
+}
+
 /* The newest entries, or those where the logs differ. */
 static struct window choose_window(const struct view *view, int columns)
 {
@@ -82,29 +106,14 @@ static struct window choose_window(const struct view *view, int columns)
     if (!find_ends(view->ui->raft_log, &first, &last) || columns < ENTRY_COLUMNS)
         return window;
     int wanted = last - first + 1 < ENTRIES_WANTED ? (int)(last - first + 1) : ENTRIES_WANTED;
-    int width = columns / wanted < ENTRY_COLUMNS_MAX ? columns / wanted : ENTRY_COLUMNS_MAX;
-    window.width = width > ENTRY_COLUMNS ? width : ENTRY_COLUMNS;
+    int width = MAX(columns / wanted, MIN(needed_columns(view->ui->raft_log), columns / ENTRIES_MIN));
+    window.width = MAX(MIN(width, ENTRY_COLUMNS_MAX), ENTRY_COLUMNS);
     window.count = columns / window.width;
     window.first = last - first + 1 > (uint64_t)window.count ? last - (uint64_t)window.count + 1 : first;
     uint64_t interesting = first_interesting(view, window.first);
     if (interesting < window.first)
         window.first = interesting > first ? interesting - 1 : first;
     return window;
-}
-
-/* If there is no room for "KEY=VALUE", '<' replaces the beginning of the key: the rest is what differs. A
- * text that fills its field may lack its own end, so it is cut there instead. */
-static void fit_text(const struct hive_log_entry *entry, int columns, char *out, size_t bytes)
-{
-    const char *text = entry->text, *value = strchr(text, '=');
-    int length = (int)strlen(text), hidden = length - columns + 1;
-    bool is_whole = length < (int)sizeof entry->text - 1;
-    if (value && hidden > value - text) /* the value is cut, too: keep one character of the key */
-        hidden = (int)(value - text) - 1;
-    if (value && is_whole && hidden > 1)
-        snprintf(out, bytes, "<%s", text + hidden);
-    else
-        snprintf(out, bytes, "%s", text);
 }
 
 static void draw_entry(const struct raft_log_queen *queen, const struct hive_log_entry *entry,

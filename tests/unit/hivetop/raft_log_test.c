@@ -47,18 +47,17 @@ TEST(replaced_entries_are_marked_for_a_while)
     raft_log_finish(&raft_log);
 }
 
-TEST(whatever_is_left_out_of_an_entry_is_marked)
+TEST(entries_get_room_for_their_texts_and_lose_only_whole_parts_of_a_key)
 {
-    static const char *const texts[] = {
-        "user/1=alice",    "user/2=alice", "gr=hello", "counter=1000001", "a/key/that/fills/the/text/x=val",
-        "web/1=restarting"};
+    static const char *const texts[] = {"launcher-load/52=452", "user/2=alice", "greeting=hello",
+                                        "a-key-that-fills-its-column=1"};
     open_log(scene);
-    answer(scene, 1, "111111", 6);
+    answer(scene, 1, "1111", 4);
     for (size_t i = 0; i < LENGTH(texts); i++) {
         struct hive_log_entry *entry = &raft_log.queens[0].log.entries[i];
         snprintf(entry->text, sizeof entry->text, "%s", texts[i]);
     }
-    assert_shows(scene, "</1=alice  </2=alice  gr=hello   <=1000001  a/key/th>  <1=resta>");
+    assert_shows(scene, "../52=452       user/2=alice    greeting=hello  a-key-that-fi>");
     raft_log_finish(&raft_log);
 }
 
